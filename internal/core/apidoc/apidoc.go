@@ -43,6 +43,8 @@ type EventType struct {
 	FeatureFlags []string
 	Archived     bool // false also means that the document does not say
 
+	SchemaVersions map[string]json.RawMessage // of a Svix type, besides Schema, which is version 1
+
 	Source   string // the file and the place
 	NameFrom string // the field that gave the name, such as "webhook key"
 	DataPath string // JSON pointer of the part of the body that Schema describes; "" is the whole body
@@ -56,7 +58,8 @@ type Options struct {
 	// Prefix is put before every name, as it is.
 	Prefix string
 	// DataPath is the JSON pointer of the part of the body that becomes the event's data.
-	// The default is the whole body, or the data in a document from Write.
+	// The default is the data in a document from Write, or in bodies that have the envelope of
+	// Server. Otherwise it is the whole body.
 	DataPath *string
 	// NameFrom selects the names: "key" (the webhook's key, the message's name or the file's
 	// path, never respelled, as in Svix), "operationId", "channel", "title", or the JSON pointer
@@ -68,12 +71,16 @@ type Options struct {
 	Include []string
 	// Received also reads the AsyncAPI messages that the application only receives.
 	Received bool
+	// Server is called once the documents have been read, unless it is nil. It may return nil.
+	Server func() (*Server, error)
 }
 
 // Result is the content of a document or a directory.
 type Result struct {
 	Types    []EventType // in the order of the documents; never empty
 	Warnings []string
+
+	Disagreement *Disagreement // nil if the bodies arrive as documented, or without Options.Server
 }
 
 // Delivery describes the requests that carry events.

@@ -19,6 +19,8 @@ type message struct {
 	sent        bool
 	alternative bool // it is one of a oneOf, so its channel cannot name it
 	received    bool
+	internal    bool     // one of its uses is marked
+	channels    []string // those on which it is not only received
 }
 
 // asyncDocument finds the messages of an AsyncAPI document.
@@ -41,6 +43,7 @@ type messageID struct {
 type use struct {
 	channel   string
 	context   []*node
+	internal  bool   // the operation or the channel is marked
 	direction string // "send" or "receive", as the application sees it; empty if no operation says
 }
 
@@ -80,8 +83,9 @@ func (a *asyncDocument) findInChannels(channels *node) error {
 	if err != nil {
 		return err
 	}
-	for address, channel := range channels.all() {
-		if channel, err = a.followObject(channel); err != nil {
+	for address, at := range channels.all() {
+		channel, err := a.followObject(at)
+		if err != nil {
 			return err
 		}
 		for _, verb := range [][2]string{{"subscribe", "send"}, {"publish", "receive"}} {
@@ -93,7 +97,8 @@ func (a *asyncDocument) findInChannels(channels *node) error {
 			if a.version == "1" {
 				found = operation
 			}
-			if err := a.note(found, "", use{address, []*node{operation, channel}, verb[1]}, 0); err != nil {
+			u := use{address, []*node{operation, channel}, a.isMarked(at, channel.get(verb[0])), verb[1]}
+			if err := a.note(found, "", u, 0); err != nil {
 				return err
 			}
 		}
@@ -108,10 +113,11 @@ func (a *asyncDocument) findInOperations() error {
 		return err
 	}
 	for _, operation := range operations.all() {
-		if operation, err = a.followObject(operation); err != nil {
+		followed, err := a.followObject(operation)
+		if err != nil {
 			return err
 		}
-		if err := a.findInChannel(operation.get("channel"), operation); err != nil {
+		if err := a.findInChannel(followed.get("channel"), followed, a.isMarked(operation)); err != nil {
 			return err
 		}
 	}
@@ -120,14 +126,14 @@ func (a *asyncDocument) findInOperations() error {
 		return err
 	}
 	for _, channel := range channels.all() {
-		if err := a.findInChannel(channel, nil); err != nil {
+		if err := a.findInChannel(channel, nil, false); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *asyncDocument) findInChannel(at, operation *node) error {
+func (a *asyncDocument) findInChannel(at, operation *node, internal bool) error {
 	channel, err := a.followObject(at)
 	if err != nil {
 		return err
@@ -140,7 +146,7 @@ func (a *asyncDocument) findInChannel(at, operation *node) error {
 		messages = channel.get("messages")
 	}
 	address := cmp.Or(channel.get("address").str(), channel.key())
-	return a.noteAll(messages, use{address, []*node{operation, channel}, operation.get("action").str()})
+	return a.noteAll(messages, use{address, []*node{operation, channel}, internal || a.isMarked(at), operation.get("action").str()})
 }
 
 func (a *asyncDocument) noteAll(messages *node, u use) error {
@@ -169,6 +175,7 @@ func (a *asyncDocument) note(at *node, key string, u use, depth int) error {
 	if err != nil {
 		return err
 	}
+	u.internal = u.internal || a.isMarked(at)
 	if n.has("oneOf") {
 		for _, alternative := range n.get("oneOf").all() {
 			if err := a.note(alternative, "", u, depth+1); err != nil {
@@ -190,7 +197,29 @@ func (a *asyncDocument) note(at *node, key string, u use, depth int) error {
 	m.alternative = m.alternative || depth > 0
 	m.sent = m.sent || u.direction == "send"
 	m.received = m.received || u.direction == "receive"
+	m.internal = m.internal || u.internal
+	if u.direction != "receive" && len(m.channels) < maxAlternatives {
+		m.channels = appendNew(m.channels, u.channel)
+	}
 	return nil
+}
+
+// isMarked reports whether a channel, an operation or a message is internal by itself, by a trait or by a tag.
+func (a *asyncDocument) isMarked(objects ...*node) bool {
+	for _, n := range objects {
+		for _, step := range a.chain(n) {
+			if isInternal(step) || a.inInternalPart(a.root, step.get("tags")) {
+				return true
+			}
+			traits := step.get("traits")
+			for i := range min(traits.len(), maxAlternatives) {
+				if a.isInternal(traits.members[i].value) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 // messageKey returns the key or file name under which a referenced message is defined.
@@ -264,7 +293,7 @@ func (a *asyncDocument) readMessage(m *message) error {
 	e := &entry{at: m.node, channel: m.channel, tags: field("tags")}
 	e.Description = cmp.Or(a.describe(field("description"), field("summary")), field("title").str())
 	e.Deprecated = field("deprecated").isTrue() || field("x-deprecated").isTrue()
-	e.internal = field(extensionInternal).isTrue()
+	e.internal = m.internal
 	for _, outer := range m.context {
 		outerField, err := a.withTraits(outer)
 		if err != nil {
@@ -272,7 +301,6 @@ func (a *asyncDocument) readMessage(m *message) error {
 		}
 		e.Description = cmp.Or(e.Description, a.describe(outerField("description"), outerField("summary")))
 		e.Deprecated = e.Deprecated || outerField("deprecated").isTrue()
-		e.internal = e.internal || outerField(extensionInternal).isTrue()
 		e.tags = first(e.tags, outerField("tags"))
 	}
 	if len(m.context) > 0 && m.context[0] != nil {
@@ -286,6 +314,9 @@ func (a *asyncDocument) readMessage(m *message) error {
 	}
 	e.key, e.keyFrom = a.messageName(m, field, e.body)
 	a.readExamples(e, field("examples"))
+	if len(m.channels) > 1 && a.options.NameFrom == "" {
+		a.warnf(e.at, "the message is one event type, although several channels have it: %s; for a type on each, set --name-from channel", sample(m.channels))
+	}
 	return a.addType(e)
 }
 
@@ -358,6 +389,7 @@ func (a *asyncDocument) readExamples(e *entry, examples *node) {
 		switch {
 		case err != nil:
 			a.warn(err.Error() + "; the example is left out")
+		case a.isInternal(examples.members[i].value):
 		case example.has("payload"):
 			e.examples = append(e.examples, member{example.get("name").str(), example.get("payload")})
 		case !example.has("headers"):

@@ -38,7 +38,8 @@ components:
 func TestAsyncAPI2(t *testing.T) {
 	result := mustRead(t, asyncAPI2, Options{})
 	wantNames(t, result, "user/id/created", "Paid", "order.lost", "order.avro")
-	wantWarnings(t, result, "only receives are left out: order.cancel", `"application/vnd.apache.avro;version=1.9.0" is not JSON Schema`)
+	wantWarnings(t, result, "only receives are left out: order.cancel", "several channels have it: orders, archive; for a type on each, set --name-from channel",
+		`"application/vnd.apache.avro;version=1.9.0" is not JSON Schema`)
 	wantSameValue(t, result.Types[:2], []EventType{{
 		Name: "user/id/created", Description: "A user was created.", Group: "Users", Tags: []string{"Users"},
 		Schema: []byte(`{"$schema":"http://json-schema.org/draft-07/schema#","type":"object","properties":{"pair":{"items":[{"type":"string"}]}}}`),

@@ -2,15 +2,13 @@ package apidoc
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// entry is an event type as the reader of one format found it. addType does the rest, which is
-// the same for all formats.
+// entry is an event type as the reader of one format found it. addType and complete do the rest,
+// which is the same for all formats.
 type entry struct {
 	EventType // the fields that need no further work
 
@@ -30,27 +28,35 @@ type entry struct {
 	stored   bool  // Surehook wrote the entry, so nothing is guessed or cleaned up
 	verbatim bool  // body is a stored schema
 	restore  *node // leads from a schema that Write published to the stored one
+	edited   bool  // Write described an envelope that changes the data, which body does not show
 	internal bool
 }
 
-// extensionInternal is the usual mark of what a company leaves out of its public documentation.
-const extensionInternal = "x-internal"
-
-func (r *reader) addType(e *entry) (err error) {
-	if len(r.types) == maxTypes {
-		return r.errorf(e.at, "an import is limited to %d event types", maxTypes)
-	}
-	e.Source = r.place(e.at)
-	if e.Name, e.NameFrom, err = r.name(e); err != nil {
-		return err
-	}
-	if other, taken := r.sources[e.Name]; taken {
-		return r.errorf(e.at, "the name %s is also given to %s; rename one, or take the names from another field, such as the channel or /type", quote(e.Name), other)
-	}
-	r.sources[e.Name] = e.Source
+// addType names an entry. It adds a copy for each name, if the body's field that gives the names has several.
+func (r *reader) addType(found *entry) error {
+	found.Source = r.place(found.at)
 	if r.options.DataPath != nil {
-		e.DataPath = normalizePointer(*r.options.DataPath)
+		found.DataPath = normalizePointer(*r.options.DataPath)
 	}
+	names, from := r.chooseNames(found)
+	if len(names) == 0 || names[0] == "" {
+		return r.errorf(found.at, "the event type cannot be named, because it has no %s", from)
+	}
+	for _, name := range names {
+		if len(r.entries) == maxTypes {
+			return r.errorf(found.at, "an import is limited to %d event types", maxTypes)
+		}
+		e := *found
+		if err := r.setName(&e, name, from); err != nil {
+			return err
+		}
+		r.entries = append(r.entries, &e)
+	}
+	return nil
+}
+
+// complete fills in the fields of an entry's type, once all names and the data path are known.
+func (r *reader) complete(e *entry) error {
 	if err := r.setSchema(e); err != nil {
 		return err
 	}
@@ -60,7 +66,6 @@ func (r *reader) addType(e *entry) (err error) {
 	if r.spent > maxResultBytes {
 		return r.errorf(e.at, "the event types, each with a copy of the definitions that it uses, exceed the limit of %d MiB for one import", maxResultBytes>>20)
 	}
-	r.types = append(r.types, e.EventType)
 	return nil
 }
 
@@ -90,9 +95,6 @@ func (r *reader) setSchema(e *entry) error {
 // dataSchema returns the schema of the event's data, or nil if there is none.
 func (r *reader) dataSchema(e *entry) (*node, error) {
 	if e.body == nil || e.DataPath == "" {
-		if r.options.DataPath == nil && !e.stored && r.isEnvelope(e.body) {
-			r.enveloped++
-		}
 		return e.body, nil
 	}
 	if _, err := r.follow(e.body); err != nil {
@@ -112,11 +114,6 @@ func (r *reader) dataSchema(e *entry) (*node, error) {
 	return part, nil
 }
 
-func (r *reader) isEnvelope(body *node) bool {
-	in := r.inspect()
-	return in.child(body, "type") != nil && in.child(body, "data") != nil
-}
-
 func (r *reader) selfContained(e *entry, schema *node) (*node, error) {
 	if e.verbatim && schema == e.body {
 		return schema, nil
@@ -127,6 +124,9 @@ func (r *reader) selfContained(e *entry, schema *node) (*node, error) {
 	b, work, err := r.bundleSchema(schema, dialectAt(e.body, e.dialect))
 	if err != nil {
 		return nil, err
+	}
+	if e.dialect.inAPI {
+		excuseWriteOnly(b)
 	}
 	schema = b.assemble()
 	r.spent += max(work-schema.size(), 0) // what was read and left out
@@ -148,7 +148,7 @@ func (r *reader) setDescription(e *entry) {
 		in := r.inspect()
 		e.Description = strings.TrimSpace(cmp.Or(e.Description, in.annotation(e.body, "description").str(), in.annotation(e.body, "title").str()))
 		e.Deprecated = e.Deprecated || in.annotation(e.body, "deprecated").isTrue()
-		e.internal = e.internal || in.annotation(e.body, extensionInternal).isTrue()
+		e.internal = e.internal || r.isInternal(e.body)
 	}
 	if e.internal {
 		e.Archived = true
@@ -190,78 +190,4 @@ func (r *reader) setTags(e *entry) {
 	} else if len(e.Tags) > 0 {
 		e.Group = e.Tags[0]
 	}
-}
-
-func (r *reader) setExamples(e *entry) {
-	examples := e.examples
-	if e.mainExample == nil && len(examples) == 0 && !e.stored {
-		examples = r.schemaExamples(e.body)
-	}
-	e.Example = r.example(e, e.mainExample)
-	used := names{}
-	for i, m := range examples {
-		if len(e.Examples) == maxExamples || i > 2*maxExamples {
-			r.warnf(e.at, "only the first %d examples are kept", maxExamples+1)
-			break
-		}
-		switch value := r.example(e, m.value); {
-		case value == nil:
-		case e.Example == nil && !e.stored:
-			e.Example = value
-		default:
-			if e.Examples == nil {
-				e.Examples = map[string]json.RawMessage{}
-			}
-			name := r.limit(e, "name of an example", cmp.Or(m.key, "example-"+strconv.Itoa(i+1)), maxLabel)
-			e.Examples[used.unique(name)] = value
-		}
-	}
-}
-
-func (r *reader) schemaExamples(body *node) []member {
-	if list := r.inspect().annotation(body, "examples"); list.is(kindArray) {
-		return list.members
-	}
-	if example := r.inspect().annotation(body, "example"); example != nil {
-		return []member{{value: example}}
-	}
-	return nil
-}
-
-// example returns the event's data in an example of the body, or nil if it has none.
-func (r *reader) example(e *entry, source *node) json.RawMessage {
-	if source == nil || r.spent > maxResultBytes {
-		return nil
-	}
-	body := source
-	if !e.stored {
-		body = r.exampleBody(e, source)
-	}
-	data := body.get(splitPointer(e.DataPath)...)
-	switch {
-	case body == nil:
-		r.warnf(source, "the example is %s, but the body is not, so it is left out", source.kind)
-	case data == nil:
-		r.warnf(source, "the example has nothing at %s, so it is left out", quote(e.DataPath))
-	}
-	value := data.json()
-	r.spent += len(value)
-	return value
-}
-
-// exampleBody accepts two habits that the specifications do not allow: JSON in a string, and
-// a reference to a file. It returns nil for another scalar in place of an object.
-func (r *reader) exampleBody(e *entry, source *node) *node {
-	if ref := source.get("$ref"); source.len() == 1 && ref.is(kindString) && !strings.HasPrefix(ref.text, "#") {
-		target, _ := r.resolve(ref) // otherwise it is data
-		return first(target, source)
-	}
-	if source.isContainer() || !r.inspect().wantsContainer(e.body) {
-		return source
-	}
-	r.spent += len(source.text)
-	if parsed, _ := new(parser).parse(".json", []byte(source.text)); parsed.isContainer() {
-		return parsed
-	}
-	return nil
 }

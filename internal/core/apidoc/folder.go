@@ -24,7 +24,7 @@ func (r *reader) readFolder(dir string) error {
 			return err
 		}
 	}
-	if len(r.types) == 0 && len(r.warnings) > 0 {
+	if len(r.entries) == 0 && len(r.warnings) > 0 {
 		return fmt.Errorf("%s has no event types: %s", r.label(dir), strings.Join(r.warnings, "; "))
 	}
 	return nil

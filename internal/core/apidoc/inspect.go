@@ -117,16 +117,77 @@ func combine(keyword string, parts []*node) *node {
 
 // constant returns the only string that a schema allows at a path, or "".
 func (in *inspector) constant(schema *node, path ...string) string {
-	for _, s := range in.conjuncts(in.part(schema, path)) {
-		value := s.get("const")
-		if s.get("enum").len() == 1 {
-			value = s.get("enum", "0")
-		}
-		if value.is(kindString) {
-			return value.text
-		}
+	if values := in.constants(schema, path...); len(values) == 1 {
+		return values[0]
 	}
 	return ""
+}
+
+// constants returns the strings that a schema allows at a path, or nil if it does not list them.
+func (in *inspector) constants(schema *node, path ...string) (values []string) {
+	for _, s := range in.conjuncts(in.part(schema, path)) {
+		for _, listed := range [][]string{listedStrings(s), in.constantsOfEach(s.get("oneOf")), in.constantsOfEach(s.get("anyOf"))} {
+			if len(listed) > 0 && (values == nil || len(listed) < len(values)) { // the narrowest refines the others
+				values = listed
+			}
+		}
+	}
+	return values
+}
+
+func (in *inspector) constantsOfEach(alternatives *node) (values []string) {
+	for _, alternative := range alternatives.all() {
+		if !in.step() {
+			return nil
+		}
+		listed := in.constants(alternative)
+		if listed == nil && alternative.get("type").str() != "null" {
+			return nil
+		}
+		values = append(values, listed...)
+	}
+	seen := map[string]bool{}
+	return slices.DeleteFunc(values, func(value string) bool {
+		repeated := seen[value]
+		seen[value] = true
+		return repeated
+	})
+}
+
+// branches returns the schema's conjuncts, and those of all its alternatives.
+func (in *inspector) branches(schema *node) []*node {
+	all := in.conjuncts(schema)
+	for i := 0; i < len(all) && in.step(); i++ {
+		for _, alternative := range appendChildren(nil, all[i], "oneOf", "anyOf") {
+			for _, s := range in.conjuncts(alternative) {
+				if in.step() && !slices.Contains(all, s) {
+					all = append(all, s)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// chain returns a value and, if it is a reference, the values that it leads through.
+func (f *files) chain(n *node) (all []*node) {
+	for in := f.inspect(); n != nil && len(all) < maxReferenceChain; n = in.target(n) {
+		all = append(all, n)
+	}
+	return all
+}
+
+// isInternal reports whether one of some objects is marked, beside a reference or at its target.
+func (f *files) isInternal(objects ...*node) bool {
+	return slices.ContainsFunc(objects, func(n *node) bool { return slices.ContainsFunc(f.chain(n), isInternal) })
+}
+
+// wantsScalar reports whether a schema describes neither an object nor an array.
+func (in *inspector) wantsScalar(schema *node) bool {
+	return slices.ContainsFunc(in.conjuncts(schema), func(s *node) bool {
+		name := s.get("type").str()
+		return name != "" && name != "object" && name != "array"
+	})
 }
 
 // wantsContainer reports whether a schema describes an object or an array.
@@ -135,4 +196,17 @@ func (in *inspector) wantsContainer(schema *node) bool {
 		name := s.get("type").str()
 		return name == "object" || name == "array" || s.has("properties")
 	})
+}
+
+// listedStrings returns the strings of a schema's own const or enum.
+func listedStrings(schema *node) (values []string) {
+	if value := schema.get("const"); value.is(kindString) {
+		return []string{value.text}
+	}
+	for _, value := range schema.get("enum").all() {
+		if value.is(kindString) {
+			values = append(values, value.text)
+		}
+	}
+	return values
 }

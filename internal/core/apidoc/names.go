@@ -21,38 +21,128 @@ func checkNameFrom(source string) error {
 	return fmt.Errorf("names cannot come from %s; use key, operationId, channel, title or a JSON pointer such as /type", quote(source))
 }
 
-// name returns the name of a type, and the field that gave it.
-func (r *reader) name(e *entry) (name, from string, err error) {
-	name, from = r.chooseName(e)
-	if name == "" {
-		return "", "", r.errorf(e.at, "the event type cannot be named, because it has no %s", from)
+// setName gives an entry a name that no other has. from is the field that gave it.
+func (r *reader) setName(e *entry, name, from string) error {
+	e.Name = r.fullName(name, e.stored)
+	e.NameFrom = from
+	if !accept.ValidType(e.Name) {
+		return r.errorf(e.at, "the name %s, from the %s, %s", quote(r.options.Prefix+clip(name, maxQuoted)), from, accept.TypeRule)
 	}
-	written := clip(name, maxQuoted)
-	name = r.options.Prefix + cleanName(written, e.stored)
-	if !accept.ValidType(name) {
-		return "", "", r.errorf(e.at, "the name %s, from the %s, %s", quote(r.options.Prefix+written), from, accept.TypeRule)
+	if other, taken := r.sources[e.Name]; taken {
+		return r.errorf(e.at, "the name %s is also given to %s; rename one, or take the names from another field, such as the channel or /type", quote(e.Name), other)
 	}
-	return name, from, nil
+	r.sources[e.Name] = e.Source
+	return nil
+}
+
+func (r *reader) fullName(written string, stored bool) string {
+	return r.options.Prefix + cleanName(clip(written, maxQuoted), stored)
+}
+
+func (r *reader) chooseNames(e *entry) (names []string, from string) {
+	source := r.options.NameFrom
+	if !strings.HasPrefix(source, "/") {
+		name, from := r.chooseName(e)
+		return []string{name}, from
+	}
+	names = r.inspect().constants(e.body, splitPointer(source)...)
+	// A schema that several webhooks share lists all their names.
+	if i := slices.IndexFunc(names, func(name string) bool { return letters(name) == letters(e.key) }); i >= 0 {
+		names = names[i : i+1]
+	}
+	return names, "constant at " + source
 }
 
 func (r *reader) chooseName(e *entry) (name, from string) {
 	switch source := r.options.NameFrom; source {
-	case "":
-		if spelling, field := r.respell(e.key, e.body); spelling != "" && !e.stored {
-			return spelling, "constant at /" + field
-		}
-		return e.key, e.keyFrom
-	case "key":
-		return e.key, e.keyFrom
 	case "operationId":
 		return e.operationID, source
 	case "channel":
 		return e.channel, source
 	case "title":
 		return r.inspect().annotation(e.body, "title").str(), "schema title"
-	default:
-		return r.inspect().constant(e.body, splitPointer(source)...), "constant at " + source
+	case "":
+		if spelling, field := r.respell(e.key, e.body); spelling != "" && !e.stored {
+			return spelling, "constant at /" + field
+		}
 	}
+	return e.key, e.keyFrom
+}
+
+// isNameField reports whether a field of a body is likely to hold the name of its type.
+func isNameField(field string) bool {
+	return slices.Contains([]string{"type", "event", "eventtype", "eventname", "webhooktype", "topic"},
+		strings.NewReplacer("_", "", "-", "").Replace(strings.ToLower(field)))
+}
+
+// nameInBody returns the place at which a body lists its type's name, and the spelling there.
+func (r *reader) nameInBody(e *entry) (path []string, name string) {
+	var paths [][]string
+	if strings.HasPrefix(r.options.NameFrom, "/") {
+		paths = append(paths, splitPointer(r.options.NameFrom))
+	}
+	for _, field := range r.documentedBody(e).fields {
+		if isNameField(field) {
+			paths = append(paths, []string{field})
+		}
+	}
+	for _, path := range paths {
+		for _, name := range r.inspect().constants(e.body, path...) {
+			if letters(r.fullName(name, false)) == letters(e.Name) {
+				return path, name
+			}
+		}
+	}
+	return nil, ""
+}
+
+// checkNames warns about the types whose bodies give them other names than the document does.
+// A value that all bodies have, such as "type": "notification", is no name.
+func (r *reader) checkNames() {
+	if r.options.NameFrom != "" {
+		return
+	}
+	var fields []string
+	differing := map[string][]string{} // by field
+	values := map[string][]string{}
+	for _, e := range r.described() {
+		field, names := r.otherNames(e)
+		if field == "" {
+			continue
+		}
+		fields = appendNew(fields, field)
+		differing[field] = append(differing[field], fmt.Sprintf("%s (%s)", e.Name, clip(strings.Join(names, " or "), maxQuoted/4)))
+		values[field] = append(values[field], names...)
+	}
+	for _, field := range fields {
+		slices.Sort(values[field])
+		distinct := slices.Compact(values[field])
+		if len(distinct) > 1 || strings.Contains(distinct[0], ".") {
+			r.warn(fmt.Sprintf("the body's %s has another name than the type in %s; correct the document, or set --name-from /%s",
+				quote(field), sample(differing[field]), printable(field)))
+		}
+	}
+}
+
+// otherNames returns the names that a body allows, if they do not include its type's.
+func (r *reader) otherNames(e *entry) (field string, names []string) {
+	if e.stored {
+		return "", nil
+	}
+	for _, candidate := range r.documentedBody(e).fields {
+		if !isNameField(candidate) {
+			continue
+		}
+		listed := r.inspect().constants(e.body, candidate)
+		if slices.ContainsFunc(listed, func(name string) bool { return r.fullName(name, false) == e.Name }) {
+			return "", nil
+		}
+		if field == "" && len(listed) > 0 {
+			field = candidate
+			names = listed
+		}
+	}
+	return field, names
 }
 
 // respell finds the name that receivers see, where the key is an identifier made from it, such

@@ -35,7 +35,7 @@ func (r *reader) readOpenAPI(root *node) error {
 			if name == "x-webhooks" && root.get("webhooks").has(key) {
 				continue // a copy for older tools
 			}
-			if err := r.readWebhook(key, item, d); err != nil {
+			if err := r.readWebhook(root, key, item, d); err != nil {
 				return err
 			}
 		}
@@ -57,7 +57,7 @@ func (r *reader) followObject(n *node) (*node, error) {
 	return nil, r.errorf(n, "must be an object, not %s", n.kind)
 }
 
-func (r *reader) readWebhook(key string, at *node, d dialect) error {
+func (r *reader) readWebhook(root *node, key string, at *node, d dialect) error {
 	item, err := r.followObject(at)
 	if err != nil {
 		return err
@@ -77,10 +77,10 @@ func (r *reader) readWebhook(key string, at *node, d dialect) error {
 	e := &entry{at: at, key: key, keyFrom: "webhook key", operationID: operation.get("operationId").str(), dialect: d}
 	e.Description = cmp.Or(r.describe(operation.get("description"), operation.get("summary")), r.describe(item.get("description"), item.get("summary")))
 	e.Deprecated = operation.get("deprecated").isTrue()
-	e.internal = first(operation.get(extensionInternal), item.get(extensionInternal)).isTrue()
 	e.tags = operation.get("tags")
+	e.internal = r.isInternal(at, item.get(present[0]), operation.get("requestBody")) || r.inInternalPart(root, e.tags)
 	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
-	if e.FeatureFlags, err = r.featureFlags(operation); err != nil {
+	if e.FeatureFlags, err = r.featureFlags(append(r.chain(at), r.chain(item.get(present[0]))...), extensionFlags, "x-svix-feature-flag"); err != nil {
 		return err
 	}
 	if err := r.readRequestBody(e, operation); err != nil {
@@ -92,10 +92,35 @@ func (r *reader) readWebhook(key string, at *node, d dialect) error {
 	return r.addType(e)
 }
 
+// inInternalPart reports whether a type's whole document is marked, or one of its tags.
+func (r *reader) inInternalPart(doc, tags *node) bool {
+	if isInternal(doc) || isInternal(doc.get("info")) {
+		return true
+	}
+	if r.internalTags[doc] == nil {
+		r.internalTags[doc] = map[string]bool{}
+		for _, tag := range first(doc.get("tags"), doc.get("info", "tags")).all() {
+			r.internalTags[doc][tag.get("name").str()] = r.isInternal(tag)
+		}
+	}
+	for i := range min(tags.len(), maxAlternatives) {
+		tag := tags.members[i].value
+		if r.isInternal(tag) || r.internalTags[doc][first(tag.get("name"), tag).str()] {
+			return true
+		}
+	}
+	return false
+}
+
 // featureFlags refuses what it cannot read, because a type without its flags would be visible to all.
-func (r *reader) featureFlags(operation *node) (flags []string, err error) {
-	for _, key := range []string{extensionFlags, "x-svix-feature-flag"} {
-		value := operation.get(key)
+func (r *reader) featureFlags(objects []*node, keys ...string) (flags []string, err error) {
+	var values []*node
+	for _, n := range objects {
+		for _, key := range keys {
+			values = append(values, n.get(key))
+		}
+	}
+	for _, value := range values {
 		if value == nil || value.kind == kindNull {
 			continue
 		}
@@ -126,12 +151,14 @@ func (r *reader) readRequestBody(e *entry, operation *node) error {
 	content := body.get("content")
 	media := jsonMedia(content)
 	if operation.has(extensionType) {
+		e.edited = operation.get(extensionType, unmergedKey) != nil
 		media = first(operation.get(extensionType, unmergedKey), media, content.get(firstKey(content)))
 	}
 	if form := first(content.get("application/x-www-form-urlencoded"), content.get("multipart/form-data")); media == nil && form != nil {
 		r.warnf(form, "the body is a form, and its schema is read as that of JSON")
 		media = form
 	}
+	e.internal = e.internal || r.isInternal(media)
 	if media, err = r.followObject(media); err != nil {
 		return err
 	}
@@ -152,7 +179,9 @@ func (r *reader) readRequestBody(e *entry, operation *node) error {
 		if len(e.examples) == maxAlternatives {
 			break
 		}
-		e.examples = append(e.examples, member{name, r.exampleValue(example)})
+		if !r.isInternal(example) {
+			e.examples = append(e.examples, member{name, r.exampleValue(example)})
+		}
 	}
 	return nil
 }

@@ -112,8 +112,6 @@ func TestDataPath(t *testing.T) {
 			examples: {full: {value: {type: t, data: {a: 1}}}, bare: {value: {type: t}}}}`,
 		`{Envelope: {required: [type], properties: {type: {type: string}, data: {type: object}}}}`)
 	document = strings.ReplaceAll(document, "\t", "    ")
-	wantWarnings(t, mustRead(t, document, Options{}), "look like envelopes")
-
 	result := mustRead(t, document, Options{DataPath: new("data")})
 	wantValidation(t, result.Types[0].Schema, map[string]bool{`{"a":1}`: true, `{"a":1,"b":2}`: true, `{}`: false, `1`: false})
 	wantText(t, result.Types[0].Example, `{"a":1}`)

@@ -113,20 +113,21 @@ func (f *files) leavesDocument(schema *node) bool {
 type reader struct {
 	*files
 	options Options
-	types   []EventType
+	entries []*entry
 	sources map[string]string // the place of each name
 	spent   int               // bytes of the result
 
+	internalTags map[*node]map[string]bool // by document
+
 	withData    int // types whose body has the part that DataPath selects
 	withoutData int
-	enveloped   int // types whose whole body looks like an envelope
 }
 
 func newReader(o Options) (*reader, error) {
 	if err := checkNameFrom(o.NameFrom); err != nil {
 		return nil, err
 	}
-	return &reader{files: newFiles(), options: o, sources: map[string]string{}}, nil
+	return &reader{files: newFiles(), options: o, sources: map[string]string{}, internalTags: map[*node]map[string]bool{}}, nil
 }
 
 func isAPIDescription(root *node) bool {
@@ -150,18 +151,30 @@ func (r *reader) readDocument(doc *document, schemaName string) error {
 }
 
 func (r *reader) result(label string) (*Result, error) {
-	switch {
-	case len(r.types) == 0:
+	if len(r.entries) == 0 {
 		return nil, fmt.Errorf("%s describes no event types; they are read from OpenAPI's webhooks or x-webhooks, AsyncAPI's messages, and JSON Schemas", label)
-	case r.withData == 0 && r.withoutData > 0:
-		return nil, fmt.Errorf("%s: no body has a field at the data path %s", label, quote(r.types[0].DataPath))
-	case 2*r.enveloped > len(r.types):
-		r.warn(`the bodies look like envelopes with "type" and "data", and each whole body becomes an event's data; to use only "data", set --data-path /data`)
 	}
-	return &Result{Types: r.types, Warnings: r.warnings}, nil
+	r.checkNames()
+	result := &Result{}
+	var err error
+	if result.Disagreement, err = r.compareWithServer(); err != nil {
+		return nil, err
+	}
+	for _, e := range r.entries {
+		if err := r.complete(e); err != nil {
+			return nil, err
+		}
+		result.Types = append(result.Types, e.EventType)
+	}
+	if r.withData == 0 && r.withoutData > 0 {
+		return nil, fmt.Errorf("%s: no body has a field at the data path %s", label, quote(r.entries[0].DataPath))
+	}
+	result.Warnings = r.warnings
+	return result, nil
 }
 
-var storedFields = strings.Fields("name description full_description group tags deprecated archived schema example examples requires created_at updated_at")
+var storedFields = strings.Fields("name description full_description group tags deprecated archived schema example examples requires " +
+	"feature_flags schema_versions managed warnings created_at updated_at")
 
 // isStoredType recognizes an event type as the CLI prints it, or as /v1 does, which leaves out
 // "validate" if it is false.
@@ -204,11 +217,27 @@ func (r *reader) readStored(list *node) error {
 		if examples := t.get("examples"); examples.is(kindObject) {
 			e.examples = examples.members
 		}
+		e.SchemaVersions = rawMembers(t.get("schema_versions"))
+		var err error
+		if e.FeatureFlags, err = r.featureFlags([]*node{t}, "feature_flags"); err != nil {
+			return err
+		}
 		if err := r.addType(e); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func rawMembers(n *node) map[string]json.RawMessage {
+	if !n.is(kindObject) {
+		return nil
+	}
+	members := map[string]json.RawMessage{}
+	for key, value := range n.all() {
+		members[key] = value.json()
+	}
+	return members
 }
 
 // normalizePointer accepts "data" for "/data", and "/" for the whole body.
