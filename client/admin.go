@@ -88,6 +88,8 @@ type EventTypeLabels struct {
 	Archived     *bool                      `json:"archived,omitempty"`
 	FeatureFlags []string                   `json:"feature_flags,omitzero"`
 	Examples     map[string]json.RawMessage `json:"examples,omitzero"` // in addition to Example, by name
+
+	SchemaVersions map[string]json.RawMessage `json:"schema_versions,omitzero"` // of the Svix API, besides version 1, which is Schema
 }
 
 // EventTypes lists the catalogue.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+
+	"github.com/surehook/surehook"
 )
 
 // ImportedEventType is one entry of an import. A nil field keeps its stored value, and
@@ -32,6 +34,15 @@ type EventTypePlan struct {
 	Items             []PlannedEventType `json:"items"`
 	Breaking          bool               `json:"breaking"`
 	AffectedEndpoints int                `json:"affected_endpoints"` // by breaking changes
+
+	DefaultProfile *DefaultProfile `json:"default_profile,omitempty"` // nil from a server of version 1.0
+}
+
+// DefaultProfile says how the profile of new endpoints builds a request's body.
+type DefaultProfile struct {
+	Name          string                  `json:"name"`
+	Envelope      string                  `json:"envelope"`
+	BodyTimestamp *surehook.BodyTimestamp `json:"body_timestamp,omitempty"`
 }
 
 // PlannedEventType describes what an import does to one type.

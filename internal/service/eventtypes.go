@@ -104,6 +104,9 @@ func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
 	if len(a.Examples) > 0 {
 		v.Examples = a.Examples
 	}
+	if len(a.Schemas) > 0 {
+		v.SchemaVersions = a.Schemas
+	}
 	return v
 }
 
@@ -160,7 +163,19 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
-	return s.types.Import(ctx, &in, c.May(surehook.PermRead), s.auditor(c))
+	p, err := s.Profiles.Default(ctx)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.types.Import(ctx, &in, c.May(surehook.PermRead), s.auditor(c))
+	if err != nil {
+		return nil, err
+	}
+	plan.DefaultProfile = catalog.DefaultProfile{Name: p.Name, Envelope: string(cmp.Or(p.Envelope, surehook.EnvelopeStandard))}
+	if p.Definition != nil {
+		plan.DefaultProfile.BodyTimestamp = p.Definition.BodyTimestamp
+	}
+	return plan, nil
 }
 
 // auditor attributes changes of the catalog to the caller.
@@ -182,7 +197,7 @@ func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) 
 }
 
 func (s *Service) listEventTypes(ctx context.Context, c *Principal) (*EventTypeList, error) {
-	rows, err := s.types.All(ctx)
+	rows, err := s.visibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +213,7 @@ func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType
 	if err != nil {
 		return nil, 0, err
 	}
-	return current.Public, current.Version, nil
+	return current.Public(), current.Version, nil
 }
 
 // DescribeCatalog is ListEventTypes for a transport that writes the types as an API
@@ -238,10 +253,20 @@ func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) 
 	return s.types.Delete(ctx, in.Name, s.auditor(c))
 }
 
-// visibleTypes returns the types that the caller can read by name.
+// visibleTypes returns the types that the caller can read by name. Only the platform sees their private fields.
 func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
 	all, err := s.types.All(ctx)
-	return slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), err
+	if err != nil {
+		return nil, err
+	}
+	if c.IsPlatform() {
+		return all, nil
+	}
+	current, err := s.types.Current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return mapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), current.Redacted), nil
 }
 
 // seesType reports whether a type exists for the caller. Tenants see a flagged type only with one of its flags.

@@ -55,7 +55,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	var first *TestResult
 	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
 		if event.Data == nil {
-			if err := s.types.CheckGeneratedExample(ctx, event.Type); err != nil {
+			if event.Data, err = s.types.TestData(ctx, event.Type, c.IsPlatform()); err != nil {
 				return nil, err
 			}
 		}

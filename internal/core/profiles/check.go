@@ -33,7 +33,8 @@ var (
 	namePattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,63}$`)
 	prefixPattern = regexp.MustCompile(`^[!-~]{0,32}$`)
 
-	envelopes = []surehook.Envelope{surehook.EnvelopeStandard, surehook.EnvelopePayload, surehook.EnvelopeThin, surehook.EnvelopeCloudEvents, surehook.EnvelopePylota}
+	// Envelopes lists the envelopes that a custom profile can have.
+	Envelopes = []surehook.Envelope{surehook.EnvelopeStandard, surehook.EnvelopePayload, surehook.EnvelopeThin, surehook.EnvelopeCloudEvents, surehook.EnvelopePylota}
 )
 
 // NameRule describes ValidName in error messages.
@@ -56,7 +57,7 @@ func CheckName(name string) error {
 // Normalize validates a definition, and returns a copy with its defaults that shares no memory with it.
 func Normalize(given *surehook.ProfileDefinition) (*surehook.ProfileDefinition, error) {
 	d := withDefaults(given)
-	if !slices.Contains(envelopes, d.Envelope) {
+	if !slices.Contains(Envelopes, d.Envelope) {
 		return nil, surehook.Invalid("envelope", "must be standard, payload, thin, cloudevents or pylota")
 	}
 	if !prefixPattern.MatchString(d.SecretPrefix) {

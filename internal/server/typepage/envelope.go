@@ -27,6 +27,7 @@ type Member struct {
 	Name        string
 	Type        string // a JSON Schema type; empty for the data
 	Format      string
+	Constant    string // its value, if that is always the same string
 	Nullable    bool
 	Optional    bool
 	HasTypeName bool // its value is the event type's name
@@ -40,13 +41,21 @@ func (e Envelope) DataName() string { return cmp.Or(e.Data, "body") }
 
 // Body returns the envelope of the sender's requests, with the time field of a custom profile.
 func (s Sender) Body() Envelope {
-	e := envelopeOf(s.Profile.EnvelopeOf(s.endpoint()))
-	d := s.Profile.Definition
-	if d == nil || d.BodyTimestamp == nil {
+	var timestamp *surehook.BodyTimestamp
+	if d := s.Profile.Definition; d != nil {
+		timestamp = d.BodyTimestamp
+	}
+	return BodyOf(s.Profile.EnvelopeOf(s.endpoint()), timestamp)
+}
+
+// BodyOf describes an envelope. timestamp may be nil.
+func BodyOf(kind surehook.Envelope, timestamp *surehook.BodyTimestamp) Envelope {
+	e := envelopeOf(kind)
+	if timestamp == nil {
 		return e
 	}
-	value := profiles.Placeholder(d.BodyTimestamp.Value)
-	stamp := Member{Name: d.BodyTimestamp.Field, Type: "integer", Description: wire.Meaning(value)}
+	value := profiles.Placeholder(timestamp.Value)
+	stamp := Member{Name: timestamp.Field, Type: "integer", Description: wire.Meaning(value)}
 	if value == profiles.TimestampRFC3339 {
 		stamp.Type = "string"
 		stamp.Format = "date-time"
@@ -82,13 +91,13 @@ func envelopeOf(kind surehook.Envelope) Envelope {
 		return Envelope{Data: "data", OmitsData: true, Members: []Member{id("id"), typeName("type"), occurred("timestamp")}}
 	case surehook.EnvelopeCloudEvents:
 		return Envelope{Data: "data", Members: []Member{
-			{Name: "specversion", Type: "string", Description: "The version of CloudEvents: 1.0."},
+			{Name: "specversion", Type: "string", Constant: "1.0", Description: "The version of CloudEvents: 1.0."},
 			id("id"),
 			{Name: "source", Type: "string", Description: "Where the event came from."},
 			typeName("type"),
 			{Name: "subject", Type: "string", Optional: true, Description: "The resource that the event is about."},
 			occurred("time"),
-			{Name: "datacontenttype", Type: "string", Description: "The media type of the data."},
+			{Name: "datacontenttype", Type: "string", Constant: "application/json", Description: "The media type of the data."},
 			data}}
 	case surehook.EnvelopePayload:
 		return Envelope{}

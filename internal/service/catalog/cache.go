@@ -18,10 +18,12 @@ const maxSnapshotAge = 5 * time.Second
 type Snapshot struct {
 	Types      []*surehook.EventType // sorted by name
 	Restricted []*surehook.EventType // the types that require a permission
-	Public     []*surehook.EventType // the types that anyone may see, without a login
 	Version    uint64                // changes whenever the types do; has no meaning on another node
+	// Public returns the redacted types that anyone may see, without a login.
+	Public func() []*surehook.EventType
 
 	schemas    map[string]lazySchema // by name, for the types that validate their events
+	redactions map[string]lazyRedaction
 	loadedAt   time.Time
 	generation int64 // see surehook.Lease
 }
@@ -61,7 +63,7 @@ func (c *Catalog) Current(ctx context.Context) (*Snapshot, error) {
 		c.opt.Logger.Warn("cannot reload the event type catalog", "error", err)
 		types = s.Types
 	}
-	if !reflect.DeepEqual(types, c.last.Types) {
+	if c.last.Version == 0 || !reflect.DeepEqual(types, c.last.Types) {
 		c.last = c.index(types)
 	}
 	s = new(c.last)
@@ -73,13 +75,11 @@ func (c *Catalog) Current(ctx context.Context) (*Snapshot, error) {
 
 // index builds the successor of c.last.
 func (c *Catalog) index(types []*surehook.EventType) Snapshot {
-	s := Snapshot{Types: types, Version: c.last.Version + 1, schemas: make(map[string]lazySchema)}
+	s := Snapshot{Types: types, Version: c.last.Version + 1, schemas: make(map[string]lazySchema), redactions: indexRedactions(types, c.last.redactions)}
+	s.Public = sync.OnceValue(s.publicTypes)
 	for _, t := range types {
 		if t.Requires != "" {
 			s.Restricted = append(s.Restricted, t)
-		}
-		if isPublic(t) {
-			s.Public = append(s.Public, t)
 		}
 		if !t.Validate {
 			continue

@@ -84,8 +84,8 @@ func TestThePublicTypesExcludeHiddenOnes(t *testing.T) {
 	must(t, err)
 	s, err := c.Current(t.Context())
 	must(t, err)
-	if len(s.Types) != 4 || len(s.Public) != 1 || s.Public[0].Name != "order.paid" {
-		t.Errorf("of %d types, these are public: %v", len(s.Types), s.Public)
+	if len(s.Types) != 4 || len(s.Public()) != 1 || s.Public()[0].Name != "order.paid" {
+		t.Errorf("of %d types, these are public: %v", len(s.Types), s.Public())
 	}
 }
 

@@ -52,25 +52,33 @@ func checkData(ctx context.Context, schema *validator.Schema, data []byte, budge
 	return refusal(violations)
 }
 
-// CheckGeneratedExample returns an InvalidRequest error if a type has no stored example, and
-// its schema rejects the generated one.
-func (c *Catalog) CheckGeneratedExample(ctx context.Context, eventType string) error {
+// TestData returns the data of a test event that has none, or nil if the engine should take the
+// type's example. Only the platform gets private fields. It returns an InvalidRequest error if
+// the type has no stored example, and its schema rejects the generated one.
+func (c *Catalog) TestData(ctx context.Context, eventType string, forPlatform bool) ([]byte, error) {
 	s, err := c.Current(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	t := Find(s.Types, eventType)
-	if t == nil {
-		return nil
+	stored := Find(s.Types, eventType)
+	if stored == nil {
+		return nil, nil
+	}
+	t := stored
+	if !forPlatform {
+		t = s.Redacted(stored)
 	}
 	example, generated := outline.Example(t)
-	if !generated {
-		return nil
+	if generated && len(ExampleWarnings(ctx, &surehook.EventType{Schema: t.Schema, Example: example})) > 0 {
+		return nil, surehook.Invalid("data", "is required, because this event type has no example and a valid one cannot be generated from its schema")
 	}
-	if len(ExampleWarnings(ctx, &surehook.EventType{Schema: t.Schema, Example: example})) > 0 {
-		return surehook.Invalid("data", "is required, because this event type has no example and a valid one cannot be generated from its schema")
+	switch {
+	case bytes.Equal(t.Schema, stored.Schema):
+		return nil, nil
+	case example == nil:
+		return []byte("{}"), nil
 	}
-	return nil
+	return example, nil
 }
 
 // ExampleWarnings reports the examples that their type's schema rejects, whether or not the

@@ -8,8 +8,11 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/rawjson"
 )
 
 const (
@@ -17,7 +20,11 @@ const (
 	maxExampleBytes   = 1 << 20
 	maxNamedExamples  = 20
 	maxExampleNameLen = 256
+	maxVersionsBytes  = 256 << 10
 )
+
+// PrimaryVersion is the version of a Svix type's schemas that the catalog shows and validates with.
+const PrimaryVersion = "1"
 
 // EventTypeLabels are the fields of an event type that keep their stored value when omitted,
 // because the Svix API and earlier clients do not know all of them.
@@ -28,6 +35,8 @@ type EventTypeLabels struct {
 	Archived     *bool                      `json:"archived,omitempty" doc:"Whether the type is hidden from tenants and the public catalog. Kept if omitted."`
 	FeatureFlags []string                   `json:"feature_flags,omitzero" required:"false" maxItems:"100" minLength:"1" maxLength:"256" doc:"Shows the type only to Svix app tokens with one of these flags. Kept if omitted."`
 	Examples     map[string]json.RawMessage `json:"examples,omitzero" required:"false" doc:"Up to 20 further examples of the event data, by name. Kept if omitted."`
+
+	SchemaVersions map[string]json.RawMessage `json:"schema_versions,omitzero" required:"false" doc:"Further versions of the schema, which the Svix API shows. Version 1 is schema. Kept if omitted."`
 }
 
 // ApplyTo returns the stored attributes with the given labels.
@@ -43,6 +52,9 @@ func (l *EventTypeLabels) ApplyTo(a surehook.EventTypeAttributes) *surehook.Even
 	}
 	if l.Examples != nil {
 		a.Examples = l.Examples
+	}
+	if l.SchemaVersions != nil {
+		a.Schemas = l.SchemaVersions
 	}
 	return &a
 }
@@ -106,6 +118,12 @@ func (c *Catalog) checkType(t *surehook.EventType) error {
 	if len(t.Example) > maxExampleBytes {
 		return surehook.Invalid("example", fmt.Sprintf("must be at most %d bytes", maxExampleBytes))
 	}
+	if _, ok := AttributesOf(t).Schemas[PrimaryVersion]; ok {
+		return surehook.Invalid("schema_versions", "must not have version 1, which is the field schema")
+	}
+	if err := CheckVersions("schema_versions", AttributesOf(t).Schemas); err != nil {
+		return err
+	}
 	examples := AttributesOf(t).Examples
 	if len(examples) > maxNamedExamples {
 		return surehook.Invalid("examples", fmt.Sprintf("must have at most %d entries", maxNamedExamples))
@@ -116,6 +134,23 @@ func (c *Catalog) checkType(t *surehook.EventType) error {
 		}
 		if len(example) > maxExampleBytes {
 			return surehook.Invalid("examples", fmt.Sprintf("must each be at most %d bytes", maxExampleBytes))
+		}
+	}
+	return nil
+}
+
+// CheckVersions checks the form and the size of a Svix type's schemas, which need not compile.
+func CheckVersions(field string, versions map[string]json.RawMessage) error {
+	size := 0
+	for version, schema := range versions {
+		size += len(version) + len(schema)
+		if size > maxVersionsBytes {
+			return surehook.Invalid(field, fmt.Sprintf("must total at most %d bytes", maxVersionsBytes))
+		}
+		parsed := gjson.ParseBytes(schema)
+		isSchema := parsed.IsObject() || parsed.IsBool()
+		if !isSchema || rawjson.ExceedsDepth(schema, 100) {
+			return surehook.Invalid(field, "must map each version to a JSON Schema of at most 100 levels")
 		}
 	}
 	return nil

@@ -48,6 +48,15 @@ type EventTypePlan struct {
 	Items     []PlannedEventType `json:"items" doc:"The listed types in order, followed by the removed ones."`
 	Breaking  bool               `json:"breaking" doc:"Whether a change can break a receiver."`
 	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints that subscribe to a type with a breaking change."`
+
+	DefaultProfile DefaultProfile `json:"default_profile" doc:"The profile of new endpoints, which decides the body around the types' data."`
+}
+
+// DefaultProfile says how the default profile builds a request's body.
+type DefaultProfile struct {
+	Name          string                  `json:"name" doc:"The profile's name."`
+	Envelope      string                  `json:"envelope" doc:"The format of the body, such as standard or payload."`
+	BodyTimestamp *surehook.BodyTimestamp `json:"body_timestamp,omitempty" doc:"A top-level field of the body that gets each attempt's time."`
 }
 
 // PlannedEventType describes what an import does to one type.
@@ -217,6 +226,7 @@ func changedTypeFields(before, after *surehook.EventType) []string {
 		{"example", sameJSON(before.Example, after.Example)},
 		{"examples", maps.EqualFunc(a.Examples, b.Examples, sameJSON)},
 		{"schema", sameJSON(before.Schema, after.Schema)},
+		{"schema_versions", maps.EqualFunc(a.Schemas, b.Schemas, sameJSON)},
 		{"validate", before.Validate == after.Validate},
 		{"requires", before.Requires == after.Requires},
 		{"group", a.Group == b.Group},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"strconv"
 
@@ -12,19 +11,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/rawjson"
 	"github.com/surehook/surehook/internal/core/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-const (
-	// primaryVersion is the schema version that the catalog shows and validates with.
-	primaryVersion = "1"
-	maxSchemaBytes = 256 << 10
-	pingType       = "svix.ping"
-)
+const pingType = "svix.ping"
 
 // VersionedEventType is a catalog entry with its attributes and all versions of its schema.
 type VersionedEventType struct {
@@ -36,7 +29,7 @@ type VersionedEventType struct {
 func viewVersioned(t *surehook.EventType) VersionedEventType {
 	v := VersionedEventType{t.Name, t.Description, service.Timestamp(t.CreatedAt), service.Timestamp(t.UpdatedAt), catalog.AttributesOf(t)}
 	if len(t.Schema) > 0 {
-		v.Schemas = map[string]json.RawMessage{primaryVersion: t.Schema}
+		v.Schemas = map[string]json.RawMessage{catalog.PrimaryVersion: t.Schema}
 		maps.Copy(v.Schemas, catalog.AttributesOf(t).Schemas)
 	}
 	return v
@@ -136,20 +129,14 @@ func (in *EventTypeChange) apply(ctx context.Context, t *surehook.EventType) err
 }
 
 func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]json.RawMessage) error {
-	size := 0
-	for version, schema := range versions {
-		if size += len(version) + len(schema); size > maxSchemaBytes {
-			return surehook.Invalid("schemas", fmt.Sprintf("must total at most %d bytes", maxSchemaBytes))
-		}
-		if parsed := gjson.ParseBytes(schema); !parsed.IsObject() && !parsed.IsBool() || rawjson.ExceedsDepth(schema, 100) {
-			return surehook.Invalid("schemas", "must map each version to a JSON Schema of at most 100 levels")
-		}
+	if err := catalog.CheckVersions("schemas", versions); err != nil {
+		return err
 	}
-	if example := schemaExample(versions[primaryVersion], 0); example != nil || schemaExample(t.Schema, 0) != nil {
+	if example := schemaExample(versions[catalog.PrimaryVersion], 0); example != nil || schemaExample(t.Schema, 0) != nil {
 		t.Example = example
 	}
-	t.Schema, t.Attributes.Schemas = versions[primaryVersion], maps.Clone(versions)
-	delete(t.Attributes.Schemas, primaryVersion)
+	t.Schema, t.Attributes.Schemas = versions[catalog.PrimaryVersion], maps.Clone(versions)
+	delete(t.Attributes.Schemas, catalog.PrimaryVersion)
 	if len(versions) > 0 && len(t.Attributes.Schemas) == 0 {
 		t.Attributes.Schemas = nil // an empty map stands for schemas: {}
 	}
@@ -188,11 +175,11 @@ func (s *Service) checkRegistered(ctx context.Context, field string, names []str
 }
 
 // exampleOf returns one of an event type's example payloads.
-func (s *Service) exampleOf(ctx context.Context, name string, index int) ([]byte, error) {
+func (s *Service) exampleOf(ctx context.Context, c *service.Principal, name string, index int) ([]byte, error) {
 	if name == pingType {
 		return []byte(`{"success":true}`), nil
 	}
-	all, err := s.shared.Catalog().All(ctx)
+	all, err := s.shared.VisibleTypes(ctx, c)
 	t := catalog.Find(all, name)
 	switch {
 	case err != nil:

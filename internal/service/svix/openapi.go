@@ -74,7 +74,8 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 // importedType replaces the fields that Svix's import replaces.
 func importedType(t *apidoc.EventType) catalog.ImportedEventType {
 	out := catalog.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
-	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples}
+	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples,
+		SchemaVersions: t.SchemaVersions}
 	if t.Requires != nil && *t.Requires != "" { // an outdated document must not lift a restriction
 		out.Requires = t.Requires
 	}

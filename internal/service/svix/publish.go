@@ -342,7 +342,7 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 	}
 	ev := s.blankMessage(in.EventType, nil)
 	if in.Payload == nil {
-		ev.Data, err = s.exampleOf(ctx, in.EventType, in.Index)
+		ev.Data, err = s.exampleOf(ctx, c, in.EventType, in.Index)
 	} else {
 		ev.Data = *in.Payload
 		err = cmp.Or(checkObject(ev.Data), s.shared.CheckData(ctx, c, ev.Type, ev.Data))

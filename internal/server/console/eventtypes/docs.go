@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -37,6 +38,15 @@ func typePageOf(t display.EventType) typepage.Type {
 		documented.Badges = append(documented.Badges, "archived")
 	}
 	return documented
+}
+
+// asSent leaves out the fields that are never sent. The platform's form still shows them.
+func asSent(t typepage.Type) typepage.Type {
+	r := apidoc.RedactWriteOnly(t.Schema)
+	t.Schema = r.Schema
+	t.Example = r.Example(t.Example)
+	t.Examples = r.Examples(t.Examples)
+	return t
 }
 
 func sendDownload(w http.ResponseWriter, page typepage.Page) error {

@@ -77,7 +77,7 @@ func showType(v *session.Visit, status int, problems map[string]string) error {
 	if err != nil {
 		return err
 	}
-	page := typepage.Page{Type: typePageOf(t), Sender: sender, Query: typepage.ParseQuery(query),
+	page := typepage.Page{Type: asSent(typePageOf(t)), Sender: sender, Query: typepage.ParseQuery(query),
 		Address: v.LinkBase(v.R) + "/event-types/" + format.Segment(t.Name) + formats.query()}
 	if page.Query.Download != "" {
 		return sendDownload(v.W, page)
