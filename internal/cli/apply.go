@@ -38,7 +38,11 @@ change can break receivers and --allow-breaking is not set.`,
 		if prune && !yes && !dryRun {
 			return usage("--prune cannot be undone; review it with --dry-run, and add --yes to confirm")
 		}
-		file, err := applyfile.Read(path, c.env.lookup)
+		documents := applyfile.NewDocuments(ctx, api)
+		file, err := applyfile.Read(path, c.env.lookup, documents)
+		if documents.Err != nil {
+			return documents.Err
+		}
 		if err != nil {
 			return fail(exitUsage, nothingChanged, "%w", err)
 		}

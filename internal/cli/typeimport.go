@@ -32,8 +32,9 @@ func (c *cmd) typeImportCmd() *cobra.Command {
 JSON or YAML. The import changes all types or none, and removes nothing. A type keeps
 the fields that the document does not have.
 
-A schema describes the data that you publish. By default, that is the whole body in
-the document. If the document describes an envelope, select its data with --data-path.
+A schema describes the data that you publish. If the document has the envelope of the
+server's default profile, that is the data inside it, and otherwise the whole body. If
+receivers would not get the documented body, a warning says what to set.
 
 The exit code is 7 if a change can break receivers and --allow-breaking is not set.`,
 		Example: `  surehook event-types import openapi.yaml --dry-run
@@ -46,15 +47,19 @@ The exit code is 7 if a change can break receivers and --allow-breaking is not s
 	f.BoolVar(&in.allowBreaking, "allow-breaking", false, "make changes that can break receivers")
 	f.StringVar(&in.options.Root, "root", "", "directory below which references may be read (default: DIR, or the directory of FILE)")
 	f.StringVar(&in.options.Prefix, "prefix", "", "text to put before every name, such as billing.")
-	f.StringVar(&dataPath, "data-path", "", "JSON pointer of the event's data in the documented body, such as /data")
-	f.StringVar(&in.options.NameFrom, "name-from", "", "source of the names: key, operationId, channel, title, or the JSON pointer of a constant in the body")
+	f.StringVar(&dataPath, "data-path", "", "JSON pointer of the event's data in the documented body, such as /data, or / for the whole body")
+	f.StringVar(&in.options.NameFrom, "name-from", "", "source of the names: key, operationId, channel, title, or the JSON pointer of a const or enum in the body")
 	f.StringArrayVar(&in.options.Include, "include", nil, "pattern for the files in DIR that describe event types; may be repeated")
 	f.BoolVar(&in.options.Received, "received", false, "also import the AsyncAPI messages that the application only receives")
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		if f.Changed("data-path") {
 			in.options.DataPath = &dataPath
 		}
-		document, err := apidoc.ReadPath(args[0], in.options)
+		documents := applyfile.NewDocuments(ctx, api)
+		document, err := documents.Read(args[0], in.options)
+		if documents.Err != nil {
+			return documents.Err
+		}
 		if err != nil {
 			return fail(exitUsage, nothingChanged, "%w", err)
 		}

@@ -37,11 +37,13 @@ type reader struct {
 	secrets  yamlfile.Secrets
 	file     File
 	indirect []string // the fields that have an _env and a _file form
+
+	documents *Documents
 }
 
 // Read reads a file, and the files and variables that it names. Paths are relative to the
 // file. The error lists every problem with its line, and quotes no values.
-func Read(path string, lookupEnv func(string) (string, bool)) (*File, error) {
+func Read(path string, lookupEnv func(string) (string, bool), documents *Documents) (*File, error) {
 	text, err := yamlfile.ReadFile(path, maxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
@@ -50,17 +52,18 @@ func Read(path string, lookupEnv func(string) (string, bool)) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{path: path, indirect: indirectFields}
+	r := &reader{path: path, indirect: indirectFields, documents: documents}
 	r.secrets = yamlfile.Secrets{Env: lookupEnv, ReadFile: func(name string) ([]byte, error) {
 		return yamlfile.ReadFile(r.resolve(name), maxSecretBytes)
 	}}
 	section := root.Fields("event_types", "profiles", "endpoints")
 	refuseNulls(root, "write [] for no entries, or remove the section")
-	if types := section("event_types"); types.Given() {
-		r.readTypes(types)
-	}
 	if profiles := section("profiles"); profiles.Given() {
 		r.readProfiles(profiles)
+		documents.expect(r.file.Profiles)
+	}
+	if types := section("event_types"); types.Given() {
+		r.readTypes(types)
 	}
 	if endpoints := section("endpoints"); endpoints.Given() {
 		r.readEndpoints(endpoints)

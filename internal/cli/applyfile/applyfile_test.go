@@ -72,7 +72,7 @@ func TestAnExportReadsBackUnchanged(t *testing.T) {
 	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	file, err := applyfile.Read(path, os.LookupEnv)
+	file, err := applyfile.Read(path, os.LookupEnv, new(applyfile.Documents))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 var (
 	// settingFields apply to an inline type, or to every type of an import.
 	settingFields = []string{"validate", "requires", "group", "tags", "deprecated", "archived", "feature_flags"}
-	inlineFields  = slices.Concat([]string{"name", "description", "schema", "schema_file", "example", "examples"}, settingFields)
+	inlineFields  = slices.Concat([]string{"name", "description", "schema", "schema_file", "schema_versions", "example", "examples"}, settingFields)
 	importFields  = slices.Concat([]string{"import", "root", "prefix", "data_path", "name_from", "include", "received"}, settingFields)
 
 	jsonNull = json.RawMessage("null")
@@ -25,6 +25,7 @@ var (
 // A document can restrict or archive a type, but an outdated one must not undo that.
 func FromDocument(t *apidoc.EventType) client.ImportedEventType {
 	out := client.ImportedEventType{Name: t.Name, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
+	out.SchemaVersions = t.SchemaVersions
 	if t.Description != "" {
 		out.Description = &t.Description
 	}
@@ -110,7 +111,7 @@ func (r *reader) readImport(entry yamlfile.Value) {
 	}
 	var settings client.ImportedEventType
 	readSettings(entry, get, &settings)
-	document, err := apidoc.ReadPath(r.resolve(path), options)
+	document, err := r.documents.Read(r.resolve(path), options)
 	if err != nil {
 		get("import").Fault("%s", err)
 		return
@@ -147,10 +148,10 @@ func (r *reader) readContent(get func(string) yamlfile.Value, t *client.Imported
 		t.Example = example.JSON()
 	}
 	if examples := get("examples"); examples.Mapping() {
-		t.Examples = map[string]json.RawMessage{}
-		for name, example := range examples.Pairs() {
-			t.Examples[name.Value] = examples.Field(name.Value, example).JSON()
-		}
+		t.Examples = jsonMembers(examples)
+	}
+	if versions := get("schema_versions"); versions.Mapping() {
+		t.SchemaVersions = jsonMembers(versions)
 	}
 	schema, file := get("schema"), get("schema_file")
 	switch {
@@ -164,6 +165,14 @@ func (r *reader) readContent(get func(string) yamlfile.Value, t *client.Imported
 			file.Fault("%s", err)
 		}
 	}
+}
+
+func jsonMembers(mapping yamlfile.Value) map[string]json.RawMessage {
+	members := map[string]json.RawMessage{}
+	for name, value := range mapping.Pairs() {
+		members[name.Value] = mapping.Field(name.Value, value).JSON()
+	}
+	return members
 }
 
 // readSchema also accepts a string of JSON, which is much cheaper to parse than as much YAML.
@@ -213,6 +222,7 @@ func texts(list yamlfile.Value) []string {
 }
 
 // clearOmitted makes the server match the file. The API keeps the fields that a request omits.
+// The schema versions stay, because the files of version 1.0 cannot list them.
 func clearOmitted(t *client.ImportedEventType) {
 	t.Description = cmp.Or(t.Description, new(""))
 	t.Requires = cmp.Or(t.Requires, new(""))
