@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -53,6 +54,7 @@ type PublishBatchRequest struct {
 }
 
 // PublishBatch accepts or rejects each event separately, and returns a receipt for each.
+// If load prevents the validation of an event, it stores none.
 func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
 	n := len(in.Events)
 	if err := cmp.Or(s.Admit(c, operation.PublishEvents), CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
@@ -66,6 +68,8 @@ func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatc
 		}
 		if receipts[i].Err = s.prepare(ctx, c, &ev, in.IdempotencyKey, i); receipts[i].Err == nil {
 			good, where, ids = append(good, ev), append(where, i), append(ids, ev.ID)
+		} else if errors.Is(receipts[i].Err, validator.ErrBusy) { // clients retry a 503, but not an entry of a 202
+			return nil, receipts[i].Err
 		}
 	}
 	if len(good) == 0 {

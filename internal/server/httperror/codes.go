@@ -72,7 +72,7 @@ var Codes = []Code{
 		"The server failed unexpectedly.",
 		"Search the server log for `request_id`."},
 	{surehook.Unavailable, http.StatusServiceUnavailable,
-		"The database is unavailable or overloaded. The request may have taken effect.",
+		"The database is unavailable or overloaded, or the server is too busy to validate an event. The request may have taken effect.",
 		"Retry with the same `Idempotency-Key`, or with the event IDs in `details.ids`."},
 	{surehook.Stopping, http.StatusServiceUnavailable,
 		"The server is shutting down.",

@@ -18,6 +18,7 @@ import (
 
 // CheckData returns an InvalidRequest error if the type validates its events and its schema
 // rejects data. Numbers are compared exactly. The events of one request share a budget.
+// If load prevents a verdict, the error is Unavailable and wraps validator.ErrBusy.
 func (c *Catalog) CheckData(ctx context.Context, eventType string, data []byte, budget *validator.Budget) error {
 	s, err := c.Current(ctx)
 	if err != nil {
@@ -46,6 +47,8 @@ func checkData(ctx context.Context, schema *validator.Schema, data []byte, budge
 		return surehook.Invalid("data", "must be one JSON value")
 	case errors.Is(err, validator.ErrTooCostly):
 		return surehook.Invalid("data", "exceeds the work limit of schema validation: send less data in one request, or simplify the event type's schema")
+	case errors.Is(err, validator.ErrBusy):
+		return surehook.Errorf(surehook.Unavailable, "the server is too busy to validate the event, and has stored nothing; try again").WithCause(err)
 	case err != nil:
 		return err
 	}
@@ -94,12 +97,14 @@ func ExampleWarnings(ctx context.Context, t *surehook.EventType) []string {
 	}
 	var warnings []string
 	var budget validator.Budget
+	busy := false
 	check := func(label string, example []byte) {
-		if len(example) == 0 || hugeNumber(example) {
+		if busy || len(example) == 0 || hugeNumber(example) {
 			return
 		}
 		violations, err := schema.Validate(ctx, example, &budget)
 		if err != nil {
+			busy = errors.Is(err, validator.ErrBusy) // each further example could wait as long
 			return
 		}
 		if refused, ok := errors.AsType[*surehook.Error](refusal(violations)); ok {

@@ -220,7 +220,7 @@ func (c *Catalog) validateEvents(ctx context.Context, schemaText []byte, events 
 			continue
 		}
 		refused, ok := errors.AsType[*surehook.Error](err)
-		if !ok {
+		if !ok || refused.Code == surehook.Unavailable {
 			return nil, err
 		}
 		recent.Refused++

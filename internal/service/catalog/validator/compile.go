@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -31,7 +33,9 @@ type Schema struct {
 	doc      any
 	patterns patterns
 	idle     chan *evaluator
-	unbuilt  chan struct{} // a token for each evaluator that may still be compiled
+	clock    func() time.Duration // threadTime, except in tests
+
+	small, large, slow lane
 }
 
 type noRemote struct{}
@@ -56,10 +60,10 @@ func CompileNew(ctx context.Context, doc any) (*Schema, error) {
 	if err := new(schemaSize).add(doc, 0, 0, false); err != nil {
 		return nil, err
 	}
-	if err := largeQueue.Acquire(ctx, largeMemory); err != nil {
+	if err := largeQueue.memory.Acquire(ctx, largeMemory); err != nil {
 		return nil, err
 	}
-	defer largeQueue.Release(largeMemory)
+	defer largeQueue.memory.Release(largeMemory)
 	return compile(doc, true)
 }
 
@@ -68,7 +72,7 @@ func CompileNew(ctx context.Context, doc any) (*Schema, error) {
 func Compile(doc any) (*Schema, error) { return compile(doc, false) }
 
 func compile(doc any, limited bool) (*Schema, error) {
-	s := &Schema{doc: doc, patterns: patterns{limited: limited}}
+	s := &Schema{doc: doc, patterns: patterns{limited: limited}, clock: threadTime}
 	e, err := s.newEvaluator()
 	if s.patterns.exceeded != nil {
 		return nil, s.patterns.exceeded
@@ -76,31 +80,9 @@ func compile(doc any, limited bool) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	copies := min(max(8000/e.nodes, 2), 2*concurrency) // a node takes about 1.5 KB
-	s.idle, s.unbuilt = make(chan *evaluator, copies), make(chan struct{}, copies)
+	s.openLanes(max(min(8000/e.nodes, runtime.GOMAXPROCS(0), concurrency), 2)) // a node takes about 1.5 KB in each evaluator
 	s.idle <- e
-	for range copies - 1 {
-		s.unbuilt <- struct{}{}
-	}
 	return s, nil
-}
-
-// acquire takes an evaluator. Extensions get no per-call state from the library, so
-// each concurrent validation needs its own compiled copy.
-func (s *Schema) acquire(ctx context.Context) (*evaluator, error) {
-	select {
-	case e := <-s.idle:
-		return e, nil
-	default:
-	}
-	select {
-	case e := <-s.idle:
-		return e, nil
-	case <-s.unbuilt:
-		return s.newEvaluator()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 }
 
 func (s *Schema) newEvaluator() (*evaluator, error) {
@@ -111,7 +93,7 @@ func (s *Schema) newEvaluator() (*evaluator, error) {
 	registerFormats(c)
 	c.UseRegexpEngine(func(expr string) (jsonschema.Regexp, error) {
 		re, err := s.patterns.compile(expr)
-		return &pattern{re, &e.run}, err
+		return &pattern{program: re, run: &e.run}, err
 	})
 	err := c.AddResource(name, s.doc)
 	if err != nil {

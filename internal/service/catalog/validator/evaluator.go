@@ -36,7 +36,11 @@ type evaluator struct {
 // run is the state of one validation.
 type run struct {
 	ctx          context.Context
-	steps        int           // remaining
+	steps        int  // remaining
+	nextCheck    int  // the value of steps at which to read the stopwatch
+	quick        bool // this is the first attempt
+	watch        stopwatch
+	allowance    time.Duration // for the whole attempt
 	deep         bool          // holds deepQueue
 	matching     time.Duration // spent on patterns and long strings
 	backtracking time.Duration // remaining
@@ -62,38 +66,69 @@ type resultKey struct {
 }
 
 // aborted is the panic that ends a validation, as the library cannot be cancelled.
-type aborted struct{}
+type aborted struct{ err error }
 
 func (r *run) require(ok bool) {
 	if !ok {
-		panic(aborted{})
+		panic(aborted{ErrTooCostly})
 	}
+}
+
+// interrupt ends the attempt. A first attempt is repeated in the slow queue, and the second fails with err.
+func (r *run) interrupt(err error) {
+	if r.quick {
+		err = errSlow
+	}
+	panic(aborted{err})
 }
 
 func (r *run) spend(steps int) {
 	r.steps -= steps
-	r.require(r.steps >= 0 && r.ctx.Err() == nil)
+	r.require(r.steps >= 0)
+	if r.steps <= r.nextCheck {
+		r.nextCheck = r.steps - stepsPerCheck
+		r.checkTime()
+	}
+}
+
+// checkTime ends an attempt that is canceled or out of time. It returns the time since the previous check.
+func (r *run) checkTime() time.Duration {
+	if err := r.ctx.Err(); err != nil {
+		panic(aborted{err})
+	}
+	spent := r.watch.lap()
+	if r.watch.exceeds(r.allowance) {
+		r.interrupt(ErrTooCostly)
+	}
+	return spent
 }
 
 // evaluate decides first, and collects violations in a second pass if doc is invalid.
 func (e *evaluator) evaluate(doc any) (violations []Violation, err error) {
 	defer func() {
-		if p := recover(); p != nil && p != (aborted{}) {
+		p := recover()
+		if stop, ok := p.(aborted); ok {
+			err = stop.err
+		} else if p != nil {
 			panic(p)
-		} else if p != nil && !e.explaining {
-			err = ErrTooCostly
+		}
+		if errors.Is(err, errSlow) {
+			return
 		}
 		if e.explaining && len(violations) == 0 {
 			violations = []Violation{{}}
+			err = nil
 		}
 	}()
-	if invalid := e.negated.Validate(doc) == nil; invalid {
-		e.explaining = true
-		maps.DeleteFunc(e.results, func(_ resultKey, valid bool) bool { return !valid })
-		if tree, ok := errors.AsType[*jsonschema.ValidationError](e.root.Validate(doc)); ok {
-			violations = appendViolations(nil, tree)
+	e.watch.measure(func() {
+		if invalid := e.negated.Validate(doc) == nil; invalid {
+			e.explaining = true
+			maps.DeleteFunc(e.results, func(_ resultKey, valid bool) bool { return !valid })
+			if tree, ok := errors.AsType[*jsonschema.ValidationError](e.root.Validate(doc)); ok {
+				violations = appendViolations(nil, tree)
+			}
 		}
-	}
+	})
 	return violations, nil
 }
 
@@ -182,18 +217,34 @@ func (g *guard) Validate(ctx *jsonschema.ValidatorContext, v any) {
 // which would triple the memory of a deep validation.
 func (g *guard) applyOnNewStack(ctx *jsonschema.ValidatorContext, v any) (err error) {
 	if !g.deep {
-		g.require(deepQueue.Acquire(g.ctx, 1) == nil)
-		g.deep = true
+		g.enterDeepQueue()
 	}
+	g.checkTime()
 	done := make(chan any)
-	go func() {
+	go g.watch.measure(func() {
 		defer func() { done <- recover() }()
 		err = ctx.Validate(g.keywords, v, nil)
-	}()
+		g.checkTime()
+	})
 	if p := <-done; p != nil {
 		panic(p)
 	}
+	g.watch.resume()
 	return err
+}
+
+// enterDeepQueue never waits in a first attempt, because the holder may be slow.
+func (r *run) enterDeepQueue() {
+	if r.quick {
+		r.deep = deepQueue.TryAcquire(1)
+	} else {
+		ctx, cancel := context.WithTimeout(r.ctx, maxSlowWait)
+		defer cancel()
+		r.deep = deepQueue.Acquire(ctx, 1) == nil
+	}
+	if !r.deep {
+		r.interrupt(ErrBusy)
+	}
 }
 
 // enter makes the guard's subschema the current frame and charges for it.

@@ -22,7 +22,8 @@ const (
 	smallPatternSize = 1000 // matches a short string in a few milliseconds at worst
 )
 
-// matchTimeLimit applies per document. The cost of a match cannot be told in advance.
+// matchTimeLimit is processor time, like the limits below, and applies per document.
+// The cost of a match cannot be told in advance.
 const matchTimeLimit = 3 * time.Second
 
 // Limits of the patterns that need backtracking, whose time can be exponential.
@@ -34,7 +35,15 @@ const (
 
 	requestBacktracking = 3 * time.Second  // shared by the documents of one request
 	backtrackingPerByte = time.Microsecond // added for each document; ordinary patterns need a twentieth
+
+	timeoutPrecision = 4 * time.Millisecond // regexp2's default is far longer than a first attempt
 )
+
+var setTimeoutPrecision = sync.OnceFunc(func() { regexp2.SetTimeoutCheckPeriod(timeoutPrecision) })
+
+// timeoutFactors are the timeouts of the tries of one match, relative to its limit. regexp2 measures
+// elapsed time, so a busy machine needs a longer timeout to give the match its processor time.
+var timeoutFactors = []float64{1.25, 3, 8}
 
 var (
 	errPatternSize  = fmt.Errorf("%w: its patterns are too large when their repetitions are expanded", ErrSchemaLimit)
@@ -42,12 +51,12 @@ var (
 		ErrSchemaLimit, maxBacktrackingPatterns, maxBacktrackingLength)
 )
 
-// program is a compiled pattern. One of its engines is set.
+// program is a compiled pattern. Without linear, it needs backtracking.
 type program struct {
 	source       string
 	size         int
 	linear       *regexp.Regexp
-	backtracking *regexp2.Regexp
+	backtracking string // in regexp2's syntax
 }
 
 // patterns compiles each regular expression of a schema once.
@@ -120,12 +129,15 @@ func (p *patterns) buildBacktracking(expr, translated string) (*program, error) 
 	if p.backtracking > maxBacktrackingPatterns || len(expr) > maxBacktrackingLength {
 		return nil, errBacktracking
 	}
-	re, err := regexp2.Compile(translated, regexp2.ECMAScript|regexp2.Unicode, regexp2.OptionMaxBacktrackingStackSize(backtrackingSlots))
-	if err != nil {
+	if _, err := compileBacktracking(translated); err != nil {
 		return nil, err
 	}
-	re.MatchTimeout = backtrackingTimeout
-	return &program{source: expr, backtracking: re}, nil
+	return &program{source: expr, backtracking: translated}, nil
+}
+
+func compileBacktracking(translated string) (*regexp2.Regexp, error) {
+	setTimeoutPrecision()
+	return regexp2.Compile(translated, regexp2.ECMAScript|regexp2.Unicode, regexp2.OptionMaxBacktrackingStackSize(backtrackingSlots))
 }
 
 func parsedSize(expr string) int {
@@ -159,6 +171,7 @@ func (r *run) checkRegex(v any) error {
 type pattern struct {
 	*program
 	run *run
+	own *regexp2.Regexp // compiled for the first match; not shared, because it holds the timeout
 }
 
 // String implements jsonschema.Regexp.
@@ -167,41 +180,68 @@ func (p *pattern) String() string { return p.source }
 // MatchString implements jsonschema.Regexp.
 func (p *pattern) MatchString(s string) bool {
 	p.run.spend(1 + len(s)/16)
-	if p.backtracking != nil {
+	if p.linear == nil {
 		return p.backtrack(s)
 	}
 	if len(s) < 256 && p.size <= smallPatternSize {
 		return p.linear.MatchString(s)
 	}
-	p.run.require(p.run.matching < matchTimeLimit)
-	start := time.Now()
-	defer func() { p.run.matching += time.Since(start) }()
-	return p.linear.MatchReader(&interruptibleReader{text: strings.NewReader(s), run: p.run, start: start})
+	p.run.checkTime()
+	matched := p.linear.MatchReader(&interruptibleReader{text: strings.NewReader(s), run: p.run})
+	p.run.checkMatchTime()
+	return matched
+}
+
+func (r *run) checkMatchTime() {
+	r.matching += r.checkTime()
+	r.require(r.matching < matchTimeLimit)
 }
 
 // backtrack matches with regexp2. A match cannot be interrupted, so none starts once the time is used up.
 func (p *pattern) backtrack(s string) bool {
-	p.run.require(p.run.matching < matchTimeLimit && p.run.backtracking > 0)
-	start := time.Now()
-	matched, err := p.backtracking.MatchString(s)
-	elapsed := time.Since(start)
-	p.run.matching += elapsed
-	p.run.backtracking -= elapsed
-	p.run.require(err == nil) // out of time or stack
-	return matched
+	r := p.run
+	r.require(r.matching < matchTimeLimit && r.backtracking > 0)
+	if p.own == nil {
+		p.own, _ = compileBacktracking(p.backtracking) // it compiled with the schema
+		r.watch.resume()                               // that is not the document's cost
+	}
+	limit := min(backtrackingTimeout, r.allowance)
+	for _, factor := range timeoutFactors {
+		r.checkTime()
+		p.own.MatchTimeout = time.Duration(factor * float64(limit))
+		matched, err := p.own.MatchString(s)
+		spent := r.watch.lap()
+		timedOut := errors.Is(err, regexp2.ErrMatchTimeout)
+		if timedOut && spent < limit {
+			continue
+		}
+		r.matching += spent
+		r.backtracking -= spent
+		if timedOut {
+			r.interrupt(ErrTooCostly)
+		}
+		r.require(err == nil) // out of stack
+		return matched
+	}
+	r.interrupt(ErrBusy)
+	return false
 }
 
+const runesPerCheck = 64
+
 type interruptibleReader struct {
-	text  *strings.Reader
-	run   *run
-	start time.Time
-	runes int
+	text    *strings.Reader
+	run     *run
+	runes   int
+	checked time.Duration // by wallTime, which is cheaper to read than the stopwatch
 }
 
 // ReadRune implements io.RuneReader.
 func (r *interruptibleReader) ReadRune() (rune, int, error) {
-	if r.runes++; r.runes%64 == 0 {
-		r.run.require(r.run.matching+time.Since(r.start) < matchTimeLimit)
+	r.runes++
+	if r.runes%runesPerCheck == 0 && wallTime()-r.checked > time.Millisecond {
+		r.checked = wallTime()
+		r.run.checkMatchTime()
 	}
 	return r.text.ReadRune()
 }

@@ -160,6 +160,7 @@ func TestBacktrackingPatternsAreLimited(t *testing.T) {
 
 func TestExponentialMatchSpendsTheRequestBudget(t *testing.T) {
 	s := mustCompile(t, `{"items":`+patternSchema(`^(?!x)(a|a?a)+$`)+`}`)
+	s.clock = wallTime // as on an idle machine
 	budget := Budget{backtracked: requestBacktracking - backtrackingTimeout/2}
 	slow := array(quote(strings.Repeat("a", 100)+"!"), 100)
 	for _, data := range []string{slow, `["a"]`} {

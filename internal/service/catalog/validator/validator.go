@@ -3,6 +3,9 @@
 // The jsonschema library evaluates the keywords, but has no limits of its own. This
 // package wraps each compiled subschema in a library extension that counts work,
 // reuses results and discards surplus errors.
+//
+// Every document first gets a short attempt. If that is not enough, it starts again in a
+// queue for slow documents, so it never keeps a fast one waiting.
 package validator
 
 import (
@@ -12,7 +15,6 @@ import (
 	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
-	"golang.org/x/sync/semaphore"
 )
 
 // A step is roughly the work of applying one subschema to one value.
@@ -21,14 +23,27 @@ const (
 	largeSchemaSteps = 30_000_000 // the same, for work that is only proportional to schema size times document size
 	stepsPerByte     = 10         // added for each document
 
-	timeLimit = 30 * time.Second // per document, for work that steps underestimate
+	stepsPerCheck = 256 // between readings of the stopwatch
+)
+
+// Limits of one document, in processor time.
+const (
+	quickTime        = 10 * time.Millisecond // for the first attempt
+	quickTimePerByte = 250 * time.Nanosecond // added to it
+
+	timeLimit = 30 * time.Second // for work that steps underestimate
 )
 
 // Errors of Validate.
 var (
 	ErrTooCostly = errors.New("validation exceeds its work limit")
 	ErrNotJSON   = errors.New("not one JSON value")
+	// ErrBusy says nothing about the document, which may be valid.
+	ErrBusy = errors.New("validation did not get enough processor time")
 )
+
+// errSlow ends a first attempt without a verdict.
+var errSlow = errors.New("validation needs the slow queue")
 
 // Budget tracks the work of one request. The zero value is unspent.
 type Budget struct {
@@ -40,30 +55,6 @@ type Budget struct {
 type Violation struct {
 	Path    []string // in the document
 	Keyword string   // empty if unknown; for "required", Path ends with the missing name
-}
-
-// Validations wait for memory in two queues, so that small documents never wait
-// behind large ones.
-const (
-	concurrency = 8 // of each queue
-	smallMemory = 256 << 10
-	largeMemory = 32 << 20
-)
-
-var (
-	smallQueue = semaphore.NewWeighted(concurrency)
-	largeQueue = semaphore.NewWeighted(largeMemory)
-	deepQueue  = semaphore.NewWeighted(1) // for validations that need more than one stack
-)
-
-// admit waits until the decoded form of data fits into memory.
-func admit(ctx context.Context, data []byte) (release func(), err error) {
-	count := func(c byte) int { return bytes.Count(data, []byte{c}) }
-	queue, n := smallQueue, int64(1)
-	if estimate := 4*len(data) + 64*count(',') + 400*count('{') + 64*count('['); estimate > smallMemory {
-		queue, n = largeQueue, int64(min(max(estimate, largeMemory/concurrency), largeMemory))
-	}
-	return func() { queue.Release(n) }, queue.Acquire(ctx, n)
 }
 
 func countValues(v any) int {
@@ -83,40 +74,47 @@ func countValues(v any) int {
 
 // Validate returns up to 20 violations, or none if data is valid.
 func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]Violation, error) {
-	release, err := admit(ctx, data)
+	memory := estimateMemory(data)
+	first := &s.small
+	if memory > smallMemory {
+		first = &s.large
+	}
+	violations, err := s.attempt(ctx, first, memory, data, budget)
+	if errors.Is(err, errSlow) {
+		return s.attempt(ctx, &s.slow, memory, data, budget)
+	}
+	return violations, err
+}
+
+// attempt validates in one lane. It charges the budget only if it reaches a verdict.
+func (s *Schema) attempt(ctx context.Context, l *lane, memory int, data []byte, budget *Budget) ([]Violation, error) {
+	e, leave, err := s.enter(ctx, l, memory)
 	if err != nil {
 		return nil, err
 	}
-	defer release()
-	e, err := s.acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if e.deep {
-			deepQueue.Release(1)
-		}
-		e.run = run{}
-		s.idle <- e
-	}()
+	defer leave()
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
 	if err != nil {
 		return nil, ErrNotJSON
 	}
-	limited, cancel := context.WithTimeout(ctx, timeLimit)
-	defer cancel()
 	own := stepsPerByte * len(data)
 	proportional := min(e.cost*countValues(doc), largeSchemaSteps-budget.spent)
 	allowed := own + max(requestSteps-budget.spent, proportional, 0)
-	e.run = run{ctx: limited, steps: allowed}
+	e.run = run{ctx: ctx, steps: allowed, nextCheck: allowed - stepsPerCheck, watch: stopwatch{clock: s.clock, started: wallTime()}, allowance: timeLimit}
+	if l != &s.slow {
+		e.quick = true
+		e.allowance = quickTime + quickTimePerByte*time.Duration(len(data))
+	}
 	if budget.backtracked < requestBacktracking {
 		e.backtracking = requestBacktracking - budget.backtracked + backtrackingPerByte*time.Duration(len(data))
 	}
 	violations, err := e.evaluate(doc)
-	budget.backtracked = max(budget.backtracked, requestBacktracking-e.backtracking)
-	budget.spent += max(allowed-e.steps-own, 0)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
+	}
+	if err == nil || errors.Is(err, ErrTooCostly) {
+		budget.backtracked = max(budget.backtracked, requestBacktracking-e.backtracking)
+		budget.spent += max(allowed-e.steps-own, 0)
 	}
 	return violations, err
 }

@@ -1,0 +1,7 @@
+//go:build !linux && !darwin && !freebsd && !windows
+
+package validator
+
+import "time"
+
+func threadTime() time.Duration { return wallTime() }
