@@ -1,10 +1,11 @@
 package apidoc
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/surehook/surehook/internal/core/rawjson"
 )
@@ -18,62 +19,77 @@ const maxRefinements = 100
 // componentSet merges the definitions of many bundles into OpenAPI's components. Two definitions
 // share a component if they have the same name and text, and their references lead to
 // definitions that share one too.
+//
+// It keeps only text. A tree takes about twenty times the memory, and keeps the whole schema
+// from which it was converted alive.
 type componentSet struct {
-	bodies  map[string]*definition // the first with each name and text, whose tree serves for all
-	classes map[*definition]int    // the position of each of these among them
+	bodies  map[componentBody]int // numbered in the order of their first use
+	list    []componentBody       // by number
 	entries []component
-	uses    []componentUse
 }
+
+// componentBody is the text of a definition, with a placeholder for each reference.
+type componentBody struct {
+	name, json string
+	links      int
+}
+
+// linkMark surrounds the number of a link in a componentBody. JSON text cannot contain it.
+const linkMark = "\x00"
 
 // component is one definition of one bundle.
 type component struct {
-	body    *definition
+	body    int
 	name    string // the preferred name
 	targets []int  // in entries, one for each link of the body
 }
 
-// componentUse is an object that gets a reference to a bundle's root.
-type componentUse struct {
-	ref   *node
-	entry int
+// publishedComponent is a member of components/schemas.
+type publishedComponent struct {
+	name    string
+	json    string
+	targets []*publishedComponent
 }
 
-func (s *componentSet) add(name string, b *bundle, ref *node) {
+// add returns the position of the bundle's root in the entries.
+func (s *componentSet) add(name string, b *bundle) int {
 	if s.bodies == nil {
-		s.bodies = map[string]*definition{}
-		s.classes = map[*definition]int{}
+		s.bodies = map[componentBody]int{}
 	}
+	root := len(s.entries)
 	positions := make(map[*definition]int, len(b.definitions))
 	for i, d := range b.definitions {
-		positions[d] = len(s.entries) + i
+		positions[d] = root + i
 	}
-	s.uses = append(s.uses, componentUse{ref, len(s.entries)})
 	for _, d := range b.definitions {
-		c := component{name: cmp.Or(d.name, componentName(name))}
+		var c component
 		for i, l := range d.links {
 			c.targets = append(c.targets, positions[l.to])
-			d.links[i].to = nil // frees the rest of the bundle
-			l.text.text = strconv.Itoa(i)
+			*l.text = *verbatim(linkMark + strconv.Itoa(i) + linkMark)
 		}
-		d.source = nil
-		key := fmt.Sprintf("%s %d %s", d.name, len(d.links), d.schema.json())
-		if s.bodies[key] == nil {
-			s.bodies[key] = d
-			s.classes[d] = len(s.classes)
+		body := componentBody{name: strings.Clone(d.name), json: string(d.schema.appendJSON(nil)), links: len(d.links)}
+		if _, known := s.bodies[body]; !known {
+			s.bodies[body] = len(s.list)
+			s.list = append(s.list, body)
 		}
-		c.body = s.bodies[key]
+		c.body = s.bodies[body]
+		c.name = cmp.Or(body.name, componentName(name))
 		s.entries = append(s.entries, c)
 	}
+	return root
 }
+
+// verbatim returns a value that can only be written, as the given text.
+func verbatim(json string) *node { return &node{kind: kindNumber, text: json} }
 
 // partition returns a number for each entry, which is equal for entries that can share a
 // component. It splits the groups of equal text until no reference tells two members apart.
 func (s *componentSet) partition() []int {
 	class := make([]int, len(s.entries))
 	for i, c := range s.entries {
-		class[i] = s.classes[c.body]
+		class[i] = c.body
 	}
-	count := len(s.classes)
+	count := len(s.list)
 	for range maxRefinements {
 		next := make([]int, len(class))
 		seen := map[string]int{}
@@ -100,35 +116,65 @@ func (s *componentSet) partition() []int {
 	return class
 }
 
-// finish completes the references that add was given, and returns the JSON of components/schemas.
-func (s *componentSet) finish() []byte {
-	class := s.partition()
+// finish returns the component of each entry, and the object components/schemas.
+func (s *componentSet) finish() ([]*publishedComponent, *node) {
 	used := names{}
-	named := map[int]string{}
+	byClass := map[int]*publishedComponent{}
+	byEntry := make([]*publishedComponent, len(s.entries))
 	var representatives []int
-	for i, c := range s.entries {
-		if named[class[i]] == "" {
-			named[class[i]] = used.unique(c.name)
+	for i, class := range s.partition() {
+		if byClass[class] == nil {
+			byClass[class] = &publishedComponent{name: used.unique(s.entries[i].name)}
 			representatives = append(representatives, i)
 		}
+		byEntry[i] = byClass[class]
 	}
-	for _, u := range s.uses {
-		u.ref.add("$ref", text(componentPrefix+named[class[u.entry]]))
+	schemas := object()
+	for _, i := range representatives {
+		p := byEntry[i]
+		for _, target := range s.entries[i].targets {
+			p.targets = append(p.targets, byEntry[target])
+		}
+		p.json = s.list[s.entries[i].body].render(p)
+		schemas.add(p.name, verbatim(p.json))
 	}
-	out := []byte{'{'}
-	for n, i := range representatives {
-		c := s.entries[i]
-		for j, l := range c.body.links {
-			l.text.text = componentPrefix + named[class[c.targets[j]]]
+	return byEntry, schemas
+}
+
+// render fills in the references, and records the definition's name if the component has another.
+func (b componentBody) render(p *publishedComponent) string {
+	var out []byte
+	for i, part := range strings.Split(b.json, linkMark) {
+		if i%2 == 0 {
+			out = append(out, part...)
+			continue
 		}
-		schema := c.body.schema
-		if c.body.name != "" && c.body.name != named[class[i]] {
-			schema = schema.with([]string{extensionName}, text(c.body.name))
-		}
-		if n > 0 {
-			out = append(out, ',')
-		}
-		out = schema.appendJSON(append(rawjson.AppendReadableString(out, named[class[i]]), ':'))
+		link, _ := strconv.Atoi(part) // add wrote it
+		out = rawjson.AppendReadableString(out, componentPrefix+p.targets[link].name)
 	}
-	return append(out, '}')
+	if b.name == "" || b.name == p.name {
+		return string(out)
+	}
+	out = bytes.TrimSuffix(out, []byte("}")) // a published schema is an object
+	if len(out) > len("{") {
+		out = append(out, ',')
+	}
+	return string(append(object(member{extensionName, text(b.name)}).appendMembers(out), '}'))
+}
+
+// reachable returns components/schemas with only p and the components that it can reach.
+func (p *publishedComponent) reachable() *node {
+	schemas := object()
+	queue := []*publishedComponent{p}
+	seen := map[*publishedComponent]bool{p: true}
+	for i := 0; i < len(queue); i++ {
+		schemas.add(queue[i].name, verbatim(queue[i].json))
+		for _, target := range queue[i].targets {
+			if !seen[target] {
+				seen[target] = true
+				queue = append(queue, target)
+			}
+		}
+	}
+	return schemas
 }

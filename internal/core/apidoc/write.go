@@ -30,39 +30,50 @@ func Write(types []EventType, d Delivery) ([]byte, error) {
 	if err := w.readEnvelope(); err != nil {
 		return nil, err
 	}
-	schemas := make([]*node, len(types))
-	var set componentSet
-	for i, t := range types {
-		f, schema, err := parseStored(t.Schema)
-		if err != nil {
-			return nil, fmt.Errorf("the schema of %s: %w", t.Name, err)
-		}
-		if schema != nil {
-			schemas[i] = object()
-			set.add(t.Name, publish(f, schema), schemas[i])
-		}
-	}
-	components := set.finish()
-	var err error
-	if w.published, w.components, err = parseComponents(components); err != nil {
+	roots, schemas, err := publishAll(types)
+	if err != nil {
 		return nil, err
 	}
 	webhooks := object()
 	for i, t := range types {
-		operation, err := w.operation(t, schemas[i])
+		operation, err := w.operation(t, roots[i])
 		if err != nil {
 			return nil, fmt.Errorf("event type %s: %w", t.Name, err)
 		}
-		webhooks.add(t.Name, object(member{"post", operation}))
+		// Only the text is kept, so that the trees of one type are in memory at a time.
+		webhooks.add(t.Name, object(member{"post", verbatim(string(operation.appendJSON(nil)))}))
 	}
-	return w.document(types, webhooks).json(), nil
+	doc := w.document(types, webhooks, schemas)
+	const punctuation = 16 // bytes for each webhook and component that size leaves out
+	return doc.appendJSON(make([]byte, 0, doc.size()+punctuation*(len(types)+schemas.len())+doc.size()/64)), nil
+}
+
+// publishAll returns the component of each type's schema, or nil, and the object components/schemas.
+func publishAll(types []EventType) ([]*publishedComponent, *node, error) {
+	var set componentSet
+	entries := map[int]int{} // by type
+	for i, t := range types {
+		f, schema, err := parseStored(t.Schema)
+		if err != nil {
+			return nil, nil, fmt.Errorf("the schema of %s: %w", t.Name, err)
+		}
+		if schema != nil {
+			entries[i] = set.add(t.Name, publish(f, schema))
+		}
+	}
+	byEntry, schemas := set.finish()
+	roots := make([]*publishedComponent, len(types))
+	for i, entry := range entries {
+		roots[i] = byEntry[entry]
+	}
+	return roots, schemas, nil
 }
 
 type writer struct {
 	Delivery
 	envelope        *node
 	envelopeExample *node
-	published       *files // the components, as a reader will see them
+	published       *files // the current type's components, as a reader will see them
 	components      *node
 }
 
@@ -79,10 +90,10 @@ func parseStored(data json.RawMessage) (*files, *node, error) {
 	return f, doc.root, nil
 }
 
-func parseComponents(schemas []byte) (*files, *node, error) {
+func parseComponents(schemas *node) (*files, *node, error) {
 	f := newFiles()
 	f.unlimited = true
-	doc, err := f.add(".json", "", slices.Concat([]byte(`{"components":{"schemas":`), schemas, []byte(`}}`)))
+	doc, err := f.add(".json", "", object(member{"components", object(member{"schemas", schemas})}).appendJSON(nil))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -103,7 +114,7 @@ func (w *writer) readEnvelope() (err error) {
 	return nil
 }
 
-func (w *writer) document(types []EventType, webhooks *node) *node {
+func (w *writer) document(types []EventType, webhooks, schemas *node) *node {
 	info := object(member{"title", text(cmp.Or(w.Title, "Webhooks"))}, member{"version", text(cmp.Or(w.Version, "1"))})
 	info.addText("description", w.Description)
 	doc := object(member{"openapi", text("3.1.0")}, member{"info", info})
@@ -123,7 +134,7 @@ func (w *writer) document(types []EventType, webhooks *node) *node {
 		doc.add("tags", tags)
 	}
 	doc.add("webhooks", webhooks)
-	components := object(member{"schemas", w.components})
+	components := object(member{"schemas", schemas})
 	if len(w.Headers) > 0 && len(types) > 0 {
 		components.add("parameters", w.parameters())
 	}
@@ -143,13 +154,20 @@ func (w *writer) parameters() *node {
 	return parameters
 }
 
-// operation describes one type. data is a reference to its schema, or nil.
-func (w *writer) operation(t EventType, data *node) (*node, error) {
-	extension, err := w.extension(t, data)
+// operation describes one type. schema is nil if it has none.
+func (w *writer) operation(t EventType, schema *publishedComponent) (_ *node, err error) {
+	data := object()
+	if schema != nil {
+		data.add("$ref", text(componentPrefix+schema.name))
+		if w.published, w.components, err = parseComponents(schema.reachable()); err != nil {
+			return nil, err
+		}
+	}
+	extension, err := w.extension(t, schema)
 	if err != nil {
 		return nil, err
 	}
-	media := object(member{"schema", w.bodySchema(t.Name, first(data, object()))})
+	media := object(member{"schema", w.bodySchema(t.Name, data)})
 	if err := w.addExamples(t, media, extension); err != nil {
 		return nil, err
 	}
@@ -200,7 +218,7 @@ func (w *writer) responses() *node {
 	return responses
 }
 
-func (w *writer) extension(t EventType, data *node) (*node, error) {
+func (w *writer) extension(t EventType, schema *publishedComponent) (*node, error) {
 	extension := object(member{"data_path", text(w.DataPath)})
 	if t.Validate != nil {
 		extension.add("validate", boolean(*t.Validate))
@@ -211,7 +229,7 @@ func (w *writer) extension(t EventType, data *node) (*node, error) {
 	if t.Requires != nil {
 		extension.add("requires", text(*t.Requires))
 	}
-	if data == nil {
+	if schema == nil {
 		extension.add("schema", boolean(false))
 		return extension, nil
 	}
@@ -219,8 +237,7 @@ func (w *writer) extension(t EventType, data *node) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	component := w.components.get(data.get("$ref").text[len(componentPrefix):])
-	extension.add("schema", w.published.restoration(component, stored))
+	extension.add("schema", w.published.restoration(w.components.get(schema.name), stored))
 	return extension, nil
 }
 
