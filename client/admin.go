@@ -112,7 +112,7 @@ func (c *Client) PutEventType(ctx context.Context, t EventType) (EventType, erro
 	return send[EventType](ctx, c, http.MethodPut, "/v1/event-types/"+seg(name), t)
 }
 
-// DeleteEventType takes a type out of the catalogue.
+// DeleteEventType takes a type out of the catalogue. Use [WithWarnings] to learn whether it had subscribers.
 func (c *Client) DeleteEventType(ctx context.Context, name string) error {
 	_, err := send[struct{}](ctx, c, http.MethodDelete, "/v1/event-types/"+seg(name), nil)
 	return err

@@ -206,6 +206,7 @@ func (c *transport) once(ctx context.Context, r request, out any) error {
 		return &ReachError{Host: c.base.Host, Cause: unwrapURL(err)}
 	}
 	defer res.Body.Close()
+	reportWarnings(ctx, res.Header)
 	raw, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	switch {
 	case err != nil:

@@ -103,7 +103,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 	remove := &cobra.Command{
 		Use: "delete NAME", Short: "Remove an event type from the catalog", Args: exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			if err := api.DeleteEventType(ctx, args[0]); err != nil {
+			if err := api.DeleteEventType(client.WithWarnings(ctx, c.warn), args[0]); err != nil {
 				return err
 			}
 			return c.did(args[0], "deleted")

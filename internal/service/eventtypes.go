@@ -67,7 +67,7 @@ type EventTypeView struct {
 	Managed   bool      `json:"managed,omitempty" doc:"Whether surehook apply created the type, and may prune it."`
 	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
 	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
-	Warnings  []string  `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as an example that does not match the schema."`
+	Warnings  []string  `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as a change that can break receivers, or an example that does not match the schema."`
 }
 
 func viewType(t *surehook.EventType) EventTypeView {
@@ -147,14 +147,15 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	if err := s.types.Check(ctx, t); err != nil {
 		return nil, err
 	}
-	if err := s.types.Save(ctx, t, s.auditor(c)); err != nil {
+	warnings, err := s.types.Save(ctx, t, s.auditor(c))
+	if err != nil {
 		return nil, err
 	}
 	saved, err := s.eventType(ctx, c, in.Name)
 	if err != nil {
 		return nil, err
 	}
-	saved.Warnings = catalog.ExampleWarnings(ctx, t)
+	saved.Warnings = slices.Concat(warnings, catalog.ExampleWarnings(ctx, t))
 	return saved, nil
 }
 
@@ -245,12 +246,19 @@ func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*Ev
 	return new(viewType(t)), nil
 }
 
-// DeleteEventType deletes an event type.
-func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) error {
+// DeletedEventType is the result of DeleteEventType.
+type DeletedEventType struct{ Warnings []string }
+
+// DeleteEventType deletes an event type, and warns if it has subscribers.
+func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) (*DeletedEventType, error) {
 	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
-		return err
+		return nil, err
 	}
-	return s.types.Delete(ctx, in.Name, s.auditor(c))
+	warnings, err := s.types.Delete(ctx, in.Name, s.auditor(c))
+	if err != nil {
+		return nil, err
+	}
+	return &DeletedEventType{Warnings: warnings}, nil
 }
 
 // visibleTypes returns the types that the caller can read by name. Only the platform sees their private fields.

@@ -122,8 +122,8 @@ func (s *server) admin() {
 		largeBody: true}, s.svc.PutEventType)
 	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.ListEventTypes)
 	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.GetEventType)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,
-		summary: "Delete an event type"}, s.svc.DeleteEventType)
+	register(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,
+		summary: "Delete an event type", status: http.StatusNoContent}, deleteEventType(s.svc))
 	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or replace a tenant",
 		about:   "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields.",
 		example: `{"name":"Acme","events_days":14}`}, s.svc.PutTenant)

@@ -111,16 +111,26 @@ func (s *server) saveEventType(r *request) (any, error) {
 	case t.Created:
 		r.status = http.StatusCreated
 	}
+	r.warnings = t.Warnings
 	return viewEventType(t.VersionedEventType), nil
 }
 
 func (s *server) deleteEventType(r *request) (any, error) {
 	name := r.PathValue("name")
 	expunge, err := r.flag("expunge", false)
+	if err != nil {
+		return nil, err
+	}
 	if expunge {
-		err = s.svc.DeleteEventType(r.Context(), r.caller, service.ByName{Name: name})
-	} else if err == nil {
-		_, err = s.uses.ChangeEventType(r.Context(), r.caller, usecase.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
+		deleted, err := s.svc.DeleteEventType(r.Context(), r.caller, service.ByName{Name: name})
+		if err == nil {
+			r.warnings = deleted.Warnings
+		}
+		return nil, err
+	}
+	archived, err := s.uses.ChangeEventType(r.Context(), r.caller, usecase.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
+	if err == nil {
+		r.warnings = archived.Warnings
 	}
 	return nil, err
 }

@@ -34,12 +34,13 @@ func (s *server) importOpenAPI(r *request) (any, error) {
 		return nil, surehook.Invalid("body", "must be a JSON object with spec or specRaw, and optionally the booleans dryRun and replaceAll")
 	}
 	in.DryRun = in.DryRun || in.OldDryRun
-	types, err := s.uses.ImportOpenAPI(r.Context(), r.caller, in.OpenAPIImport)
+	imported, err := s.uses.ImportOpenAPI(r.Context(), r.caller, in.OpenAPIImport)
 	if err != nil {
 		return nil, err
 	}
+	r.warnings = imported.Warnings
 	var out openAPIImportOut
-	for _, t := range types {
+	for _, t := range imported.Types {
 		out.Data.Modified = append(out.Data.Modified, t.Name)
 		if !in.DryRun {
 			continue

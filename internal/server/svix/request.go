@@ -25,6 +25,8 @@ type request struct {
 	query  url.Values
 	body   []byte
 	status int // of a successful response; a handler may change it
+
+	warnings []string // for the response's headers and the log
 }
 
 func bearer(r *http.Request) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -169,7 +170,19 @@ func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h 
 	}
 	defer done()
 	r.body = body
+	defer s.warn(w, r)
 	return h.run(r)
+}
+
+// warn reports a request's warnings. Svix's responses have no field for them, and its SDKs
+// do not show headers, so they are logged too.
+func (s *server) warn(w http.ResponseWriter, r *request) {
+	for _, value := range httperror.WarningValues(r.warnings) {
+		w.Header().Add(httperror.WarningHeader, value)
+	}
+	for _, warning := range r.warnings {
+		s.opt.Logger.Warn("request accepted with a warning", "request_id", requestID(w), "warning", warning)
+	}
 }
 
 // admit applies the permission, scope and rate limits, none of which depend on the body.

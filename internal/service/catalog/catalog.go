@@ -70,16 +70,6 @@ func (c *Catalog) Lock(ctx context.Context) (unlock func(), err error) {
 // Auditor returns the audit entry for an action on the named type.
 type Auditor func(action, name string) *surehook.AuditEntry
 
-// Save stores a type without validating it, and sets its times.
-func (c *Catalog) Save(ctx context.Context, t *surehook.EventType, audit Auditor) error {
-	return c.write(ctx, audit, storage.EventTypeWrite{Type: t})
-}
-
-// Delete deletes a type, or returns a NotFound error.
-func (c *Catalog) Delete(ctx context.Context, name string, audit Auditor) error {
-	return c.write(ctx, audit, storage.EventTypeWrite{Type: &surehook.EventType{Name: name}, Delete: true})
-}
-
 // write makes and audits the changes in one transaction. They apply on this node when it returns.
 func (c *Catalog) write(ctx context.Context, audit Auditor, writes ...storage.EventTypeWrite) error {
 	for i, w := range writes {

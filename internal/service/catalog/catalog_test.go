@@ -62,14 +62,18 @@ func TestAChangeAppliesAtOnceOnItsNodeAndAfterAReloadOnOthers(t *testing.T) {
 	expect(here, false)
 	expect(there, false)
 
-	must(t, here.Save(t.Context(), &surehook.EventType{Name: "order.paid", Schema: []byte(`{"required":["id"]}`), Validate: true}, audit))
+	if _, err := here.Save(t.Context(), &surehook.EventType{Name: "order.paid", Schema: []byte(`{"required":["id"]}`), Validate: true}, audit); err != nil {
+		t.Fatal(err)
+	}
 	expect(here, true)
 	expect(there, false)
 
 	now = now.Add(maxSnapshotAge)
 	expect(there, true)
 
-	must(t, here.Delete(t.Context(), "order.paid", audit))
+	if _, err := here.Delete(t.Context(), "order.paid", audit); err != nil {
+		t.Fatal(err)
+	}
 	expect(here, false)
 }
 
@@ -92,7 +96,9 @@ func TestThePublicTypesExcludeHiddenOnes(t *testing.T) {
 func TestABreakingImportChangesNothingUnlessAllowed(t *testing.T) {
 	c := New(newOptions(t))
 	const before, after = `{"properties":{"id":{"type":"string"}}}`, `{"properties":{"id":{"type":"integer"}}}`
-	must(t, c.Save(t.Context(), &surehook.EventType{Name: "order.paid", Schema: []byte(before)}, audit))
+	if _, err := c.Save(t.Context(), &surehook.EventType{Name: "order.paid", Schema: []byte(before)}, audit); err != nil {
+		t.Fatal(err)
+	}
 	expectSchema := func(want string) {
 		t.Helper()
 		all, err := c.All(t.Context())

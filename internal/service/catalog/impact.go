@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -42,13 +43,7 @@ type RecentEvents struct {
 
 // assessTypes finds the effect of the changes on receivers and publishers.
 func (c *Catalog) assessTypes(ctx context.Context, changes []*typeChange, mayReadEvents bool) (*EventTypePlan, error) {
-	for _, change := range changes {
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		change.compareSchemas(&c.memo)
-	}
-	affected, err := c.countSubscribers(ctx, changes)
+	affected, err := c.findBreaking(ctx, &c.memo, changes)
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +58,18 @@ func (c *Catalog) assessTypes(ctx context.Context, changes []*typeChange, mayRea
 		}
 	}
 	return plan, nil
+}
+
+// findBreaking decides for every interface which changes can break a receiver. It returns
+// the number of endpoints that get such a change.
+func (c *Catalog) findBreaking(ctx context.Context, memo *importMemo, changes []*typeChange) (int, error) {
+	for _, change := range changes {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		change.compareSchemas(memo)
+	}
+	return c.countSubscribers(ctx, changes)
 }
 
 func (t *typeChange) compareSchemas(memo *importMemo) {
@@ -96,7 +103,7 @@ func (t *typeChange) compareSchemas(memo *importMemo) {
 func (c *Catalog) countSubscribers(ctx context.Context, changes []*typeChange) (int, error) {
 	var watched []*typeChange
 	for _, t := range changes {
-		if t.breaksSubscribers() || len(t.TooComplex) > 0 {
+		if t.breaksSubscribers() || len(t.TooComplex) > 0 || t.archives() {
 			t.Subscribers = new(0)
 			watched = append(watched, t)
 		}
@@ -124,12 +131,20 @@ func (c *Catalog) countSubscribers(ctx context.Context, changes []*typeChange) (
 		}
 	}
 	for _, t := range watched {
-		if t.Action == actionRemove && *t.Subscribers > 0 {
+		if *t.Subscribers == 0 {
+			continue
+		}
+		if t.Action == actionRemove {
 			t.Breaking = []BreakingChange{{Kind: typeRemoved, Detail: "the type is removed"}}
+		}
+		if t.archives() { // Svix's way to delete; its events are still delivered, so an import need not stop
+			t.Warnings = append(slices.Clip(t.Warnings), fmt.Sprintf("Archiving %s can break receivers (%s).", t.Name, t.subscribers()))
 		}
 	}
 	return affected, nil
 }
+
+func (t *typeChange) archives() bool { return t.changes("archived") && AttributesOf(t.after).Archived }
 
 func (t *typeChange) breaksSubscribers() bool { return t.Action == actionRemove || len(t.Breaking) > 0 }
 

@@ -65,7 +65,8 @@ type EventTypeChange struct {
 // ChangedEventType is the result of ChangeEventType.
 type ChangedEventType struct {
 	VersionedEventType
-	Created bool
+	Created  bool
+	Warnings []string // about changes that can break a receiver
 }
 
 // ChangeEventType creates, updates or archives an event type. It keeps validate and requires.
@@ -82,10 +83,11 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.shared.Catalog().Save(ctx, t, s.shared.Auditor(c)); err != nil {
+	warnings, err := s.shared.Catalog().Save(ctx, t, s.shared.Auditor(c))
+	if err != nil {
 		return nil, err
 	}
-	return &ChangedEventType{viewVersioned(t), created}, nil
+	return &ChangedEventType{viewVersioned(t), created, warnings}, nil
 }
 
 // changedType returns an event type as a change would leave it, and whether it is new.

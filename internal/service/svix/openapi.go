@@ -34,9 +34,15 @@ func (in *OpenAPIImport) document() (text []byte, field string, err error) {
 	return []byte(*in.SpecRaw), "specRaw", nil
 }
 
+// ImportedOpenAPI is the result of ImportOpenAPI.
+type ImportedOpenAPI struct {
+	Types    []apidoc.EventType
+	Warnings []string
+}
+
 // ImportOpenAPI creates, updates and unarchives the event types of a document, and returns
-// them. Svix's clients cannot confirm a breaking change, so it needs no confirmation here.
-func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in OpenAPIImport) ([]apidoc.EventType, error) {
+// them. Svix's clients cannot confirm a breaking change, so it only causes a warning.
+func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in OpenAPIImport) (*ImportedOpenAPI, error) {
 	if err := s.shared.Begin(c, operation.ImportOpenAPI, &service.NoInput{}); err != nil {
 		return nil, err
 	}
@@ -65,10 +71,17 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 	if err := s.shared.Validate(operation.ImportEventTypes, &request, ""); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
-	if _, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), s.shared.Auditor(c)); err != nil {
+	plan, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), s.shared.Auditor(c))
+	if err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
-	return document.Types, nil
+	imported := &ImportedOpenAPI{Types: document.Types}
+	for _, t := range plan.Items {
+		if t.Subscribers != nil { // the change may affect receivers
+			imported.Warnings = append(imported.Warnings, t.AllWarnings()...)
+		}
+	}
+	return imported, nil
 }
 
 // importedType replaces the fields that Svix's import replaces.

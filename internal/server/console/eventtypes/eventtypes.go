@@ -28,6 +28,7 @@ type typesPage struct {
 	Form     typeForm
 	Problems map[string]string
 	Problem  string
+	Warnings []string // about the deletion that was just made
 }
 
 func list(v *session.Visit) error { return showTypes(v, http.StatusOK, typesPage{}) }
@@ -58,11 +59,12 @@ type typePage struct {
 	Form          typeForm
 	Problems      map[string]string
 	Problem       string
+	Warnings      []string // about the change that was just saved
 }
 
-func show(v *session.Visit) error { return showType(v, http.StatusOK, nil) }
+func show(v *session.Visit) error { return showType(v, http.StatusOK, typePage{}) }
 
-func showType(v *session.Visit, status int, problems map[string]string) error {
+func showType(v *session.Visit, status int, p typePage) error {
 	found, err := session.Call(v, v.Service.GetEventType, service.ByName{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
@@ -82,7 +84,9 @@ func showType(v *session.Visit, status int, problems map[string]string) error {
 	if page.Query.Download != "" {
 		return sendDownload(v.W, page)
 	}
-	p := typePage{Type: t, Formats: formats, Problems: problems, Form: formOf(t)}
+	p.Type = t
+	p.Formats = formats
+	p.Form = formOf(t)
 	if !query.Has("edit") {
 		if p.Documentation, err = page.Render(); err != nil {
 			return err
@@ -109,10 +113,11 @@ func saveType(v *session.Visit) error {
 	if f.Name == "" {
 		problems["name"] = "is required"
 	}
+	var saved service.EventTypeView
 	if len(problems) > 0 {
 		err = forms.Refused(problems)
 	} else {
-		_, err = session.Call(v, v.Service.PutEventType, service.PutEventTypeRequest{ByName: service.ByName{Name: f.Name}, Body: in})
+		saved, err = session.Call(v, v.Service.PutEventType, service.PutEventTypeRequest{ByName: service.ByName{Name: f.Name}, Body: in})
 	}
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 {
 		return showTypes(v, refused.Status, typesPage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
@@ -120,15 +125,23 @@ func saveType(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
+	if len(saved.Warnings) > 0 { // a redirect would lose them
+		v.R.SetPathValue("name", f.Name)
+		return showType(v, http.StatusOK, typePage{Warnings: saved.Warnings})
+	}
 	return v.Redirect("/event-types/" + format.Segment(f.Name) + "?done=saved")
 }
 
 func deleteType(v *session.Visit) error {
 	if !v.Confirmed() {
-		return showType(v, http.StatusBadRequest, map[string]string{"sure": "Select the checkbox to confirm."})
+		return showType(v, http.StatusBadRequest, typePage{Problems: map[string]string{"sure": "Select the checkbox to confirm."}})
 	}
-	if err := session.CallNoResult(v, v.Service.DeleteEventType, service.ByName{Name: v.R.PathValue("name")}); err != nil {
+	deleted, err := session.Call(v, v.Service.DeleteEventType, service.ByName{Name: v.R.PathValue("name")})
+	if err != nil {
 		return err
+	}
+	if len(deleted.Warnings) > 0 {
+		return showTypes(v, http.StatusOK, typesPage{Warnings: deleted.Warnings})
 	}
 	return v.Redirect("/event-types?done=deleted")
 }
