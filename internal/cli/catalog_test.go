@@ -333,10 +333,7 @@ func TestPrivateFieldsReachOnlyThePlatform(t *testing.T) {
 		_, err := s.api.PutEventType(t.Context(), eventType)
 		s.check(err)
 	}
-	_, err := s.api.PutTenant(t.Context(), "acme", client.TenantInput{})
-	s.check(err)
-	tenant, err := s.api.CreateKey(t.Context(), client.KeyInput{Name: "acme", TenantID: "acme", Permissions: []string{surehook.PermRead, surehook.PermWebhooksManage}})
-	s.check(err)
+	tenant := s.tenantKey()
 	private := regexp.MustCompile(`secret(Score|CVV|Value|Type)`)
 	for path, key := range map[string]string{
 		"/catalog/a.b": "", "/catalog/a.b?download=schema": "", "/catalog/a.b?download=body": "", "/catalog/a.b?example=more": "", "/catalog/openapi.json": "",
@@ -355,4 +352,23 @@ func TestPrivateFieldsReachOnlyThePlatform(t *testing.T) {
 	if _, body := s.get("/v1/event-types/a.b", s.app.AdminKey); !strings.Contains(body, schema) {
 		t.Errorf("the platform reads %s", body)
 	}
+}
+
+func TestATenantDoesNotGetThePlatformsCachedDocument(t *testing.T) {
+	s := newCatalogServer(t, false, &surehook.EventType{Name: "a.b", Schema: []byte(`{"properties":{"score":{"x-internal":true}}}`)})
+	tenant := s.tenantKey()
+	for _, key := range []string{s.app.AdminKey, tenant.Key} {
+		if _, body := s.get("/catalog/openapi.json", key); strings.Contains(body, "score") != (key == s.app.AdminKey) {
+			t.Errorf("the document is %s", body)
+		}
+	}
+}
+
+func (s *catalogServer) tenantKey() client.Key {
+	s.Helper()
+	_, err := s.api.PutTenant(s.Context(), "acme", client.TenantInput{})
+	s.check(err)
+	key, err := s.api.CreateKey(s.Context(), client.KeyInput{Name: "acme", TenantID: "acme", Permissions: []string{surehook.PermRead, surehook.PermWebhooksManage}})
+	s.check(err)
+	return key
 }

@@ -2,6 +2,7 @@ package apidoc
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 )
@@ -88,6 +89,11 @@ func (r *reader) readWebhook(root *node, key string, at *node, d dialect) error 
 	}
 	if extension := operation.get(extensionType); extension != nil {
 		readExtension(e, operation, extension)
+		for version, schema := range e.SchemaVersions {
+			if !json.Valid(schema) {
+				return r.errorf(extension.get("schema_versions", version), "must be a string of JSON")
+			}
+		}
 	}
 	return r.addType(e)
 }

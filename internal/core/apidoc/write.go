@@ -229,6 +229,13 @@ func (w *writer) extension(t EventType, schema *publishedComponent) (*node, erro
 	if t.Requires != nil {
 		extension.add("requires", text(*t.Requires))
 	}
+	if len(t.SchemaVersions) > 0 {
+		versions := object()
+		for _, version := range slices.Sorted(maps.Keys(t.SchemaVersions)) {
+			versions.add(version, text(string(t.SchemaVersions[version]))) // a string, so that no tool follows its references
+		}
+		extension.add("schema_versions", versions)
+	}
 	if schema == nil {
 		extension.add("schema", boolean(false))
 		return extension, nil
@@ -309,6 +316,12 @@ func readExtension(e *entry, operation, extension *node) {
 		e.Requires = new(requires.text)
 	}
 	e.Archived = extension.get("archived").isTrue()
+	if versions := extension.get("schema_versions"); versions.is(kindObject) {
+		e.SchemaVersions = map[string]json.RawMessage{}
+		for version, schema := range versions.all() {
+			e.SchemaVersions[version] = json.RawMessage(schema.text)
+		}
+	}
 	e.restore = extension.get("schema")
 	if e.restore.is(kindBool) && isUnconstrained(e) {
 		e.body = nil

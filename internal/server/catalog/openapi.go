@@ -19,12 +19,13 @@ import (
 // catalog takes seconds.
 type documents struct {
 	mu     sync.Mutex // held while a document is written
-	recent pageCache  // by revisions and profile
+	recent pageCache  // by revisions, reader and profile
 }
 
-// document returns the description of a set of types. Keys that see the same types share it.
-func (c *Catalog) document(types []service.EventTypeView, sender typepage.Sender) (*response, error) {
-	key := revisions(types) + profileVersion(sender.Profile)
+// document returns the description of a set of types. Keys that see the same types share it,
+// but only the platform sees their private fields.
+func (c *Catalog) document(types []service.EventTypeView, sender typepage.Sender, forPlatform bool) (*response, error) {
+	key := fmt.Sprintln(revisions(types), forPlatform, profileVersion(sender.Profile))
 	if res := c.documents.recent.get(key); res != nil {
 		return res, nil
 	}
@@ -90,7 +91,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	if err != nil {
 		return nil, err
 	}
-	return c.document(types.Items, c.senderOf(p))
+	return c.document(types.Items, c.senderOf(p), caller.IsPlatform())
 }
 
 func (c *Catalog) writeDocument(views []service.EventTypeView, sender typepage.Sender) ([]byte, error) {
@@ -98,7 +99,8 @@ func (c *Catalog) writeDocument(views []service.EventTypeView, sender typepage.S
 	for i, view := range views {
 		t := typepage.TypeOf(view)
 		types[i] = apidoc.EventType{Name: t.Name, Description: t.Description, Group: t.Group, Tags: t.Tags, Deprecated: t.Deprecated,
-			Schema: t.Schema, Example: t.Example, Examples: t.Examples, Validate: &view.Validate, Requires: &view.Requires, FeatureFlags: view.FeatureFlags}
+			Schema: t.Schema, Example: t.Example, Examples: t.Examples, Validate: &view.Validate, Requires: &view.Requires, FeatureFlags: view.FeatureFlags,
+			SchemaVersions: view.SchemaVersions}
 		if view.Archived != nil {
 			types[i].Archived = *view.Archived
 		}

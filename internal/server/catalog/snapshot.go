@@ -70,7 +70,7 @@ func (c *Catalog) newSnapshot(from contents) *snapshot {
 		s.byName[view.Name] = types[i]
 	}
 	s.list = typepage.NewList(types, c.base+"/", c.typeAddress)
-	s.document = sync.OnceValues(func() (*response, error) { return c.document(s.types, s.sender) })
+	s.document = sync.OnceValues(func() (*response, error) { return c.document(s.types, s.sender, false) })
 	return s
 }
 
