@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"strconv"
 	"strings"
@@ -16,11 +17,17 @@ type bundle struct {
 }
 
 type definition struct {
+	origin
 	name    string
-	source  *node
 	dialect dialect // of the source
 	schema  *node   // converted
 	links   []link
+}
+
+// origin is everything that decides the result of converting a schema.
+type origin struct {
+	source *node
+	scope  *scope
 }
 
 // link is a reference in a converted schema. Its text is set once all names are known.
@@ -61,10 +68,18 @@ func (b *bundle) assemble() *node {
 type bundler struct {
 	*files
 	bundle
-	bySource map[*node]*definition
+	byOrigin map[origin]*definition
 	names    names
 	current  *definition
-	work     int // roughly the bytes of source that were converted
+	scope    *scope            // of the schema that is being converted
+	scopes   map[origin]*scope // after entering each schema
+	work     int               // roughly the bytes of source that were converted
+
+	normalized *Normalized // nil unless Normalize is running
+}
+
+func (f *files) newBundler(target dialect) *bundler {
+	return &bundler{files: f, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[origin]*scope{}}
 }
 
 var (
@@ -76,30 +91,49 @@ var (
 // OpenAPI 3.0, the result is in 2020-12. work is a measure of the cost, in bytes.
 func (f *files) bundleSchema(schema *node, inherited dialect) (b *bundle, work int, err error) {
 	inherited = dialectAt(schema, inherited)
-	if schema, err = f.followWhile(schema, isAlias); err != nil {
+	aliased, err := f.followWhile(schema, isAlias)
+	if err != nil {
 		return nil, 0, err
 	}
-	if target := dialectAt(schema, inherited); target.draft != openAPI30 {
-		b, work, err = f.bundleAs(schema, inherited, target)
+	if target := dialectAt(aliased, inherited); target.draft != openAPI30 {
+		b, work, err = f.newBundler(target).run(schema, inherited)
 		if !errors.Is(err, errMixedDrafts) {
 			return b, work, err
 		}
 	}
-	return f.bundleAs(schema, inherited, defaultDialect)
+	return f.newBundler(defaultDialect).run(schema, inherited)
 }
 
-func (f *files) bundleAs(schema *node, inherited, target dialect) (*bundle, int, error) {
-	b := &bundler{files: f, bundle: bundle{dialect: target}, bySource: map[*node]*definition{}, names: names{}}
-	b.definitions = []*definition{{source: schema, dialect: dialectAt(schema, inherited)}}
-	b.bySource[schema] = b.definitions[0]
+func (b *bundler) run(schema *node, inherited dialect) (*bundle, int, error) {
+	schema, err := b.followAliases(schema, b.enter)
+	if err != nil {
+		return nil, 0, err
+	}
+	root := &definition{origin: origin{source: schema, scope: b.scope}, dialect: dialectAt(schema, inherited)}
+	b.definitions = []*definition{root}
+	b.byOrigin[root.origin] = root
 	for done := 0; done != len(b.definitions); done++ { // converting appends to the list
 		b.current = b.definitions[done]
-		var err error
+		b.scope = b.current.scope
 		if b.current.schema, err = b.convert(b.current.source, b.current.dialect); err != nil {
 			return nil, 0, err
 		}
 	}
-	return &b.bundle, b.work, nil
+	return &bundle{dialect: b.dialect, definitions: b.definitions}, b.work, nil
+}
+
+// followAliases visits a chain of aliases, and returns its end. For Normalize, a reference to
+// another document is an end too.
+func (b *bundler) followAliases(schema *node, visit func(*node)) (end *node, err error) {
+	_, err = b.followWhile(schema, func(n *node) bool {
+		visit(n)
+		end = n
+		return isAlias(n)
+	})
+	if errors.Is(err, errExternal) && b.normalized != nil {
+		return end, nil
+	}
+	return end, err
 }
 
 // isAlias reports whether a schema is only a reference to another.
@@ -128,14 +162,17 @@ func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	target = b.dynamicTarget(keyword, ref, target)
-	to := b.bySource[target]
+	return b.linkTo(origin{source: b.dynamicTarget(keyword, ref, target), scope: b.scope}, d)
+}
+
+func (b *bundler) linkTo(target origin, d dialect) (*node, error) {
+	to := b.byOrigin[target]
 	if to == nil {
-		if _, err := b.followWhile(target, isAlias); err != nil {
+		if _, err := b.followAliases(target.source, func(*node) {}); err != nil {
 			return nil, err
 		}
-		to = &definition{name: b.names.unique(b.definitionName(target)), source: target, dialect: dialectAt(target, d)}
-		b.bySource[target] = to
+		to = &definition{origin: target, name: b.names.unique(b.definitionName(target.source)), dialect: dialectAt(target.source, d)}
+		b.byOrigin[target] = to
 		b.definitions = append(b.definitions, to)
 	}
 	l := link{text: text(""), to: to}
@@ -143,26 +180,48 @@ func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
 	return l.text, nil
 }
 
-// dynamicTarget makes a dynamic reference static. That is exact if the outermost resource has
-// the anchor, since it is in the scope of every value.
+// scope maps the names of dynamic anchors to the outermost schemas that have them, on one path
+// from the root. A schema is converted once for each scope, which makes its references static.
+type scope struct{ anchors map[string]*node }
+
+// enter adds the dynamic anchors of a schema's resource to the current scope.
+func (b *bundler) enter(schema *node) {
+	if len(b.dynamic) == 0 {
+		return
+	}
+	key := origin{source: b.resourceOf(schema), scope: b.scope}
+	if known, ok := b.scopes[key]; ok {
+		b.scope = known
+		return
+	}
+	anchors := map[string]*node{}
+	for _, name := range b.dynamic[key.source] {
+		anchors[name] = b.findFragment(key.source, name)
+	}
+	if anchors[""] != nil && b.stored { // the validator recurses to where it entered the resource
+		anchors[""] = schema
+	}
+	outer := cmp.Or(b.scope, &scope{}).anchors
+	maps.Copy(anchors, outer)
+	b.work += len(anchors)
+	if len(anchors) > len(outer) {
+		b.scope = &scope{anchors}
+	}
+	if anchors[""] != schema {
+		b.scopes[key] = b.scope
+	}
+}
+
+// dynamicTarget returns the target of a reference in the current scope.
 func (b *bundler) dynamicTarget(keyword string, ref, target *node) *node {
 	name := target.get("$dynamicAnchor").str()
-	dynamic := keyword == "$dynamicRef" && name != "" && strings.HasSuffix(ref.text, "#"+name)
-	recursive := keyword == "$recursiveRef" && target.get("$recursiveAnchor").isTrue()
-	if !dynamic && !recursive {
-		return target
+	switch {
+	case b.scope == nil:
+	case keyword == "$dynamicRef" && name != "" && strings.HasSuffix(ref.text, "#"+name):
+		return first(b.scope.anchors[name], target)
+	case keyword == "$recursiveRef" && target.get("$recursiveAnchor").isTrue():
+		return first(b.scope.anchors[""], target)
 	}
-	root := b.definitions[0].source
-	if doc := b.documentOf(root); doc != nil {
-		outermost := b.resourceOf(root)
-		if outer := doc.anchors[anchor{outermost, name}]; dynamic && outer.has("$dynamicAnchor") {
-			return outer
-		}
-		if recursive && outermost.get("$recursiveAnchor").isTrue() {
-			return outermost
-		}
-	}
-	b.warnf(ref, "the dynamic reference is read as a plain $ref")
 	return target
 }
 

@@ -1,6 +1,7 @@
 package apidoc
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -8,33 +9,34 @@ import (
 // convert copies a schema in the bundle's draft. It checks the form of each keyword, since only
 // here is its place known, and repairs common mistakes whose meaning is clear.
 func (b *bundler) convert(source *node, d dialect) (*node, error) {
+	defer func(outer *scope) { b.scope = outer }(b.scope)
+	b.enter(source)
+	out, converted := b.normalized.copyOf(origin{source: source, scope: b.scope})
 	switch {
+	case converted:
+		return out, nil
 	case source.kind == kindBool:
 		return source, nil
 	case source.kind != kindObject:
-		return nil, b.errorf(source, "a schema must be an object, not %s", source.kind)
-	case source.parent == nil && isAPIDescription(source):
+		return out, b.tolerate(out, b.errorf(source, "a schema must be an object, not %s", source.kind))
+	case source.parent == nil && !d.stored && isAPIDescription(source):
 		return nil, b.errorf(source, "a schema refers to this whole document, which is not a schema")
 	}
 	d = b.checkDeclaration(source, d)
 	if d.draft != b.dialect.draft && b.dialect.draft != draft2020 {
 		return nil, errMixedDrafts
 	}
-	ignoresSiblings := d.draft <= draft7 && source.has("$ref")
-	out := object()
 	for keyword, value := range source.all() {
-		if err := b.spend(len(keyword) + 1); err != nil {
-			return nil, err
+		err := b.spend(len(keyword) + 1)
+		if err == nil && !d.ignores(source, keyword) {
+			err = b.convertKeyword(out, keyword, value, d)
 		}
-		if ignoresSiblings && keyword != "$ref" && !isAnnotation(keyword) {
-			continue
-		}
-		if err := b.convertKeyword(out, keyword, value, d); err != nil {
+		if err := b.tolerate(out, err); err != nil {
 			return nil, err
 		}
 	}
 	renameDynamic(out)
-	b.upgrade(out)
+	b.upgrade(out, d)
 	if d.inAPI {
 		return convertOpenAPI(out), nil
 	}
@@ -57,6 +59,9 @@ func (b *bundler) checkDeclaration(source *node, d dialect) dialect {
 	}
 	if draftOf(uri.text) == unknownDraft && !strings.HasPrefix(uri.text, "https://spec.openapis.org/") {
 		b.warnf(uri, "%s is not a known draft of JSON Schema, and is ignored", quote(uri.text))
+	}
+	if !d.changesAt(source) {
+		return d
 	}
 	return d.declared(uri.text)
 }
@@ -102,17 +107,21 @@ func (b *bundler) followMisplaced(s shape, value *node) (*node, error) {
 	}
 }
 
-func (b *bundler) convertReference(out *node, keyword string, ref *node, d dialect) (err error) {
+func (b *bundler) convertReference(out *node, keyword string, ref *node, d dialect) error {
 	if ref.kind != kindString {
 		return b.errorf(ref, "must be a string, not %s; in YAML, put a reference that starts with # in quotes", ref.kind)
 	}
-	if !isMetaschema(ref.text) {
-		if ref, err = b.link(keyword, ref, d); err != nil {
-			return err
-		}
+	if isMetaschema(ref.text) {
+		out.add(keyword, ref)
+		return nil
 	}
-	out.add(keyword, ref)
-	return nil
+	linked, err := b.link(keyword, ref, d)
+	if errors.Is(err, errExternal) && b.normalized != nil {
+		out.add(keyword, ref)
+		return nil
+	}
+	out.add(keyword, linked)
+	return err
 }
 
 // renameDynamic turns the dynamic references, which now have fixed targets, into plain ones.
@@ -121,13 +130,18 @@ func renameDynamic(schema *node) {
 		switch ref := schema.take(keyword); {
 		case ref == nil:
 		case schema.has("$ref"):
-			all := first(schema.get("allOf"), array())
-			all.add("", object(member{"$ref", ref}))
-			schema.set("allOf", all)
+			addConjunct(schema, object(member{"$ref", ref}))
 		default:
 			schema.add("$ref", ref)
 		}
 	}
+}
+
+// addConjunct adds a part to the allOf of a converted schema.
+func addConjunct(schema, part *node) {
+	all := first(schema.get("allOf"), array())
+	all.add("", part)
+	schema.set("allOf", all)
 }
 
 func (b *bundler) convertChildren(keyword string, value *node, want kind, d dialect) (*node, error) {
@@ -175,6 +189,9 @@ func (b *bundler) convertValue(keyword string, value *node) (*node, error) {
 		}
 		want = kindArray
 	case stringValue:
+		if value.kind == kindString {
+			return value, nil
+		}
 		if !value.isContainer() {
 			return text(value.text), nil
 		}
@@ -255,7 +272,7 @@ func (b *bundler) typeName(value *node) (*node, error) {
 
 // upgrade rewrites the keywords that later drafts replaced. The old forms cannot be mistaken
 // for new ones, so they are also rewritten in schemas that claim a later draft.
-func (b *bundler) upgrade(schema *node) {
+func (b *bundler) upgrade(schema *node, from dialect) {
 	if b.dialect.draft > draft4 {
 		upgradeBound(schema, "exclusiveMinimum", "minimum")
 		upgradeBound(schema, "exclusiveMaximum", "maximum")
@@ -269,15 +286,36 @@ func (b *bundler) upgrade(schema *node) {
 		schema.add("items", additional)
 	}
 	upgradeDependencies(schema)
+	if from.stored && from.draft < draft2020 && b.unevaluatedItems {
+		upgradeContains(schema)
+	}
+}
+
+// upgradeContains hides contains from unevaluatedItems, which sees its matches only since 2020-12.
+func upgradeContains(schema *node) {
+	if !schema.has("contains") {
+		return
+	}
+	moved := object()
+	for _, keyword := range []string{"contains", "minContains", "maxContains"} {
+		moved.add(keyword, schema.take(keyword))
+	}
+	addConjunct(schema, object(member{"not", object(member{"not", moved})}))
 }
 
 func upgradeDependencies(schema *node) {
-	if !schema.has("dependencies") || schema.has("dependentRequired") || schema.has("dependentSchemas") {
+	dependencies := schema.take("dependencies")
+	if dependencies == nil {
 		return
+	}
+	if schema.has("dependentRequired") || schema.has("dependentSchemas") {
+		part := object()
+		addConjunct(schema, part)
+		schema = part
 	}
 	required := object()
 	schemas := object()
-	for name, dependency := range schema.take("dependencies").all() {
+	for name, dependency := range dependencies.all() {
 		if dependency.kind == kindArray {
 			required.add(name, dependency)
 		} else {

@@ -51,6 +51,10 @@ type dialect struct {
 	// inAPI is set for schemas of API descriptions. They use OpenAPI 3.0's nullable and
 	// example in every version.
 	inAPI bool
+
+	// stored is set for a stored schema, which means what the validator makes of it. Other
+	// schemas are read as their authors meant them.
+	stored bool
 }
 
 var defaultDialect = dialect{draft: draft2020}
@@ -67,11 +71,58 @@ func (d dialect) declared(uri string) dialect {
 // dialectAt returns the dialect of the nearest $schema at or above n, or else inherited.
 func dialectAt(n *node, inherited dialect) dialect {
 	for ; n != nil; n = n.parent {
-		if uri := n.get("$schema").str(); draftOf(uri) != unknownDraft {
-			return inherited.declared(uri)
+		if inherited.changesAt(n) {
+			return inherited.declared(n.get("$schema").text)
 		}
 	}
 	return inherited
+}
+
+// changesAt reports whether n has a $schema that counts. The validator ignores it in a
+// subschema without an ID.
+func (d dialect) changesAt(n *node) bool {
+	uri := n.get("$schema").str()
+	if draftOf(uri) == unknownDraft {
+		return false
+	}
+	address, _, _ := strings.Cut(d.declared(uri).id(n), "#")
+	return !d.stored || n.parent == nil || address != ""
+}
+
+// id returns the ID of a schema, or "".
+func (d dialect) id(n *node) string {
+	id := n.get("$id")
+	switch {
+	case d.draft <= draft7 && n.parent != nil && n.has("$ref"):
+		return ""
+	case d.draft == draft4 && (d.stored || n.has("id")):
+		id = n.get("id")
+	}
+	if !id.is(kindString) {
+		return ""
+	}
+	return id.text
+}
+
+// firstDraft has the keywords that the validator ignores in older drafts.
+var firstDraft = map[string]draft{
+	"const": draft6, "contains": draft6, "propertyNames": draft6, "if": draft7, "then": draft7, "else": draft7,
+	"dependentRequired": draft2019, "dependentSchemas": draft2019, "unevaluatedItems": draft2019, "unevaluatedProperties": draft2019,
+	"minContains": draft2019, "maxContains": draft2019, "$recursiveRef": draft2019, "$recursiveAnchor": draft2019, "$anchor": draft2019,
+	"$dynamicRef": draft2020, "$dynamicAnchor": draft2020, "prefixItems": draft2020,
+}
+
+// ignores reports whether a keyword of a schema has no effect, although it has one in 2020-12.
+func (d dialect) ignores(schema *node, keyword string) bool {
+	switch {
+	case d.stored && d.draft < firstDraft[keyword]:
+		return true
+	case d.draft > draft7, keyword == "$ref", isAnnotation(keyword):
+		return false
+	case d.stored && keyword == "const": // the validator checks it before it follows a $ref
+		return false
+	}
+	return schema.has("$ref")
 }
 
 // shape is what a keyword's value must be.

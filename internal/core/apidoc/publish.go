@@ -9,7 +9,7 @@ import (
 // A stored schema is published in the form that OpenAPI's tools understand: draft 2020-12, with
 // its definitions in the document's components, and without the forms that Redocly and
 // openapi-typescript misread. It allows the same values, with rare exceptions: a constant that
-// contains a $ref and a reference to a metaschema are left out, and dynamic references become static.
+// contains a $ref and a reference to a metaschema are left out, and format is only an annotation.
 
 const (
 	hiddenPrefix    = "x-schema-"         // turns a keyword into an extension, which tools ignore
@@ -58,15 +58,6 @@ func (f *files) unpublish(schema *node) (*bundle, int, error) {
 		})
 	}
 	return b, work, nil
-}
-
-func (f *files) bundleLatest(schema *node) (*bundle, error) {
-	schema, err := f.followWhile(schema, isAlias)
-	if err != nil {
-		return nil, err
-	}
-	b, _, err := f.bundleAs(schema, defaultDialect, defaultDialect)
-	return b, err
 }
 
 func objectSchema(allows *node) *node {

@@ -28,6 +28,11 @@ type references struct {
 	byURI    map[string][]*node
 	resolved map[*node]resolution // by the reference's string
 	scanned  bool                 // all files below the root are indexed
+
+	stored           bool               // the documents are indexed as the validator reads them
+	dynamic          map[*node][]string // the dynamic anchors of each resource; $recursiveAnchor has the empty name
+	ambiguous        bool               // two schemas have the same ID or anchor
+	unevaluatedItems bool               // some schema has this keyword
 }
 
 type resolution struct {
@@ -36,31 +41,31 @@ type resolution struct {
 }
 
 func newReferences() references {
-	return references{uris: map[*node]*url.URL{}, byURI: map[string][]*node{}, resolved: map[*node]resolution{}}
+	return references{uris: map[*node]*url.URL{}, byURI: map[string][]*node{}, resolved: map[*node]resolution{}, dynamic: map[*node][]string{}}
 }
 
 func (f *files) indexDocument(doc *document) {
+	doc.refs = nil
 	doc.ids = map[string]*node{}
 	doc.anchors = map[anchor]*node{}
 	f.uris[doc.root] = &url.URL{Path: "/" + doc.path}
-	idKeyword := "$id"
-	if draftOf(doc.root.get("$schema").str()) == draft4 {
-		idKeyword = "id"
+	if f.stored {
+		doc.ids["/schema.json"] = doc.root // the validator's name for it
 	}
-	f.indexValue(doc, doc.root, doc.root, idKeyword)
+	f.indexValue(doc, doc.root, doc.root, dialect{draft: draft2020, stored: f.stored})
 }
 
 // indexValue records identifiers and references. It visits everything except keywords that
 // hold data, because schemas can stand anywhere in an API description.
-func (f *files) indexValue(doc *document, n, resource *node, idKeyword string) {
-	if id := first(n.get(idKeyword), n.get("$id")); id.is(kindString) && !ignoresID(n) {
-		resource = f.indexID(doc, n, resource, id.text)
+func (f *files) indexValue(doc *document, n, resource *node, d dialect) {
+	if d.changesAt(n) {
+		d = d.declared(n.get("$schema").text)
 	}
-	for _, keyword := range []string{"$anchor", "$dynamicAnchor"} {
-		if name := n.get(keyword); name.is(kindString) {
-			doc.anchors[anchor{resource, name.text}] = n
-		}
+	if id := d.id(n); id != "" {
+		resource = f.indexID(doc, n, resource, id)
 	}
+	f.indexAnchors(doc, n, resource, d)
+	f.unevaluatedItems = f.unevaluatedItems || n.has("unevaluatedItems")
 	if n.get("$ref").is(kindString) {
 		doc.refs = append(doc.refs, n)
 	}
@@ -69,17 +74,32 @@ func (f *files) indexValue(doc *document, n, resource *node, idKeyword string) {
 		case !child.isContainer(), shape == anyValue, shape == valueList:
 		case shape == schemaMap, shape == definitionMap, key == "schemas":
 			for _, schema := range child.all() {
-				f.indexValue(doc, schema, resource, idKeyword)
+				f.indexValue(doc, schema, resource, d)
 			}
 		default:
-			f.indexValue(doc, child, resource, idKeyword)
+			f.indexValue(doc, child, resource, d)
 		}
 	}
 }
 
-// ignoresID reports whether the ID of a subschema stands beside a $ref, in a draft that ignores it there.
-func ignoresID(n *node) bool {
-	return n.parent != nil && n.has("$ref") && dialectAt(n, defaultDialect).draft <= draft7
+func (f *files) indexAnchors(doc *document, n, resource *node, d dialect) {
+	for _, keyword := range []string{"$anchor", "$dynamicAnchor", "$recursiveAnchor"} {
+		switch name := n.get(keyword); {
+		case name == nil, d.stored && d.ignores(n, keyword):
+		case name.isTrue() && n == resource:
+			f.dynamic[resource] = append(f.dynamic[resource], "")
+		case name.is(kindString):
+			f.addAnchor(doc, anchor{resource, name.text}, n)
+			if keyword == "$dynamicAnchor" {
+				f.dynamic[resource] = append(f.dynamic[resource], name.text)
+			}
+		}
+	}
+}
+
+func (f *files) addAnchor(doc *document, a anchor, n *node) {
+	f.ambiguous = f.ambiguous || first(doc.anchors[a], n) != n
+	doc.anchors[a] = n
 }
 
 // indexID returns the resource that n belongs to, which is n if the ID is more than an anchor.
@@ -92,11 +112,12 @@ func (f *files) indexID(doc *document, n, resource *node, id string) *node {
 	if uri := resolveURI(base, address); uri != nil {
 		resource = n
 		f.uris[n] = uri
+		f.ambiguous = f.ambiguous || first(doc.ids[uri.String()], n) != n
 		doc.ids[uri.String()] = n
 		f.byURI[uri.String()] = append(f.byURI[uri.String()], n)
 	}
-	if name != "" {
-		doc.anchors[anchor{resource, name}] = n
+	if name != "" && name[0] != '/' { // generators write pointers here, which are not anchors
+		f.addAnchor(doc, anchor{resource, unescape(name)}, n)
 	}
 	return resource
 }
@@ -113,8 +134,9 @@ func resolveURI(base *url.URL, address string) *url.URL {
 	return base.ResolveReference(relative)
 }
 
+// resourceOf returns nil for a node that was not parsed.
 func (f *files) resourceOf(n *node) *node {
-	for f.uris[n] == nil {
+	for n != nil && f.uris[n] == nil {
 		n = n.parent
 	}
 	return n
@@ -217,6 +239,8 @@ func findEnclosing(ref *node, pointer string) *node {
 	return nil
 }
 
+var errExternal = errors.New("it leaves the document, and no file or URL is fetched; bundle the document first")
+
 // findResource returns the file or embedded schema at an address. It tries IDs and paths in
 // turn, since real folders use paths from the file, paths from the root, and URLs as IDs.
 func (f *files) findResource(ref *node, address string) (*node, error) {
@@ -237,7 +261,7 @@ func (f *files) findResource(ref *node, address string) (*node, error) {
 		return resource, nil
 	}
 	if f.root == nil {
-		return nil, errors.New("it leaves the document, and no file or URL is fetched; bundle the document first")
+		return nil, errExternal
 	}
 	if known := f.byURI[uri.String()]; len(known) == 1 && uri.IsAbs() {
 		return known[0], nil

@@ -34,7 +34,7 @@ type Field struct {
 func (f Field) Pointers() []string {
 	pointers := make([]string, len(f.schemas))
 	for i, n := range f.schemas {
-		pointers[i] = n.pointer()
+		pointers[i] = n.Pointer()
 	}
 	return pointers
 }
@@ -194,9 +194,9 @@ func (s *Shape) Constraints() []Constraint {
 		if n == nil {
 			continue
 		}
-		value := string(n.raw)
+		value := n.JSON()
 		if c.keyword == "pattern" {
-			value = n.text()
+			value = n.Text()
 		}
 		constraints = append(constraints, Constraint{Label: c.label, Value: value})
 	}

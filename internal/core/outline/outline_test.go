@@ -37,7 +37,7 @@ func TestOutlines(t *testing.T) {
 		`{"properties":{"z":{"type":"string"},"gone":false,"a":true},"required":["z"]}`: `object{z*:string, a:any}`,
 		`{"type":"object","required":["b","a"]}`:                                        `object{a*:any, b*:any}`,
 		`{"type":["null","string"]}`:                                                    `string or null`,
-		`{"type":"integer","nullable":true}`:                                            `integer or null`,
+		`{"type":"integer","nullable":true}`:                                            `integer`,
 		`{"enum":["a",null]}`:                                                           `string or null="a"|null`,
 		`{"oneOf":[{"const":1},{"const":2},{"type":"null"}]}`:                           `integer or null=1|2`,
 		`{"type":"array","items":{"type":["string","null"]}}`:                           `array of (string or null)`,
@@ -45,7 +45,7 @@ func TestOutlines(t *testing.T) {
 		`{"prefixItems":[{"type":"number"},{"type":"string"}]}`:                         `array{0:number, 1:string}`,
 		`{"patternProperties":{"^x-":{"type":"string"}}}`:                               `object{^x-:string}`,
 		`{"type":"object","anyOf":[{"required":["a"]},{"not":{}}]}`:                     `object`,
-		`{"anyOf":[{"type":"string"},{"properties":{"id":{}}}],"nullable":true}`:        `string or object or null{1:string, 2:object{id:any}}`,
+		`{"anyOf":[{"type":"string"},{"properties":{"id":{}}},{"type":"null"}]}`:        `string or object or null{1:string, 2:object{id:any}}`,
 
 		`{"oneOf":[{"$ref":"#/$defs/a~1b%20c"},{"type":"null"}],"$defs":{"a/b c":{"properties":{"id":{}}}}}`: `object or null{id:any}`,
 		`{"properties":{"next":{"$ref":"#"}}}`:                                             `object{next:object{next:object}}`,

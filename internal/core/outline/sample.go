@@ -123,7 +123,7 @@ func (w *sampler) text(s *Shape) string {
 		return text
 	}
 	w.patterns++
-	return matching(pattern.text(), text, int(min(max(s.number("minLength", 0), 0), maxRepeats)))
+	return matching(pattern.Text(), text, int(min(max(s.number("minLength", 0), 0), maxRepeats)))
 }
 
 // option returns the first alternative that does not recurse.
@@ -202,12 +202,12 @@ func (w *sampler) array(s *Shape, depth int) {
 
 // givenValue returns a value that the schema itself offers, or "".
 func (s *Shape) givenValue() string {
-	if examples := s.keywords["examples"]; examples.isArray() && len(examples.list()) > 0 {
-		return string(examples.list()[0].raw)
+	if example := s.keywords["examples"].Get("0"); example != nil {
+		return example.JSON()
 	}
 	for _, keyword := range []string{"example", "default"} {
-		if n := s.keywords[keyword]; n != nil && !n.startsWith('n') {
-			return string(n.raw)
+		if n := s.keywords[keyword]; n != nil && n.Type() != "null" {
+			return n.JSON()
 		}
 	}
 	if i := slices.IndexFunc(s.Enum, func(value string) bool { return value != "null" }); i >= 0 {
@@ -217,11 +217,7 @@ func (s *Shape) givenValue() string {
 }
 
 func (s *Shape) number(keyword string, absent float64) float64 {
-	n := s.keywords[keyword]
-	if n == nil {
-		return absent
-	}
-	value, err := strconv.ParseFloat(string(n.raw), 64)
+	value, err := strconv.ParseFloat(s.keywords[keyword].Text(), 64)
 	if err != nil {
 		return absent
 	}

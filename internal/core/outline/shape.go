@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -43,96 +44,85 @@ type Shape struct {
 var plainKeywords = []string{"default", "example", "examples", "minimum", "exclusiveMinimum", "maximum", "exclusiveMaximum",
 	"multipleOf", "minLength", "maxLength", "pattern", "minItems", "maxItems", "uniqueItems"}
 
-var conditionalKeywords = []string{"if", "not", "dependencies", "dependentRequired", "dependentSchemas"}
+var conditionalKeywords = []string{"if", "not", "dependentRequired", "dependentSchemas"}
 
 func (d *Document) shape(n *node, depth int) *Shape {
 	if known, ok := d.shapes[n]; ok {
 		return known
 	}
-	if !n.isObject() {
+	if n.Type() != "object" {
 		return &Shape{}
 	}
-	if depth > maxIndirection || n.depth >= maxNesting-1 {
+	if depth > maxIndirection {
 		return &Shape{Incomplete: true}
 	}
 	d.shapes[n] = &Shape{} // a reference back to n adds nothing
 	s := ownShape(n)
-	if ref := cmp.Or(n.get("$ref").text(), n.get("$dynamicRef").text(), n.get("$recursiveRef").text()); ref != "" {
-		s = d.merge(s, d.referenced(n, ref, depth))
+	s.Incomplete = d.schema.Incomplete(n)
+	if target := d.schema.Target(n); target != nil {
+		referenced := *d.shape(target, depth+1)
+		referenced.name = cmp.Or(referenced.name, target.Name())
+		s = d.merge(s, &referenced)
 	}
-	for _, branch := range n.get("allOf").list() {
+	for _, branch := range n.Get("allOf").All() {
 		s = d.merge(s, d.shape(branch, depth+1))
 	}
 	for _, keyword := range []string{"oneOf", "anyOf"} {
-		if options := n.get(keyword).list(); len(options) > 0 {
+		if options := n.Get(keyword); options != nil {
 			s = d.merge(s, d.union(options, depth+1))
 		}
-	}
-	if n.get("nullable").isTrue() {
-		s = s.orNull()
 	}
 	d.shapes[n] = s
 	return s
 }
 
-func (d *Document) referenced(n *node, ref string, depth int) *Shape {
-	target := d.resolve(n, ref)
-	if target == nil {
-		return &Shape{Incomplete: true}
-	}
-	s := *d.shape(target, depth+1)
-	s.name = cmp.Or(s.name, target.fieldName())
-	return &s
-}
-
 // ownShape reads the keywords of n that involve no other schema for the same value.
 func ownShape(n *node) *Shape {
-	s := &Shape{Title: n.get("title").text(), Description: n.get("description").text(), Format: n.get("format").text(),
-		Deprecated: n.get("deprecated").isTrue(), keywords: map[string]*node{}, required: map[string]*node{}}
-	for _, t := range append([]*node{n.get("type")}, n.get("type").list()...) {
-		if name := t.text(); name != "" {
-			s.types = appendNew(s.types, name)
-		}
+	s := &Shape{Title: n.Get("title").Text(), Description: n.Get("description").Text(), Format: n.Get("format").Text(),
+		Deprecated: n.Get("deprecated").Text() == "true", keywords: map[string]*node{}, required: map[string]*node{}}
+	if name := n.Get("type").Text(); name != "" {
+		s.types = []string{name}
 	}
-	for _, value := range n.get("enum").list() {
-		s.Enum = append(s.Enum, string(value.raw))
+	for _, name := range n.Get("type").All() {
+		s.types = append(s.types, name.Text())
 	}
-	if value := n.get("const"); value != nil {
-		s.Enum = []string{string(value.raw)}
+	for _, value := range n.Get("enum").All() {
+		s.Enum = append(s.Enum, value.JSON())
+	}
+	if value := n.Get("const"); value != nil {
+		s.Enum = []string{value.JSON()}
 	}
 	for _, keyword := range plainKeywords {
-		if value := n.get(keyword); value != nil {
+		if value := n.Get(keyword); value != nil {
 			s.keywords[keyword] = value
 		}
 	}
-	s.Conditional = slices.ContainsFunc(conditionalKeywords, func(keyword string) bool { return n.get(keyword) != nil })
-	for _, name := range n.get("required").list() {
-		s.required[name.text()] = name
+	s.Conditional = slices.ContainsFunc(conditionalKeywords, func(keyword string) bool { return n.Get(keyword) != nil })
+	for _, name := range n.Get("required").All() {
+		s.required[name.Text()] = name
 	}
 	s.readChildren(n)
 	return s
 }
 
 func (s *Shape) readChildren(n *node) {
-	for _, property := range n.get("properties").list() {
-		if !property.isFalse() {
-			s.properties = append(s.properties, Field{Name: property.key, schemas: []*node{property}})
+	for name, property := range n.Get("properties").All() {
+		if property.Text() != "false" {
+			s.properties = append(s.properties, Field{Name: name, schemas: []*node{property}})
 		}
 	}
-	for _, pattern := range n.get("patternProperties").list() {
-		s.extra = append(s.extra, Field{Kind: PatternKey, Name: pattern.key, schemas: []*node{pattern}})
+	for pattern, property := range n.Get("patternProperties").All() {
+		s.extra = append(s.extra, Field{Kind: PatternKey, Name: pattern, schemas: []*node{property}})
 	}
-	if values := n.get("additionalProperties"); len(values.list()) > 0 {
+	if values := n.Get("additionalProperties"); values.Len() > 0 {
 		s.extra = append(s.extra, Field{Kind: OtherKey, schemas: []*node{values}})
 	}
-	tuple := n.get("prefixItems")
-	if items := n.get("items"); items.isArray() {
-		tuple = items
-	} else if items.isObject() {
+	if items := n.Get("items"); items.Type() == "object" {
 		s.items = []*node{items}
 	}
-	for _, position := range tuple.list() {
-		s.extra = append(s.extra, Field{Kind: Position, Name: position.key, schemas: []*node{position}})
+	for i := range n.Get("prefixItems").Len() {
+		position := strconv.Itoa(i)
+		s.extra = append(s.extra, Field{Kind: Position, Name: position, schemas: []*node{n.Get("prefixItems").Get(position)}})
 	}
 }
 
@@ -236,13 +226,13 @@ func appendNew[T comparable](list []T, item T) []T {
 
 // union returns the shape of oneOf or anyOf. An option that is only null makes the
 // others nullable, and options that are only undescribed values become one enum.
-func (d *Document) union(all []*node, depth int) *Shape {
+func (d *Document) union(all *node, depth int) *Shape {
 	s := &Shape{}
 	var values []string
 	nullable := false
 	onlyValues := true
 	onlyRules := true
-	for _, n := range all {
+	for _, n := range all.All() {
 		option := d.shape(n, depth)
 		if option.isNull() {
 			nullable = true

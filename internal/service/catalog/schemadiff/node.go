@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/tidwall/gjson"
 )
 
 // node is a subschema without its annotations, in a form that is the same for all drafts.
@@ -165,67 +163,52 @@ func (s typeSet) String() string {
 	return strings.Join(names, " or ")
 }
 
-func typeOf(v gjson.Result) typeSet {
-	switch v.Type {
-	case gjson.Null:
-		return nullType
-	case gjson.True, gjson.False:
-		return booleanType
-	case gjson.String:
-		return stringType
-	case gjson.Number:
-		if v.Num == math.Trunc(v.Num) {
-			return integerType
-		}
-		return fractionType
+func typeOf(v *value) typeSet {
+	switch {
+	case v.Type() != "number":
+		return typeNamed(v.Type())
+	case number(v) == math.Trunc(number(v)):
+		return integerType
 	}
-	if v.IsArray() {
-		return arrayType
+	return fractionType
+}
+
+// number returns 0 for other values.
+func number(v *value) float64 {
+	if v.Type() != "number" {
+		return 0
 	}
-	return objectType
+	n, _ := strconv.ParseFloat(v.Text(), 64) // infinite if out of range
+	return n
 }
 
 // exactDigits is the number of decimal digits that a float64 always keeps.
 const exactDigits = 15
 
 // canonical returns the same text for different spellings of a value, and never for different values.
-func canonical(v gjson.Result) string { return string(appendCanonical(nil, v)) }
+func canonical(v *value) string { return string(appendCanonical(nil, v)) }
 
-func appendCanonical(b []byte, v gjson.Result) []byte {
-	switch {
-	case v.Type == gjson.String:
-		return strconv.AppendQuote(b, v.Str)
-	case v.Type == gjson.Number:
-		if len(v.Raw) > exactDigits || strings.ContainsAny(v.Raw, "eE") {
-			return append(b, v.Raw...)
+func appendCanonical(b []byte, v *value) []byte {
+	switch v.Type() {
+	case "string":
+		return strconv.AppendQuote(b, v.Text())
+	case "number":
+		if len(v.Text()) <= exactDigits && !strings.ContainsAny(v.Text(), "eE") {
+			return strconv.AppendFloat(b, number(v), 'f', -1, 64)
 		}
-		return strconv.AppendFloat(b, v.Num, 'f', -1, 64)
-	case v.IsArray():
+	case "array":
 		b = append(b, '[')
-		for _, item := range v.ForEach {
+		for _, item := range v.All() {
 			b = append(appendCanonical(b, item), ',')
 		}
 		return append(b, ']')
-	case v.IsObject():
+	case "object":
 		b = append(b, '{')
-		named := members(v)
-		for _, name := range slices.Sorted(maps.Keys(named)) {
+		for _, name := range slices.Sorted(maps.Keys(maps.Collect(v.All()))) {
 			b = append(strconv.AppendQuote(b, name), ':')
-			b = append(appendCanonical(b, named[name]), ',')
+			b = append(appendCanonical(b, v.Get(name)), ',')
 		}
 		return append(b, '}')
 	}
-	return append(b, v.Raw...)
-}
-
-// members returns the members of an object, or the items of an array by their index.
-func members(v gjson.Result) map[string]gjson.Result {
-	named := map[string]gjson.Result{}
-	if v.Type != gjson.JSON {
-		return named
-	}
-	for key, member := range v.ForEach {
-		named[key.String()] = member
-	}
-	return named
+	return append(b, v.JSON()...)
 }
