@@ -151,10 +151,22 @@ func (c *comparison) compareTypes(p *pair, before, after []*shape) {
 		p.report("", TypeChanged, fmt.Sprintf("was %s, is now %s", was, now))
 		return
 	}
-	if oldValues, newValues := c.values(p.was), c.values(p.now); c.disjoint(oldValues, newValues) {
+	if oldValues, newValues := c.values(p.was), c.values(p.now); c.disjoint(c.withoutNull(oldValues), newValues) {
 		c.spend(len(oldValues) + len(newValues))
 		p.report("", ValueChanged, fmt.Sprintf("was %s, is now %s", listValues(oldValues), listValues(newValues)))
 	}
+}
+
+// withoutNull removes null from a list that has other values. A receiver that knows none of the
+// new values breaks, even if the field can still be null.
+func (c *comparison) withoutNull(values map[string]typeSet) map[string]typeSet {
+	if values["null"] == 0 || len(values) == 1 {
+		return values
+	}
+	c.spend(len(values))
+	values = maps.Clone(values)
+	delete(values, "null")
+	return values
 }
 
 func listValues(values map[string]typeSet) string {

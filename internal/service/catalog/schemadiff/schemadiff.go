@@ -18,7 +18,7 @@ const (
 	Removed      Kind = "removed"
 	MadeOptional Kind = "made_optional"
 	TypeChanged  Kind = "type_changed"  // includes integer to number, newly nullable, and a new variant of a union
-	ValueChanged Kind = "value_changed" // a const or enum keeps none of its values
+	ValueChanged Kind = "value_changed" // a const or enum keeps none of its values other than null
 )
 
 // Change is one breaking change.
