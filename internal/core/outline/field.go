@@ -191,7 +191,7 @@ func (s *Shape) Constraints() []Constraint {
 	var constraints []Constraint
 	for _, c := range constraintLabels {
 		n := s.keywords[c.keyword]
-		if n == nil {
+		if n == nil || c.keyword == "default" && !s.allows(n) { // a subtype may exclude its parent's default
 			continue
 		}
 		value := n.JSON()

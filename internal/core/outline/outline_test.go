@@ -111,10 +111,42 @@ func TestSamplesAreValid(t *testing.T) {
 		if err := compiler.AddResource("urn:schema", decode(t, []byte(schema))); err != nil {
 			t.Fatal(err)
 		}
-		sample := Parse([]byte(schema)).Sample()
+		sample := Parse([]byte(schema)).Sample("card.deleted")
 		if err := compiler.MustCompile("urn:schema").Validate(decode(t, sample)); err != nil {
 			t.Errorf("%s\n%s: %v", schema, sample, err)
 		}
+	}
+}
+
+func TestSamplesRespectEnumsAndPreferTheTypesName(t *testing.T) {
+	const names = `"enum":["card.created","card.deleted"]`
+	const cat = `{"properties":{"kind":{"const":"cat"}}}`
+	for schema, want := range map[string]string{
+		`{` + names + `}`: `"card.deleted"`,
+		`{` + names + `,"examples":["card.created"],"default":"card.created"}`:               `"card.deleted"`,
+		`{"properties":{"type":{` + names + `}},"example":{"id":7,"type":"card.created"}}`:   `{"id":7,"type":"card.deleted"}`,
+		`{"oneOf":[` + cat + `,{"properties":{"type":{` + names + `}}}],"examples":[{}]}`:    `{"type":"card.deleted"}`,
+		`{"enum":["a","b"],"default":"b"}`:                                                   `"b"`,
+		`{"allOf":[{"properties":{"kind":{"examples":["dog"],"default":"x"}}},` + cat + `]}`: `{"kind":"cat"}`,
+		`{"allOf":[{"examples":[{"kind":"dog","name":"Rex"}]},` + cat + `]}`:                 `{"kind":"cat","name":"Rex"}`,
+		`{"allOf":[{"examples":[{"name":"Rex"}]},` + cat + `],"required":["kind"]}`:          `{"kind":"cat"}`,
+	} {
+		if got := string(Parse([]byte(schema)).Sample("card.deleted")); got != want {
+			t.Errorf("%s\n got %s\nwant %s", schema, got, want)
+		}
+	}
+}
+
+func TestADefaultThatTheEnumExcludesIsNotShown(t *testing.T) {
+	if got := Parse([]byte(`{"allOf":[{"default":"dog"},{"const":"cat"}]}`)).Root().Constraints(); len(got) > 0 {
+		t.Errorf("constraints: %v", got)
+	}
+}
+
+func TestAnUnreadableFieldLeavesTheOthers(t *testing.T) {
+	d := Parse([]byte(`{"properties":{"a":{"$ref":"#/absent"},"b":{"type":"string"}}}`))
+	if got := describe(d, d.Root(), 1); got != "object{a:any, b:string}" || !d.Shape(d.Fields(d.Root())[0]).Incomplete {
+		t.Error(got)
 	}
 }
 
@@ -159,7 +191,7 @@ func TestAnyJSONHasAnOutlineAndASample(t *testing.T) {
 	for range 3000 {
 		schema := randomSchema(r, 4)
 		d := Parse([]byte(schema))
-		if sample := d.Sample(); !json.Valid(sample) || describe(d, d.Root(), 3) == "" {
+		if sample := d.Sample("card.deleted"); !json.Valid(sample) || describe(d, d.Root(), 3) == "" {
 			t.Fatalf("%s: %s", schema, sample)
 		}
 	}
@@ -177,7 +209,7 @@ func TestReferencesThatDoubleAtEveryLevelStaySmall(t *testing.T) {
 			schema += fmt.Sprintf(`"%d":%s,`, i, strings.ReplaceAll(level, "NEXT", fmt.Sprintf(`{"$ref":"#/$defs/%d"}`, i+1)))
 		}
 		d := Parse([]byte(schema + `"20":{"type":"string"}}}`))
-		if sample := d.Sample(); len(sample) > 2*maxSampleBytes || !json.Valid(sample) {
+		if sample := d.Sample("card.deleted"); len(sample) > 2*maxSampleBytes || !json.Valid(sample) {
 			t.Errorf("%s: a sample of %d bytes", level, len(sample))
 		}
 		if fields := d.Fields(d.Root()); len(fields) > 2 {

@@ -40,8 +40,9 @@ var nameSamples = map[string]string{
 
 // Sample returns a plausible value as JSON. It prefers the schema's own examples. The value
 // may still be invalid: Sample does not solve conditions, or patterns that Go cannot parse.
-func (d *Document) Sample() []byte {
-	w := sampler{doc: d}
+// Wherever an enum allows the name of the event type, the sample has that name.
+func (d *Document) Sample(eventType string) []byte {
+	w := sampler{doc: d, named: map[*Shape]bool{}, name: string(rawjson.AppendReadableString(nil, eventType))}
 	w.value(d.Root(), 0)
 	return w.out
 }
@@ -58,23 +59,30 @@ func Example(t *surehook.EventType) (data []byte, generated bool) {
 	if len(t.Schema) == 0 {
 		return nil, false
 	}
-	return Parse(t.Schema).Sample(), true
+	return Parse(t.Schema).Sample(t.Name), true
 }
 
 type sampler struct {
 	doc   *Document
+	name  string // of the event type, as JSON
 	out   []byte
 	open  []Identity // of the objects that are being written
 	field string     // the name of the latest property
 
-	patterns int // how many were tried
+	patterns int             // how many were tried
+	named    map[*Shape]bool // see allowsName
 }
 
 func (w *sampler) write(text string) { w.out = append(w.out, text...) }
 
 func (w *sampler) value(s *Shape, depth int) {
-	if given := s.givenValue(); given != "" {
-		w.write(given)
+	given := s.givenValue()
+	if listed := w.listedValue(s, given); listed != "" {
+		w.write(listed)
+		return
+	}
+	if given != nil && w.fits(given, s) {
+		w.given(given, s)
 		return
 	}
 	if depth > maxSampleDepth {
@@ -84,6 +92,7 @@ func (w *sampler) value(s *Shape, depth int) {
 	if len(s.options) > 0 {
 		common := *s
 		common.options = nil
+		common.keywords = overlay(s.keywords, map[string]*node{"examples": nil, "example": nil, "default": nil}) // they did not fit
 		w.value(w.doc.merge(&common, w.option(s)), depth+1)
 		return
 	}
@@ -126,14 +135,32 @@ func (w *sampler) text(s *Shape) string {
 	return matching(pattern.Text(), text, int(min(max(s.number("minLength", 0), 0), maxRepeats)))
 }
 
-// option returns the first alternative that does not recurse.
+// option returns the alternative for the event type's name, or else the first that does not recurse.
 func (w *sampler) option(s *Shape) *Shape {
+	var first *Shape
 	for _, n := range s.options {
-		if option := w.doc.shape(n, 0); !w.isOpen(option) {
+		switch option := w.doc.shape(n, 0); {
+		case w.isOpen(option):
+		case w.allowsName(option):
 			return option
+		case first == nil:
+			first = option
 		}
 	}
-	return w.doc.shape(s.options[0], 0)
+	return cmp.Or(first, w.doc.shape(s.options[0], 0))
+}
+
+// allowsName reports whether the enum of a value, of one of its properties or of one of its
+// options has the event type's name.
+func (w *sampler) allowsName(s *Shape) bool {
+	if allows, known := w.named[s]; known {
+		return allows
+	}
+	w.named[s] = false // ends a cycle
+	w.named[s] = slices.Contains(s.Enum, w.name) ||
+		slices.ContainsFunc(s.properties, func(f Field) bool { return slices.Contains(w.doc.Shape(f).Enum, w.name) }) ||
+		slices.ContainsFunc(s.options, func(n *node) bool { return w.allowsName(w.doc.shape(n, 0)) })
+	return w.named[s]
 }
 
 func (w *sampler) isOpen(s *Shape) bool {
@@ -200,20 +227,81 @@ func (w *sampler) array(s *Shape, depth int) {
 	w.write("]")
 }
 
-// givenValue returns a value that the schema itself offers, or "".
-func (s *Shape) givenValue() string {
-	if example := s.keywords["examples"].Get("0"); example != nil {
-		return example.JSON()
+// givenValue returns the first example or default that the schema's enum allows, or nil.
+func (s *Shape) givenValue() *node {
+	if example := s.keywords["examples"].Get("0"); example != nil && s.allows(example) {
+		return example
 	}
 	for _, keyword := range []string{"example", "default"} {
-		if n := s.keywords[keyword]; n != nil && n.Type() != "null" {
-			return n.JSON()
+		if n := s.keywords[keyword]; n != nil && n.Type() != "null" && s.allows(n) {
+			return n
 		}
 	}
-	if i := slices.IndexFunc(s.Enum, func(value string) bool { return value != "null" }); i >= 0 {
-		return s.Enum[i]
+	return nil
+}
+
+// allows reports whether a value is in the enum, if there is one. Null may be allowed beside it.
+func (s *Shape) allows(value *node) bool {
+	if value.Type() == "null" && slices.Contains(s.types, "null") {
+		return true
 	}
-	return ""
+	return len(s.Enum) == 0 || slices.Contains(s.Enum, value.JSON())
+}
+
+// listedValue returns the best value of an enum as JSON, or "" if there is none. given may be nil.
+func (w *sampler) listedValue(s *Shape, given *node) string {
+	switch {
+	case len(s.Enum) == 0:
+		return ""
+	case slices.Contains(s.Enum, w.name):
+		return w.name
+	case given != nil && s.allows(given):
+		return given.JSON()
+	}
+	return s.Enum[max(slices.IndexFunc(s.Enum, func(value string) bool { return value != "null" }), 0)]
+}
+
+// fits reports whether an example can stand for a value. The example of a parent may lack the
+// required fields of a subtype, and that of a union may show the option for another event type.
+func (w *sampler) fits(example *node, s *Shape) bool {
+	if len(s.options) > 0 && w.allowsName(s) {
+		return strings.Contains(example.JSON(), w.name)
+	}
+	for name := range s.required {
+		if example.Type() == "object" && example.Get(name) == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// given writes an example of the schema, and corrects the fields that have an enum.
+func (w *sampler) given(example *node, s *Shape) {
+	if listed := w.listedValue(s, example); listed != "" {
+		w.write(listed)
+		return
+	}
+	if example.Type() != "object" || len(s.properties) == 0 {
+		w.write(example.JSON())
+		return
+	}
+	fields := map[string]Field{}
+	for _, f := range s.properties {
+		fields[f.Name] = f
+	}
+	w.write("{")
+	separator := ""
+	for name, value := range example.All() {
+		w.write(separator)
+		w.out = append(rawjson.AppendReadableString(w.out, name), ':')
+		if f, ok := fields[name]; ok && len(w.out) <= maxSampleBytes {
+			w.given(value, w.doc.Shape(f))
+		} else {
+			w.write(value.JSON())
+		}
+		separator = ","
+	}
+	w.write("}")
 }
 
 func (s *Shape) number(keyword string, absent float64) float64 {

@@ -133,7 +133,7 @@ func (p Page) request(doc *outline.Document) (exampleView, error) {
 		}
 	}
 	if len(data) == 0 {
-		data = doc.Sample()
+		data = doc.Sample(p.Type.Name)
 		view.Missing = len(p.Type.Schema) == 0
 		view.Generated = !view.Missing
 	}

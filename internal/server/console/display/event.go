@@ -44,7 +44,7 @@ func (t EventType) Summary() string { return typepage.Summary(t.Text()) }
 
 // ExampleData returns the type's stored or generated example, or nil.
 func (t EventType) ExampleData() []byte {
-	data, _ := outline.Example(&surehook.EventType{Example: t.Example, Schema: t.Schema, Attributes: &surehook.EventTypeAttributes{Examples: t.Examples}})
+	data, _ := outline.Example(&surehook.EventType{Name: t.Name, Example: t.Example, Schema: t.Schema, Attributes: &surehook.EventTypeAttributes{Examples: t.Examples}})
 	return data
 }
 
