@@ -28,6 +28,8 @@ type definition struct {
 type origin struct {
 	source *node
 	scope  *scope
+
+	sharedFields bool // of a parent, without its subtypes
 }
 
 // link is a reference in a converted schema. Its text is set once all names are known.
@@ -76,10 +78,13 @@ type bundler struct {
 	work     int               // roughly the bytes of source that were converted
 
 	normalized *Normalized // nil unless Normalize is running
+
+	hierarchy     *hierarchy // nil drops discriminators
+	discriminated bool       // a converted schema had one
 }
 
-func (f *files) newBundler(target dialect) *bundler {
-	return &bundler{files: f, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[origin]*scope{}}
+func (f *files) newBundler(target dialect, h *hierarchy) *bundler {
+	return &bundler{files: f, hierarchy: h, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[origin]*scope{}}
 }
 
 var (
@@ -89,25 +94,70 @@ var (
 
 // bundleSchema keeps the schema's draft. If the schema reaches several drafts, or is written for
 // OpenAPI 3.0, the result is in 2020-12. work is a measure of the cost, in bytes.
-func (f *files) bundleSchema(schema *node, inherited dialect) (b *bundle, work int, err error) {
+func (f *files) bundleSchema(schema *node, inherited dialect) (*bundle, int, error) {
+	plain, err := f.bundleWith(nil, schema, inherited)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !plain.discriminated {
+		return plain.result(), plain.work, nil
+	}
+	if f.inheritance == nil {
+		f.inheritance = newHierarchy(f)
+	}
+	f.inheritance.steps = 0
+	full, err := f.bundleWith(f.inheritance, schema, inherited)
+	if err == nil && !full.fits() && plain.fits() {
+		err = errTooManySubtypes
+	}
+	if err != nil {
+		f.warnf(schema, "discriminators are ignored, so validation may refuse valid events or accept invalid ones: %v", err)
+		return plain.result(), plain.work, nil
+	}
+	return full.result(), full.work, nil
+}
+
+func (f *files) bundleWith(h *hierarchy, schema *node, inherited dialect) (*bundler, error) {
 	inherited = dialectAt(schema, inherited)
 	aliased, err := f.followWhile(schema, isAlias)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	if target := dialectAt(aliased, inherited); target.draft != openAPI30 {
-		b, work, err = f.newBundler(target).run(schema, inherited)
-		if !errors.Is(err, errMixedDrafts) {
-			return b, work, err
+		b := f.newBundler(target, h)
+		if err := b.run(schema, inherited); !errors.Is(err, errMixedDrafts) {
+			return b, err
 		}
 	}
-	return f.newBundler(defaultDialect).run(schema, inherited)
+	b := f.newBundler(defaultDialect, h)
+	return b, b.run(schema, inherited)
 }
 
-func (b *bundler) run(schema *node, inherited dialect) (*bundle, int, error) {
+// result does not keep the bundler in memory.
+func (b *bundler) result() *bundle { return new(b.bundle) }
+
+// fits reports whether the server would store the bundle.
+func (b *bundle) fits() bool {
+	const maxObjects = 25_000
+	schema := b.assemble()
+	return countObjects(schema) <= maxObjects && len(schema.json()) <= maxSchemaBytes
+}
+
+// countObjects also counts booleans, as the server does.
+func countObjects(n *node) (count int) {
+	for _, child := range n.all() {
+		count += countObjects(child)
+	}
+	if n.kind == kindObject || n.kind == kindBool {
+		count++
+	}
+	return count
+}
+
+func (b *bundler) run(schema *node, inherited dialect) error {
 	schema, err := b.followAliases(schema, b.enter)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	root := &definition{origin: origin{source: schema, scope: b.scope}, dialect: dialectAt(schema, inherited)}
 	b.definitions = []*definition{root}
@@ -116,10 +166,10 @@ func (b *bundler) run(schema *node, inherited dialect) (*bundle, int, error) {
 		b.current = b.definitions[done]
 		b.scope = b.current.scope
 		if b.current.schema, err = b.convert(b.current.source, b.current.dialect); err != nil {
-			return nil, 0, err
+			return err
 		}
 	}
-	return &bundle{dialect: b.dialect, definitions: b.definitions}, b.work, nil
+	return nil
 }
 
 // followAliases visits a chain of aliases, and returns its end. For Normalize, a reference to
@@ -162,7 +212,12 @@ func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.linkTo(origin{source: b.dynamicTarget(keyword, ref, target), scope: b.scope}, d)
+	to := origin{source: b.dynamicTarget(keyword, ref, target), scope: b.scope}
+	if h := b.hierarchy; h != nil && h.inherits(ref.parent, h.unaliased(to.source)) {
+		to.source = h.unaliased(to.source)
+		to.sharedFields = true
+	}
+	return b.linkTo(to, d)
 }
 
 func (b *bundler) linkTo(target origin, d dialect) (*node, error) {

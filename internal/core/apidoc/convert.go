@@ -28,12 +28,15 @@ func (b *bundler) convert(source *node, d dialect) (*node, error) {
 	}
 	for keyword, value := range source.all() {
 		err := b.spend(len(keyword) + 1)
-		if err == nil && !d.ignores(source, keyword) {
+		if err == nil && !d.ignores(source, keyword) && !b.omits(value) {
 			err = b.convertKeyword(out, keyword, value, d)
 		}
 		if err := b.tolerate(out, err); err != nil {
 			return nil, err
 		}
+	}
+	if err := b.discriminate(out, source, d); err != nil {
+		return nil, err
 	}
 	renameDynamic(out)
 	b.upgrade(out, d)
@@ -74,7 +77,7 @@ func (b *bundler) convertKeyword(out *node, keyword string, value *node, d diale
 	var converted *node
 	switch {
 	case s == identifier, s == definitionMap, keyword == "id", keyword == extensionName:
-	case keyword == "discriminator": // names schemas by their old places, and does not affect validation
+	case keyword == "discriminator": // names schemas by their old places; see discriminate
 	case value.kind == kindNull && s != anyValue && s != typeNames && s != reference: // YAML for a key without a value
 	case s == reference:
 		return b.convertReference(out, keyword, value, d)

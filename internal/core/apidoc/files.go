@@ -34,7 +34,9 @@ type files struct {
 	byPath    map[string]*document
 	byRoot    map[*node]*document
 	broken    map[string]error // by path, so that a file counts toward the limits only once
+	documents []*document      // in the order of reading
 	references
+	inheritance *hierarchy // nil until a schema has a discriminator
 
 	warnings []string
 	warned   map[string]bool
@@ -209,6 +211,7 @@ func (f *files) register(name, label string, root *node) *document {
 	doc := &document{path: name, label: label, root: root}
 	f.byPath[name] = doc
 	f.byRoot[root] = doc
+	f.documents = append(f.documents, doc)
 	f.indexDocument(doc)
 	return doc
 }

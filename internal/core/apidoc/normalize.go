@@ -16,12 +16,15 @@ func (f *files) bundleLatest(schema *node) (*bundle, error) {
 	if !f.stored {
 		f.references = newReferences()
 		f.stored = true
-		for _, doc := range f.byRoot {
+		for _, doc := range f.documents {
 			f.indexDocument(doc)
 		}
 	}
-	b, _, err := f.newBundler(defaultDialect).run(schema, storedDialect)
-	return b, err
+	b := f.newBundler(defaultDialect, nil)
+	if err := b.run(schema, storedDialect); err != nil {
+		return nil, err
+	}
+	return b.result(), nil
 }
 
 // Normalized is the normalized form of a stored schema, for reading. Each subschema remembers
@@ -51,15 +54,14 @@ func Normalize(schema json.RawMessage) *Normalized {
 	}
 	n.stored = doc.root
 	n.Exact = !f.ambiguous
-	bundler := f.newBundler(defaultDialect)
-	bundler.normalized = n
-	b, _, err := bundler.run(doc.root, storedDialect)
-	if err != nil {
+	b := f.newBundler(defaultDialect, nil)
+	b.normalized = n
+	if b.run(doc.root, storedDialect) != nil {
 		n.Exact = false
 		return n
 	}
 	n.Root = b.definitions[0].schema
-	n.targets = newGraph(b).targets
+	n.targets = newGraph(b.result()).targets
 	return n
 }
 
