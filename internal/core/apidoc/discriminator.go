@@ -2,7 +2,6 @@ package apidoc
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -126,9 +125,8 @@ func (t *tagger) all(subtype *node, listed bool) tags {
 	if nearest := t.discriminatorOf(schema); nearest == nil || nearest.property != t.property {
 		return own
 	}
-	_, nested := t.unlisted(schema, t.visiting)
-	for _, child := range nested {
-		own.values = joined(own.values, child.values)
+	for _, descendant := range t.unlisted(schema) {
+		own.values = joined(own.values, descendant.values)
 	}
 	return own
 }
@@ -151,29 +149,62 @@ func (t *tagger) ofUnion(schema, list *node) tags {
 	return result
 }
 
-// unlisted returns the subtypes of a schema that lists none, with their tags. It leaves out
-// those without a tag and the internal ones, whose values then count as the parent's.
-func (h *hierarchy) unlisted(parent *node, visiting map[*node]bool) (subtypes []*node, all []tags) {
+// descendant is a subtype at any level below a parent that lists none.
+type descendant struct {
+	origin
+	tags
+}
+
+// unlisted returns the descendants of a schema that lists none. It leaves out those that have
+// no tag, are internal or refuse their own fields. Their values then count as the parent's.
+func (h *hierarchy) unlisted(parent *node) (all []descendant) {
 	d := h.discriminatorOf(parent)
 	if d == nil || parent != d.parent && !h.isSubtype(parent, d) {
-		return nil, nil
+		return nil
 	}
-	candidates := h.subtypes(parent, d)
-	if candidates == nil {
-		return nil, nil
+	if known, ok := h.descendants[parent]; ok {
+		return known
 	}
-	t := h.newTagger(parent, d, candidates)
-	maps.Copy(t.visiting, visiting)
-	for _, s := range candidates {
-		if t.visiting[s] || s.get(extensionInternal).isTrue() {
-			continue
+	h.descendants[parent] = nil // ends a cycle
+	children := h.subtypes(parent)
+	if children == nil {
+		return nil
+	}
+	t := h.newTagger(parent, d, children)
+	seen := map[*node]bool{parent: true}
+	for _, child := range children {
+		for _, next := range t.withDescendants(child) {
+			if len(next.values) > 0 && !seen[next.source] {
+				seen[next.source] = true
+				all = append(all, next)
+			}
 		}
-		if found := t.all(s, false); found.values != nil {
-			subtypes = append(subtypes, s)
-			all = append(all, found)
-		}
 	}
-	return subtypes, all
+	h.descendants[parent] = all
+	return all
+}
+
+// withDescendants returns a subtype, followed by its descendants unless it selects them itself.
+func (t *tagger) withDescendants(subtype *node) []descendant {
+	if subtype.get(extensionInternal).isTrue() || t.refusesOwnFields(subtype) {
+		return nil
+	}
+	list, _ := t.listing(subtype)
+	if nearest := t.discriminatorOf(subtype); list != nil || nearest == nil || nearest.property != t.property {
+		return []descendant{{origin{source: subtype}, t.all(subtype, false)}}
+	}
+	own := t.own(subtype, false)
+	nested := t.unlisted(subtype)
+	for _, next := range nested {
+		own.values = without(own.values, next.values)
+		own.implied = false
+	}
+	return append([]descendant{{origin{source: subtype, sharedFields: t.isNarrowed(subtype)}, own}}, nested...)
+}
+
+// isNarrowed reports whether addSubtypes adds anything to a schema.
+func (h *hierarchy) isNarrowed(schema *node) bool {
+	return h.unlisted(schema) != nil || h.stated(schema) != nil
 }
 
 // stated returns the tags that the document states for a subtype whose own schema allows others:
@@ -183,11 +214,14 @@ func (h *hierarchy) stated(subtype *node) []*node {
 	if d == nil || !h.isSubtype(subtype, d) {
 		return nil
 	}
-	listed := h.subjects(unionOf(d.parent))
-	if d.tagsOf[subtype] == nil && !slices.Contains(listed, subtype) {
+	if d.tagger == nil {
+		d.listed = h.subjects(unionOf(d.parent))
+		d.tagger = h.newTagger(d.parent, d, d.listed)
+	}
+	if d.tagsOf[subtype] == nil && !slices.Contains(d.listed, subtype) {
 		return nil
 	}
-	found := h.newTagger(d.parent, d, listed).all(subtype, false)
+	found := d.tagger.all(subtype, false)
 	if found.implied {
 		return nil
 	}
@@ -203,11 +237,7 @@ func (h *hierarchy) inherits(ref, target *node) bool {
 	if list, _ := h.listing(target); list != nil {
 		return h.lineage(target)[ref]
 	}
-	if !h.extends(ref) {
-		return false
-	}
-	subtypes, _ := h.unlisted(target, nil)
-	return subtypes != nil || h.stated(target) != nil
+	return h.extends(ref) && h.isNarrowed(target)
 }
 
 // omits reports whether a keyword's value is the list of subtypes of a definition that has only the shared fields.
@@ -270,7 +300,7 @@ func (b *bundler) tagBranches(out, parent, list *node, d *discriminator, from di
 		if len(without(found.values, taken)) == 0 || exclusive && !h.lineage(parent)[parent] {
 			continue
 		}
-		ref, err := b.referenceTo(s, from)
+		ref, err := b.referenceTo(origin{source: s}, from)
 		if err != nil {
 			return err
 		}
@@ -317,27 +347,26 @@ func (b *bundler) addSubtypes(out, source *node, from dialect) error {
 		allowed = stated
 		addConjunct(out, withProperty(d.property, enumOf(stated)))
 	}
-	subtypes, found := h.unlisted(source, nil)
-	if subtypes == nil {
-		return nil
-	}
 	alternatives := array()
 	var taken []*node
-	for i, s := range subtypes {
-		ref, err := b.referenceTo(s, from)
+	for _, s := range h.unlisted(source) {
+		ref, err := b.referenceTo(s.origin, from)
 		if err != nil {
 			return err
 		}
-		alternatives.add("", tagged(ref, d.property, found[i]))
-		taken = joined(taken, found[i].values)
+		alternatives.add("", tagged(ref, d.property, s.tags))
+		taken = append(taken, s.values...)
 	}
-	alternatives.add("", otherTags(d.property, allowed, taken))
-	addAlternatives(out, alternatives)
+	if taken != nil {
+		alternatives.add("", otherTags(d.property, allowed, taken))
+		addAlternatives(out, alternatives)
+	}
 	return nil
 }
 
-func (b *bundler) referenceTo(schema *node, from dialect) (*node, error) {
-	ref, err := b.linkTo(origin{source: schema, scope: b.scope}, from)
+func (b *bundler) referenceTo(target origin, from dialect) (*node, error) {
+	target.scope = b.scope
+	ref, err := b.linkTo(target, from)
 	return object(member{"$ref", ref}), err
 }
 

@@ -97,10 +97,19 @@ func TestADiscriminatorThatAddsNothingChangesNothing(t *testing.T) {
 		"<Cat>":                 "Pet: {PET" + by + "}, Cat: {allOf: [<Pet>, CAT]}, Dog: {allOf: [<Pet>, DOG]}",
 		"{allOf: [<Pet>, DOG]}": "Pet: {PET" + by + "}, Cat: {allOf: [<Pet>, CAT]}",
 		"<Pet>":                 "Pet: {PET" + by + "}, Cat: {x-internal: true, allOf: [<Pet>, CAT]}",
+		"{items: <Pet>}":        "Pet: {PET" + by + "}, Cat: {allOf: [<Pet>, {additionalProperties: false, properties: {lives: {}}}]}",
 	} {
 		want := importPets(t, "3.1.0", strings.ReplaceAll(body, by, ""), strings.ReplaceAll(components, by, ""))
 		wantText(t, importPets(t, "3.1.0", body, components), string(want))
 	}
+}
+
+func TestAParentCanHaveHundredsOfSubtypes(t *testing.T) {
+	components := "Pet: {PET, discriminator: {propertyName: kind}}"
+	for i := range 400 {
+		components += fmt.Sprintf(", Cat%d: {allOf: [<Pet>, CAT]}", i)
+	}
+	wantValidation(t, importPets(t, "3.1.0", "<Pet>", components), map[string]bool{pet("Cat399", ""): true, pet("Cat399", `,"lives":"x"`): false})
 }
 
 func TestSubtypesThatCannotBeImportedGiveAWarning(t *testing.T) {

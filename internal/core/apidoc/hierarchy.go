@@ -15,6 +15,8 @@ type hierarchy struct {
 	conjunctsOf    map[*node][]*node
 	discriminators map[*node]*discriminator // by the schema that has the keyword
 	lineages       map[*node]map[*node]bool
+	listings       map[*node]listing
+	descendants    map[*node][]descendant
 	children       map[*node][]*node
 	indexed        map[*node]bool // the schemas and maps of schemas that children covers
 	steps          int            // see maxTagSteps
@@ -24,6 +26,7 @@ func newHierarchy(f *files) *hierarchy {
 	return &hierarchy{
 		files: f, conjunctsOf: map[*node][]*node{}, discriminators: map[*node]*discriminator{},
 		lineages: map[*node]map[*node]bool{}, children: map[*node][]*node{}, indexed: map[*node]bool{},
+		listings: map[*node]listing{}, descendants: map[*node][]descendant{},
 	}
 }
 
@@ -33,6 +36,9 @@ type discriminator struct {
 	parent   *node
 	mapping  []member           // with the schemas as values
 	tagsOf   map[*node][]string // the mapping in reverse
+
+	listed []*node // the subtypes that the parent lists; set with tagger
+	tagger *tagger // nil until it is needed
 }
 
 func (h *hierarchy) conjuncts(schema *node) []*node {
@@ -71,6 +77,9 @@ func (h *hierarchy) readDiscriminator(schema *node, property string) *discrimina
 		}
 		d.mapping = append(d.mapping, member{tag, target})
 		d.tagsOf[target] = append(d.tagsOf[target], tag)
+		for _, s := range h.conjuncts(target) {
+			h.indexChild(s)
+		}
 	}
 	return d
 }
@@ -149,8 +158,22 @@ func unionOf(schema *node) *node {
 	return union
 }
 
+type listing struct {
+	union *node
+	by    *discriminator
+}
+
 // listing returns the union in which a schema lists subtypes, with the discriminator that selects one.
 func (h *hierarchy) listing(schema *node) (*node, *discriminator) {
+	l, known := h.listings[schema]
+	if !known {
+		l.union, l.by = h.findListing(schema)
+		h.listings[schema] = l
+	}
+	return l.union, l.by
+}
+
+func (h *hierarchy) findListing(schema *node) (*node, *discriminator) {
 	union := unionOf(schema)
 	if union.len() == 0 {
 		return nil, nil
@@ -228,19 +251,14 @@ func (h *hierarchy) ownMapping(schema *node) []member {
 	return nil
 }
 
-// subtypes returns the named schemas that extend a parent directly. It looks beside the parent,
-// among the components of all documents that were read, and in the mapping.
-func (h *hierarchy) subtypes(parent *node, d *discriminator) []*node {
+// subtypes returns the named schemas that extend a parent directly: those in a mapping, beside
+// the parent, or among the components of a document that was read.
+func (h *hierarchy) subtypes(parent *node) []*node {
 	if parent.parent != nil && h.schemaName(parent) != "" {
 		h.indexAll(parent.parent)
 	}
 	for _, doc := range h.documents {
 		h.indexAll(doc.root.get("components", "schemas"))
-	}
-	for _, m := range d.mapping {
-		for _, s := range h.conjuncts(m.value) {
-			h.indexChild(s)
-		}
 	}
 	return h.children[parent]
 }
@@ -266,6 +284,21 @@ func (h *hierarchy) indexChild(child *node) {
 			h.children[parent] = append(h.children[parent], child)
 		}
 	}
+}
+
+// refusesOwnFields reports whether one part of a schema applies additionalProperties to the
+// fields of another. Generators write that, although it refuses the values that they describe.
+func (h *hierarchy) refusesOwnFields(schema *node) bool {
+	fields := map[string]bool{}
+	for _, s := range h.conjuncts(schema) {
+		for name := range s.get("properties").all() {
+			fields[name] = true
+		}
+	}
+	return slices.ContainsFunc(h.conjuncts(schema), func(s *node) bool {
+		others := s.get("additionalProperties")
+		return (others.str() == "false" || others.has("type")) && s.get("properties").len() < len(fields)
+	})
 }
 
 // allowed returns the values to which a schema's const and enum limit a property, or nil.
