@@ -88,6 +88,23 @@ func TestOptionsAreToldApart(t *testing.T) {
 	}
 }
 
+func TestASubtypeHasItsOwnNameAndItsParentsFields(t *testing.T) {
+	d := Parse([]byte(`{"anyOf":[{"$ref":"#/$defs/Cat"},{"type":"string"}],"$defs":{"Pet":{"title":"A pet","properties":{"name":{}}},
+		"Cat":{"allOf":[{"$ref":"#/$defs/Pet"},{"properties":{"lives":{}}}]}}}`))
+	cat := d.Shape(d.Fields(d.Root())[0])
+	if got := cat.Name() + " " + describe(d, cat, 1); got != "Cat object{name:any, lives:any}" {
+		t.Error(got)
+	}
+}
+
+func TestPointersLeadIntoTheStoredSchema(t *testing.T) {
+	const pointer = "/definitions/pair/items/0"
+	d := Parse([]byte(`{"$schema":"http://json-schema.org/draft-07/schema#","$ref":"#/definitions/pair","definitions":{"pair":{"items":[{"type":"string"}]}}}`))
+	if _, ok := d.At([]string{pointer}); !ok || d.Fields(d.Root())[0].Pointers()[0] != pointer {
+		t.Errorf("found: %t, pointers: %q", ok, d.Fields(d.Root())[0].Pointers())
+	}
+}
+
 func TestAReferenceToAnotherDocumentIsIncomplete(t *testing.T) {
 	if !Parse([]byte(`{"$ref":"https://a.test/other.json"}`)).Root().Incomplete {
 		t.Error("the shape claims to be complete")

@@ -61,7 +61,10 @@ func (d *Document) shape(n *node, depth int) *Shape {
 	s.Incomplete = d.schema.Incomplete(n)
 	if target := d.schema.Target(n); target != nil {
 		referenced := *d.shape(target, depth+1)
-		referenced.name = cmp.Or(referenced.name, target.Name())
+		referenced.name = cmp.Or(target.Name(), referenced.name)
+		if target.Get("allOf").Len() > 1 { // a subtype does not take its parent's title
+			referenced.Title = target.Get("title").Text()
+		}
 		s = d.merge(s, &referenced)
 	}
 	for _, branch := range n.Get("allOf").All() {
