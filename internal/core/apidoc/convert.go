@@ -85,6 +85,11 @@ func (b *bundler) convertKeyword(out *node, keyword string, value *node, d diale
 		converted, err = b.convertChildren(keyword, value, kindArray, d)
 	case s == schemaMap:
 		converted, err = b.convertChildren(keyword, value, kindObject, d)
+	case keyword == "propertyNames" && d.stored: // the validator checks each name in a new scope
+		outer := b.scope
+		b.scope = nil
+		converted, err = b.convert(value, d)
+		b.scope = outer
 	case s == oneSchema:
 		converted, err = b.convert(value, d)
 	default:

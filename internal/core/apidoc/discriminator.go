@@ -17,9 +17,10 @@ var errTooManySubtypes = errors.New("there are too many subtypes")
 
 // tags are the values of a discriminator's property that select one subtype.
 type tags struct {
-	values  []*node // nil if they are unknown
-	implied bool    // the subtype's own schema refuses other values
-	guessed bool    // a value is only the name of a schema, which many documents do not mean as a tag
+	values   []*node // nil if they are unknown
+	implied  bool    // the subtype's own schema refuses other values
+	guessed  bool    // a value is only the name of a schema, which many documents do not mean as a tag
+	internal bool    // the subtype is marked x-internal, so its tags are private too
 }
 
 // tagger gives tags to the subtypes of one parent.
@@ -186,7 +187,7 @@ func (h *hierarchy) unlisted(parent *node) (all []descendant) {
 
 // withDescendants returns a subtype, followed by its descendants unless it selects them itself.
 func (t *tagger) withDescendants(subtype *node) []descendant {
-	if subtype.get(extensionInternal).isTrue() || t.refusesOwnFields(subtype) {
+	if t.isInternal(subtype) || t.refusesOwnFields(subtype) {
 		return nil
 	}
 	list, _ := t.listing(subtype)
@@ -284,16 +285,20 @@ func (b *bundler) tagBranches(out, parent, list *node, d *discriminator, from di
 	subjects := h.subjects(list)
 	t := h.newTagger(parent, d, subjects)
 	alternatives := array()
-	var taken []*node
+	var taken, private []*node
 	exclusive := true
 	guessed := false
 	for i, s := range subjects {
 		found := t.all(s, true)
 		found.implied = found.implied || excludesType(h.conjuncts(s), "object")
+		found.internal = h.isInternal(list.members[i].value)
 		alternatives.add("", tagged(branches.members[i].value, d.property, found))
 		exclusive = exclusive && found.implied && len(without(found.values, taken)) == len(found.values)
 		guessed = guessed || found.guessed
 		taken = joined(taken, found.values)
+		if found.internal {
+			private = append(private, found.values...)
+		}
 	}
 	for _, s := range h.onlyMapped(parent, d, subjects) {
 		found := t.all(s, true)
@@ -304,14 +309,18 @@ func (b *bundler) tagBranches(out, parent, list *node, d *discriminator, from di
 		if err != nil {
 			return err
 		}
+		found.internal = h.isInternal(s)
 		alternatives.add("", tagged(ref, d.property, found))
 		taken = joined(taken, found.values)
+		if found.internal {
+			private = append(private, found.values...)
+		}
 	}
 	if exclusive && alternatives.len() == branches.len() {
 		return nil
 	}
 	if guessed && !h.lineage(parent)[parent] { // with other tags, the union applies as it was written
-		other := otherTags(d.property, nil, taken)
+		other := otherTags(d.property, nil, without(taken, private))
 		other.add(list.key(), branches)
 		alternatives.add("", other)
 	}
@@ -383,12 +392,19 @@ func tagged(subtype *node, property string, t tags) *node {
 	if t.implied || t.values == nil {
 		return subtype
 	}
-	return object(member{"allOf", array(subtype, withProperty(property, enumOf(t.values)))})
+	alternative := object(member{"allOf", array(subtype, withProperty(property, enumOf(t.values)))})
+	if t.internal {
+		alternative.add(extensionInternal, boolean(true))
+	}
+	return alternative
 }
 
 // otherTags returns the alternative for the tags that no subtype has taken, or nil if none is allowed.
 func otherTags(property string, allowed, taken []*node) *node {
-	field := object(member{"not", enumOf(taken)})
+	field := object()
+	if len(taken) > 0 {
+		field.add("not", enumOf(taken))
+	}
 	if allowed != nil {
 		rest := without(allowed, taken)
 		if len(rest) == 0 {

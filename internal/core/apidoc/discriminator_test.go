@@ -104,6 +104,13 @@ func TestADiscriminatorThatAddsNothingChangesNothing(t *testing.T) {
 	}
 }
 
+func TestTheTagOfAnInternalSubtypeIsInternal(t *testing.T) {
+	schema := importPets(t, "3.1.0", "{oneOf: [<Cat>, <Spy>], discriminator: {propertyName: kind}}", "Cat: CAT, Spy: {x-internal: true}")
+	alternatives := parsed(t, schema).get("anyOf")
+	wantText(t, alternatives.get("1", extensionInternal).json(), "true")
+	wantText(t, alternatives.get("2", "properties").json(), `{"kind":{"not":{"enum":["Cat"]}}}`)
+}
+
 func TestAParentCanHaveHundredsOfSubtypes(t *testing.T) {
 	components := "Pet: {PET, discriminator: {propertyName: kind}}"
 	for i := range 400 {

@@ -286,6 +286,10 @@ func (h *hierarchy) indexChild(child *node) {
 	}
 }
 
+func (h *hierarchy) isInternal(schema *node) bool {
+	return h.inspect().annotation(schema, extensionInternal).isTrue()
+}
+
 // refusesOwnFields reports whether one part of a schema applies additionalProperties to the
 // fields of another. Generators write that, although it refuses the values that they describe.
 func (h *hierarchy) refusesOwnFields(schema *node) bool {

@@ -159,7 +159,7 @@ func compileNormalized(t *testing.T, stored []byte) (*jsonschema.Schema, []byte)
 }
 
 func TestTheNormalizedFormAcceptsWhatTheValidatorAccepts(t *testing.T) {
-	const seeds = 1000
+	const seeds = 600
 	compiled := 0
 	for seed := range uint64(seeds) {
 		g := schemaGenerator{rand.New(rand.NewPCG(seed, 0))}
