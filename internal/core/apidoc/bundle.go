@@ -73,9 +73,9 @@ type bundler struct {
 	byOrigin map[origin]*definition
 	names    names
 	current  *definition
-	scope    *scope            // of the schema that is being converted
-	scopes   map[origin]*scope // after entering each schema
-	work     int               // roughly the bytes of source that were converted
+	scope    *scope              // of the schema that is being converted
+	scopes   map[entrance]*scope // after each entrance
+	work     int                 // roughly the bytes of source that were converted
 
 	normalized *Normalized // nil unless Normalize is running
 
@@ -83,8 +83,8 @@ type bundler struct {
 	discriminated bool       // a converted schema had one
 }
 
-func (f *files) newBundler(target dialect, h *hierarchy) *bundler {
-	return &bundler{files: f, hierarchy: h, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[origin]*scope{}}
+func newBundler(f *files, target dialect, h *hierarchy) *bundler {
+	return &bundler{files: f, hierarchy: h, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[entrance]*scope{}}
 }
 
 var (
@@ -95,7 +95,7 @@ var (
 // bundleSchema keeps the schema's draft. If the schema reaches several drafts, or is written for
 // OpenAPI 3.0, the result is in 2020-12. work is a measure of the cost, in bytes.
 func (f *files) bundleSchema(schema *node, inherited dialect) (*bundle, int, error) {
-	plain, err := f.bundleWith(nil, schema, inherited)
+	plain, err := bundleWith(f, nil, schema, inherited)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -106,7 +106,7 @@ func (f *files) bundleSchema(schema *node, inherited dialect) (*bundle, int, err
 		f.inheritance = newHierarchy(f)
 	}
 	f.inheritance.steps = 0
-	full, err := f.bundleWith(f.inheritance, schema, inherited)
+	full, err := bundleWith(f, f.inheritance, schema, inherited)
 	if err == nil && !full.fits() && plain.fits() {
 		err = errTooManySubtypes
 	}
@@ -117,19 +117,19 @@ func (f *files) bundleSchema(schema *node, inherited dialect) (*bundle, int, err
 	return full.result(), full.work, nil
 }
 
-func (f *files) bundleWith(h *hierarchy, schema *node, inherited dialect) (*bundler, error) {
+func bundleWith(f *files, h *hierarchy, schema *node, inherited dialect) (*bundler, error) {
 	inherited = dialectAt(schema, inherited)
 	aliased, err := f.followWhile(schema, isAlias)
 	if err != nil {
 		return nil, err
 	}
 	if target := dialectAt(aliased, inherited); target.draft != openAPI30 {
-		b := f.newBundler(target, h)
+		b := newBundler(f, target, h)
 		if err := b.run(schema, inherited); !errors.Is(err, errMixedDrafts) {
 			return b, err
 		}
 	}
-	b := f.newBundler(defaultDialect, h)
+	b := newBundler(f, defaultDialect, h)
 	return b, b.run(schema, inherited)
 }
 
@@ -239,32 +239,40 @@ func (b *bundler) linkTo(target origin, d dialect) (*node, error) {
 // from the root. A schema is converted once for each scope, which makes its references static.
 type scope struct{ anchors map[string]*node }
 
+// entrance is a step from one scope into a resource.
+type entrance struct {
+	from      *scope
+	resource  *node
+	recursion *node // the target of $recursiveRef; nil for the resource itself
+}
+
 // enter adds the dynamic anchors of a schema's resource to the current scope.
 func (b *bundler) enter(schema *node) {
 	if len(b.dynamic) == 0 {
 		return
 	}
-	key := origin{source: b.resourceOf(schema), scope: b.scope}
-	if known, ok := b.scopes[key]; ok {
+	outer := cmp.Or(b.scope, &scope{}).anchors
+	e := entrance{from: b.scope, resource: b.resourceOf(schema)}
+	if b.stored && outer[""] == nil && e.resource.has("$recursiveAnchor") {
+		e.recursion = schema // the validator recurses to where it entered the resource
+	}
+	if known, ok := b.scopes[e]; ok {
 		b.scope = known
 		return
 	}
 	anchors := map[string]*node{}
-	for _, name := range b.dynamic[key.source] {
-		anchors[name] = b.findFragment(key.source, name)
+	for _, name := range b.dynamic[e.resource] {
+		anchors[name] = b.findFragment(e.resource, name)
 	}
-	if anchors[""] != nil && b.stored { // the validator recurses to where it entered the resource
-		anchors[""] = schema
+	if anchors[""] != nil {
+		anchors[""] = first(e.recursion, e.resource)
 	}
-	outer := cmp.Or(b.scope, &scope{}).anchors
 	maps.Copy(anchors, outer)
 	b.work += len(anchors)
 	if len(anchors) > len(outer) {
 		b.scope = &scope{anchors}
 	}
-	if anchors[""] != schema {
-		b.scopes[key] = b.scope
-	}
+	b.scopes[e] = b.scope
 }
 
 // dynamicTarget returns the target of a reference in the current scope.

@@ -128,3 +128,9 @@ func TestSubtypesThatCannotBeImportedGiveAWarning(t *testing.T) {
 		wantValidation(t, result.Types[0].Schema, map[string]bool{pet("Cat", ""): true})
 	}
 }
+
+func TestAsyncAPINamesOnlyTheProperty(t *testing.T) {
+	document := petWords.Replace("asyncapi: 2.6.0\nchannels: {pet.added: {subscribe: {message: {payload: <Pet>}}}}\n" +
+		"components: {schemas: {Pet: {PET, discriminator: kind}, Cat: {allOf: [<Pet>, CAT]}}}")
+	wantValidation(t, mustRead(t, document, Options{}).Types[0].Schema, map[string]bool{pet("Cat", ""): true, pet("Cat", `,"lives":"x"`): false})
+}

@@ -226,3 +226,11 @@ func TestReferencesIntoEachOtherAreNotCopied(t *testing.T) {
 		t.Error("the schema outgrew the limit")
 	}
 }
+
+func TestOnlyConstAppliesBesideAReferenceInDraft7(t *testing.T) {
+	stored := []byte(`{"$schema":"` + draft7URI + `","$ref":"#/definitions/a","const":1,"type":"string","definitions":{"a":{}}}`)
+	_, text := compileNormalized(t, stored)
+	for _, schema := range [][]byte{stored, text} {
+		wantValidation(t, schema, map[string]bool{`1`: true, `2`: false})
+	}
+}

@@ -82,23 +82,23 @@ func (f *files) indexValue(doc *document, n, resource *node, d dialect) {
 	}
 }
 
-func (f *files) indexAnchors(doc *document, n, resource *node, d dialect) {
+func (r *references) indexAnchors(doc *document, n, resource *node, d dialect) {
 	for _, keyword := range []string{"$anchor", "$dynamicAnchor", "$recursiveAnchor"} {
 		switch name := n.get(keyword); {
 		case name == nil, d.stored && d.ignores(n, keyword):
 		case name.isTrue() && n == resource:
-			f.dynamic[resource] = append(f.dynamic[resource], "")
+			r.dynamic[resource] = append(r.dynamic[resource], "")
 		case name.is(kindString):
-			f.addAnchor(doc, anchor{resource, name.text}, n)
+			r.addAnchor(doc, anchor{resource, name.text}, n)
 			if keyword == "$dynamicAnchor" {
-				f.dynamic[resource] = append(f.dynamic[resource], name.text)
+				r.dynamic[resource] = append(r.dynamic[resource], name.text)
 			}
 		}
 	}
 }
 
-func (f *files) addAnchor(doc *document, a anchor, n *node) {
-	f.ambiguous = f.ambiguous || first(doc.anchors[a], n) != n
+func (r *references) addAnchor(doc *document, a anchor, n *node) {
+	r.ambiguous = r.ambiguous || first(doc.anchors[a], n) != n
 	doc.anchors[a] = n
 }
 
