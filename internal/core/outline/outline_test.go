@@ -234,3 +234,10 @@ func TestReferencesThatDoubleAtEveryLevelStaySmall(t *testing.T) {
 		}
 	}
 }
+
+func TestANullExampleIsNoSample(t *testing.T) {
+	got := Parse([]byte(`{"type":"object","examples":[null],"properties":{"ok":{"type":"boolean","examples":[null]}}}`)).Sample("")
+	if string(got) != `{"ok":true}` {
+		t.Errorf("sample = %s", got)
+	}
+}

@@ -229,22 +229,16 @@ func (w *sampler) array(s *Shape, depth int) {
 
 // givenValue returns the first example or default that the schema's enum allows, or nil.
 func (s *Shape) givenValue() *node {
-	if example := s.keywords["examples"].Get("0"); example != nil && s.allows(example) {
-		return example
-	}
-	for _, keyword := range []string{"example", "default"} {
-		if n := s.keywords[keyword]; n != nil && n.Type() != "null" && s.allows(n) {
+	for _, n := range []*node{s.keywords["examples"].Get("0"), s.keywords["example"], s.keywords["default"]} {
+		if n != nil && n.Type() != "null" && s.allows(n) { // generators write null where they have no example
 			return n
 		}
 	}
 	return nil
 }
 
-// allows reports whether a value is in the enum, if there is one. Null may be allowed beside it.
+// allows reports whether a value is in the enum, if there is one.
 func (s *Shape) allows(value *node) bool {
-	if value.Type() == "null" && slices.Contains(s.types, "null") {
-		return true
-	}
 	return len(s.Enum) == 0 || slices.Contains(s.Enum, value.JSON())
 }
 
