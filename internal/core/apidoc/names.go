@@ -137,6 +137,10 @@ func (r *reader) otherNames(e *entry) (field string, names []string) {
 		if slices.ContainsFunc(listed, func(name string) bool { return r.fullName(name, false) == e.Name }) {
 			return "", nil
 		}
+		dotted := slices.ContainsFunc(listed, func(name string) bool { return strings.Contains(name, ".") })
+		if candidate == "type" && len(listed) > 1 && !dotted { // the kinds of a resource, such as card and bank
+			continue
+		}
 		if field == "" && len(listed) > 0 {
 			field = candidate
 			names = listed

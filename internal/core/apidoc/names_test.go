@@ -19,6 +19,7 @@ func TestANameThatContradictsTheBodyGivesAWarning(t *testing.T) {
 	wantWarnings(t, mustRead(t, document, Options{}), "refund_provider_failure (refund.failed); correct the document, or set --name-from /webhook_type")
 	wantWarnings(t, mustRead(t, document, Options{NameFrom: "key"}))
 	wantWarnings(t, mustRead(t, withWebhooks(`{properties: {type: {const: notification}}}`, "a", "b"), Options{}))
+	wantWarnings(t, mustRead(t, withWebhooks(`{properties: {type: {enum: [card, bank]}}}`, "payment.made"), Options{}))
 	wantWarnings(t, mustRead(t, withWebhooks(`{properties: {type: {enum: [a.b, a.c]}}}`, "a.b", "a.c"), Options{Prefix: "x."}))
 }
 
