@@ -78,13 +78,10 @@ type bundler struct {
 	work     int                 // roughly the bytes of source that were converted
 
 	normalized *Normalized // nil unless Normalize is running
-
-	hierarchy     *hierarchy // nil drops discriminators
-	discriminated bool       // a converted schema had one
 }
 
-func newBundler(f *files, target dialect, h *hierarchy) *bundler {
-	return &bundler{files: f, hierarchy: h, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[entrance]*scope{}}
+func newBundler(f *files, target dialect) *bundler {
+	return &bundler{files: f, bundle: bundle{dialect: target}, byOrigin: map[origin]*definition{}, names: names{}, scopes: map[entrance]*scope{}}
 }
 
 var (
@@ -94,65 +91,25 @@ var (
 
 // bundleSchema keeps the schema's draft. If the schema reaches several drafts, or is written for
 // OpenAPI 3.0, the result is in 2020-12. work is a measure of the cost, in bytes.
-func (f *files) bundleSchema(schema *node, inherited dialect) (*bundle, int, error) {
-	plain, err := bundleWith(f, nil, schema, inherited)
-	if err != nil {
-		return nil, 0, err
-	}
-	if !plain.discriminated {
-		return plain.result(), plain.work, nil
-	}
-	if f.inheritance == nil {
-		f.inheritance = newHierarchy(f)
-	}
-	f.inheritance.steps = 0
-	full, err := bundleWith(f, f.inheritance, schema, inherited)
-	if err == nil && !full.fits() && plain.fits() {
-		err = errTooManySubtypes
-	}
-	if err != nil {
-		f.warnf(schema, "discriminators are ignored, so validation may refuse valid events or accept invalid ones: %v", err)
-		return plain.result(), plain.work, nil
-	}
-	return full.result(), full.work, nil
-}
-
-func bundleWith(f *files, h *hierarchy, schema *node, inherited dialect) (*bundler, error) {
+func (f *files) bundleSchema(schema *node, inherited dialect) (_ *bundle, work int, err error) {
 	inherited = dialectAt(schema, inherited)
 	aliased, err := f.followWhile(schema, isAlias)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if target := dialectAt(aliased, inherited); target.draft != openAPI30 {
-		b := newBundler(f, target, h)
+		b := newBundler(f, target)
 		if err := b.run(schema, inherited); !errors.Is(err, errMixedDrafts) {
-			return b, err
+			return b.result(), b.work, err
 		}
 	}
-	b := newBundler(f, defaultDialect, h)
-	return b, b.run(schema, inherited)
+	b := newBundler(f, defaultDialect)
+	err = b.run(schema, inherited)
+	return b.result(), b.work, err
 }
 
 // result does not keep the bundler in memory.
 func (b *bundler) result() *bundle { return new(b.bundle) }
-
-// fits reports whether the server would store the bundle.
-func (b *bundle) fits() bool {
-	const maxObjects = 25_000
-	schema := b.assemble()
-	return countObjects(schema) <= maxObjects && len(schema.json()) <= maxSchemaBytes
-}
-
-// countObjects also counts booleans, as the server does.
-func countObjects(n *node) (count int) {
-	for _, child := range n.all() {
-		count += countObjects(child)
-	}
-	if n.kind == kindObject || n.kind == kindBool {
-		count++
-	}
-	return count
-}
 
 func (b *bundler) run(schema *node, inherited dialect) error {
 	schema, err := b.followAliases(schema, b.enter)
@@ -208,19 +165,17 @@ func isMetaschema(ref string) bool {
 
 // link returns the new value of a reference, and queues its target.
 func (b *bundler) link(keyword string, ref *node, d dialect) (*node, error) {
-	target, err := b.resolve(ref)
+	resolved, err := b.resolve(ref)
 	if err != nil {
 		return nil, err
 	}
-	to := origin{source: b.dynamicTarget(keyword, ref, target), scope: b.scope}
-	if h := b.hierarchy; h != nil && h.inherits(ref.parent, h.unaliased(to.source)) {
-		to.source = h.unaliased(to.source)
-		to.sharedFields = true
+	target := origin{source: b.dynamicTarget(keyword, ref, resolved), scope: b.scope}
+	if !d.stored {
+		if parent := b.inspect().inheritedParent(ref.parent); parent != nil {
+			target.source = parent
+			target.sharedFields = true
+		}
 	}
-	return b.linkTo(to, d)
-}
-
-func (b *bundler) linkTo(target origin, d dialect) (*node, error) {
 	to := b.byOrigin[target]
 	if to == nil {
 		if _, err := b.followAliases(target.source, func(*node) {}); err != nil {

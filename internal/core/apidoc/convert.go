@@ -35,8 +35,8 @@ func (b *bundler) convert(source *node, d dialect) (*node, error) {
 			return nil, err
 		}
 	}
-	if err := b.discriminate(out, source, d); err != nil {
-		return nil, err
+	if !d.stored {
+		b.discriminate(out, source)
 	}
 	renameDynamic(out)
 	b.upgrade(out, d)
@@ -44,6 +44,11 @@ func (b *bundler) convert(source *node, d dialect) (*node, error) {
 		return convertOpenAPI(out), nil
 	}
 	return out, nil
+}
+
+// omits reports whether a keyword's value lists the subtypes of a definition that has only the shared fields.
+func (b *bundler) omits(value *node) bool {
+	return b.current.sharedFields && value == unionOf(b.current.source)
 }
 
 // spend stops early at twice the limit. The exact size is checked on the result.

@@ -36,7 +36,7 @@ type files struct {
 	broken    map[string]error // by path, so that a file counts toward the limits only once
 	documents []*document      // in the order of reading
 	references
-	inheritance *hierarchy // nil until a schema has a discriminator
+	lineages map[*node]map[*node]bool // by parent
 
 	warnings []string
 	warned   map[string]bool
@@ -45,7 +45,7 @@ type files struct {
 func newFiles() *files {
 	return &files{
 		byPath: map[string]*document{}, byRoot: map[*node]*document{}, broken: map[string]error{},
-		references: newReferences(), warned: map[string]bool{},
+		references: newReferences(), warned: map[string]bool{}, lineages: map[*node]map[*node]bool{},
 	}
 }
 

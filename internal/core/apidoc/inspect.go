@@ -77,8 +77,13 @@ func (in *inspector) part(schema *node, path []string) *node {
 
 func (in *inspector) child(schema *node, token string) *node {
 	var parts []*node
-	for _, s := range in.conjuncts(schema) {
+	conjuncts := in.conjuncts(schema)
+	parents := in.inherited(conjuncts)
+	for _, s := range conjuncts {
 		parts = append(parts, s.get("properties", token), itemSchema(s, token))
+		if slices.Contains(parents, enclosing(s)) { // its union would lead back here
+			continue
+		}
 		parts = append(parts, in.childOfEach(s.get("oneOf"), token), in.childOfEach(s.get("anyOf"), token))
 	}
 	return combine("allOf", parts)

@@ -20,7 +20,7 @@ func (f *files) bundleLatest(schema *node) (*bundle, error) {
 			f.indexDocument(doc)
 		}
 	}
-	b := newBundler(f, defaultDialect, nil)
+	b := newBundler(f, defaultDialect)
 	if err := b.run(schema, storedDialect); err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func Normalize(schema json.RawMessage) *Normalized {
 	}
 	n.stored = doc.root
 	n.Exact = !f.ambiguous
-	b := newBundler(f, defaultDialect, nil)
+	b := newBundler(f, defaultDialect)
 	b.normalized = n
 	if b.run(doc.root, storedDialect) != nil {
 		n.Exact = false

@@ -261,17 +261,9 @@ func deleteFrom(schema *node, keyword string, selected func(member) bool) {
 
 // allowOverlap turns oneOf into anyOf, for alternatives that may have lost what told them apart.
 func allowOverlap(schema *node) {
-	if !schema.has("oneOf") {
-		return
+	if alternatives := schema.take("oneOf"); alternatives != nil {
+		addAlternatives(schema, alternatives)
 	}
-	if !schema.has("anyOf") {
-		schema.members[schema.find("oneOf")].key = "anyOf"
-		return
-	}
-	alternatives := schema.take("oneOf")
-	all := first(schema.get("allOf"), array()).clone()
-	all.add("", object(member{"anyOf", alternatives}))
-	schema.set("allOf", all)
 }
 
 // excuseWriteOnly makes the writeOnly fields of an API's schema optional. An API requires them
