@@ -2,9 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -138,12 +135,5 @@ func readProfileText(c *cmd, path string) ([]byte, error) {
 	if path != "-" {
 		return yamlfile.ReadFile(path, applyfile.MaxProfileBytes)
 	}
-	text, err := io.ReadAll(io.LimitReader(c.env.Stdin, applyfile.MaxProfileBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", err)
-	}
-	if len(text) > applyfile.MaxProfileBytes {
-		return nil, errors.New("is larger than 1 MiB")
-	}
-	return text, nil
+	return yamlfile.ReadAll(c.env.Stdin, applyfile.MaxProfileBytes)
 }

@@ -1,10 +1,7 @@
 package config
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,32 +9,25 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/yamlfile"
 )
 
 const maxFile = 1 << 20
 
 // readDocument returns the file's only document that has content, or nil.
-func readDocument(path string) (root *yaml.Node, err error) {
+func readDocument(path string) (*yaml.Node, error) {
 	text, err := usertext.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the configuration file: %w", err)
 	}
-	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		var doc yaml.Node
-		switch err := decoder.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return root, nil
-		case err != nil:
-			return nil, fmt.Errorf("%s is not valid YAML: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
-		case len(doc.Content) == 0 || doc.Content[0].Tag == "!!null":
-		case root != nil:
-			return nil, fmt.Errorf("%s line %d: a second YAML document starts here; remove the --- line", path, doc.Line)
-		case doc.Content[0].Kind != yaml.MappingNode:
-			return nil, fmt.Errorf("%s: line %d: expected settings in the form \"name: value\"", path, doc.Content[0].Line)
-		default:
-			root = doc.Content[0]
-		}
+	root, bad := yamlfile.DecodeYAML(text, yamlfile.Small)
+	if bad != nil {
+		return nil, fmt.Errorf("%s: %w", path, bad)
 	}
+	if root != nil && root.Kind != yaml.MappingNode {
+		return nil, fmt.Errorf("%s: line %d: expected settings in the form \"name: value\"", path, root.Line)
+	}
+	return root, nil
 }
 
 func (l *loader) readFile() error {

@@ -13,8 +13,6 @@ import (
 
 const (
 	maxBytes       = 256 << 20 // indentation makes an export about three times as large as its schemas
-	maxValues      = 2_000_000
-	maxDepth       = 256
 	maxSecretBytes = 64 << 10
 )
 
@@ -48,7 +46,7 @@ func Read(path string, lookupEnv func(string) (string, bool), documents *Documen
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	root, err := yamlfile.ParseWithin(path, text, yamlfile.Limits{Values: maxValues, Depth: maxDepth})
+	root, err := yamlfile.ParseWithin(path, text, yamlfile.Large)
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func WriteYAML(w io.Writer, v any) error {
 	if err != nil {
 		return err
 	}
-	root, err := yamlfile.ParseWithin("export.json", text, yamlfile.Limits{Values: maxValues, Depth: maxDepth})
+	root, err := yamlfile.ParseWithin("export.json", text, yamlfile.Large)
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func TestOnlyFilesBelowTheRootAreRead(t *testing.T) {
 		filepath.ToSlash(secret):             "cannot follow",
 		"file://" + filepath.ToSlash(secret): "URLs are never fetched",
 		"https://a.example/a.json":           "URLs are never fetched",
-		"broken.yaml":                        "root/broken.yaml: line 2: invalid YAML",
+		"broken.yaml":                        "root/broken.yaml: line 2: is not valid YAML",
 		"gone.json":                          "root/gone.json",
 	} {
 		if err := os.WriteFile(name, []byte("{\n\"$ref\":\""+ref+`"}`), 0o600); err != nil {

@@ -94,13 +94,11 @@ func position(data []byte, offset int) string {
 }
 
 // count accounts for one value.
-func (p *parser) count(textBytes, depth int) error {
+func (p *parser) count(textBytes int) error {
 	p.values++
 	p.textBytes += textBytes
 	switch {
 	case p.unlimited:
-	case depth > maxDepth:
-		return errTooDeep
 	case p.values > maxValues, p.textBytes > MaxBytes:
 		return errTooMany
 	}
@@ -208,7 +206,7 @@ func (s *jsonScanner) skip() {
 }
 
 func (s *jsonScanner) value() (*node, error) {
-	if err := s.count(0, 0); err != nil {
+	if err := s.count(0); err != nil {
 		return nil, err
 	}
 	n := &node{line: s.line}

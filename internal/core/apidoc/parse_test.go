@@ -41,7 +41,7 @@ func TestToJSONRefuses(t *testing.T) {
 		"later line":        {"{\"a\":1}\n{\"a\":1,}\n", "line 2, column 8: invalid JSON"},
 		"stray value":       {`{"a":1} 2`, "only an object can follow"},
 		"cut off":           {`{"a": [1`, "invalid JSON: unexpected end"},
-		"YAML syntax":       {"a: 1\n\tb: 2", "line 2: invalid YAML"},
+		"YAML syntax":       {"a: 1\n\tb: 2", "line 2: is not valid YAML"},
 		"Latin-1":           {"a: 1\nb: M\xfcller", "line 2, column 5: the text is not UTF-8"},
 		"duplicate key":     {"a: 1\nb: 2\na: 3", `line 3: the key "a" appears twice`},
 		"two documents":     {"a: 1\n---\nb: 2", "line 2: a second YAML document"},
@@ -49,10 +49,10 @@ func TestToJSONRefuses(t *testing.T) {
 		"merged scalar":     {"a: {<<: 1}", "<< must merge a mapping"},
 		"deep JSON":         {strings.Repeat("[", 300) + strings.Repeat("]", 300), "256 levels"},
 		"deep YAML":         {strings.Repeat("- ", 20_000) + "a", "256 levels"},
-		"recursive alias":   {"a: &a [*a]", "256 levels"},
-		"exploding aliases": {aliases, "limit of 2000000 values"},
-		"long aliased text": {"a: &a " + strings.Repeat("x", 1<<16) + "\nb: [" + strings.Repeat("*a,", 1<<10) + "]", "32 MiB, with YAML aliases expanded"},
-		"many YAML nodes":   {"[" + strings.Repeat("a,", maxYAMLNodes/2) + "]", "keys and values for YAML"},
+		"recursive alias":   {"a: &a [*a]", "contains itself"},
+		"exploding aliases": {aliases, "more than 2000000 keys"},
+		"long aliased text": {"a: &a " + strings.Repeat("x", 1<<16) + "\nb: [" + strings.Repeat("*a,", 1<<10) + "]", "32 MiB of text through aliases"},
+		"many YAML nodes":   {"[" + strings.Repeat("a,", maxValues) + "]", "more than 2000000 keys"},
 		"too large":         {string(make([]byte, MaxBytes+1)), "limit of 32 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,10 +1,8 @@
 package apidoc
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"runtime"
 	"slices"
@@ -12,97 +10,24 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/surehook/surehook/internal/core/yamlfile"
 )
 
-// maxYAMLNodes bounds the memory of the YAML library, which builds the whole document, with
-// about 170 bytes for each key and value, before it returns any of it.
-const maxYAMLNodes = 2_000_000
-
-var errYAMLSize = fmt.Errorf("the document exceeds the limit of about %d keys and values for YAML; convert it to JSON", maxYAMLNodes)
-
 func (p *parser) parseYAML(data []byte) (*node, error) {
-	if estimateYAMLNodes(data) > maxYAMLNodes {
-		return nil, errYAMLSize
+	root, bad := yamlfile.DecodeYAML(data, yamlfile.Large)
+	if bad != nil {
+		return nil, bad
 	}
-	var root *yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(data))
-	for {
-		var document yaml.Node
-		err := decoder.Decode(&document)
-		switch {
-		case errors.Is(err, io.EOF) && root == nil:
-			return nil, errEmpty
-		case errors.Is(err, io.EOF):
-			return p.convertYAML(root)
-		case err != nil:
-			return nil, yamlError(err)
-		case len(document.Content) == 0, document.Content[0].Tag == "!!null":
-		case root != nil:
-			return nil, fmt.Errorf("line %d: a second YAML document starts here; use one file for each", document.Line)
-		default:
-			root = document.Content[0]
-		}
-	}
-}
-
-// estimateYAMLNodes counts the indicators that can introduce nodes, also inside strings.
-func estimateYAMLNodes(data []byte) (nodes int) {
-	keyless := false // no colon since the start of a flow entry, which may still be a key and a null
-	for i, c := range data {
-		endsToken := i+1 == len(data) || data[i+1] <= ' ' || data[i+1] >= 0x80
-		switch {
-		case c == ',', c == '[', c == '{':
-			nodes += 2
-			keyless = true
-		case c == ':' && keyless:
-			nodes++ // in a list, the pair is a mapping of its own
-			keyless = false
-		case c == ':' && endsToken, c == '?' && endsToken:
-			nodes += 2
-		case c == '-' && endsToken:
-			nodes++
-		}
-	}
-	return nodes
-}
-
-var yamlErrorText = regexp.MustCompile(`(?s)^(?:yaml: )?(line \d+: )?(.*)$`)
-
-func yamlError(err error) error {
-	parts := yamlErrorText.FindStringSubmatch(err.Error())
-	if strings.Contains(parts[2], "exceeded max depth") {
-		return errTooDeep
-	}
-	return fmt.Errorf("%sinvalid YAML: %s", parts[1], clip(parts[2], maxQuoted))
-}
-
-func yamlFault(y *yaml.Node, err error) error {
-	return fmt.Errorf("line %d, column %d: %w", y.Line, y.Column, err)
-}
-
-func (p *parser) convertYAML(root *yaml.Node) (*node, error) {
-	if err := p.measureYAML(root, 1); err != nil {
-		return nil, err
+	if root == nil {
+		return nil, errEmpty
 	}
 	c := yamlConverter{parser: p}
 	return c.convert(root, false)
 }
 
-// measureYAML applies the limits before aliases take any memory. An alias that contains itself
-// ends at the depth limit.
-func (p *parser) measureYAML(y *yaml.Node, depth int) error {
-	y = unalias(y)
-	if err := p.count(len(y.Value), depth); err != nil {
-		return yamlFault(y, err)
-	}
-	for i, child := range y.Content {
-		if y.Kind == yaml.MappingNode && i%2 == 0 {
-			p.textBytes += len(unalias(child).Value)
-		} else if err := p.measureYAML(child, depth+1); err != nil {
-			return err
-		}
-	}
-	return nil
+func yamlFault(y *yaml.Node, err error) error {
+	return fmt.Errorf("line %d, column %d: %w", y.Line, y.Column, err)
 }
 
 func unalias(y *yaml.Node) *yaml.Node {
@@ -126,6 +51,9 @@ type yamlConverter struct {
 func (c *yamlConverter) convert(y *yaml.Node, anchored bool) (n *node, err error) {
 	y = unalias(y)
 	anchored = anchored || y.Anchor != ""
+	if err := c.count(len(y.Value)); err != nil {
+		return nil, yamlFault(y, err)
+	}
 	c.converted++
 	if c.converted%collectEvery == 0 {
 		runtime.GC()
@@ -167,6 +95,7 @@ func (c *yamlConverter) members(n *node, y *yaml.Node, anchored bool) error {
 		if key.Kind != yaml.ScalarNode {
 			return yamlFault(key, errors.New("a key must be a string; put text such as {{name}} in quotes"))
 		}
+		c.textBytes += len(key.Value)
 		child, err := c.convert(pair[1], anchored)
 		if err != nil {
 			return err
@@ -196,7 +125,7 @@ func (p *parser) merge(n *node, y *yaml.Node, sources []*node) error {
 			return yamlFault(y, errors.New("<< must merge a mapping or a list of mappings"))
 		}
 		p.values += source.len() // each merge of a merge moves them again
-		if err := p.count(0, 0); err != nil {
+		if err := p.count(0); err != nil {
 			return yamlFault(y, err)
 		}
 		for key, value := range source.all() {

@@ -1,5 +1,6 @@
-// Package yamlfile reads configuration files in YAML or JSON. It collects every problem
-// with its line, and its messages quote no values.
+// Package yamlfile is the only reader of YAML, and refuses input past its limits before it
+// builds it. For configuration files in YAML or JSON, it collects every problem with its
+// line, and its messages quote no values.
 package yamlfile
 
 import (
@@ -27,6 +28,17 @@ type Problem struct {
 	Message string // never a value that may be secret
 }
 
+func (p Problem) Error() string {
+	text := p.Message
+	if p.Path != "" {
+		text = p.Path + ": " + text
+	}
+	if p.Line > 0 {
+		text = fmt.Sprintf("line %d: %s", p.Line, text)
+	}
+	return text
+}
+
 // Problems is everything that is wrong with a file.
 type Problems struct {
 	File string
@@ -39,25 +51,10 @@ func (p *Problems) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s is invalid:", p.File)
 	for _, x := range p.List {
-		b.WriteString("\n  ")
-		if x.Line > 0 {
-			fmt.Fprintf(&b, "line %d: ", x.Line)
-		}
-		if x.Path != "" {
-			b.WriteString(x.Path + ": ")
-		}
-		b.WriteString(x.Message)
+		b.WriteString("\n  " + x.Error())
 	}
 	return b.String()
 }
-
-// Limits bound a document.
-type Limits struct {
-	Values int // aliases are counted each time
-	Depth  int
-}
-
-var defaultLimits = Limits{Values: 500_000, Depth: 64}
 
 // SortByLine orders problems as they appear in the file.
 func SortByLine(list []Problem) {
@@ -66,7 +63,7 @@ func SortByLine(list []Problem) {
 
 // Parse returns the root of a document, which is not given if the document is empty.
 // A path that ends in .json requires JSON. The error is *Problems.
-func Parse(path string, text []byte) (Value, error) { return ParseWithin(path, text, defaultLimits) }
+func Parse(path string, text []byte) (Value, error) { return ParseWithin(path, text, Small) }
 
 // ParseWithin is Parse with other limits.
 func ParseWithin(path string, text []byte, limits Limits) (Value, error) {
@@ -77,43 +74,57 @@ func ParseWithin(path string, text []byte, limits Limits) (Value, error) {
 	return place(&decoder{}, root, ""), nil
 }
 
+// DecodeYAML returns the root of a text's only document that has content, or nil. It is for
+// callers that give the nodes their own meaning, and may follow aliases without a limit.
+func DecodeYAML(text []byte, limits Limits) (*yaml.Node, *Problem) {
+	return decode(text, limits, parseYAML)
+}
+
 // parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
 func parseDocument(path string, text []byte, limits Limits) (*yaml.Node, *Problem) {
+	return decode(text, limits, func(text []byte) (*yaml.Node, *Problem) {
+		if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
+			return parseJSON(text)
+		}
+		return parseYAML(text)
+	})
+}
+
+func decode(text []byte, limits Limits, parse func([]byte) (*yaml.Node, *Problem)) (*yaml.Node, *Problem) {
+	if bad := measure(bytes.NewReader(text), limits); bad != nil {
+		return nil, bad
+	}
 	text, err := usertext.Decode(text)
 	if err != nil {
 		return nil, &Problem{Message: err.Error()}
 	}
-	if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
-		return parseJSON(text, limits)
+	if usertext.DetectEncoding(text).Wide() { // the library would decode text that was not measured
+		return nil, &Problem{Message: "mixes encodings; save it as UTF-8"}
 	}
-	var doc yaml.Node
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	switch err := d.Decode(&doc); {
-	case errors.Is(err, io.EOF):
-		return nil, nil
-	case err != nil:
-		return nil, syntax(err)
+	root, bad := parse(text)
+	if root == nil {
+		return nil, bad
 	}
-	if !atEnd(d) {
-		return nil, &Problem{Message: "contains more than one document, or invalid text after the first"}
-	}
-	if len(doc.Content) == 0 {
-		return nil, nil
-	}
-	root := doc.Content[0]
-	if n := limits.Values; !bounded(root, &n, limits.Depth) {
-		return nil, &Problem{Message: fmt.Sprintf("is too large or nests too deeply (%d values, %d levels)", limits.Values, limits.Depth)}
+	if n := below(root, limits.Depth); n != nil {
+		return nil, &Problem{Line: n.Line, Message: limits.tooDeep()}
 	}
 	return root, nil
 }
 
-// atEnd reports whether only empty documents remain, as after a closing --- line.
-func atEnd(d *yaml.Decoder) bool {
-	for {
+func parseYAML(text []byte) (root *yaml.Node, bad *Problem) {
+	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var doc yaml.Node
-		if err := d.Decode(&doc); err != nil || len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
-			return errors.Is(err, io.EOF)
+		switch err := d.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return root, nil
+		case err != nil:
+			return nil, syntax(err)
+		case len(doc.Content) == 0, doc.Content[0].Tag == "!!null":
+		case root != nil:
+			return nil, &Problem{Line: doc.Line, Message: secondDocument}
+		default:
+			root = doc.Content[0]
 		}
 	}
 }
@@ -133,23 +144,28 @@ func CommentedValues(n *yaml.Node) (warnings []Problem) {
 	return warnings
 }
 
-// bounded tells whether a document stays in bounds however often its aliases
-// repeat parts of it.
-func bounded(n *yaml.Node, left *int, depth int) bool {
-	if *left--; *left < 0 || depth == 0 {
-		return false
+// below returns a node that is more than depth levels deep, or nil. It finds the levels that
+// the meter does not count: those of aliases, and of collections without their own indentation.
+func below(n *yaml.Node, depth int) *yaml.Node {
+	if depth == 0 {
+		return n
 	}
-	if n.Kind == yaml.AliasNode {
-		return bounded(n.Alias, left, depth-1)
+	for _, child := range cmp.Or(n.Alias, n).Content {
+		if deep := below(child, depth-1); deep != nil {
+			return deep
+		}
 	}
-	return !slices.ContainsFunc(n.Content, func(c *yaml.Node) bool { return !bounded(c, left, depth-1) })
+	return nil
 }
+
+const maxSyntaxError = 200 // bytes
 
 var errorLine = regexp.MustCompile(`^yaml: line (\d+): `)
 
 // syntax keeps the library's words, which name no values but anchors and tags.
 func syntax(err error) *Problem {
 	text := err.Error()
+	text = strings.ToValidUTF8(text[:min(len(text), maxSyntaxError)], "")
 	if m := errorLine.FindStringSubmatch(text); m != nil {
 		line, _ := strconv.Atoi(m[1])
 		return &Problem{Line: line, Message: "is not valid YAML: " + text[len(m[0]):]}
@@ -158,7 +174,7 @@ func syntax(err error) *Problem {
 }
 
 // parseJSON makes the same nodes of a JSON document.
-func parseJSON(text []byte, limits Limits) (*yaml.Node, *Problem) {
+func parseJSON(text []byte) (*yaml.Node, *Problem) {
 	counted, lines := 0, 1
 	line := func(offset int64) int { // offsets only grow
 		end := max(counted, min(int(offset), len(text)))
@@ -180,21 +196,17 @@ func parseJSON(text []byte, limits Limits) (*yaml.Node, *Problem) {
 		t, err := d.Token()
 		return t, line(d.InputOffset()), err
 	}
-	left := limits.Values
-	n, err := jsonNode(token, d.More, &left, limits.Depth)
+	n, err := jsonNode(token, d.More)
 	if err != nil {
 		return nil, &Problem{Line: line(d.InputOffset()), Message: "is not a valid document: " + err.Error()}
 	}
 	return n, nil
 }
 
-func jsonNode(token func() (json.Token, int, error), more func() bool, left *int, depth int) (*yaml.Node, error) {
+func jsonNode(token func() (json.Token, int, error), more func() bool) (*yaml.Node, error) {
 	t, line, err := token()
 	if err != nil {
 		return nil, err
-	}
-	if *left--; *left < 0 || depth == 0 {
-		return nil, errors.New("it is too large or nests too deeply")
 	}
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: line}
 	switch v := t.(type) {
@@ -204,7 +216,7 @@ func jsonNode(token func() (json.Token, int, error), more func() bool, left *int
 			n.Kind, n.Tag = yaml.MappingNode, "!!map"
 		}
 		for more() {
-			c, err := jsonNode(token, more, left, depth-1)
+			c, err := jsonNode(token, more)
 			if err != nil {
 				return nil, err
 			}

@@ -1,12 +1,6 @@
 package yamlfile
 
-import (
-	"bytes"
-	"errors"
-	"fmt"
-	"io"
-	"os"
-)
+import "bytes"
 
 // TrailingSpace is the white space at the end of a file that is not part of its secret.
 const TrailingSpace = " \t\r\n"
@@ -76,29 +70,4 @@ func (r Secrets) fromFile(v Value) []byte {
 		v.Fault("names a file that is over %d bytes", maxSecret)
 	}
 	return b
-}
-
-// ReadFile reads a file of at most limit bytes. Its errors read as a predicate and omit
-// the path, which may be a secret that was pasted in the wrong field.
-func ReadFile(path string, limit int64) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, withoutPath(err)
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err != nil {
-		return nil, withoutPath(err)
-	}
-	if int64(len(b)) > limit {
-		return nil, fmt.Errorf("is over %d bytes", limit)
-	}
-	return b, nil
-}
-
-func withoutPath(err error) error {
-	if e, ok := errors.AsType[*os.PathError](err); ok {
-		err = e.Err
-	}
-	return fmt.Errorf("cannot be read: %w", err)
 }

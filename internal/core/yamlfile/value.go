@@ -11,18 +11,29 @@ import (
 	"github.com/surehook/surehook/internal/core/parse"
 )
 
+// These limits keep the problems of a document small, however often aliases repeat a mistake.
+const (
+	maxProblems = 20_000
+	maxPath     = 500 // bytes
+)
+
 // decoder collects what is wrong while it reads.
 type decoder struct {
 	bad []Problem
 }
 
 func (d *decoder) fault(n *yaml.Node, path, format string, args ...any) {
+	if d.full() {
+		return
+	}
 	line := 0
 	if n != nil {
 		line = n.Line
 	}
 	d.bad = append(d.bad, Problem{Line: line, Path: path, Message: fmt.Sprintf(format, args...)})
 }
+
+func (d *decoder) full() bool { return len(d.bad) >= maxProblems }
 
 // Value is one place of the file: its node, nil where the file says nothing (a
 // null says as much), and its path.
@@ -61,6 +72,9 @@ func place(d *decoder, n *yaml.Node, path string) Value {
 }
 
 func join(path, name string) string {
+	if len(path)+len(name) > maxPath {
+		return path
+	}
 	if path == "" {
 		return name
 	}
@@ -74,11 +88,11 @@ func (v Value) Fields(known ...string) func(name string) Value {
 	found := map[string]Value{}
 	if v.Mapping() {
 		for key, val := range v.Pairs() {
-			if !slices.Contains(known, key.Value) {
+			if slices.Contains(known, key.Value) {
+				found[key.Value] = place(v.d, val, join(v.Path, key.Value))
+			} else if !v.d.full() {
 				v.d.fault(key, join(v.Path, key.Value), "is not a known field%s", hint(key.Value, known))
-				continue
 			}
-			found[key.Value] = place(v.d, val, join(v.Path, key.Value))
 		}
 	}
 	return func(name string) Value {

@@ -258,7 +258,7 @@ func TestParse_OddDocuments(t *testing.T) {
 		"[]":                            "1:: must be a mapping",
 		"a: [":                          "1:: is not valid YAML",
 		"a: b\n\tc: d":                  "2:: is not valid YAML",
-		"sources: x\n---\nsources: y":   "0:: contains more than one document",
+		"sources: x\n---\nsources: y":   "2:: a second YAML document",
 		"a: &a [*a]":                    "", // one that holds itself
 		"{\"sources\": [{\"type\": 1}]": "",
 	} {
@@ -277,7 +277,7 @@ func TestParse_OddDocuments(t *testing.T) {
 		bomb += fmt.Sprintf("%c: &%c [%s]\n", c, c, strings.TrimSuffix(strings.Repeat("*"+string(c-1)+",", 9), ","))
 	}
 	_, err := Parse("relay.yaml", []byte(bomb), env())
-	problems(t, err, "0:: is too large")
+	problems(t, err, "6:: has more than 500000 keys")
 }
 
 func TestParse_AliasesStandForWhatTheyName(t *testing.T) {
