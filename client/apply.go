@@ -35,7 +35,8 @@ type EventTypePlan struct {
 	Breaking          bool               `json:"breaking"`
 	AffectedEndpoints int                `json:"affected_endpoints"` // by breaking changes
 
-	DefaultProfile *DefaultProfile `json:"default_profile,omitempty"` // nil from a server of version 1.0
+	DefaultProfile *DefaultProfile     `json:"default_profile,omitempty"` // nil from a server of version 1.0
+	Unlisted       []UnlistedEventType `json:"unlisted,omitempty"`        // the most subscribed first
 }
 
 // DefaultProfile says how the profile of new endpoints builds a request's body.
@@ -43,6 +44,13 @@ type DefaultProfile struct {
 	Name          string                  `json:"name"`
 	Envelope      string                  `json:"envelope"`
 	BodyTimestamp *surehook.BodyTimestamp `json:"body_timestamp,omitempty"`
+}
+
+// UnlistedEventType is a stored type that an import neither lists nor removes.
+type UnlistedEventType struct {
+	Name        string `json:"name"`
+	Managed     bool   `json:"managed,omitempty"` // Prune would remove it
+	Subscribers int    `json:"subscribers"`
 }
 
 // PlannedEventType describes what an import does to one type.
@@ -88,6 +96,17 @@ type WebhookList struct {
 	DryRun    bool           `json:"dry_run,omitempty"`
 	Prune     bool           `json:"prune,omitempty"`    // deletes the managed endpoints that are not listed
 	Profiles  []NamedProfile `json:"profiles,omitempty"` // stored before the endpoints, and never pruned
+
+	AllowOldSecrets bool `json:"allow_old_secrets,omitempty"` // lets a replaced signing secret sign again
+}
+
+// UnlistedWebhook is an endpoint that an export has, and that a WebhookList neither lists nor removes.
+type UnlistedWebhook struct {
+	UID       string `json:"uid"` // the ID, if it has no UID
+	ID        string `json:"id"`
+	TenantID  string `json:"tenant_id,omitempty"`
+	PartnerID string `json:"partner_id,omitempty"`
+	Managed   bool   `json:"managed,omitempty"` // Prune would delete it
 }
 
 // PlannedWebhook describes what ApplyWebhooks does to one endpoint.
@@ -102,6 +121,9 @@ type PlannedWebhook struct {
 	DisabledReason string `json:"disabled_reason,omitempty"` // set if the endpoint is disabled afterward
 
 	Warnings []string `json:"warnings,omitempty"` // probable mistakes; not set in a dry run
+
+	WasDisabled string   `json:"was_disabled,omitempty"` // why the server had disabled it, if the update ends that state
+	OldSecrets  []string `json:"old_secrets,omitempty"`  // why the update needs AllowOldSecrets
 }
 
 // ApplyWebhooks makes the endpoints match a list. It is safe to repeat.

@@ -33,6 +33,9 @@ type NamedProfile struct {
 type WebhookPlan struct {
 	Items    []PlannedWebhook `json:"items"`
 	Profiles []PlannedProfile `json:"profiles,omitempty"`
+
+	Unlisted         []UnlistedWebhook `json:"unlisted,omitempty"`
+	UnlistedProfiles []string          `json:"unlisted_profiles,omitempty"`
 }
 
 // PlannedProfile describes what applying a WebhookList does to one profile.

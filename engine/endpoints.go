@@ -121,7 +121,8 @@ type Patch struct {
 	Enabled     *bool
 
 	// KeepHold is for a caller that sends Enabled with every edit. Enabled then ends neither the
-	// hold of an unchanged receiver nor that of a destination.
+	// hold of an unchanged receiver nor that of a destination, and false keeps the reason of a
+	// disabled endpoint whose URL changes.
 	KeepHold bool
 
 	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,

@@ -492,7 +492,7 @@ func (ed *editor) moveReceiver(ep *surehook.Endpoint, p *Patch) error {
 		return err
 	}
 	next.Profile = ep.Profile
-	if !endpoint.MovesWithoutTest(ep, next) {
+	if !endpoint.MovesWithoutTest(ep, next) && !p.keepsDisabled(ep) {
 		ep.Enabled = false
 		ep.DisabledReason = surehook.ReasonURLChanged
 	}

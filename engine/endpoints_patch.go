@@ -116,6 +116,15 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 	return nil
 }
 
+// keepsDisabled reports whether a disabled endpoint keeps its reason although its receiver moves.
+func (p *Patch) keepsDisabled(ep *surehook.Endpoint) bool {
+	if !p.KeepHold || p.Enabled == nil || *p.Enabled {
+		return false
+	}
+	moved := endpointstate.Decide(endpointstate.Facts{DisabledReason: surehook.ReasonURLChanged, Profile: ep.Profile})
+	return endpointstate.Of(ep).Has(endpointstate.Disabled) && !moved.NeedsTest
+}
+
 // sendsToBus reports whether an endpoint's destination can discard events without an error.
 func sendsToBus(ep *surehook.Endpoint) bool {
 	d := ep.Credentials.Destination

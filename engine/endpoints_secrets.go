@@ -51,7 +51,7 @@ func (rt *rotator) rotate(ctx context.Context, id, given string, overlap time.Du
 		}
 		shown, err = rt.secrets.Rotate(ep, given, overlap)
 		return err
-	}, rt.audit(by, "webhook.rotate_secret", id, "", fmt.Sprintf(`{"overlap_hours":%g}`, overlap.Hours())))
+	}, rt.audit(by, endpoint.ActionRotate, id, "", fmt.Sprintf(`{"overlap_hours":%g}`, overlap.Hours())))
 	return ep, shown, err
 }
 
@@ -65,7 +65,7 @@ func (rt *rotator) RotateSvixSecret(ctx context.Context, id, secret string, grac
 		}
 		shown, err = rt.secrets.RotateSvix(ep, secret, grace)
 		return err
-	}, rt.audit(by, "webhook.rotate_secret", id, "", fmt.Sprintf(`{"overlap_hours":%g}`, grace.Hours())))
+	}, rt.audit(by, endpoint.ActionRotate, id, "", fmt.Sprintf(`{"overlap_hours":%g}`, grace.Hours())))
 	return ep, shown, err
 }
 
@@ -74,7 +74,7 @@ func (rt *rotator) RevokePrevious(ctx context.Context, id string, by Actor) (*su
 		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, rt.now()
 		ep.RetiredSecrets = nil
 		return nil
-	}, rt.audit(by, "webhook.revoke_previous_secret", id, "", ""))
+	}, rt.audit(by, endpoint.ActionRevoke, id, "", ""))
 }
 
 func (rt *rotator) ReadSecret(ctx context.Context, id string, by Actor) (string, error) {

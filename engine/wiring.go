@@ -164,10 +164,13 @@ func (e *Engine) wireIntake(texts accept.Texts) {
 }
 
 func (e *Engine) wireEndpoints() {
-	writer := &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, Log: e.log, Now: e.now, Changed: e.trimmer.BuryMissedArrivals}
+	storeKey := &endpoint.StoreKey{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost}
+	history := &endpoint.History{Store: e.store, Keys: e.keys, Key: storeKey}
+	writer := &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, History: history, Log: e.log, Now: e.now,
+		Changed: e.trimmer.BuryMissedArrivals}
 	secrets := &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
 	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
-	e.destinations = &endpoint.Destinations{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
+	e.destinations = &endpoint.Destinations{Key: storeKey, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
@@ -179,7 +182,8 @@ func (e *Engine) wireEndpoints() {
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
-		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys}
+		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
+		HadSecret: e.editor.writer.History.Had}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 

@@ -13,7 +13,7 @@ import (
 
 func (c *cmd) applyCmd() *cobra.Command {
 	var path string
-	var dryRun, prune, yes, allowBreaking bool
+	var dryRun, prune, yes, allowBreaking, allowOldSecrets bool
 	cc := &cobra.Command{
 		Use:   "apply -f FILE",
 		Short: "Make event types, profiles and endpoints match a file",
@@ -21,8 +21,9 @@ func (c *cmd) applyCmd() *cobra.Command {
 such as one from surehook export. The whole file is validated first. A second run changes
 nothing, and completes a run that was interrupted.
 
-With --dry-run, the exit code is 6 if the server differs from the file. It is 7 if a
-change can break receivers and --allow-breaking is not set.`,
+With --dry-run, the exit code is 6 if there is something to change. It is 7 if a change
+needs --allow-breaking or --allow-old-secrets. Entries that only the server has are
+reported, and affect the exit code only if --prune removes them.`,
 		Example: `  surehook apply -f surehook.yaml --dry-run
   surehook apply -f surehook.yaml --prune --yes`,
 		Args: exactly(),
@@ -33,6 +34,7 @@ change can break receivers and --allow-breaking is not set.`,
 	f.BoolVar(&prune, "prune", false, "remove what an earlier apply created and the file's sections no longer list")
 	f.BoolVar(&yes, "yes", false, "confirm --prune, which drops the pending deliveries of removed endpoints")
 	f.BoolVar(&allowBreaking, "allow-breaking", false, "make changes that can break receivers")
+	f.BoolVar(&allowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
 	_ = cc.MarkFlagRequired("file") // it is declared above
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 		if prune && !yes && !dryRun {
@@ -50,11 +52,13 @@ change can break receivers and --allow-breaking is not set.`,
 			c.warn(warning)
 		}
 		set := &changeSet{typePlaces: file.TypePlaces, profilePlaces: file.ProfilePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
+		set.hasProfiles = file.Profiles != nil
+		set.hasEndpoints = file.Endpoints != nil
 		if file.EventTypes != nil {
 			set.types = &client.EventTypeImport{EventTypes: file.EventTypes, Managed: true, Prune: prune, AllowBreaking: allowBreaking}
 		}
 		if file.Endpoints != nil {
-			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune}
+			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune, AllowOldSecrets: allowOldSecrets}
 		} else if file.Profiles != nil {
 			set.endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
 		}

@@ -25,6 +25,8 @@ type changeSet struct {
 
 	dryRun       bool
 	reportsDrift bool // a dry run with changes exits with exitDrift
+
+	hasProfiles, hasEndpoints bool // the file has these sections, which share a request
 }
 
 // runPlan validates everything with dry runs and prints the plan, before it changes anything.
@@ -33,12 +35,13 @@ func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) e
 	if err != nil {
 		return err
 	}
-	blocked := planned.Breaking && !set.types.AllowBreaking
+	refusal := set.refusal(planned)
 	if !c.json {
 		planned.print(c.out)
 	}
 	c.warnAll(planned.warnings())
-	if !set.dryRun && !blocked && planned.hasChanges() {
+	c.warnAll(planned.unlistedWarnings(set.reportsDrift))
+	if !set.dryRun && refusal == nil && planned.hasChanges() {
 		if planned, err = set.send(ctx, api, false); err != nil {
 			c.say("some changes may have been made; repeat the command to complete them")
 			return err
@@ -58,12 +61,23 @@ func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) e
 		c.out.line("%s", planned.summary())
 	}
 	switch {
-	case blocked:
-		return fail(exitBreaking, nothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
+	case refusal != nil:
+		return refusal
 	case planned.Applied:
 		c.adviseOnSecrets(set, planned)
 	case set.reportsDrift && planned.hasChanges():
 		return &exitError{code: exitDrift, err: errSilent}
+	}
+	return nil
+}
+
+// refusal returns an error if the plan needs a confirmation that was not given.
+func (set *changeSet) refusal(planned *plan) error {
+	switch {
+	case planned.hasOldSecrets() && !set.endpoints.AllowOldSecrets:
+		return fail(exitBreaking, nothingChanged+"; give the current secret or a new one, or add --allow-old-secrets", "the file would undo the rotation of a signing secret")
+	case planned.Breaking && !set.types.AllowBreaking:
+		return fail(exitBreaking, nothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
 	}
 	return nil
 }
@@ -79,6 +93,7 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 			return nil, set.locate(err)
 		}
 		out.EventTypes = types.Items
+		out.UnlistedEventTypes = types.Unlisted
 		out.Breaking = types.Breaking
 		out.AffectedEndpoints = types.AffectedEndpoints
 	}
@@ -90,6 +105,12 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 		}
 		out.Profiles = endpoints.Profiles
 		out.Endpoints = endpoints.Items
+		if set.hasProfiles {
+			out.UnlistedProfiles = endpoints.UnlistedProfiles
+		}
+		if set.hasEndpoints {
+			out.UnlistedEndpoints = endpoints.Unlisted
+		}
 	}
 	return out, nil
 }

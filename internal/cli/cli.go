@@ -171,7 +171,7 @@ nothing. Errors and warnings are always plain text on standard error.
 
 Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 4 denied (API key, SSRF guard check or signature); 5 unavailable; 6 drift (apply --dry-run);
-7 a breaking change needs --allow-breaking.`,
+7 a change needs --allow-breaking or --allow-old-secrets.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
 			c.out = c.output()

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -19,6 +20,10 @@ type plan struct {
 	Breaking          bool                      `json:"breaking"`
 	AffectedEndpoints int                       `json:"affected_endpoints"`
 	Applied           bool                      `json:"applied"`
+
+	UnlistedEventTypes []client.UnlistedEventType `json:"unlisted_event_types,omitempty"`
+	UnlistedProfiles   []string                   `json:"unlisted_profiles,omitempty"`
+	UnlistedEndpoints  []client.UnlistedWebhook   `json:"unlisted_endpoints,omitempty"`
 }
 
 // actions counts the entries by their action.
@@ -40,7 +45,18 @@ func (p *plan) hasChanges() bool {
 	return p.actions()["none"] < len(p.EventTypes)+len(p.Profiles)+len(p.Endpoints)
 }
 
+func (p *plan) hasOldSecrets() bool {
+	return slices.ContainsFunc(p.Endpoints, func(e client.PlannedWebhook) bool { return len(e.OldSecrets) > 0 })
+}
+
 func (p *plan) summary() string {
+	if n := p.unlisted(); n > 0 {
+		return fmt.Sprintf("%s; %d only on the server", p.counts(), n)
+	}
+	return p.counts()
+}
+
+func (p *plan) counts() string {
 	n := p.actions()
 	switch {
 	case !p.hasChanges():
@@ -67,14 +83,19 @@ func (p *plan) print(out *output) {
 		if endpoint.Action == "none" {
 			continue
 		}
-		name := "endpoint " + endpoint.UID
-		if endpoint.TenantID != "" {
-			name += " of tenant " + endpoint.TenantID
-		} else if endpoint.PartnerID != "" {
-			name += " of partner " + endpoint.PartnerID
-		}
-		printAction(out, endpoint.Action, name, endpoint.Changed)
+		printAction(out, endpoint.Action, "endpoint "+scopedName(endpoint.UID, endpoint.TenantID, endpoint.PartnerID), endpoint.Changed)
+		printPaths(out, red, "old secret", endpoint.OldSecrets)
 	}
+}
+
+func scopedName(uid, tenant, partner string) string {
+	switch {
+	case tenant != "":
+		return uid + " of tenant " + tenant
+	case partner != "":
+		return uid + " of partner " + partner
+	}
+	return uid
 }
 
 // warnings describes what a reader of the plan could otherwise overlook.
@@ -97,6 +118,9 @@ func (p *plan) warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", plural(unchecked, "type", "types")))
 	}
 	for _, endpoint := range p.Endpoints {
+		if endpoint.WasDisabled != "" {
+			warnings = append(warnings, fmt.Sprintf("the server had disabled endpoint %s (%s); check that its receiver works again", endpoint.UID, endpoint.WasDisabled))
+		}
 		switch endpoint.DisabledReason {
 		case "", surehook.ReasonManual:
 		case surehook.ReasonURLChanged:

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -42,9 +43,7 @@ func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditReque
 	}
 	return paged("audit", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (AuditView, bool) {
 		v := AuditView{At: Timestamp(a.At), Actor: a.Actor, ActorName: NullString(a.ActorName), Action: a.Action, Target: a.Target, TenantID: NullString(a.Tenant), RequestID: NullString(a.RequestID)}
-		if a.Details != "" {
-			v.Details = json.RawMessage(a.Details)
-		}
+		v.Details = credential.WithoutReplaced(a.Details)
 		return v, true
 	}), nil
 }

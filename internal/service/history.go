@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -37,9 +38,7 @@ func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListW
 		if c.IsPlatform() || a.Actor == c.Key.ID || a.Actor == "system" || strings.HasPrefix(a.Actor, "ses_") { // a portal's session is the tenant's own
 			v.Actor, v.ActorName = NullString(a.Actor), NullString(a.ActorName)
 		}
-		if a.Details != "" {
-			v.Details = json.RawMessage(a.Details)
-		}
+		v.Details = credential.WithoutReplaced(a.Details)
 		return v, true
 	}), nil
 }

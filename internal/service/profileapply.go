@@ -36,10 +36,10 @@ type profilePlan struct {
 // plan validates a list of profiles, and compares it with the stored ones.
 func (p *Profiles) plan(ctx context.Context, list []NamedProfile) (*profilePlan, error) {
 	plan := &profilePlan{drafts: profiles.Drafts{Definitions: map[string]*surehook.ProfileDefinition{}}, stored: map[string]*surehook.CustomProfile{}}
-	if len(list) == 0 {
-		return plan, nil
-	}
 	if p.s.caps.Profiles == nil {
+		if len(list) == 0 {
+			return plan, nil
+		}
 		return nil, surehook.Invalid("profiles", "require the SQLite or PostgreSQL store")
 	}
 	all, err := p.s.e.Profiles(ctx)
@@ -59,6 +59,12 @@ func (p *Profiles) plan(ctx context.Context, list []NamedProfile) (*profilePlan,
 		invalid.Refuse("profiles", fmt.Sprintf("would exceed the limit of %d custom profiles", profiles.MaxProfiles))
 	}
 	return plan, invalid.Err()
+}
+
+// unlisted returns the names of the stored profiles that the list lacks.
+func (plan *profilePlan) unlisted() []string {
+	listed := func(name string) bool { return plan.drafts.Definitions[name] != nil }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(plan.stored)), listed)
 }
 
 func (p *Profiles) planOne(ctx context.Context, plan *profilePlan, in *NamedProfile) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/profiles"
@@ -26,12 +27,26 @@ type ApplyWebhooksInput struct {
 	Prune     bool           `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
 
 	Profiles []NamedProfile `json:"profiles,omitempty" maxItems:"100" doc:"Custom profiles to create or replace first. Prune never deletes a profile."`
+
+	AllowOldSecrets bool `json:"allow_old_secrets,omitempty" doc:"Lets an endpoint sign with a secret that was replaced earlier. Without it, such a request fails with 409."`
 }
 
 // WebhookPlan describes what ApplyWebhooks changes. It holds no setting's value.
 type WebhookPlan struct {
 	Items    []PlannedWebhook `json:"items" doc:"The listed endpoints in order, followed by the removed ones."`
 	Profiles []PlannedProfile `json:"profiles,omitempty" doc:"The listed profiles in order."`
+
+	Unlisted         []UnlistedWebhook `json:"unlisted,omitempty" doc:"The endpoints that an export has, and that the request neither lists nor removes."`
+	UnlistedProfiles []string          `json:"unlisted_profiles,omitempty" doc:"The custom profiles that the request does not list."`
+}
+
+// UnlistedWebhook is an operator's endpoint that ApplyWebhooks leaves alone.
+type UnlistedWebhook struct {
+	UID       string `json:"uid" doc:"The endpoint's uid, or its ID if it has none."`
+	ID        string `json:"id" doc:"The endpoint's ID."`
+	TenantID  string `json:"tenant_id,omitempty" doc:"The endpoint's tenant."`
+	PartnerID string `json:"partner_id,omitempty" doc:"The endpoint's partner."`
+	Managed   bool   `json:"managed,omitempty" doc:"Whether prune would delete the endpoint."`
 }
 
 // PlannedWebhook describes what ApplyWebhooks does to one endpoint.
@@ -45,6 +60,9 @@ type PlannedWebhook struct {
 
 	DisabledReason string   `json:"disabled_reason,omitempty" doc:"Why an existing endpoint is disabled afterward. Absent if it is enabled."`
 	Warnings       []string `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type that is not in the catalog. Absent in a dry run, which may precede an import of the types."`
+
+	WasDisabled string   `json:"was_disabled,omitempty" doc:"Why the server had disabled the endpoint, if the update ends that state."`
+	OldSecrets  []string `json:"old_secrets,omitempty" doc:"Why the update needs allow_old_secrets, with one sentence for each signing secret."`
 }
 
 // endpointScope is the owner within which a uid is unique.
@@ -80,16 +98,19 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 	if err != nil {
 		return nil, err
 	}
-	changes, err := s.planEndpoints(profiles.WithDrafts(ctx, planned.drafts), c, &in)
+	changes, unlisted, err := s.planEndpoints(profiles.WithDrafts(ctx, planned.drafts), c, &in)
 	if err != nil {
 		return nil, err
 	}
 	if !in.DryRun {
+		if err := in.refuseOldSecrets(changes); err != nil {
+			return nil, err
+		}
 		if err := s.Profiles.apply(ctx, c, in.Profiles); err != nil {
 			return nil, err
 		}
 	}
-	plan := &WebhookPlan{Items: make([]PlannedWebhook, len(changes)), Profiles: planned.items}
+	plan := &WebhookPlan{Items: make([]PlannedWebhook, len(changes)), Profiles: planned.items, Unlisted: unlisted, UnlistedProfiles: planned.unlisted()}
 	for i, change := range changes {
 		if !in.DryRun {
 			if err := s.applyEndpoint(ctx, c, change); err != nil {
@@ -107,36 +128,48 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 	return plan, nil
 }
 
+func (in *ApplyWebhooksInput) refuseOldSecrets(changes []*endpointChange) error {
+	for _, change := range changes {
+		if len(change.OldSecrets) > 0 && !in.AllowOldSecrets {
+			return surehook.Errorf(surehook.Conflict, "endpoint %s: %s; give the current secret or a new one, or set allow_old_secrets", change.UID, change.OldSecrets[0])
+		}
+	}
+	return nil
+}
+
 // endpointPlanner compares a list with the stored endpoints.
 type endpointPlanner struct {
 	*Service
-	caller  *Principal
-	stored  map[endpointName]*surehook.Endpoint
-	managed []*surehook.Endpoint
-	counts  map[endpointScope]int // including the planned endpoints
-	listed  map[endpointName]bool
+	caller *Principal
+	stored map[endpointName]*surehook.Endpoint
+	own    []*surehook.Endpoint  // the operator's, newest first
+	counts map[endpointScope]int // including the planned endpoints
+	listed map[endpointName]bool
 }
 
-func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) ([]*endpointChange, error) {
+func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
 	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
 	if err := s.eachEndpoint(ctx, p.index); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var changes []*endpointChange
 	var invalid accept.FieldErrors
 	for i := range in.Endpoints {
 		change, err := p.plan(ctx, &in.Endpoints[i])
 		if err := invalid.Collect(fmt.Sprintf("endpoints[%d]", i), err); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		changes = append(changes, change)
 	}
-	for _, ep := range slices.Backward(p.managed) {
-		if name := nameOf(ep); in.Prune && !p.listed[name] {
+	for _, ep := range slices.Backward(p.own) {
+		switch name := nameOf(ep); {
+		case p.listed[name]:
+		case in.Prune && ep.Managed:
 			changes = append(changes, newEndpointChange(name, ep.ID, actionRemove))
+		case isExported(ep):
+			unlisted = append(unlisted, UnlistedWebhook{UID: name.uid, ID: ep.ID, TenantID: ep.Tenant, PartnerID: ep.Partner, Managed: ep.Managed})
 		}
 	}
-	return changes, invalid.Err()
+	return changes, unlisted, invalid.Err()
 }
 
 func (p *endpointPlanner) index(ep *surehook.Endpoint) {
@@ -145,8 +178,8 @@ func (p *endpointPlanner) index(ep *surehook.Endpoint) {
 	if ep.UID != "" || isOperators(ep) {
 		p.stored[name] = ep
 	}
-	if ep.Managed {
-		p.managed = append(p.managed, ep)
+	if isOperators(ep) {
+		p.own = append(p.own, ep)
 	}
 }
 
@@ -223,6 +256,9 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 		return nil, err
 	}
 	patch.Enabled = in.Enabled
+	if patch.Enabled == nil && endpointstate.Of(ep).Has(endpointstate.Disabled) {
+		patch.Enabled = new(false) // so that a new URL keeps the reason
+	}
 	patch.KeepHold = true
 	updated, patches, err := p.checkUpdate(ctx, ep, patch)
 	if err != nil {
@@ -230,6 +266,9 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	}
 	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
 	change.DisabledReason = updated.DisabledReason
+	if disabledByServer(ep) && updated.DisabledReason != ep.DisabledReason {
+		change.WasDisabled = ep.DisabledReason
+	}
 	change.Changed = endpointsettings.Changed(ep, updated)
 	if len(change.Changed) == 0 && ep.DisabledReason != updated.DisabledReason { // a hold ends
 		change.Changed = []string{"enabled"}
@@ -243,7 +282,40 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	if len(change.Changed) > 0 {
 		change.Action = actionUpdate
 	}
-	return change, nil
+	if err := p.noteOldSecret(ctx, ep, "secret", change.secret, change); err != nil {
+		return nil, err
+	}
+	if secondarySecret(updated.Credentials) == secondarySecret(ep.Credentials) { // an unchanged secret keeps its ciphertext
+		return change, nil
+	}
+	return change, p.noteOldSecret(ctx, ep, credential.SignatureSecret, secondarySecret(w.Credentials), change)
+}
+
+func disabledByServer(ep *surehook.Endpoint) bool {
+	return endpointstate.Of(ep).Has(endpointstate.Disabled) && ep.DisabledReason != surehook.ReasonManual
+}
+
+func secondarySecret(c surehook.Credentials) string {
+	if c.SecondarySignature == nil {
+		return ""
+	}
+	return c.SecondarySignature.Secret
+}
+
+// noteOldSecret finds a file that is older than a rotation, and would let a leaked secret sign
+// again. Other credentials need no such check, because the receiver issues and revokes them.
+func (p *endpointPlanner) noteOldSecret(ctx context.Context, ep *surehook.Endpoint, field, secret string, change *endpointChange) error {
+	if secret == "" {
+		return nil
+	}
+	had, unknown, err := p.parts.HadSecret(ctx, ep, secret)
+	switch {
+	case had:
+		change.OldSecrets = append(change.OldSecrets, field+" was replaced earlier, and would sign again")
+	case unknown && field == "secret":
+		change.OldSecrets = append(change.OldSecrets, field+" may be the one that was revoked before the upgrade, of which there is no record")
+	}
+	return err
 }
 
 // checkUpdate returns an update's result and its patches. A new URL normally holds an endpoint

@@ -203,7 +203,7 @@ func (b *BasicAuthInput) keepHidden(stored *surehook.BasicAuth) {
 	}
 	hasStoredPassword := stored.Password != "" && b.Username == stored.Username
 	if hasStoredPassword && b.Password == credential.Hidden {
-		b.Password = ""
+		b.Password = stored.Password // not empty, which would remove credentials without a user name
 	}
 }
 

@@ -4,27 +4,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/endpointstate"
 	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/seal"
 )
 
 // Destinations applies the operator's and AWS's rules to endpoints that deliver to AWS services.
 type Destinations struct {
-	Store       surehook.Store
-	Keys        *seal.Keyring
-	KeyLost     bool // see engine.Options
+	Key         *StoreKey // of external IDs
 	AWS         *auth.AWS
 	TenantTypes []surehook.DestinationType // allowed for tenants and partners; nil allows all
-
-	externalIDKey atomic.Pointer[[]byte]
 }
 
 // Types returns the types that endpoints of a scope may use.
@@ -38,14 +31,11 @@ func (ds *Destinations) Types(scope surehook.Scope) []surehook.DestinationType {
 
 // ExternalID returns the external ID that the IAM roles of a scope must require.
 func (ds *Destinations) ExternalID(ctx context.Context, tenant, partner string) (string, error) {
-	if ds.externalIDKey.Load() == nil { // endpoints can be managed before Start loads this key
-		key, err := ds.Keys.Setting(ctx, ds.Store, seal.EventIDKey, ds.KeyLost)
-		if err != nil {
-			return "", fmt.Errorf("loading the key of external IDs: %w", err)
-		}
-		ds.externalIDKey.Store(&key)
+	key, err := ds.Key.Get(ctx)
+	if err != nil {
+		return "", err
 	}
-	return auth.ExternalID(*ds.externalIDKey.Load(), &surehook.Endpoint{Tenant: tenant, Partner: partner}), nil
+	return auth.ExternalID(key, &surehook.Endpoint{Tenant: tenant, Partner: partner}), nil
 }
 
 // Resolve returns a copy of want with its defaults and its external ID. It may query the

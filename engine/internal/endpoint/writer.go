@@ -18,6 +18,7 @@ type Writer struct {
 	Store    surehook.Store
 	Recovery storage.Recovery // nil for a custom store
 	Config   configcache.Writer
+	History  *History
 	Log      *slog.Logger
 	Now      func() time.Time
 	// Changed is called after an update, with the endpoint's previous state.
@@ -37,10 +38,14 @@ func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) 
 // Update applies f to an endpoint in a transaction, and completes the audit entry. If f
 // fails, nothing changes.
 func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+	record, err := w.History.recorder(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var was surehook.Endpoint
-	update := w.audited(f, &was, a)
+	update := w.audited(f, &was, a, record)
 	var ep *surehook.Endpoint
-	err := w.Config.Write(func() (err error) {
+	err = w.Config.Write(func() (err error) {
 		ep, err = w.Store.UpdateEndpoint(ctx, id, update, a)
 		return err
 	})
@@ -56,7 +61,7 @@ func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoin
 }
 
 // audited returns f, which then also saves the endpoint's previous state and completes the audit entry.
-func (w *Writer) audited(f func(*surehook.Endpoint) error, was *surehook.Endpoint, a *surehook.AuditEntry) func(*surehook.Endpoint) error {
+func (w *Writer) audited(f func(*surehook.Endpoint) error, was *surehook.Endpoint, a *surehook.AuditEntry, record recorder) func(*surehook.Endpoint) error {
 	return func(ep *surehook.Endpoint) error {
 		a.Tenant = ep.Tenant
 		*was = *ep
@@ -67,6 +72,7 @@ func (w *Writer) audited(f func(*surehook.Endpoint) error, was *surehook.Endpoin
 		if a.Action == "webhook.update" {
 			a.Details = auditDetails(was, ep)
 		}
+		record(was, ep, a)
 		return err
 	}
 }
@@ -74,12 +80,16 @@ func (w *Writer) audited(f func(*surehook.Endpoint) error, was *surehook.Endpoin
 // SaveBatch is Create and Update for many endpoints, with one reload of the configuration.
 // It sets Err in each item that was refused.
 func (w *Writer) SaveBatch(ctx context.Context, store storage.EndpointBatches, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
+	record, err := w.History.recorder(ctx)
+	if err != nil {
+		return err
+	}
 	was := make([]surehook.Endpoint, len(updates))
 	for i, u := range updates {
-		u.Change = w.audited(u.Change, &was[i], u.Audit)
+		u.Change = w.audited(u.Change, &was[i], u.Audit, record)
 	}
 	defer w.Config.Refresh() // also after an error, because the first transaction may have succeeded
-	err := w.Config.Write(func() error {
+	err = w.Config.Write(func() error {
 		if err := store.Create(ctx, creates); err != nil {
 			return err
 		}

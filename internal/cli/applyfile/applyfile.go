@@ -37,6 +37,7 @@ type reader struct {
 	indirect []string // the fields that have an _env and a _file form
 
 	documents *Documents
+	variables int // the warnings about them so far
 }
 
 // Read reads a file, and the files and variables that it names. Paths are relative to the

@@ -1,12 +1,16 @@
 package applyfile
 
 import (
+	"fmt"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/credential"
@@ -28,10 +32,33 @@ func (r *reader) readEndpoints(section yamlfile.Value) {
 		if !entry.Mapping() {
 			continue
 		}
+		r.warnOfVariables(entry.Node, "")
 		var endpoint client.WebhookInput
 		r.decodeStruct(entry, reflect.ValueOf(&endpoint).Elem())
 		r.file.Endpoints = append(r.file.Endpoints, endpoint)
 		r.file.EndpointPlaces = append(r.file.EndpointPlaces, r.place(entry))
+	}
+}
+
+// variable matches ${TOKEN}, ${{ secrets.TOKEN }} and $TOKEN.
+var variable = regexp.MustCompile(`\$\{[{ ]*[A-Za-z_]|\$[A-Z][A-Z0-9_]{2,}\b`)
+
+const maxVariableWarnings = 20
+
+// warnOfVariables reports values that their author probably expects to be substituted. It does
+// not follow aliases, so that a value is reported once.
+func (r *reader) warnOfVariables(n *yaml.Node, key string) {
+	if r.variables < maxVariableWarnings && variable.MatchString(n.Value) {
+		r.variables++
+		r.file.Warnings = append(r.file.Warnings, fmt.Sprintf("%s:%d: %.100q seems to contain a variable, but is used as written; "+
+			"only fields such as url_env and headers_env read variables", r.path, n.Line, key))
+	}
+	for i, child := range n.Content {
+		if n.Kind != yaml.MappingNode {
+			r.warnOfVariables(child, key)
+		} else if i%2 == 1 {
+			r.warnOfVariables(child, n.Content[i-1].Value)
+		}
 	}
 }
 
@@ -117,10 +144,11 @@ func readFloat(v yamlfile.Value) float64 {
 	return n
 }
 
-// readText refuses empty text, which the client would leave out of the request.
+// readText refuses empty text, which the client would leave out of the request. An export has
+// an empty password for a user name that is an API key.
 func readText(v yamlfile.Value, name string) string {
 	text := v.Text()
-	if v.Node.Tag == "!!str" && text == "" && name != "description" {
+	if v.Node.Tag == "!!str" && text == "" && name != "description" && name != "password" {
 		v.Fault("is empty; give a value, or remove the field")
 	}
 	return text

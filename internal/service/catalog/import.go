@@ -49,7 +49,8 @@ type EventTypePlan struct {
 	Breaking  bool               `json:"breaking" doc:"Whether a change can break a receiver."`
 	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints that subscribe to a type with a breaking change."`
 
-	DefaultProfile DefaultProfile `json:"default_profile" doc:"The profile of new endpoints, which decides the body around the types' data."`
+	DefaultProfile DefaultProfile      `json:"default_profile" doc:"The profile of new endpoints, which decides the body around the types' data."`
+	Unlisted       []UnlistedEventType `json:"unlisted,omitempty" doc:"The stored types that the request neither lists nor removes, with the most subscribed first."`
 }
 
 // DefaultProfile says how the default profile builds a request's body.
@@ -101,6 +102,9 @@ func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayRead
 	}
 	plan, err := c.assessTypes(ctx, changes, mayReadEvents)
 	if err != nil {
+		return nil, err
+	}
+	if plan.Unlisted, err = c.unlisted(ctx, changes); err != nil {
 		return nil, err
 	}
 	if in.DryRun {
