@@ -138,6 +138,9 @@ func (p *parser) parseJSON(data []byte) (*node, error) {
 	if err := checkJSON(data); err != nil {
 		return nil, err
 	}
+	if !p.unlimited && p.values+countJSON(data) > maxValues { // before the values take memory
+		return nil, errTooMany
+	}
 	s := jsonScanner{parser: p, data: data, text: string(data), line: 1}
 	values := &node{kind: kindArray, line: 1}
 	for s.skip(); s.at < len(data); s.skip() {
@@ -153,6 +156,24 @@ func (p *parser) parseJSON(data []byte) (*node, error) {
 	root := values.members[0].value
 	root.parent = nil
 	return root, nil
+}
+
+// countJSON returns the number of members and items in valid JSON.
+func countJSON(data []byte) (n int) {
+	for i := 0; i < len(data); i++ {
+		switch data[i] {
+		case '"':
+			end, _ := rawjson.StringEnd(data, i)
+			i = end - 1
+		case ',':
+			n++
+		case '[', '{':
+			if next := bytes.TrimLeft(data[i+1:], " \t\r\n")[0]; next != ']' && next != '}' {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // checkJSON accepts one value, or a sequence of objects.

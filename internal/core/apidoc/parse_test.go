@@ -53,6 +53,7 @@ func TestToJSONRefuses(t *testing.T) {
 		"exploding aliases": {aliases, "more than 2000000 keys"},
 		"long aliased text": {"a: &a " + strings.Repeat("x", 1<<16) + "\nb: [" + strings.Repeat("*a,", 1<<10) + "]", "32 MiB of text through aliases"},
 		"many YAML nodes":   {"[" + strings.Repeat("a,", maxValues) + "]", "more than 2000000 keys"},
+		"many JSON values":  {"[" + strings.Repeat("{},", maxValues) + "1]", "limit of 2000000 values"},
 		"too large":         {string(make([]byte, MaxBytes+1)), "limit of 32 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -144,10 +144,10 @@ func CommentedValues(n *yaml.Node) (warnings []Problem) {
 	return warnings
 }
 
-// below returns a node that is more than depth levels deep, or nil. It finds the levels that
-// the meter does not count: those of aliases, and of collections without their own indentation.
+// below returns a node inside more than depth collections, or nil. It finds the levels that
+// the meter does not count, such as the mapping in [a: b].
 func below(n *yaml.Node, depth int) *yaml.Node {
-	if depth == 0 {
+	if depth < 0 {
 		return n
 	}
 	for _, child := range cmp.Or(n.Alias, n).Content {

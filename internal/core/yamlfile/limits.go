@@ -37,12 +37,19 @@ type size struct{ nodes, bytes int }
 
 // anchor is the node that an alias repeats.
 type anchor struct {
-	size       // at the node's start while it is open, and then the node's own
-	open       bool
-	line       int
-	flow       int  // the number of brackets around it
-	indent     int  // the column of the block collection around it
-	indentless bool // a list at that column belongs to the node
+	size    // at the node's start while it is open, and then the node's own
+	open    bool
+	line    int
+	depth   int   // of the collections around it
+	deepest int   // the greatest depth inside it
+	flow    int   // the number of brackets around it
+	block   block // the block collection around it
+}
+
+// block is an open block collection. A list may have the column of the mapping around it.
+type block struct {
+	column int
+	list   bool
 }
 
 // meter measures YAML or JSON without building it. The library has no limits, and takes about
@@ -60,14 +67,14 @@ type meter struct {
 	tokens    int
 	markers   int
 	repeated  int // see maxRepeated
+	deepest   int
 	tagPrefix int // the length of the longest directive
 
-	blocks     []int  // the columns of the open block collections
+	blocks     []block
 	brackets   []byte // of the open flow collections
 	newEntry   bool   // the next token starts an entry of a flow collection
 	paired     bool   // the entry of a flow list is already counted as a mapping
-	afterDash  bool
-	keyLine    int // with keyColumn, the start of a node that a colon would make a key
+	keyLine    int    // with keyColumn, the start of a node that a colon would make a key
 	keyColumn  int
 	secondLine int // of a marker that follows a collection
 
@@ -90,6 +97,7 @@ func (m *meter) run() *Problem {
 	for m.skipSpace(); m.problem == nil && m.peek(0) != 0; m.skipSpace() {
 		line := m.line
 		m.token()
+		m.reach(m.depth())
 		if message := m.exceeded(); message != "" {
 			return &Problem{Line: line, Message: message}
 		}
@@ -101,7 +109,7 @@ func (m *meter) exceeded() string {
 	switch {
 	case m.total.nodes+m.comments > m.limits.Nodes, m.tokens > tokensPerNode*m.limits.Nodes:
 		return fmt.Sprintf("has more than %d keys, values and comments, with aliases expanded", m.limits.Nodes)
-	case len(m.blocks)+len(m.brackets) > m.limits.Depth:
+	case m.deepest > m.limits.Depth:
 		return m.limits.tooDeep()
 	case m.repeated > maxRepeated:
 		return fmt.Sprintf("repeats more than %d MiB of text through aliases or tags", maxRepeated>>20)
@@ -115,10 +123,19 @@ func (m *meter) exceeded() string {
 
 func (m *meter) inFlow() bool { return len(m.brackets) > 0 }
 
-// indent returns the column of the innermost block collection, or -1.
-func (m *meter) indent() int {
+func (m *meter) depth() int { return len(m.blocks) + len(m.brackets) }
+
+func (m *meter) reach(depth int) {
+	m.deepest = max(m.deepest, depth)
+	if n := len(m.openAnchors); n > 0 {
+		m.openAnchors[n-1].deepest = max(m.openAnchors[n-1].deepest, depth)
+	}
+}
+
+// block returns the innermost block collection. Outside of any, its column is -1.
+func (m *meter) block() block {
 	if len(m.blocks) == 0 {
-		return -1
+		return block{column: -1}
 	}
 	return m.blocks[len(m.blocks)-1]
 }
@@ -160,14 +177,15 @@ func (m *meter) marker(b byte) {
 func (m *meter) blockToken(b byte) {
 	column := m.column()
 	indicator := (b == '-' || b == '?' || b == ':') && m.blankAt(1)
-	for m.indent() > column {
+	dash := indicator && b == '-'
+	for m.block().column > column || !dash && m.block() == (block{column: column, list: true}) {
 		m.blocks = m.blocks[:len(m.blocks)-1]
 	}
 	m.closeAnchors(func(a *anchor) bool {
-		if indicator && b == '-' && a.indentless {
-			return column < a.indent
+		if dash && !a.block.list {
+			return column < a.block.column
 		}
-		return column <= a.indent
+		return column <= a.block.column
 	})
 	if !indicator {
 		if m.keyLine != m.line {
@@ -178,7 +196,7 @@ func (m *meter) blockToken(b byte) {
 		return
 	}
 	switch {
-	case b == '-':
+	case dash:
 		m.addNodes(1)
 	case b == '?':
 		m.addNodes(2)
@@ -187,10 +205,9 @@ func (m *meter) blockToken(b byte) {
 		m.addNodes(2)
 		column = m.keyColumn
 	}
-	if column > m.indent() {
-		m.blocks = append(m.blocks, column)
+	if own := (block{column: column, list: dash}); column >= m.block().column && own != m.block() {
+		m.blocks = append(m.blocks, own)
 	}
-	m.afterDash = b == '-'
 	m.keyLine = 0
 	m.at++
 }
@@ -248,7 +265,7 @@ func (m *meter) node(b byte) {
 		m.newEntry = true
 		m.at++
 	case b == '&':
-		a := &anchor{size: m.total, open: true, line: m.line, flow: len(m.brackets), indent: m.indent(), indentless: !m.afterDash}
+		a := &anchor{size: m.total, open: true, line: m.line, depth: m.depth(), flow: len(m.brackets), block: m.block()}
 		m.anchors[m.skipName()] = a
 		m.openAnchors = append(m.openAnchors, a)
 	case b == '*':
@@ -264,9 +281,9 @@ func (m *meter) node(b byte) {
 	case m.inFlow():
 		m.skipPlain(-1, flowPlainStops)
 	case b == '|', b == '>':
-		m.skipBlockScalar(m.indent())
+		m.skipBlockScalar(m.block().column)
 	default:
-		m.skipPlain(m.indent(), blockPlainStops)
+		m.skipPlain(m.block().column, blockPlainStops)
 	}
 	m.total.bytes += m.offset() - start
 }
@@ -280,6 +297,7 @@ func (m *meter) repeat(a *anchor) {
 		m.total.nodes += a.nodes
 		m.total.bytes += a.bytes
 		m.repeated += a.bytes
+		m.reach(m.depth() + a.deepest - a.depth)
 	}
 }
 
@@ -290,5 +308,6 @@ func (m *meter) closeAnchors(ended func(*anchor) bool) {
 		a.size = size{nodes: m.total.nodes - a.nodes, bytes: m.total.bytes - a.bytes}
 		a.open = false
 		m.openAnchors = m.openAnchors[:n-1]
+		m.reach(a.deepest)
 	}
 }

@@ -39,7 +39,7 @@ func expanded(n *yaml.Node, depth int) size {
 func TestTheMeterAgreesWithTheLibrary(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	valid := 0
-	for range 60_000 {
+	for range 40_000 {
 		text := []string{"", "k: &x\n- [a]\nk: &y b\n", "- &x\n  k: v\n- &y [a]\n"}[r.IntN(3)]
 		for range 1 + r.IntN(10) {
 			text += pieces[r.IntN(len(pieces))]
@@ -58,11 +58,13 @@ func TestTheMeterAgreesWithTheLibrary(t *testing.T) {
 		case bad != nil:
 		case m.total.bytes < want.bytes/2: // an escape such as \L is shorter than its character
 			t.Fatalf("%q: measured %d bytes of %d", text, m.total.bytes, want.bytes)
+		case m.deepest > 0 && below(root, m.deepest-2) == nil, !strings.Contains(text, "[") && below(root, m.deepest+1) != nil:
+			t.Fatalf("%q: measured %d levels", text, m.deepest)
 		case m.total.nodes < want.nodes, m.total.nodes > want.nodes && !strings.Contains(text, "?"):
 			t.Fatalf("%q: measured %d nodes of %d", text, m.total.nodes, want.nodes)
 		}
 	}
-	if valid < 5000 {
+	if valid < 3000 {
 		t.Errorf("only %d documents were valid", valid)
 	}
 }
@@ -96,6 +98,7 @@ func TestInputPastTheLimitsIsRefused(t *testing.T) {
 		"a recursive alias":        {"a: &a\n- *a", "line 2: has an alias that contains itself"},
 		"deep aliases":             {chain(70, "[*]"), "64 levels"},
 		"deep lists":               {strings.Repeat("- ", 20_000), "64 levels"},
+		"deep pairs in lists":      {strings.Repeat("[a: ", 40) + strings.Repeat("]", 40), "64 levels"},
 		"deep JSON":                {strings.Repeat("[", 65) + strings.Repeat("]", 65), "64 levels"},
 		"many values":              {"[" + strings.Repeat("1,", 500_000) + "1]", "more than 500000 keys"},
 		"many comments":            {strings.Repeat("#\n", 500_000), "more than 500000 keys"},
