@@ -209,7 +209,7 @@ func TestUnlistedTypesAreReported(t *testing.T) {
 		importTypes([]string{"a.a", "a.b", "a.c", "a.d", "a.e", "a.f", "invoice.sent"})
 		f.apply("event_types: [{name: made.here}]\n"+hookFile("a", "event_types: [invoice.sent]"), "", 0)
 		importTypes([]string{"invoice.issued"}, "8 event types that the document lacks: invoice.sent (1 subscriber), a.a (0 subscribers)", "and 3 more")
-		f.apply("event_types: []", "--dry-run", 0, "no changes; 0 unchanged; 9 only on the server", "made.here (0 subscribers); after a rename")
+		f.apply("event_types: []", "--dry-run", 0, "9 entries are only on the server", "made.here (0 subscribers); after a rename")
 		f.apply("event_types: []", "--prune --yes", 0, "1 removed", "invoice.sent (1 subscriber)", "event-types delete NAME")
 	})
 }
@@ -221,8 +221,8 @@ func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
 		f.check(err)
 		_, err = f.api.CreateWebhook(t.Context(), client.WebhookInput{UID: "theirs", TenantID: "acme", URL: "http://127.0.0.1:9/in"})
 		f.check(err)
-		f.apply("endpoints: []", "--dry-run", 0, "; 2 only on the server", "lacks: managed; remove with --prune --yes", "by-hand ("+byHand.ID+"); --prune removes only")
-		f.apply("profiles: []", "", 0, "; 2 only on the server", "lacks: corrected, old;")
+		f.apply("endpoints: []", "--dry-run", 0, "2 entries are only on the server", "lacks: managed; remove with --prune --yes", "by-hand ("+byHand.ID+"); --prune removes only")
+		f.apply("profiles: []", "", 0, "2 entries are only on the server", "lacks: corrected, old;")
 		f.apply("endpoints: []", "--prune --yes --json", 0, `"unlisted_endpoints":[{"uid":"by-hand","id":"`+byHand.ID+`"}]`)
 	})
 }

@@ -149,7 +149,10 @@ func TestApplyingAnExportChangesNothing(t *testing.T) {
 			}
 			for _, format := range []string{"", "--json"} {
 				file, _ := f.command("export "+format, 0)
-				f.apply(file, "--prune --dry-run", 0, fmt.Sprintf("no changes; %d unchanged\n", len(ids)+2)) // with the profiles
+				unchanged := fmt.Sprintf("no changes; %d unchanged", len(ids)+2) // with the profiles
+				if stderr := f.apply(file, "--prune --dry-run", 0, unchanged); strings.Contains(stderr, "lacks") {
+					t.Error(stderr)
+				}
 			}
 			for _, id := range ids {
 				f.check(f.api.DeleteWebhook(t.Context(), id))

@@ -50,13 +50,6 @@ func (p *plan) hasOldSecrets() bool {
 }
 
 func (p *plan) summary() string {
-	if n := p.unlisted(); n > 0 {
-		return fmt.Sprintf("%s; %d only on the server", p.counts(), n)
-	}
-	return p.counts()
-}
-
-func (p *plan) counts() string {
 	n := p.actions()
 	switch {
 	case !p.hasChanges():
@@ -85,6 +78,9 @@ func (p *plan) print(out *output) {
 		}
 		printAction(out, endpoint.Action, "endpoint "+scopedName(endpoint.UID, endpoint.TenantID, endpoint.PartnerID), endpoint.Changed)
 		printPaths(out, red, "old secret", endpoint.OldSecrets)
+	}
+	if n := p.unlisted(); n > 0 {
+		out.line("%s only on the server; see the warnings", plural(n, "entry is", "entries are"))
 	}
 }
 
