@@ -1,7 +1,6 @@
 package source
 
 import (
-	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -45,7 +44,7 @@ func Load(path string, env func(name string) (string, bool)) ([]Config, error) {
 	}
 	root, err := yamlfile.Parse(path, text)
 	if err != nil {
-		return nil, explainSyntax(err)
+		return nil, err
 	}
 	r := &reader{dir: filepath.Dir(path), env: env}
 	sources := r.sources(root)
@@ -146,26 +145,6 @@ func uncheckedFields(v yamlfile.Value) fields {
 		}
 		return v.Field(name, nil)
 	}
-}
-
-// explainSyntax adds the usual causes to the YAML library's least helpful messages.
-func explainSyntax(err error) error {
-	problems, ok := errors.AsType[*yamlfile.Problems](err)
-	if !ok {
-		return err
-	}
-	for i, p := range problems.List {
-		switch {
-		case strings.Contains(p.Message, "cannot start any token"):
-			problems.List[i].Message += "; indent with spaces instead of tabs, and remove any ``` lines"
-		case strings.Contains(p.Message, "mapping values are not allowed"):
-			problems.List[i].Message += `; check the indentation, put a plain space after each field's colon, and quote a value that contains ": "`
-		default:
-			continue
-		}
-		problems.List[i].Line = max(p.Line, 1) // the library omits the number of the first line
-	}
-	return problems
 }
 
 // entryFields is strictFields for a source, which also has the common fields.

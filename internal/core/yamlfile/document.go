@@ -166,11 +166,28 @@ var errorLine = regexp.MustCompile(`^yaml: line (\d+): `)
 func syntax(err error) *Problem {
 	text := err.Error()
 	text = strings.ToValidUTF8(text[:min(len(text), maxSyntaxError)], "")
+	line := 0
 	if m := errorLine.FindStringSubmatch(text); m != nil {
-		line, _ := strconv.Atoi(m[1])
-		return &Problem{Line: line, Message: "is not valid YAML: " + text[len(m[0]):]}
+		line, _ = strconv.Atoi(m[1])
+		text = text[len(m[0]):]
 	}
-	return &Problem{Message: "is not valid YAML: " + strings.TrimPrefix(text, "yaml: ")}
+	text = strings.TrimPrefix(text, "yaml: ")
+	if advice := syntaxAdvice(text); advice != "" {
+		text += "; " + advice
+		line = max(line, 1) // the library omits the number of the first line
+	}
+	return &Problem{Line: line, Message: "is not valid YAML: " + text}
+}
+
+// syntaxAdvice returns the usual causes of the library's least helpful messages.
+func syntaxAdvice(message string) string {
+	switch message {
+	case "found character that cannot start any token":
+		return "indent with spaces instead of tabs, and remove any ``` lines"
+	case "mapping values are not allowed in this context":
+		return `check the indentation, put a plain space after each field's colon, and quote a value that contains ": "`
+	}
+	return ""
 }
 
 // parseJSON makes the same nodes of a JSON document.
