@@ -37,6 +37,12 @@ type Disagreement struct {
 	KeptWhole bool
 }
 
+// comparison compares the documented bodies of an import with a server's envelopes.
+type comparison struct {
+	*reader
+	server *Server
+}
+
 // compareWithServer also chooses the data path.
 func (r *reader) compareWithServer() (*Disagreement, error) {
 	var server *Server
@@ -47,11 +53,12 @@ func (r *reader) compareWithServer() (*Disagreement, error) {
 	if server == nil {
 		return nil, err
 	}
-	keptWhole, err := r.chooseDataPath(server)
+	c := comparison{r, server}
+	keptWhole, err := c.chooseDataPath()
 	if err != nil {
 		return nil, err
 	}
-	d := r.disagreement(server)
+	d := c.disagreement()
 	if d != nil {
 		d.KeptWhole = keptWhole
 	}
@@ -65,29 +72,29 @@ func (r *reader) described() []*entry {
 
 // chooseDataPath selects the data inside the bodies, if they all have an envelope that the server
 // builds. Types that the server already has are read as before, since their publishers rely on it.
-func (r *reader) chooseDataPath(server *Server) (keptWhole bool, err error) {
-	entries := slices.DeleteFunc(r.described(), func(e *entry) bool { return e.stored })
-	if r.options.DataPath != nil || len(entries) == 0 {
+func (c comparison) chooseDataPath() (keptWhole bool, err error) {
+	entries := slices.DeleteFunc(c.described(), func(e *entry) bool { return e.stored })
+	if c.options.DataPath != nil || len(entries) == 0 {
 		return false, nil
 	}
-	v := r.commonEnvelope(entries, server)
+	v := c.commonEnvelope(entries)
 	if v == nil {
 		return false, nil
 	}
-	schemas, err := server.Schemas()
+	schemas, err := c.server.Schemas()
 	if err != nil {
 		return false, err
 	}
-	sent := v == &server.Sent
+	sent := v == &c.server.Sent
 	unwrap := sent
-	entries = r.withField(entries, v.Data)
+	entries = c.withField(entries, v.Data)
 	if i := slices.IndexFunc(entries, func(e *entry) bool { return len(schemas[e.Name]) > 0 }); i >= 0 {
 		unwrap = !describesEnvelope(schemas[entries[i].Name], v)
 	}
 	if !unwrap {
 		return sent, nil
 	}
-	for _, e := range r.entries {
+	for _, e := range c.entries {
 		if !e.stored {
 			e.DataPath = v.dataPath()
 		}
@@ -96,22 +103,22 @@ func (r *reader) chooseDataPath(server *Server) (keptWhole bool, err error) {
 }
 
 // commonEnvelope returns an envelope that all entries have, or nil. It prefers the default one.
-func (r *reader) commonEnvelope(entries []*entry, server *Server) *Envelope {
-	candidates := []*Envelope{&server.Sent}
-	for i := range server.Envelopes {
-		candidates = append(candidates, &server.Envelopes[i])
+func (c comparison) commonEnvelope(entries []*entry) *Envelope {
+	candidates := []*Envelope{&c.server.Sent}
+	for i := range c.server.Envelopes {
+		candidates = append(candidates, &c.server.Envelopes[i])
 	}
 	for _, v := range candidates {
-		common := !slices.ContainsFunc(entries, func(e *entry) bool { return !r.isEnvelope(e, v) })
-		if common && len(r.withField(entries, v.Data)) > 0 {
+		common := !slices.ContainsFunc(entries, func(e *entry) bool { return !c.isEnvelope(e, v) })
+		if common && len(c.withField(entries, v.Data)) > 0 {
 			return v
 		}
 	}
 	return nil
 }
 
-func (r *reader) withField(entries []*entry, name string) []*entry {
-	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return r.inspect().child(e.body, name) == nil })
+func (c comparison) withField(entries []*entry, name string) []*entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return c.inspect().child(e.body, name) == nil })
 }
 
 // describesEnvelope reports whether a stored schema has an envelope's data and type name.
@@ -127,38 +134,38 @@ func describesEnvelope(stored json.RawMessage, v *Envelope) bool {
 }
 
 // delivers reports whether an envelope sends a type's data as the documented body.
-func (r *reader) delivers(e *entry, v *Envelope) bool {
+func (c comparison) delivers(e *entry, v *Envelope) bool {
 	if e.DataPath != v.dataPath() {
 		return false
 	}
-	_, ok := r.conflicts(e, v)
+	_, ok := c.conflicts(e, v)
 	return ok
 }
 
 // disagreement returns nil if the default profile sends every type as it is documented.
-func (r *reader) disagreement(server *Server) *Disagreement {
-	entries := r.described()
-	differing := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return r.delivers(e, &server.Sent) })
+func (c comparison) disagreement() *Disagreement {
+	entries := c.described()
+	differing := slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return c.delivers(e, &c.server.Sent) })
 	if len(differing) == 0 {
 		return nil
 	}
-	a := &Disagreement{Fields: r.documentedBody(differing[0]).fields, DataPath: differing[0].DataPath}
+	a := &Disagreement{Fields: c.inspect().documentedBody(differing[0].body).fields, DataPath: differing[0].DataPath}
 	for _, e := range differing {
 		a.Types = append(a.Types, e.Name)
-		fields, _ := r.conflicts(e, &server.Sent)
+		fields, _ := c.conflicts(e, &c.server.Sent)
 		for _, name := range fields[:min(len(fields), maxAlternatives)] {
 			a.Conflicts = appendNew(a.Conflicts[:min(len(a.Conflicts), maxAlternatives)], name)
 		}
 	}
-	for i := range server.Envelopes {
-		v := &server.Envelopes[i]
-		if !slices.ContainsFunc(entries, func(e *entry) bool { return !r.delivers(e, v) }) {
+	for i := range c.server.Envelopes {
+		v := &c.server.Envelopes[i]
+		if !slices.ContainsFunc(entries, func(e *entry) bool { return !c.delivers(e, v) }) {
 			a.Envelope = v.Name
 			break
 		}
 	}
 	switch {
-	case r.commonEnvelope(entries, server) != nil:
+	case c.commonEnvelope(entries) != nil:
 		a.Kind = OwnEnvelope
 	case slices.ContainsFunc(a.Fields, isEnvelopeField):
 		a.Kind = ForeignEnvelope

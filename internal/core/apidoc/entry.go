@@ -62,7 +62,7 @@ func (r *reader) complete(e *entry) error {
 	}
 	r.setDescription(e)
 	r.setTags(e)
-	r.setExamples(e)
+	exampleReader{r}.set(e)
 	if r.spent > maxResultBytes {
 		return r.errorf(e.at, "the event types, each with a copy of the definitions that it uses, exceed the limit of %d MiB for one import", maxResultBytes>>20)
 	}

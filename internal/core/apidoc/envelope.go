@@ -42,9 +42,8 @@ type documentedBody struct {
 	complete bool // no limit was reached
 }
 
-func (r *reader) documentedBody(e *entry) documentedBody {
-	in := r.inspect()
-	body := documentedBody{schemas: in.branches(e.body)}
+func (in *inspector) documentedBody(schema *node) documentedBody {
+	body := documentedBody{schemas: in.branches(schema)}
 	for _, s := range body.schemas {
 		for name, property := range s.get("properties").all() {
 			if in.step() && !isWriteOnly(property) {
@@ -72,14 +71,14 @@ func appendNew(list []string, item string) []string {
 // conflicts returns the top-level fields in which an envelope differs from a type's documented
 // body. ok is true if every body that it builds from valid data is valid and complete. Whatever
 // cannot be decided counts as a conflict, since sending the whole body is always correct.
-func (r *reader) conflicts(e *entry, v *Envelope) (fields []string, ok bool) {
+func (c comparison) conflicts(e *entry, v *Envelope) (fields []string, ok bool) {
 	if v.EditsData {
 		return nil, false
 	}
 	if len(v.Members) == 0 {
 		return nil, true
 	}
-	body := r.documentedBody(e)
+	body := c.inspect().documentedBody(e.body)
 	for _, name := range body.fields {
 		m := v.member(name)
 		switch {
@@ -90,7 +89,7 @@ func (r *reader) conflicts(e *entry, v *Envelope) (fields []string, ok bool) {
 	}
 	for i := range v.Members {
 		m := &v.Members[i]
-		if slices.ContainsFunc(body.schemas, func(s *node) bool { return !r.allowsMember(e, s, m, body) }) {
+		if slices.ContainsFunc(body.schemas, func(s *node) bool { return !c.allowsMember(e, s, m, body) }) {
 			fields = append(fields, m.Name)
 		}
 	}
@@ -104,7 +103,7 @@ func hasConditions(schema *node) bool {
 		"dependencies", "dependentRequired", "dependentSchemas", "items"}, schema.has)
 }
 
-func (r *reader) allowsMember(e *entry, object *node, m *EnvelopeMember, body documentedBody) bool {
+func (c comparison) allowsMember(e *entry, object *node, m *EnvelopeMember, body documentedBody) bool {
 	schema := first(object.get("properties", m.Name), object.get("additionalProperties"))
 	if !slices.Contains(body.fields, m.Name) {
 		schema = first(schema, object.get("unevaluatedProperties"))
@@ -116,7 +115,7 @@ func (r *reader) allowsMember(e *entry, object *node, m *EnvelopeMember, body do
 	if m.HasTypeName {
 		value = e.Name
 	}
-	return r.inspect().allows(schema, m, value)
+	return c.inspect().allows(schema, m, value)
 }
 
 // allows reports whether a schema accepts every value of a member. value is empty if it varies.
@@ -166,26 +165,27 @@ func namesType(types *node, name string) bool {
 
 // isEnvelope reports whether a type's documented body is an envelope. It must describe the type's
 // name, because any open object would accept an envelope. It may lack the data, as a ping does.
-func (r *reader) isEnvelope(e *entry, v *Envelope) bool {
+func (c comparison) isEnvelope(e *entry, v *Envelope) bool {
 	if v.Data == "" {
 		return false
 	}
-	if _, ok := r.conflicts(e, v); !ok {
+	if _, ok := c.conflicts(e, v); !ok {
 		return false
 	}
-	if r.inspect().wantsScalar(r.inspect().child(e.body, v.Data)) {
+	if c.inspect().wantsScalar(c.inspect().child(e.body, v.Data)) {
 		return false
 	}
-	return slices.ContainsFunc(v.Members, func(m EnvelopeMember) bool { return m.HasTypeName && r.carriesName(e, m.Name) })
+	return slices.ContainsFunc(v.Members, func(m EnvelopeMember) bool { return m.HasTypeName && c.carriesName(e, m.Name) })
 }
 
 // carriesName reports whether a body has a field, and no example gives it another meaning than a type's name.
-func (r *reader) carriesName(e *entry, field string) bool {
-	if r.inspect().child(e.body, field) == nil {
+func (c comparison) carriesName(e *entry, field string) bool {
+	if c.inspect().child(e.body, field) == nil {
 		return false
 	}
-	return !slices.ContainsFunc(r.examplesOf(e), func(example member) bool {
-		value := r.exampleBody(e, example.value).get(field)
-		return value != nil && r.sources[r.options.Prefix+value.text] == ""
+	examples := exampleReader{c.reader}
+	return !slices.ContainsFunc(examples.list(e), func(example member) bool {
+		value := examples.body(e, example.value).get(field)
+		return value != nil && c.sources[c.options.Prefix+value.text] == ""
 	})
 }

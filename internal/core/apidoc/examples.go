@@ -7,14 +7,17 @@ import (
 	"strings"
 )
 
-func (r *reader) setExamples(e *entry) {
+// exampleReader turns the examples of a body into examples of event data.
+type exampleReader struct{ *reader }
+
+func (r exampleReader) set(e *entry) {
 	examples := e.examples
 	if e.stored {
-		e.Example = r.example(e, e.mainExample, e.mainExample)
+		e.Example = r.data(e, e.mainExample, e.mainExample)
 	} else {
-		examples = r.examplesOf(e)
+		examples = r.list(e)
 	}
-	bodies := r.exampleBodies(e, examples)
+	bodies := r.bodies(e, examples)
 	unnumbered := 0
 	if e.mainExample != nil && !e.stored {
 		unnumbered = 1
@@ -25,7 +28,7 @@ func (r *reader) setExamples(e *entry) {
 			r.warnf(e.at, "only the first %d examples are kept", maxExamples+1)
 			break
 		}
-		switch value := r.example(e, m.value, bodies[i]); {
+		switch value := r.data(e, m.value, bodies[i]); {
 		case value == nil:
 		case e.Example == nil && !e.stored:
 			e.Example = value
@@ -39,41 +42,41 @@ func (r *reader) setExamples(e *entry) {
 	}
 }
 
-// examplesOf returns the main example and the others, or else those of the body's schema.
-func (r *reader) examplesOf(e *entry) []member {
+// list returns the main example and the others, or else those of the body's schema.
+func (r exampleReader) list(e *entry) []member {
 	examples := e.examples
 	if e.mainExample != nil {
 		examples = append([]member{{value: e.mainExample}}, examples...)
 	}
 	if len(examples) == 0 {
-		examples = r.schemaExamples(e.body)
+		examples = r.ofSchema(e.body)
 	}
 	return examples[:min(len(examples), maxAlternatives)]
 }
 
-// exampleBodies returns the body of each example, or nil for one that is left out.
-func (r *reader) exampleBodies(e *entry, examples []member) []*node {
+// bodies returns the body of each example, or nil for one that is left out.
+func (r exampleReader) bodies(e *entry, examples []member) []*node {
 	bodies := make([]*node, len(examples))
 	for i, m := range examples {
 		bodies[i] = m.value
 		if e.stored || m.value == nil {
 			continue
 		}
-		bodies[i] = r.exampleBody(e, m.value)
+		bodies[i] = r.body(e, m.value)
 		if bodies[i] == nil && !m.value.isContainer() && m.value.kind != kindNull {
 			r.warnf(m.value, "the example is %s, but the body is not, so it is left out", m.value.kind)
 		}
 	}
 	if !e.stored {
-		r.keepOwnExamples(e, bodies)
+		r.keepOwn(e, bodies)
 	}
 	return bodies
 }
 
-// keepOwnExamples handles types that share a schema and its examples. It leaves out the examples
+// keepOwn handles types that share a schema and its examples. It leaves out the examples
 // that name another type. If none would remain, it puts this type's name into the first one,
 // unless the name selects an alternative of the schema.
-func (r *reader) keepOwnExamples(e *entry, bodies []*node) {
+func (r exampleReader) keepOwn(e *entry, bodies []*node) {
 	path, name := r.nameInBody(e)
 	if path == nil {
 		return
@@ -94,7 +97,7 @@ func (r *reader) keepOwnExamples(e *entry, bodies []*node) {
 	}
 }
 
-func (r *reader) schemaExamples(body *node) []member {
+func (r exampleReader) ofSchema(body *node) []member {
 	if list := r.inspect().annotation(body, "examples"); list.is(kindArray) {
 		return list.members
 	}
@@ -104,8 +107,8 @@ func (r *reader) schemaExamples(body *node) []member {
 	return nil
 }
 
-// example returns the event's data in an example of the body, or nil if it has none.
-func (r *reader) example(e *entry, source, body *node) json.RawMessage {
+// data returns the event's data in an example of the body, or nil if it has none.
+func (r exampleReader) data(e *entry, source, body *node) json.RawMessage {
 	if body == nil || r.spent > maxResultBytes {
 		return nil
 	}
@@ -118,9 +121,9 @@ func (r *reader) example(e *entry, source, body *node) json.RawMessage {
 	return value
 }
 
-// exampleBody accepts two habits that the specifications do not allow: JSON in a string, and
+// body accepts two habits that the specifications do not allow: JSON in a string, and
 // a reference to a file. It returns nil for a missing file, and for another scalar in place of an object.
-func (r *reader) exampleBody(e *entry, source *node) *node {
+func (r exampleReader) body(e *entry, source *node) *node {
 	if source == nil {
 		return nil
 	}

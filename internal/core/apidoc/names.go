@@ -81,7 +81,7 @@ func (r *reader) nameInBody(e *entry) (path []string, name string) {
 	if strings.HasPrefix(r.options.NameFrom, "/") {
 		paths = append(paths, splitPointer(r.options.NameFrom))
 	}
-	for _, field := range r.documentedBody(e).fields {
+	for _, field := range r.inspect().documentedBody(e.body).fields {
 		if isNameField(field) {
 			paths = append(paths, []string{field})
 		}
@@ -129,7 +129,7 @@ func (r *reader) otherNames(e *entry) (field string, names []string) {
 	if e.stored {
 		return "", nil
 	}
-	for _, candidate := range r.documentedBody(e).fields {
+	for _, candidate := range r.inspect().documentedBody(e.body).fields {
 		if !isNameField(candidate) {
 			continue
 		}
