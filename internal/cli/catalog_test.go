@@ -241,10 +241,31 @@ func TestAnImportKeepsTheDataPathOfStoredTypes(t *testing.T) {
 	}
 }
 
+func TestAnotherEnvelopeKeepsTheDataPathOfStoredTypes(t *testing.T) {
+	grown := webhookDocument("a.b", strings.Replace(envelopeSchema, `"properties":{`, `"properties":{"account":{},`, 1), envelopeExample)
+	for _, first := range [][2]string{{"", webhookDocument("a.b", envelopeSchema, envelopeExample)}, {"--data-path /data", grown}} {
+		s := newCatalogServer(t, false)
+		s.run("event-types import FILE "+first[0], first[1])
+		out, warnings := s.run("event-types import FILE", grown)
+		if !strings.Contains(out, "1 unchanged") || !strings.Contains(warnings, "rules: account.") {
+			t.Errorf("after an import with %q: %s%s", first[0], out, warnings)
+		}
+	}
+}
+
+func TestABodyThatGainsADataFieldStaysWhole(t *testing.T) {
+	s := newCatalogServer(t, false)
+	s.run("event-types import FILE", webhookDocument("a.b", `{"properties":{"name":{}}}`, "{}"))
+	out, _ := s.run("event-types import FILE", webhookDocument("a.b", `{"properties":{"name":{},"data":{"type":"object"}}}`, "{}"))
+	if !strings.Contains(out, "added: data.data") {
+		t.Errorf("the plan is %s", out)
+	}
+}
+
 func TestADataPathThatDropsFieldsGivesAWarning(t *testing.T) {
 	document := webhookDocument("a.b", strings.Replace(envelopeSchema, `"required":[`, `"required":["created_at",`, 1), envelopeExample)
 	_, warnings := newCatalogServer(t, false).run("event-types import FILE --data-path /data", document)
-	if !strings.Contains(warnings, "leaves out or contradicts created_at") {
+	if !strings.Contains(warnings, "differ in these fields or their rules: created_at.") {
 		t.Errorf("warnings: %s", warnings)
 	}
 }

@@ -2,6 +2,7 @@ package applyfile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -15,17 +16,25 @@ const exampleProfile = `      default: true
       signatures:
         - {header: Webhook-Signature, content: "{id}.{timestamp}.{body}", value: "t={timestamp},v1={signature}", separator: ",v1="}`
 
-var bodyKinds = map[apidoc.BodyKind]string{
-	apidoc.BareData:        "the bare data",
-	apidoc.ForeignEnvelope: "an envelope of its own",
-	apidoc.OwnEnvelope:     "an envelope that Surehook can build",
+func bodyKind(d *apidoc.Disagreement) string {
+	switch d.Kind {
+	case apidoc.OwnEnvelope:
+		return "Surehook's " + d.OwnEnvelope + " envelope"
+	case apidoc.ForeignEnvelope:
+		return "another envelope"
+	default:
+		return "the bare data"
+	}
 }
 
 // advice explains how the default profile's bodies differ from a document's, and what to set.
 func advice(path string, d *apidoc.Disagreement, profile string, sent *apidoc.Envelope) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "receivers would not get the body that %s documents for %s.\n", path, summarize(d.Types, 3))
-	fmt.Fprintf(&text, "  The document has %s%s. The default profile, %s, %s.\n", bodyKinds[d.Kind], fieldList(d.Fields), profile, difference(d, sent))
+	fmt.Fprintf(&text, "  The body of %s is %s%s. The default profile, %s, %s.\n", d.Cause, bodyKind(d), fieldList(d.Fields), profile, difference(d, sent))
+	if len(d.Conflicts) > 0 && (d.DataPath != "" || slices.Contains(d.Fields, sent.Data)) {
+		fmt.Fprintf(&text, "  The two envelopes differ in these fields or their rules: %s.\n", summarize(d.Conflicts, 8))
+	}
 	switch {
 	case d.KeptWhole:
 		fmt.Fprintf(&text, "  The server has these types with the whole body as their data. To publish only %q, import with --data-path /%[1]s (data_path in a file).\n", sent.Data)
@@ -54,10 +63,8 @@ func difference(d *apidoc.Disagreement, sent *apidoc.Envelope) string {
 		return fmt.Sprintf("puts it into %q of an envelope%s", sent.Data, fieldList(members))
 	case d.DataPath != "" && sent.Data == "":
 		return "sends only the part at " + d.DataPath
-	case len(d.Conflicts) > 0:
-		return "leaves out or contradicts " + summarize(d.Conflicts, 8)
 	}
-	return "sends another envelope" + fieldList(members)
+	return "sends the " + sent.Name + " envelope" + fieldList(members)
 }
 
 // remedies lists the settings that select an envelope. An empty one stands for payload.

@@ -25,13 +25,16 @@ const (
 
 // Disagreement says how the documented bodies differ from those that the default profile would send.
 type Disagreement struct {
-	Kind     BodyKind
-	Fields   []string // the top-level fields of the first body that differs
-	DataPath string   // of that type
+	Types []string // those that would not arrive as documented
 
-	Types     []string // those that would not arrive as documented
-	Conflicts []string // the top-level fields that the default envelope lacks or sets otherwise
-	Envelope  string   // one that would send all types as documented, with this data path; may be empty
+	Cause     string   // one of them, which does not have the default envelope if any does not
+	DataPath  string   // of Cause
+	Fields    []string // the top-level fields of its body
+	Conflicts []string // those in which it differs from the default envelope
+
+	Kind        BodyKind
+	OwnEnvelope string // the envelope's name, for that kind
+	Envelope    string // one that would send all types as documented, with their data path; may be empty
 	// KeptWhole means that the default envelope matches the document, but the server already
 	// has these types with the whole body as their data.
 	KeptWhole bool
@@ -70,36 +73,74 @@ func (r *reader) described() []*entry {
 	return slices.DeleteFunc(slices.Clone(r.entries), func(e *entry) bool { return e.body == nil || e.verbatim || e.edited })
 }
 
-// chooseDataPath selects the data inside the bodies, if they all have an envelope that the server
-// builds. Types that the server already has are read as before, since their publishers rely on it.
+// dataField is the member in which a stored type's data may lie, whatever its envelope.
+const dataField = "data"
+
+// chooseDataPath selects the data inside the bodies, if they all have the default envelope. Types
+// that the server has are read as before, since their publishers rely on it, and new ones follow them.
 func (c comparison) chooseDataPath() (keptWhole bool, err error) {
-	entries := slices.DeleteFunc(c.described(), func(e *entry) bool { return e.stored })
-	if c.options.DataPath != nil || len(entries) == 0 {
+	if c.options.DataPath != nil {
 		return false, nil
 	}
-	v := c.commonEnvelope(entries)
-	if v == nil {
+	entries := slices.DeleteFunc(c.described(), func(e *entry) bool { return e.stored })
+	sent := c.commonEnvelope(entries) == &c.server.Sent
+	field := dataField
+	if sent {
+		field = c.server.Sent.Data
+	}
+	wrapped := c.withField(entries, field)
+	if len(wrapped) == 0 {
 		return false, nil
 	}
 	schemas, err := c.server.Schemas()
 	if err != nil {
 		return false, err
 	}
-	sent := v == &c.server.Sent
-	unwrap := sent
-	entries = c.withField(entries, v.Data)
-	if i := slices.IndexFunc(entries, func(e *entry) bool { return len(schemas[e.Name]) > 0 }); i >= 0 {
-		unwrap = !describesEnvelope(schemas[entries[i].Name], v)
-	}
-	if !unwrap {
-		return sent, nil
-	}
-	for _, e := range c.entries {
-		if !e.stored {
-			e.DataPath = v.dataPath()
+	unwrapped := map[*entry]bool{}
+	usual := sent
+	for _, e := range slices.Backward(wrapped) {
+		if inner, known := c.storesData(e, field, schemas[e.Name]); known {
+			unwrapped[e] = inner
+			usual = inner
+			keptWhole = keptWhole || sent && !inner
 		}
 	}
-	return false, nil
+	for _, e := range entries {
+		unwrap, known := unwrapped[e]
+		if !known && usual {
+			unwrap = slices.Contains(wrapped, e) || len(schemas[e.Name]) == 0 && c.isEnvelope(e, &c.server.Sent)
+		}
+		if unwrap {
+			e.DataPath = normalizePointer(field)
+		}
+	}
+	return keptWhole, nil
+}
+
+// storesData reports whether a stored schema is more like one field of a type's body than like the whole body.
+func (c comparison) storesData(e *entry, field string, stored json.RawMessage) (inner, known bool) {
+	f, schema, _ := parseStored(stored)
+	if schema == nil {
+		return false, false
+	}
+	fields := f.inspect().documentedBody(schema).fields
+	likeBody := similarity(fields, c.inspect().documentedBody(e.body).fields)
+	likeData := similarity(fields, c.inspect().documentedBody(c.inspect().child(e.body, field)).fields)
+	return likeData > likeBody, likeData != likeBody
+}
+
+// similarity is the Jaccard index of two sets.
+func similarity(a, b []string) float64 {
+	if len(a)+len(b) == 0 {
+		return 1
+	}
+	common := 0
+	for _, name := range a {
+		if slices.Contains(b, name) {
+			common++
+		}
+	}
+	return float64(common) / float64(len(a)+len(b)-common)
 }
 
 // commonEnvelope returns an envelope that all entries have, or nil. It prefers the default one.
@@ -121,18 +162,6 @@ func (c comparison) withField(entries []*entry, name string) []*entry {
 	return slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool { return c.inspect().child(e.body, name) == nil })
 }
 
-// describesEnvelope reports whether a stored schema has an envelope's data and type name.
-func describesEnvelope(stored json.RawMessage, v *Envelope) bool {
-	f, schema, _ := parseStored(stored)
-	if schema == nil {
-		return false
-	}
-	return !slices.ContainsFunc(v.Members, func(m EnvelopeMember) bool {
-		essential := m.HasTypeName || m.Name == v.Data
-		return essential && f.inspect().child(schema, m.Name) == nil
-	})
-}
-
 // delivers reports whether an envelope sends a type's data as the documented body.
 func (c comparison) delivers(e *entry, v *Envelope) bool {
 	if e.DataPath != v.dataPath() {
@@ -149,13 +178,11 @@ func (c comparison) disagreement() *Disagreement {
 	if len(differing) == 0 {
 		return nil
 	}
-	a := &Disagreement{Fields: c.inspect().documentedBody(differing[0].body).fields, DataPath: differing[0].DataPath}
+	cause := differing[max(slices.IndexFunc(differing, func(e *entry) bool { return !c.isEnvelope(e, &c.server.Sent) }), 0)]
+	a := &Disagreement{Cause: cause.Name, Fields: c.inspect().documentedBody(cause.body).fields, DataPath: cause.DataPath}
+	a.Conflicts = c.envelopeConflicts(cause, &c.server.Sent)
 	for _, e := range differing {
 		a.Types = append(a.Types, e.Name)
-		fields, _ := c.conflicts(e, &c.server.Sent)
-		for _, name := range fields[:min(len(fields), maxAlternatives)] {
-			a.Conflicts = appendNew(a.Conflicts[:min(len(a.Conflicts), maxAlternatives)], name)
-		}
 	}
 	for i := range c.server.Envelopes {
 		v := &c.server.Envelopes[i]
@@ -164,9 +191,10 @@ func (c comparison) disagreement() *Disagreement {
 			break
 		}
 	}
-	switch {
-	case c.commonEnvelope(entries) != nil:
+	switch own := c.commonEnvelope(entries); {
+	case own != nil:
 		a.Kind = OwnEnvelope
+		a.OwnEnvelope = own.Name
 	case slices.ContainsFunc(a.Fields, isEnvelopeField):
 		a.Kind = ForeignEnvelope
 	}

@@ -345,6 +345,7 @@ func (a *asyncDocument) messageName(m *message, field func(string) *node, payloa
 func (a *asyncDocument) readPayload(e *entry, field func(string) *node) error {
 	payload := field("payload")
 	format := field("schemaFormat")
+	e.internal = e.internal || a.isInternal(payload)
 	if a.version == "3" {
 		wrapper, err := a.follow(payload)
 		if err != nil {

@@ -94,6 +94,11 @@ func (d *discriminator) areDistinct() bool {
 // tags returns the values that select a branch, or nil if they are unknown. guessed means
 // that the value is only the name of the schema, which many documents do not mean as a tag.
 func (d *discriminator) tags(subject *node) (tags []string, guessed bool) {
+	for _, s := range d.inspect().conjuncts(d.inspect().child(subject, d.property)) {
+		if s.has("type") && !namesType(s.get("type"), "string") { // a mapping can only have strings
+			return nil, false
+		}
+	}
 	name := d.schemaName(subject)
 	if d.mapped[subject] != nil || name == "" || unionOf(subject) != nil && !subject.has("discriminator") {
 		return d.mapped[subject], false
@@ -104,9 +109,6 @@ func (d *discriminator) tags(subject *node) (tags []string, guessed bool) {
 	listed := d.inspect().constants(subject, d.property)
 	if listed != nil {
 		return slices.DeleteFunc(slices.Clone(listed), func(value string) bool { return !strings.EqualFold(value, name) }), false
-	}
-	if kind := d.inspect().annotation(d.inspect().child(subject, d.property), "type"); kind != nil && !namesType(kind, "string") {
-		return nil, false
 	}
 	return []string{name}, true
 }

@@ -80,6 +80,8 @@ func TestFormsOfDiscriminators(t *testing.T) {
 			map[string]bool{pet("Cat", `,"friend":`+pet("Dog", "")): true, pet("Cat", `,"friend":`+badCat): false}},
 		"a shared enum": {"<Pet>", shared + cat + ", Dog: {allOf: [<Pet>, DOG]}, Owned: {allOf: [<Cat>, {required: [owner]}]}",
 			map[string]bool{pet("cat", ""): true, pet("cat", `,"lives":"x"`): false, pet("dog", `,"lives":"x"`): true, pet("bird", ""): false}},
+		"numbers as tags": {"{oneOf: [<A>, <B>], discriminator: {propertyName: v, mapping: {'1': A, '2': B}}}",
+			"A: {properties: {v: {type: integer}}}, B: {properties: {v: {type: integer}}}", map[string]bool{`{"v":2}`: true, `{"v":"2"}`: false}},
 		"a parent without a list": {"{oneOf: [<Cat>, <Dog>]}", "Pet: {PET, " + by + "}, Dog: {allOf: [<Pet>, DOG]}, " + cat,
 			map[string]bool{pet("Cat", ""): true, badCat: false}},
 		"a mapped descendant": {"<Pet>", "Pet: {PET, oneOf: [<Cat>, <Dog>], discriminator: {propertyName: kind, mapping: {c: Cat, k: Kitten}}}, " +

@@ -148,11 +148,11 @@ func (r *reader) setDescription(e *entry) {
 		in := r.inspect()
 		e.Description = strings.TrimSpace(cmp.Or(e.Description, in.annotation(e.body, "description").str(), in.annotation(e.body, "title").str()))
 		e.Deprecated = e.Deprecated || in.annotation(e.body, "deprecated").isTrue()
-		e.internal = e.internal || r.isInternal(e.body)
+		e.internal = e.internal || r.isInternal(e.body) || Redact(e.Schema).Private
 	}
 	if e.internal {
 		e.Archived = true
-		r.warnf(e.at, "is marked %s, so the type is archived: it can be published, but no catalog shows it to customers", extensionInternal)
+		r.warnf(e.at, "is marked %s, so the type is archived: it can be published, but no catalog lists it", extensionInternal)
 	}
 	e.Description = r.limit(e, "description", e.Description, maxDescription)
 }

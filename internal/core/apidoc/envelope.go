@@ -163,19 +163,24 @@ func namesType(types *node, name string) bool {
 	return types.text == name || slices.ContainsFunc(types.members, func(m member) bool { return m.value.text == name })
 }
 
-// isEnvelope reports whether a type's documented body is an envelope. It must describe the type's
-// name, because any open object would accept an envelope. It may lack the data, as a ping does.
+// isEnvelope reports whether a type's documented body is an envelope. It may lack the data, as a ping does.
 func (c comparison) isEnvelope(e *entry, v *Envelope) bool {
-	if v.Data == "" {
-		return false
+	_, ok := c.conflicts(e, v)
+	return ok && v.Data != "" && len(c.envelopeConflicts(e, v)) == 0
+}
+
+// envelopeConflicts is conflicts for a body that could be bare data instead. It must describe the
+// type's name, because any open object would accept an envelope.
+func (c comparison) envelopeConflicts(e *entry, v *Envelope) []string {
+	fields, _ := c.conflicts(e, v)
+	for _, m := range v.Members {
+		unnamed := m.HasTypeName && !c.carriesName(e, m.Name)
+		scalar := m.Name == v.Data && c.inspect().wantsScalar(c.inspect().child(e.body, m.Name))
+		if unnamed || scalar {
+			fields = appendNew(fields, m.Name)
+		}
 	}
-	if _, ok := c.conflicts(e, v); !ok {
-		return false
-	}
-	if c.inspect().wantsScalar(c.inspect().child(e.body, v.Data)) {
-		return false
-	}
-	return slices.ContainsFunc(v.Members, func(m EnvelopeMember) bool { return m.HasTypeName && c.carriesName(e, m.Name) })
+	return fields
 }
 
 // carriesName reports whether a body has a field, and no example gives it another meaning than a type's name.

@@ -79,12 +79,21 @@ func (in *inspector) child(schema *node, token string) *node {
 	var parts []*node
 	conjuncts := in.conjuncts(schema)
 	parents := in.inherited(conjuncts)
+	var private []*node
 	for _, s := range conjuncts {
-		parts = append(parts, s.get("properties", token), itemSchema(s, token))
-		if slices.Contains(parents, enclosing(s)) { // its union would lead back here
-			continue
+		if isPrivate(s) {
+			private = append(private, in.conjuncts(s)...)
 		}
-		parts = append(parts, in.childOfEach(s.get("oneOf"), token), in.childOfEach(s.get("anyOf"), token))
+		own := []*node{s.get("properties", token), itemSchema(s, token)}
+		if !slices.Contains(parents, enclosing(s)) { // a parent's union would lead back here
+			own = append(own, in.childOfEach(s.get("oneOf"), token), in.childOfEach(s.get("anyOf"), token))
+		}
+		for _, part := range own {
+			if part != nil && slices.Contains(private, s) { // the part is as private as the schema that has it
+				part = object(member{"allOf", array(part)}, member{extensionInternal, boolean(true)})
+			}
+			parts = append(parts, part)
+		}
 	}
 	return combine("allOf", parts)
 }

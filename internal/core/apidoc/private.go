@@ -1,6 +1,7 @@
 package apidoc
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -33,6 +34,7 @@ type privacy struct {
 	hidden    map[*node]bool
 	ids       map[*node]int
 	positions map[string]*valuePosition // by the IDs of their schemas
+	names     map[string]bool           // of all private fields
 	work      int
 }
 
@@ -46,10 +48,12 @@ type valuePosition struct {
 	items   *valuePosition // nil if they are private
 
 	privateValues map[string]bool // the strings that only a private schema lists
+	privateNames  map[string]bool // the fields that are private at any place
 }
 
 func newPrivacy(b *bundle, marked func(*node) bool) *privacy {
-	return &privacy{graph: newGraph(b), marked: marked, hidden: map[*node]bool{}, ids: map[*node]int{}, positions: map[string]*valuePosition{}}
+	return &privacy{graph: newGraph(b), marked: marked, hidden: map[*node]bool{}, ids: map[*node]int{}, positions: map[string]*valuePosition{},
+		names: map[string]bool{}}
 }
 
 func (p *privacy) exhausted() bool { return p.work > maxPrivacyWork }
@@ -74,6 +78,9 @@ func (p *privacy) findMark(schema *node) bool {
 		return true
 	case p.hidesAlternatives(schema.get("oneOf")), p.hidesAlternatives(schema.get("anyOf")):
 		return true
+	}
+	if content := schema.get("contentSchema"); content != nil && containsMark(first(p.targets[content.get("$ref")], content), p.marked) {
+		return true // a field cannot be removed from an example's encoded text
 	}
 	if !schema.has("allOf") {
 		return false
@@ -147,7 +154,7 @@ func appendChildren(list []*node, schema *node, keywords ...string) []*node {
 // position returns the place that some schemas describe, with all places below it. A field that
 // one alternative marks is private in all, since an example does not say which one it follows.
 func (p *privacy) position(visible, private []*node) *valuePosition {
-	at := &valuePosition{hidden: map[string]bool{}, fields: map[string]*valuePosition{}}
+	at := &valuePosition{hidden: map[string]bool{}, fields: map[string]*valuePosition{}, privateNames: p.names}
 	visible, marked := p.included(visible, p.hides)
 	at.visible = visible
 	at.private, _ = p.included(append(marked, private...), func(*node) bool { return false })
@@ -168,6 +175,9 @@ func (p *privacy) position(visible, private []*node) *valuePosition {
 			at.fields[name] = p.position(schemas, withheld[name])
 		}
 	}
+	for name, hidden := range at.hidden {
+		p.names[name] = p.names[name] || hidden
+	}
 	var others, items []*node
 	for _, s := range at.visible {
 		others = appendChildren(append(others, s.get("additionalProperties"), s.get("unevaluatedProperties")), s, "patternProperties")
@@ -185,18 +195,33 @@ func (p *privacy) positionUnlessHidden(schemas []*node) *valuePosition {
 	return p.position(schemas, nil)
 }
 
+// privateValues returns the strings that only private schemas list. The enum of a parent, which
+// has the tags of all its subtypes, does not make a tag public.
 func privateValues(at *valuePosition) map[string]bool {
-	values := map[string]bool{}
-	for _, s := range at.private {
-		for _, value := range listedStrings(s) {
-			values[value] = true
-		}
-	}
-	if len(values) == 0 {
+	if len(at.private) == 0 {
 		return nil
 	}
+	values := map[string]bool{}
+	shortest := map[string]int{} // of the visible lists that have a value
+	visible := map[*node]bool{}
 	for _, s := range at.visible {
+		visible[s] = true
+		listed := listedStrings(s)
+		for _, value := range listed {
+			shortest[value] = min(cmp.Or(shortest[value], len(listed)), len(listed))
+		}
+	}
+	for _, s := range at.private {
 		for _, value := range listedStrings(s) {
+			values[value] = values[value] || !visible[s]
+		}
+	}
+	for _, s := range at.visible {
+		listed := listedStrings(s)
+		if slices.ContainsFunc(listed, func(value string) bool { return shortest[value] < len(listed) }) {
+			continue
+		}
+		for _, value := range listed {
 			delete(values, value)
 		}
 	}

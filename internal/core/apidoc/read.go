@@ -151,6 +151,9 @@ func (r *reader) readDocument(doc *document, schemaName string) error {
 }
 
 func (r *reader) result(label string) (*Result, error) {
+	if len(r.entries) == 0 && len(r.warnings) > 0 {
+		return nil, fmt.Errorf("%s describes no event types: %s", label, sample(r.warnings))
+	}
 	if len(r.entries) == 0 {
 		return nil, fmt.Errorf("%s describes no event types; they are read from OpenAPI's webhooks or x-webhooks, AsyncAPI's messages, and JSON Schemas", label)
 	}

@@ -104,7 +104,7 @@ func (at *valuePosition) prune(value *node) *node {
 	switch {
 	case at == nil, at.isPrivateValue(value):
 		return nil
-	case len(at.visible) == 0, !value.isContainer():
+	case !value.isContainer():
 		return value
 	}
 	out := &node{kind: value.kind}
@@ -113,7 +113,7 @@ func (at *valuePosition) prune(value *node) *node {
 		switch {
 		case value.kind == kindArray:
 			out.add("", at.items.prune(child))
-		case at.hidden[name]:
+		case field == nil && at.privateNames[name]: // also where an example departs from its schema
 		case field == nil:
 			out.add(name, at.others.prune(child))
 		case field.isPrivateValue(child): // the tag of a private alternative

@@ -27,10 +27,12 @@ func TestRedactionRemovesEveryTraceOfAPrivateField(t *testing.T) {
 			`{"a":` + example + `}`, `{"a":{"id":1}}`},
 		"recursion": {`{"properties":{"secret":{"x-internal":true},"children":{"items":{"$ref":"#"}}}}`,
 			`{"children":[{"children":[` + example + `]}]}`, `{"children":[{"children":[{"id":1}]}]}`},
-		"map values":        {`{"additionalProperties":{"properties":{"secret":{"x-internal":true}}}}`, `{"a":` + example + `}`, `{"a":{"id":1}}`},
-		"pattern":           {`{"properties":{"id":{}},"patternProperties":{"^secret":{"x-internal":true}}}`, example, `{"id":1}`},
-		"condition":         {`{"if":{"required":["secret"]},"then":{"properties":{"secret":{"x-internal":true}}}}`, example, `{"id":1}`},
-		"unused definition": {`{"$defs":{"secret":{"x-internal":true}}}`, `{"id":1}`, `{"id":1}`},
+		"map values":               {`{"additionalProperties":{"properties":{"secret":{"x-internal":true}}}}`, `{"a":` + example + `}`, `{"a":{"id":1}}`},
+		"pattern":                  {`{"properties":{"id":{}},"patternProperties":{"^secret":{"x-internal":true}}}`, example, `{"id":1}`},
+		"condition":                {`{"if":{"required":["secret"]},"then":{"properties":{"secret":{"x-internal":true}}}}`, example, `{"id":1}`},
+		"example of another shape": {`{"properties":{"secret":{"writeOnly":true}}}`, `{"data":[` + example + `]}`, `{"data":[{"id":1}]}`},
+		"encoded content":          {`{"properties":{"text":{"contentSchema":{"properties":{"secret":{"writeOnly":true}}}}}}`, `{"id":1,"text":"secret"}`, `{"id":1}`},
+		"unused definition":        {`{"$defs":{"secret":{"x-internal":true}}}`, `{"id":1}`, `{"id":1}`},
 		"overlapping alternatives": {`{"properties":{"secret":{"x-internal":true}},"oneOf":[{"required":["secret"]},{"required":["iban"]}]}`,
 			`{"iban":1}`, `{"iban":1}`},
 	} {
@@ -50,6 +52,17 @@ func TestRedactionRemovesAPrivateAlternativeAndItsExamples(t *testing.T) {
 	wantText(t, r.Schema, `{"anyOf":[{"properties":{"kind":{"const":"card"}}}]}`)
 	wantText(t, r.Example([]byte(`{"kind":"secret"}`)), "")
 	wantText(t, r.Example([]byte(`{"kind":"card"}`)), `{"kind":"card"}`)
+}
+
+func TestTheTagOfAPrivateSubtypeLeavesItsParentsEnum(t *testing.T) {
+	r := Redact([]byte(`{"$defs":{"parent":{"properties":{"kind":{"enum":["card","secret"]},"status":{"enum":["open","paid"]}}}},"oneOf":[
+		{"$ref":"#/$defs/parent","properties":{"kind":{"const":"card"}}},
+		{"$ref":"#/$defs/parent","properties":{"kind":{"const":"secret"},"status":{"const":"open"}},"x-internal":true}]}`))
+	if bytes.Contains(r.Schema, []byte("secret")) {
+		t.Errorf("redacted schema: %s", r.Schema)
+	}
+	wantText(t, r.Example([]byte(`{"kind":"secret"}`)), "")
+	wantText(t, r.Example([]byte(`{"kind":"card","status":"open"}`)), `{"kind":"card","status":"open"}`)
 }
 
 func TestRedactionShowsNothingOfASchemaThatIsPrivateOrBroken(t *testing.T) {
