@@ -39,7 +39,7 @@ func advice(path string, d *apidoc.Disagreement, profile string, sent *apidoc.En
 	case d.KeptWhole:
 		fmt.Fprintf(&text, "  The server has these types with the whole body as their data. To publish only %q, import with --data-path /%[1]s (data_path in a file).\n", sent.Data)
 		text.WriteString("  Otherwise, do one of these:\n")
-	case d.Envelope == "" && d.DataPath != "":
+	case d.Envelope == "":
 		text.WriteString("  To send the documented body, import with --data-path / (data_path in a file), publish the whole body, and do one of these:\n")
 	default:
 		text.WriteString("  To send the documented body, do one of these:\n")

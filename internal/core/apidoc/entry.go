@@ -51,6 +51,9 @@ func (r *reader) addType(found *entry) error {
 			return err
 		}
 		r.entries = append(r.entries, &e)
+		if e.internal || len(e.FeatureFlags) > 0 || r.isInternal(e.body) {
+			r.privateNames[e.Name] = true
+		}
 	}
 	return nil
 }
@@ -127,6 +130,9 @@ func (r *reader) selfContained(e *entry, schema *node) (*node, error) {
 	}
 	if e.dialect.inAPI {
 		excuseWriteOnly(b)
+	}
+	if !r.privateNames[e.Name] && len(r.privateNames) > 0 {
+		r.markPrivateNames(b, e.Name)
 	}
 	schema = b.assemble()
 	r.spent += max(work-schema.size(), 0) // what was read and left out

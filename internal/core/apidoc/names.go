@@ -231,3 +231,23 @@ func pathName(name string) string {
 	}
 	return strings.ReplaceAll(stem(name), "/", ".")
 }
+
+// markPrivateNames splits an enum that lists a public type among private ones, so that Redact
+// removes their names. The schema accepts the same values as before.
+func (r *reader) markPrivateNames(b *bundle, public string) {
+	isOwn := func(m member) bool { return r.fullName(m.value.text, false) == public }
+	isPrivate := func(m member) bool { return r.privateNames[r.fullName(m.value.text, false)] }
+	for _, d := range b.definitions {
+		eachSchema(d.schema, func(s *node) {
+			values := s.get("enum")
+			if values == nil || !slices.ContainsFunc(values.members, isOwn) || !slices.ContainsFunc(values.members, isPrivate) {
+				return
+			}
+			shown := object(member{"enum", s.take("enum")})
+			hidden := object(member{"enum", values}, member{extensionInternal, boolean(true)})
+			deleteFrom(shown, "enum", isPrivate)
+			deleteFrom(hidden, "enum", func(m member) bool { return !isPrivate(m) })
+			addAlternatives(s, array(shown, hidden))
+		})
+	}
+}

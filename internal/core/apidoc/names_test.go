@@ -2,6 +2,7 @@ package apidoc
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -44,4 +45,14 @@ func TestAnExampleInAMissingFileIsLeftOut(t *testing.T) {
 	result := mustRead(t, withBody("3.1.0", `{schema: {type: object}, example: {$ref: gone.json}}`, "{}"), Options{})
 	wantWarnings(t, result, "the example is left out")
 	wantText(t, result.Types[0].Example, "")
+}
+
+func TestASharedEnumDoesNotShowAnInternalType(t *testing.T) {
+	const event = `{properties: {type: {enum: [card.created, card.secret], example: card.secret}}, example: {type: card.secret}}`
+	document := strings.Replace(withWebhooks(event, "card.created", "card.secret"), "card.secret: {", "card.secret: {x-internal: true, ", 1)
+	public := mustRead(t, document, Options{}).Types[0]
+	wantValidation(t, public.Schema, map[string]bool{`{"type":"card.created"}`: true, `{"type":"card.secret"}`: true, `{"type":"x"}`: false})
+	r := Redact(public.Schema)
+	wantText(t, r.Schema, `{"properties":{"type":{"anyOf":[{"enum":["card.created"]}]}}}`)
+	wantText(t, r.Example(public.Example), `{"type":"card.created"}`)
 }

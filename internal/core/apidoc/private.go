@@ -10,7 +10,7 @@ import (
 const extensionInternal = "x-internal"
 
 // maxPrivacyWork bounds the subschemas and fields that the search for private fields visits in
-// one schema. The largest real schemas need a tenth of it.
+// one schema.
 const maxPrivacyWork = 2_000_000
 
 // isInternal reports whether an object is marked x-internal. An unusual value, such as "yes" or

@@ -118,6 +118,7 @@ type reader struct {
 	spent   int               // bytes of the result
 
 	internalTags map[*node]map[string]bool // by document
+	privateNames map[string]bool           // of the internal and the flagged types
 
 	withData    int // types whose body has the part that DataPath selects
 	withoutData int
@@ -127,7 +128,8 @@ func newReader(o Options) (*reader, error) {
 	if err := checkNameFrom(o.NameFrom); err != nil {
 		return nil, err
 	}
-	return &reader{files: newFiles(), options: o, sources: map[string]string{}, internalTags: map[*node]map[string]bool{}}, nil
+	return &reader{files: newFiles(), options: o, sources: map[string]string{}, internalTags: map[*node]map[string]bool{},
+		privateNames: map[string]bool{}}, nil
 }
 
 func isAPIDescription(root *node) bool {
