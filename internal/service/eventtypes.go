@@ -168,10 +168,15 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	if err != nil {
 		return nil, err
 	}
+	unlisted, err := s.types.Unlisted(ctx, &in)
+	if err != nil {
+		return nil, err
+	}
 	plan, err := s.types.Import(ctx, &in, c.May(surehook.PermRead), s.auditor(c))
 	if err != nil {
 		return nil, err
 	}
+	plan.Unlisted = unlisted
 	plan.DefaultProfile = catalog.DefaultProfile{Name: p.Name, Envelope: string(cmp.Or(p.Envelope, surehook.EnvelopeStandard))}
 	if p.Definition != nil {
 		plan.DefaultProfile.BodyTimestamp = p.Definition.BodyTimestamp

@@ -50,7 +50,7 @@ type EventTypePlan struct {
 	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints that subscribe to a type with a breaking change."`
 
 	DefaultProfile DefaultProfile      `json:"default_profile" doc:"The profile of new endpoints, which decides the body around the types' data."`
-	Unlisted       []UnlistedEventType `json:"unlisted,omitempty" doc:"The stored types that the request neither lists nor removes, with the most subscribed first."`
+	Unlisted       []UnlistedEventType `json:"unlisted,omitempty" doc:"The stored types that the request neither lists nor removes, with the most subscribed first. Absent for an empty list that is not managed."`
 }
 
 // DefaultProfile says how the default profile builds a request's body.
@@ -102,9 +102,6 @@ func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayRead
 	}
 	plan, err := c.assessTypes(ctx, changes, mayReadEvents)
 	if err != nil {
-		return nil, err
-	}
-	if plan.Unlisted, err = c.unlisted(ctx, changes); err != nil {
 		return nil, err
 	}
 	if in.DryRun {
@@ -159,11 +156,16 @@ func (c *Catalog) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 		changes = append(changes, change)
 	}
 	for _, t := range all {
-		if in.Prune && AttributesOf(t).Managed && !listed[t.Name] {
+		if in.prunes(t) && !listed[t.Name] {
 			changes = append(changes, &typeChange{before: t, PlannedEventType: PlannedEventType{Name: t.Name, Action: actionRemove}})
 		}
 	}
 	return changes, invalid.Err()
+}
+
+// prunes reports whether the import removes a stored type unless it lists it.
+func (in *ImportEventTypesInput) prunes(t *surehook.EventType) bool {
+	return in.Prune && AttributesOf(t).Managed
 }
 
 // plan applies the entry to the stored type, which is nil if there is none.

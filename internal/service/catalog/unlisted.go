@@ -13,19 +13,23 @@ type UnlistedEventType struct {
 	Subscribers int    `json:"subscribers" doc:"The number of endpoints that subscribe to the type."`
 }
 
-// unlisted returns the stored types that have no planned change, with the most subscribed first.
-func (c *Catalog) unlisted(ctx context.Context, changes []*typeChange) ([]UnlistedEventType, error) {
+// Unlisted returns the stored types that an import would leave alone, with the most subscribed
+// first. If there are any, it reads every endpoint, so the caller should not hold Lock.
+func (c *Catalog) Unlisted(ctx context.Context, in *ImportEventTypesInput) ([]UnlistedEventType, error) {
+	if len(in.EventTypes) == 0 && !in.Managed { // the CLI asks for the default profile this way
+		return nil, nil
+	}
 	all, err := c.All(ctx)
 	if err != nil {
 		return nil, err
 	}
-	planned := make(map[string]bool, len(changes))
-	for _, change := range changes {
-		planned[change.Name] = true
+	listed := make(map[string]bool, len(in.EventTypes))
+	for _, entry := range in.EventTypes {
+		listed[entry.Name] = true
 	}
 	var removals []*typeChange // to count their subscribers
 	for _, t := range all {
-		if !planned[t.Name] {
+		if !listed[t.Name] && !in.prunes(t) {
 			removals = append(removals, &typeChange{before: t, PlannedEventType: PlannedEventType{Name: t.Name, Action: actionRemove}})
 		}
 	}
