@@ -2,7 +2,8 @@ package cli
 
 import (
 	"fmt"
-	"strings"
+
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // maxUnlisted limits the names in one warning. --json has them all.
@@ -53,8 +54,9 @@ func (p *plan) unlistedWarnings(canPrune bool) (warnings []string) {
 }
 
 func firstNames(names []string) string {
-	if len(names) <= maxUnlisted {
-		return strings.Join(names, ", ")
+	list := usertext.FirstFew(names, maxUnlisted)
+	if len(names) > maxUnlisted {
+		list += " (see --json)"
 	}
-	return fmt.Sprintf("%s and %d more (see --json)", strings.Join(names[:maxUnlisted], ", "), len(names)-maxUnlisted)
+	return list
 }

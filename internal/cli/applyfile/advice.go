@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/core/usertext"
 )
 
 // exampleProfile is a complete profile, because a custom one has no signature of its own.
@@ -17,23 +18,22 @@ const exampleProfile = `      default: true
         - {header: Webhook-Signature, content: "{id}.{timestamp}.{body}", value: "t={timestamp},v1={signature}", separator: ",v1="}`
 
 func bodyKind(d *apidoc.Disagreement) string {
-	switch d.Kind {
-	case apidoc.OwnEnvelope:
-		return "Surehook's " + d.OwnEnvelope + " envelope"
-	case apidoc.ForeignEnvelope:
-		return "another envelope"
-	default:
+	switch {
+	case d.IsBareData():
 		return "the bare data"
+	case d.OwnEnvelope != "":
+		return "Surehook's " + d.OwnEnvelope + " envelope"
 	}
+	return "another envelope"
 }
 
 // advice explains how the default profile's bodies differ from a document's, and what to set.
 func advice(path string, d *apidoc.Disagreement, profile string, sent *apidoc.Envelope) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "receivers would not get the body that %s documents for %s.\n", path, summarize(d.Types, 3))
+	fmt.Fprintf(&text, "receivers would not get the body that %s documents for %s.\n", path, usertext.FirstFew(d.Types, 3))
 	fmt.Fprintf(&text, "  The body of %s is %s%s. The default profile, %s, %s.\n", d.Cause, bodyKind(d), fieldList(d.Fields), profile, difference(d, sent))
 	if len(d.Conflicts) > 0 && (d.DataPath != "" || slices.Contains(d.Fields, sent.Data)) {
-		fmt.Fprintf(&text, "  The two envelopes differ in these fields or their rules: %s.\n", summarize(d.Conflicts, 8))
+		fmt.Fprintf(&text, "  The two envelopes differ in these fields or their rules: %s.\n", usertext.FirstFew(d.Conflicts, 8))
 	}
 	switch {
 	case d.KeptWhole:
@@ -45,7 +45,7 @@ func advice(path string, d *apidoc.Disagreement, profile string, sent *apidoc.En
 		text.WriteString("  To send the documented body, do one of these:\n")
 	}
 	text.WriteString(remedies(surehook.Envelope(d.Envelope)))
-	if d.DataPath == "" && d.Kind == apidoc.BareData {
+	if d.DataPath == "" && d.IsBareData() {
 		text.WriteString("\n  If the document is meant to describe only the data, --data-path / (data_path in a file) turns this warning off.")
 	}
 	return text.String()
@@ -89,12 +89,5 @@ func fieldList(fields []string) string {
 	if len(fields) == 0 {
 		return ""
 	}
-	return " (" + summarize(fields, 8) + ")"
-}
-
-func summarize(names []string, shown int) string {
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	return " (" + usertext.FirstFew(fields, 8) + ")"
 }

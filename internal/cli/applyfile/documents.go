@@ -92,13 +92,8 @@ func (d *Documents) describe(profile *client.DefaultProfile) *apidoc.Server {
 
 func envelope(kind surehook.Envelope, stamp *surehook.BodyTimestamp) apidoc.Envelope {
 	body := typepage.BodyOf(kind, stamp)
-	out := apidoc.Envelope{Name: string(kind), Data: body.Data, EditsData: body.OmitsData || len(body.Added) > 0}
 	if body.Stamp != nil {
 		body.Members = append(body.Members, *body.Stamp)
 	}
-	for _, m := range body.Members {
-		out.Members = append(out.Members, apidoc.EnvelopeMember{Name: m.Name, Type: m.Type, Format: m.Format, Constant: m.Constant,
-			Nullable: m.Nullable, Optional: m.Optional, HasTypeName: m.HasTypeName})
-	}
-	return out
+	return apidoc.Envelope{Name: string(kind), Data: body.Data, Members: body.Members, EditsData: body.OmitsData || len(body.Added) > 0}
 }

@@ -13,31 +13,25 @@ type Server struct {
 	Schemas func() (map[string]json.RawMessage, error)
 }
 
-// BodyKind classifies the body that a document describes.
-type BodyKind int
-
-// The kinds of bodies.
-const (
-	BareData BodyKind = iota
-	ForeignEnvelope
-	OwnEnvelope // one that Surehook can build
-)
-
 // Disagreement says how the documented bodies differ from those that the default profile would send.
 type Disagreement struct {
 	Types []string // those that would not arrive as documented
 
-	Cause     string   // one of them, which does not have the default envelope if any does not
+	Cause     string   // the first of them without the default envelope, or else the first
 	DataPath  string   // of Cause
 	Fields    []string // the top-level fields of its body
 	Conflicts []string // those in which it differs from the default envelope
 
-	Kind        BodyKind
-	OwnEnvelope string // the envelope's name, for that kind
+	OwnEnvelope string // the name of Surehook's envelope that all bodies have; may be empty
 	Envelope    string // one that would send all types as documented, with their data path; may be empty
 	// KeptWhole means that the default envelope matches the document, but the server already
 	// has these types with the whole body as their data.
 	KeptWhole bool
+}
+
+// IsBareData reports whether the body of Cause looks like no envelope at all.
+func (d *Disagreement) IsBareData() bool {
+	return d.OwnEnvelope == "" && !slices.ContainsFunc(d.Fields, isEnvelopeField)
 }
 
 // comparison compares the documented bodies of an import with a server's envelopes.
@@ -191,12 +185,8 @@ func (c comparison) disagreement() *Disagreement {
 			break
 		}
 	}
-	switch own := c.commonEnvelope(entries); {
-	case own != nil:
-		a.Kind = OwnEnvelope
+	if own := c.commonEnvelope(entries); own != nil {
 		a.OwnEnvelope = own.Name
-	case slices.ContainsFunc(a.Fields, isEnvelopeField):
-		a.Kind = ForeignEnvelope
 	}
 	return a
 }

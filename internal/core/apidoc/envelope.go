@@ -13,7 +13,7 @@ type Envelope struct {
 	EditsData bool // it omits the data, or adds to it
 }
 
-// EnvelopeMember is a top-level field that an envelope sets.
+// EnvelopeMember is a field that an envelope sets.
 type EnvelopeMember struct {
 	Name        string
 	Type        string // a JSON Schema type; empty for the data
@@ -21,7 +21,9 @@ type EnvelopeMember struct {
 	Constant    string // its value, if that is always the same string
 	Nullable    bool
 	Optional    bool
-	HasTypeName bool
+	HasTypeName bool // its value is the event type's name
+	HasID       bool // its value is the event's ID
+	Description string
 }
 
 func (v *Envelope) dataPath() string { return normalizePointer(v.Data) }

@@ -293,8 +293,5 @@ func (f *files) warn(warning string) {
 // sample lists the first few of many names.
 func sample(names []string) string {
 	const shown = 5
-	if len(names) <= shown {
-		return printable(strings.Join(names, ", "))
-	}
-	return fmt.Sprintf("%s and %d more", sample(names[:shown]), len(names)-shown)
+	return printable(usertext.FirstFew(names, shown))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/apidoc"
 	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/wire"
 )
@@ -23,18 +24,7 @@ type Envelope struct {
 }
 
 // Member is a field of an envelope.
-type Member struct {
-	Name        string
-	Type        string // a JSON Schema type; empty for the data
-	Format      string
-	Constant    string // its value, if that is always the same string
-	Nullable    bool
-	Optional    bool
-	HasTypeName bool // its value is the event type's name
-	Description string
-
-	hasID bool // its value is the event's ID
-}
+type Member = apidoc.EnvelopeMember
 
 // DataName is what a page calls the event's data.
 func (e Envelope) DataName() string { return cmp.Or(e.Data, "body") }
@@ -77,7 +67,7 @@ func envelopeOf(kind surehook.Envelope) Envelope {
 		kind = surehook.EnvelopePurpleWolf // all versions have the same members
 	}
 	id := func(name string) Member {
-		return Member{Name: name, Type: "string", hasID: true, Description: "The event's ID, which is the same on every attempt."}
+		return Member{Name: name, Type: "string", HasID: true, Description: "The event's ID, which is the same on every attempt."}
 	}
 	typeName := func(name string) Member {
 		return Member{Name: name, Type: "string", HasTypeName: true, Description: "The event type's name."}

@@ -184,7 +184,7 @@ func (s Sender) duplicates() string {
 			return intro + "The event's ID in the header " + literal(h.Name) + use
 		}
 	}
-	if i := slices.IndexFunc(s.Body().Members, func(m Member) bool { return m.hasID }); i >= 0 && !s.Transformed {
+	if i := slices.IndexFunc(s.Body().Members, func(m Member) bool { return m.HasID }); i >= 0 && !s.Transformed {
 		return intro + "The body's field " + literal(s.Body().Members[i].Name) + use
 	}
 	return intro + "Use an ID in the event's data to skip duplicates."
