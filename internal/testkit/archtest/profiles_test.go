@@ -66,8 +66,22 @@ func profileTable(all ...profile.Profile) string {
 		}
 		return over
 	})
+	// Outcomes with the same decisions share a row.
+	var order []string
+	names := map[string][]string{}
 	for _, o := range outcomes {
-		row(o.name, func(p profile.Profile) string { return decisions[profile.Classify(p, o.code, o.status)] })
+		var decided []string
+		for _, p := range all {
+			decided = append(decided, decisions[profile.Classify(p, o.code, o.status)])
+		}
+		cells := strings.Join(decided, " | ")
+		if names[cells] == nil {
+			order = append(order, cells)
+		}
+		names[cells] = append(names[cells], o.name)
+	}
+	for _, cells := range order {
+		b.WriteString("| " + strings.Join(names[cells], ", ") + " | " + cells + " |\n")
 	}
 	return b.String()
 }
@@ -81,9 +95,9 @@ var outcomes = []struct {
 }{
 	{"2xx", surehook.OK, 204}, {"3xx", surehook.Redirect, 302}, {"408", surehook.Status4xx, 408}, {"410", surehook.Status410, 410},
 	{"413", surehook.Status4xx, 413}, {"429", surehook.Status429, 429}, {"Other 4xx", surehook.Status4xx, 404}, {"5xx", surehook.Status5xx, 503},
-	{"Timed out", surehook.Timeout, 0}, {"Connection error", surehook.Connect, 0}, {"DNS error", surehook.DNS, 0}, {"TLS error", surehook.TLS, 0},
-	{"Blocked address", surehook.SSRFBlocked, 0}, {"Secret unavailable", surehook.SecretUnavailable, 0},
-	{"Event erased", surehook.EventUnavailable, 0}, {"Body too large", surehook.PayloadTooLarge, 0},
+	{"timeout", surehook.Timeout, 0}, {"connection error", surehook.Connect, 0}, {"DNS error", surehook.DNS, 0}, {"TLS error", surehook.TLS, 0},
+	{"blocked address", surehook.SSRFBlocked, 0}, {"Secret unavailable", surehook.SecretUnavailable, 0},
+	{"Event erased", surehook.EventUnavailable, 0}, {"body too large", surehook.PayloadTooLarge, 0},
 }
 
 // short writes a duration without its zeroes.
