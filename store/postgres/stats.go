@@ -17,9 +17,9 @@ import (
 // ms and the ns beyond them, the step in ns. The quantiles are by the nearest
 // rank, of the attempts that made a request. A test isn't counted, nor a delivery that
 // ended while it waited. What selects endpoints follows.
-const statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*), count(*) FILTER (WHERE status = 1), count(*) FILTER (WHERE status = 2),
+var statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*), count(*) FILTER (WHERE status = 1), count(*) FILTER (WHERE status = 2),
 	count(*) FILTER (WHERE status = 3), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
-	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL
+	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL(`code`)
 
 // Stats implements surehook.Endpoints. Every step of the window has its bucket. A long
 // window is read in parts, so that no transaction locks many partitions.

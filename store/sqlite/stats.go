@@ -18,6 +18,10 @@ import (
 // stand for times are taken this much wider.
 const keySlack = time.Hour
 
+// attemptCode reads the code of the attempt a. The index attempts_endpoint lacks that column,
+// and naming it directly would make SQLite look up every attempt in the table.
+const attemptCode = `(SELECT x.code FROM attempts x WHERE (x.event_key, x.endpoint_key, x.number, x.key) = (a.event_key, a.endpoint_key, a.number, a.key))`
+
 // Stats implements surehook.Endpoints. Tests aren't counted, nor deliveries that ended
 // while they waited. Every step of the window has its bucket.
 func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
@@ -33,7 +37,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 			return err
 		}
 		q := statsOf(f)
-		q.Add(`key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL, low, high, row.CeilMillis(since), row.CeilMillis(until))
+		q.Add(`key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL(attemptCode), low, high, row.CeilMillis(since), row.CeilMillis(until))
 		return c.each(dialect.Replace(`SELECT status, created_at, duration_us FROM attempts a`+q.Where()), q.Args, func(st *sqlite3.Stmt) error {
 			i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
 			i = min(max(i, 0), n-1)

@@ -5,4 +5,8 @@ const StateSQL = `CASE WHEN NOT e.enabled THEN 'disabled' WHEN e.limits LIKE '%"
 
 // CountedSQL matches the attempts that statistics count. It leaves out tests, interrupted attempts, and deliveries
 // that ended while they waited, but not those that the endpoint's expressions failed.
-const CountedSQL = `flags & 2 = 0 AND (status <> 2 OR code <> 'interrupted') AND (status <> 3 OR duration_us > 0 OR code IN ('filter_failed', 'transform_failed'))`
+// code is an expression for the attempt's code, which only failed attempts need.
+func CountedSQL(code string) string {
+	return `flags & 2 = 0 AND (status <> 2 OR ` + code + ` <> 'interrupted')
+		AND (status <> 3 OR duration_us > 0 OR ` + code + ` IN ('filter_failed', 'transform_failed'))`
+}
