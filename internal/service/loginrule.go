@@ -126,10 +126,37 @@ func claimValues(claims map[string]any, name string) []string {
 	return nil
 }
 
-// MatchLoginRule returns the first rule that matches the claims, or nil.
+// WithheldClaimError reports that a rule cannot be evaluated, because the provider sent a
+// reference to its claim instead of the value.
+type WithheldClaimError struct{ Claim string }
+
+func (e *WithheldClaimError) Error() string {
+	return "a rule depends on the claim " + e.Claim + ", which the provider replaced with _claim_names or hasgroups"
+}
+
+// withheld reports whether a claim has values that were not sent. _claim_names lists such
+// claims (OpenID Connect Core, section 5.6.2). Entra ID also has hasgroups for that.
+func withheld(claims map[string]any, name string) bool {
+	if len(claimValues(claims, name)) > 0 {
+		return false
+	}
+	references, _ := claims["_claim_names"].(map[string]any)
+	for referenced := range references {
+		if name == referenced || strings.HasPrefix(name, referenced+".") {
+			return true
+		}
+	}
+	return name == "groups" && (claims["hasgroups"] == true || claims["hasgroups"] == "true")
+}
+
+// MatchLoginRule returns the first rule that matches the claims, or nil. It stops at a rule
+// whose claim was withheld, because a later rule may grant more than that one would.
 func MatchLoginRule(rules []LoginRule, claims map[string]any) (*LoginRule, error) {
 	var why error
 	for i := range rules {
+		if withheld(claims, rules[i].Claim) {
+			return nil, &WithheldClaimError{Claim: rules[i].Claim}
+		}
 		ok, err := rules[i].match(claims)
 		if ok {
 			return &rules[i], nil
@@ -155,15 +182,37 @@ func EmailVerification(claims map[string]any) any {
 	return nil
 }
 
-// NeedsUserInfo reports whether the ID token lacks a claim that decides which rule applies.
-func NeedsUserInfo(rules []LoginRule, claims map[string]any) bool {
-	for i, rule := range rules {
-		if matches, _ := rules[i].match(claims); matches {
-			return false
+// undecidedRules returns the rules before the first match whose claims are missing.
+func undecidedRules(rules []LoginRule, claims map[string]any) []LoginRule {
+	var undecided []LoginRule
+	for _, rule := range rules {
+		if matches, _ := rule.match(claims); matches {
+			break
 		}
 		if len(claimValues(claims, rule.Claim)) == 0 || rule.Claim == "email" && EmailVerification(claims) == nil {
-			return true
+			undecided = append(undecided, rule)
 		}
 	}
-	return false
+	return undecided
+}
+
+// NeedsUserInfo reports whether the ID token lacks a claim that decides which rule applies.
+func NeedsUserInfo(rules []LoginRule, claims map[string]any) bool {
+	return len(undecidedRules(rules, claims)) > 0
+}
+
+// AdmittedWithoutUserInfo reports whether the ID token matches a rule, and no claim that it
+// lacks could select an earlier rule that grants less.
+func AdmittedWithoutUserInfo(rules []LoginRule, claims map[string]any) bool {
+	matched, _ := MatchLoginRule(rules, claims)
+	return matched != nil && !slices.ContainsFunc(undecidedRules(rules, claims), func(r LoginRule) bool { return !r.includes(matched) })
+}
+
+// includes reports whether r grants everything that other does.
+func (r *LoginRule) includes(other *LoginRule) bool {
+	limited := r.Key.Tenant != "" || r.Key.Partner != ""
+	if limited && (r.Key.Tenant != other.Key.Tenant || r.Key.Partner != other.Key.Partner) {
+		return false
+	}
+	return !slices.ContainsFunc(other.Key.Permissions, func(p string) bool { return !slices.Contains(r.Key.Permissions, p) })
 }

@@ -215,7 +215,11 @@ func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule,
 	}
 	who = subject(claims)
 	rule, err = service.MatchLoginRule(s.oidc.Rules, claims)
+	withheld, isWithheld := errors.AsType[*service.WithheldClaimError](err)
 	switch {
+	case isWithheld:
+		return nil, "", &denial{http.StatusForbidden, "The identity provider left out your " + withheld.Claim + " claim, as Entra ID does for a user in more than 200 groups. " +
+			"Ask its administrator to send only the groups assigned to this application.", err}
 	case err != nil && service.EmailVerification(claims) == nil:
 		return nil, "", &denial{http.StatusForbidden, "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim.", nil}
 	case err != nil:
@@ -264,6 +268,11 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 func subject(claims map[string]any) string {
 	if mail, ok := claims["email"].(string); ok && mail != "" && service.EmailVerified(claims) {
 		return clip(mail)
+	}
+	// Entra ID's sub differs for each application, and its directory lists users by oid.
+	// tid identifies Entra ID, because oid is not a registered claim.
+	if oid, _ := claims["oid"].(string); oid != "" && claims["tid"] != nil {
+		return clip(oid)
 	}
 	sub, _ := claims["sub"].(string)
 	return clip(sub)

@@ -24,8 +24,9 @@ func (p *provider) withUserInfo(ctx context.Context, found *oidc.Provider, token
 		err = info.Claims(&extra)
 	}
 	if err != nil {
-		if rule, _ := service.MatchLoginRule(p.Rules, claims); rule != nil {
-			return claims, nil // the ID token alone admits this user
+		_, refusal := service.MatchLoginRule(p.Rules, claims)
+		if _, withheld := errors.AsType[*service.WithheldClaimError](refusal); withheld || service.AdmittedWithoutUserInfo(p.Rules, claims) {
+			return claims, nil // the ID token alone decides
 		}
 		cause, _, _ := strings.Cut(err.Error(), ": ") // the response body follows, and may repeat the token
 		return nil, errors.New("the UserInfo request failed: " + cause)
@@ -37,7 +38,7 @@ func (p *provider) withUserInfo(ctx context.Context, found *oidc.Provider, token
 }
 
 // mergeClaims prefers the ID token's claims. A verification flag is kept only
-// together with the address that it came with.
+// together with the address that it came with, and a claim that either source withheld stays so.
 func mergeClaims(token, userInfo map[string]any) map[string]any {
 	tokenEmail, _ := token["email"].(string)
 	infoEmail, _ := userInfo["email"].(string)
@@ -50,6 +51,11 @@ func mergeClaims(token, userInfo map[string]any) map[string]any {
 		if value != nil {
 			merged[name] = value
 		}
+	}
+	if references, ok := userInfo["_claim_names"].(map[string]any); ok {
+		fromToken, _ := token["_claim_names"].(map[string]any)
+		maps.Copy(references, fromToken)
+		merged["_claim_names"] = references
 	}
 	for _, name := range append([]string{"email"}, service.EmailVerificationClaims...) {
 		merged[name] = source[name]
