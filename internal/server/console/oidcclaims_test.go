@@ -1,9 +1,20 @@
 package console_test
 
 import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestOIDCDoesNotReadAnUnknownClaimAsEmpty(t *testing.T) {
@@ -63,5 +74,61 @@ func TestAuditLogNamesAnEntraUserByObjectID(t *testing.T) {
 		if entries[0].Actor != want {
 			t.Errorf("the actor is %s, want %s", entries[0].Actor, want)
 		}
+	}
+}
+
+func TestOIDCLogsRefusalsWithoutClaimValues(t *testing.T) {
+	const eve = "planted@example.com"
+	for want, s := range map[string]script{
+		"the provider denied the request: invalid_scope no groups":               {refuse: url.Values{"error": {"invalid_scope"}, "error_description": {"no groups"}}},
+		"no rule matches; claims received: aud, email, email_verified, exp, iat": {claims: map[string]any{"groups": nil, "email": "planted@example.org", "team": "planted"}},
+		"has not verified this email address; claims received: aud":              {claims: map[string]any{"groups": "planted", "email": eve, "email_verified": false}},
+		"the claim groups, which the provider replaced":                          {claims: map[string]any{"groups": nil, "email": eve, "hasgroups": true}},
+		"claims received: aaaa": {claims: map[string]any{"groups": nil, "email": nil, strings.Repeat("a", 5000): "planted"}},
+	} {
+		var log testkit.Buffer
+		p := newIDP(t)
+		s.hasUserInfo, s.userInfo = true, map[string]any{"sub": "u-1"}
+		p.play(s)
+		b := lite(t, p.login("groups=ops=admin", "email=*@example.com=read"), func(o *console.Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) }).browser()
+		b.sees(b.get("/console/oidc"), http.StatusForbidden, "")
+		if got := log.String(); !strings.Contains(got, want) || strings.Contains(got, "planted") || strings.Contains(got, "xms_edov") || len(got) > 2000 {
+			t.Errorf("logged %q, want %q", got, want)
+		}
+	}
+}
+
+func TestOIDCTellsAWrongIssuerFromAnUnreachableOne(t *testing.T) {
+	const wrong, unreachable = "check --oidc-issuer", "is unreachable"
+	p := newIDP(t)
+	website := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status, _ := strconv.Atoi(strings.Split(r.URL.Path, "/")[1]) // each issuer below has a number there
+		http.Error(w, "<html>", status)
+	}))
+	defer website.Close()
+	for name, c := range map[string]struct {
+		issuer    string
+		dialError error
+		want      string
+	}{
+		"a trailing slash":    {p.issuer + "/", nil, wrong},
+		"an unknown realm":    {p.issuer + "/realms/typo", nil, wrong},
+		"an unknown tenant":   {website.URL + "/400", nil, wrong},
+		"a web page":          {website.URL + "/200", nil, wrong},
+		"an unknown host":     {p.issuer, &net.DNSError{IsNotFound: true}, wrong},
+		"a failing DNS":       {p.issuer, &net.DNSError{IsTimeout: true}, unreachable},
+		"a closed port":       {p.issuer, syscall.ECONNREFUSED, unreachable},
+		"a rate limit":        {website.URL + "/429", nil, unreachable},
+		"an overloaded proxy": {website.URL + "/503", nil, unreachable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := lite(t, p.login("groups=ops=read"), func(o *console.Options) {
+				o.OIDC.Issuer = c.issuer
+				if c.dialError != nil {
+					o.OIDC.Client = &http.Client{Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, c.dialError }}}
+				}
+			}).browser()
+			b.sees(b.get("/console/oidc"), http.StatusBadGateway, c.want)
+		})
 	}
 }

@@ -8,8 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -47,6 +51,8 @@ const (
 	providerAgain = 5 * time.Second  // after one that failed, before the next look
 	loginFor      = 10 * time.Minute // from going to the provider to coming back
 	oidcCookie    = "surehook_oidc"
+
+	maxLoggedCause = 1024 // bytes; enough for the names of about 70 claims
 )
 
 // provider knows the login provider. It is asked when somebody first signs in: one
@@ -131,7 +137,7 @@ func (s *signIn) leave(w http.ResponseWriter, r *http.Request) {
 	next := s.next(r.URL.Query().Get("next"))
 	found, err := s.oidc.get()
 	if err != nil {
-		s.turnDown(w, r, next, &denial{http.StatusBadGateway, "The identity provider is unreachable. Try again shortly, or sign in with an API key. See the server log for details.", err})
+		s.turnDown(w, r, next, discoveryDenial(err))
 		return
 	}
 	seed := service.NewToken()
@@ -139,8 +145,36 @@ func (s *signIn) leave(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, s.oidc.config(found).AuthCodeURL(derive(seed, "state"), oidc.Nonce(derive(seed, "nonce")), oauth2.S256ChallengeOption(derive(seed, "verifier"))), http.StatusSeeOther)
 }
 
-// denial is why somebody isn't let in: what the page says, and the cause for the log,
-// which holds no token and no code.
+// discoveryDenial tells a wrong issuer, which waiting does not fix, from a provider that is down.
+func discoveryDenial(err error) *denial {
+	if wrongIssuer(err) {
+		return &denial{http.StatusBadGateway, "No identity provider matches the configured issuer. Ask your administrator to check --oidc-issuer and the server log, or sign in with an API key.",
+			fmt.Errorf("no provider matches --oidc-issuer: %w", err)}
+	}
+	return &denial{http.StatusBadGateway, "The identity provider is unreachable. Try again shortly, or sign in with an API key. See the server log for details.",
+		fmt.Errorf("the provider is unreachable: %w", err)}
+}
+
+// wrongIssuer reports whether discovery found an unknown host, or a response that is neither
+// a temporary failure nor this issuer's document.
+func wrongIssuer(err error) bool {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		return dns.IsNotFound
+	}
+	if _, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+		return true
+	}
+	// The library has no error types for a status or an invalid document.
+	text := err.Error()
+	code, _, _ := strings.Cut(text, " ")
+	if status, err := strconv.Atoi(strings.TrimSuffix(code, ":")); err == nil {
+		return status < 500 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests
+	}
+	return strings.HasPrefix(text, "oidc: failed to decode")
+}
+
+// denial is a refused sign-in: the page's text, and the cause for the log. The text may name
+// the user. The cause holds no token, no code and no claim about the user.
 type denial struct {
 	status int
 	say    string
@@ -152,7 +186,7 @@ func (r *denial) Error() string { return r.say }
 func (s *signIn) turnDown(w http.ResponseWriter, r *http.Request, next string, why *denial) {
 	if why.cause != nil {
 		text := why.cause.Error()
-		s.Log.Warn("OIDC sign-in failed", "why", why.say, "error", text[:min(len(text), 300)])
+		s.Log.Warn("OIDC sign-in failed", "error", strings.ToValidUTF8(text[:min(len(text), maxLoggedCause)], ""))
 	}
 	s.Render(w, r, why.status, "login.html", s.page(next, why.say))
 }
@@ -207,7 +241,9 @@ func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule,
 		return nil, "", &denial{http.StatusBadRequest, "This sign-in request has expired, was already used or was started in another browser. Sign in again.", nil}
 	}
 	if code := q.Get("error"); code != "" {
-		return nil, "", &denial{http.StatusForbidden, "The identity provider denied the request: " + format.Inert(clip(code+" "+q.Get("error_description"))) + ". Sign in again, or contact your administrator.", nil}
+		reason := format.Inert(clip(code + " " + q.Get("error_description")))
+		return nil, "", &denial{http.StatusForbidden, "The identity provider denied the request: " + reason + ". Sign in again, or contact your administrator.",
+			errors.New("the provider denied the request: " + reason)}
 	}
 	claims, err := s.oidc.claims(r.Context(), q.Get("code"), seed)
 	if err != nil {
@@ -215,19 +251,29 @@ func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule,
 	}
 	who = subject(claims)
 	rule, err = service.MatchLoginRule(s.oidc.Rules, claims)
-	withheld, isWithheld := errors.AsType[*service.WithheldClaimError](err)
-	switch {
-	case isWithheld:
-		return nil, "", &denial{http.StatusForbidden, "The identity provider left out your " + withheld.Claim + " claim, as Entra ID does for a user in more than 200 groups. " +
-			"Ask its administrator to send only the groups assigned to this application.", err}
-	case err != nil && service.EmailVerification(claims) == nil:
-		return nil, "", &denial{http.StatusForbidden, "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim.", nil}
-	case err != nil:
-		return nil, "", &denial{http.StatusForbidden, "The identity provider has not verified the email address of " + format.Inert(who) + ". Verify it with the provider, then sign in again.", nil}
-	case rule == nil:
-		return nil, "", &denial{http.StatusForbidden, "The account " + format.Inert(who) + " does not have access. Ask your administrator to add it to --oidc-rules, or use another account.", nil}
+	if rule == nil {
+		return nil, "", unmatchedDenial(claims, who, err)
 	}
 	return rule, who, nil
+}
+
+// unmatchedDenial explains why no rule admits a user. err is from MatchLoginRule, and may be nil.
+func unmatchedDenial(claims map[string]any, who string, err error) *denial {
+	var say string
+	switch withheld, isWithheld := errors.AsType[*service.WithheldClaimError](err); {
+	case isWithheld:
+		say = "The identity provider left out your " + withheld.Claim + " claim, as Entra ID does for a user in more than 200 groups. " +
+			"Ask its administrator to send only the groups assigned to this application."
+	case err != nil && service.EmailVerification(claims) == nil:
+		say = "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim."
+	case err != nil:
+		say = "The identity provider has not verified the email address of " + format.Inert(who) + ". Verify it with the provider, then sign in again."
+	default:
+		say = "The account " + format.Inert(who) + " does not have access. Ask your administrator to add it to --oidc-rules, or use another account."
+		err = errors.New("no rule matches")
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(claims)), func(name string) bool { return claims[name] == nil })
+	return &denial{http.StatusForbidden, say, fmt.Errorf("%w; claims received: %s", err, format.Inert(strings.Join(names, ", ")))}
 }
 
 // claims exchanges a code for an ID token, and gives what it says once it is proven to
