@@ -46,6 +46,10 @@ type Options struct {
 	Dial     func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 	DNSCache time.Duration // 5 s; negative: none
 
+	// EgressProxyCertificate returns the client certificate for each new connection to an https
+	// EgressProxy, like tls.Config.GetClientCertificate. Receivers never get that certificate.
+	EgressProxyCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
+
 	// AWS lets destinations use IAM roles or the server's own identity; see package
 	// awsprovider. Without it, every destination needs keys.
 	AWS surehook.AWSProvider

@@ -62,6 +62,7 @@ func (e *Engine) wire() error {
 			"open_files", files, "max_in_flight", requests, "configured", opt.MaxInFlight)
 	}
 	e.client, err = egress.New(egress.Config{AllowNetworks: opt.AllowNetworks, AllowHTTP: opt.AllowHTTP, OwnHosts: opt.OwnHosts, Proxy: opt.EgressProxy,
+		ProxyCertificate: opt.EgressProxyCertificate, Log: e.log,
 		RootCAs: opt.RootCAs, ClientCertificates: opt.ClientCertificates, Resolver: opt.Resolver, Dial: opt.Dial, DNSCache: max(opt.DNSCache, 0),
 		MaxConns: connections, MaxConnsPerHost: connections, MaxIdlePerHost: connections, MaxIdle: min(connections, max(requests, 2048))})
 	if err != nil {

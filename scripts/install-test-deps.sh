@@ -99,6 +99,7 @@ find_missing() {
 		have apache2 /usr/sbin/apache2 httpd /usr/sbin/httpd || apt="$apt apache2-bin"
 		have rabbitmq-server /usr/lib/rabbitmq/bin/rabbitmq-server || apt="$apt rabbitmq-server"
 		have redis-server || apt="$apt redis-server"
+		have squid /usr/sbin/squid || apt="$apt squid"
 		have java || apt="$apt default-jre-headless"
 		have mvn || apt="$apt maven"
 		have curl || apt="$apt curl"

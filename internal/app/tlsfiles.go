@@ -79,17 +79,23 @@ func (a *App) startServerTLS(cfg config.Config) error {
 	if cfg.TLSCert == "" {
 		return nil
 	}
-	var current atomic.Pointer[tls.Certificate]
+	current, err := a.watchKeyPair("tls-cert", cfg.TLSCert, cfg.TLSKey)
 	a.tls = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}
-	return a.watchTLS(func() error {
-		cert, err := a.loadKeyPair(cfg.TLSCert, cfg.TLSKey, current.Load() != nil)
+	return err
+}
+
+// watchKeyPair returns a certificate that follows its files. setting names it in errors.
+func (a *App) watchKeyPair(setting, certFile, keyFile string) (*atomic.Pointer[tls.Certificate], error) {
+	var current atomic.Pointer[tls.Certificate]
+	return &current, a.watchTLS(func() error {
+		cert, err := a.loadKeyPair(certFile, keyFile, current.Load() != nil)
 		if err != nil {
-			return fmt.Errorf("tls-cert: %w", err)
+			return fmt.Errorf("%s: %w", setting, err)
 		}
 		current.Store(&cert)
 		return nil
-	}, cfg.TLSCert, cfg.TLSKey)
+	}, certFile, keyFile)
 }
 
 // secure adds TLS to a listener if the server has a certificate.
@@ -131,8 +137,8 @@ func (d *outboundTLS) update(change func()) {
 	}
 }
 
-// newEngine creates an engine that follows the CA file and the client certificate.
-// Each is reloaded separately, so that an unusable one does not block the other.
+// newEngine creates an engine that follows the CA file and the client certificates.
+// Each is reloaded separately, so that an unusable one does not block the others.
 func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*engine.Options)) (*engine.Engine, error) {
 	d := &a.outbound
 	loadRoots := func() error {
@@ -153,6 +159,13 @@ func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*
 	err := cmp.Or(a.watchTLS(loadRoots, cfg.CAFile), a.watchTLS(loadCertificate, cfg.ClientCert, cfg.ClientKey))
 	if err != nil {
 		return nil, err
+	}
+	if cfg.EgressProxyCert != "" {
+		current, err := a.watchKeyPair("egress-proxy-cert", cfg.EgressProxyCert, cfg.EgressProxyKey)
+		if err != nil {
+			return nil, err
+		}
+		options.EgressProxyCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return current.Load(), nil }
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -64,6 +64,8 @@ type Config struct {
 	TenantDestinations []surehook.DestinationType
 	OwnHosts           []string
 	EgressProxy        *url.URL
+	EgressProxyCert    string
+	EgressProxyKey     string
 	CAFile             string
 	ClientCert         string
 	ClientKey          string

@@ -72,6 +72,18 @@ func TestFlagWinsOverEnvironmentOverFile(t *testing.T) {
 	}
 }
 
+func TestProxyCertificateNeedsAKeyAndAnHTTPSProxy(t *testing.T) {
+	for args, want := range map[string]string{
+		"--egress-proxy https://proxy --egress-proxy-cert c":                     "must be set together",
+		"--egress-proxy http://proxy --egress-proxy-cert c --egress-proxy-key k": "requires an https:// URL",
+		"--egress-proxy-cert c --egress-proxy-key k":                             "requires an https:// URL",
+	} {
+		if _, err := Load(Source{Flags: flags(t, strings.Fields(args)...)}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+}
+
 func TestEveryProblemAtOnce(t *testing.T) {
 	_, err := Load(Source{File: file(t, "sync: fast\n\nmax-in-flight: 0\n"),
 		Environ: []string{"SUREHOOK_DATABASE=mysql://u:hunter2@db/x", "SUREHOOK_ADMIN_KEY=short-secret", "SUREHOOK_CLIENT_CERT=c.pem"},

@@ -184,5 +184,5 @@ func together(c *Config) Problems {
 	if c.Memory < c.MaxEventBytes {
 		bad = append(bad, Problem{Option: "memory", From: "memory and max-event-bytes", Message: "memory must be at least max-event-bytes"})
 	}
-	return slices.Concat(bad, c.emailProblems(), c.catalogProblems())
+	return slices.Concat(bad, c.proxyProblems(), c.emailProblems(), c.catalogProblems())
 }

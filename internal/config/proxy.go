@@ -16,3 +16,13 @@ func proxyURL(v string) (*url.URL, error) {
 	}
 	return u, nil
 }
+
+func (c *Config) proxyProblems() Problems {
+	switch {
+	case (c.EgressProxyCert == "") != (c.EgressProxyKey == ""):
+		return Problems{{Option: "egress-proxy-cert", From: "--egress-proxy-cert and --egress-proxy-key", Message: "must be set together"}}
+	case c.EgressProxyCert != "" && (c.EgressProxy == nil || c.EgressProxy.Scheme != "https"):
+		return Problems{{Option: "egress-proxy-cert", From: "--egress-proxy-cert", Message: "requires an https:// URL in --egress-proxy"}}
+	}
+	return nil
+}

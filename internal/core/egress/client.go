@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"net"
 	"net/netip"
 	"net/url"
@@ -39,6 +40,10 @@ type Config struct {
 	// environment's proxies are ignored. With the scheme socks5, the proxy is
 	// given the approved address, so the target must resolve here.
 	Proxy *url.URL
+	// ProxyCertificate returns the client certificate for an https proxy. It may be nil.
+	ProxyCertificate func(*tls.CertificateRequestInfo) (*tls.Certificate, error)
+	// Log receives the proxy's reasons for refusals. It may be nil.
+	Log *slog.Logger
 
 	// Dial opens connections to addresses that were judged, in place of the
 	// kernel: for receivers in memory. One that isn't a socket serves one request.
@@ -193,7 +198,7 @@ func New(cfg Config) (*Client, error) {
 			return nil, err
 		}
 	} else if cfg.Proxy != nil {
-		p, err := newProxyDialer(cfg.Proxy, &c.tls)
+		p, err := newProxyDialer(&cfg, &c.tls)
 		if err != nil {
 			return nil, err
 		}

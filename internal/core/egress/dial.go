@@ -2,15 +2,16 @@ package egress
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -143,10 +144,14 @@ type proxyDialer struct {
 	addr   string
 	useTLS func() *tls.Config
 	auth   string
+	log    *slog.Logger
 }
 
-func newProxyDialer(u *url.URL, roots *atomic.Pointer[tls.Config]) (*proxyDialer, error) {
-	p := &proxyDialer{}
+const maxProxyReason = 300 // bytes
+
+func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config]) (*proxyDialer, error) {
+	u, certificate := settings.Proxy, settings.ProxyCertificate
+	p := &proxyDialer{log: or(settings.Log, slog.New(slog.DiscardHandler))}
 	port := u.Port()
 	switch u.Scheme {
 	case "http":
@@ -160,6 +165,10 @@ func newProxyDialer(u *url.URL, roots *atomic.Pointer[tls.Config]) (*proxyDialer
 		p.useTLS = func() *tls.Config {
 			cfg := roots.Load().Clone()
 			cfg.ServerName, cfg.NextProtos, cfg.Certificates = u.Hostname(), nil, nil
+			if certificate != nil {
+				// A resumed session would keep the previous certificate after a renewal.
+				cfg.GetClientCertificate, cfg.ClientSessionCache = certificate, nil
+			}
 			return cfg
 		}
 	default:
@@ -193,7 +202,7 @@ func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.
 	if p.useTLS != nil {
 		tc := tls.Client(nc, p.useTLS())
 		if err := tc.HandshakeContext(ctx); err != nil {
-			return nil, &phaseError{"proxy TLS", err}
+			return nil, p.failure("proxy TLS", err)
 		}
 		nc = tc
 	}
@@ -202,22 +211,40 @@ func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.
 	if p.auth != "" {
 		head += "Proxy-Authorization: " + p.auth + "\r\n"
 	}
-	if _, err := nc.Write([]byte(head + "\r\n")); err != nil {
-		return nil, &phaseError{"proxy", err}
-	}
+	// TLS 1.3 refuses a client certificate after the handshake. That can fail the
+	// write, but only the read returns the reason.
+	_, writeErr := nc.Write([]byte(head + "\r\n"))
 	lim := &limitReader{r: nc, n: 32 << 10}
 	br := bufio.NewReader(lim)
 	resp, err := http.ReadResponse(br, &http.Request{Method: http.MethodConnect}) //nolint:bodyclose // closing would read on; the body is the tunnel
-	if err != nil {
-		return nil, &phaseError{"proxy", err}
+	if err := cmp.Or(err, writeErr); err != nil {
+		return nil, p.failure("proxy", err)
 	}
 	if resp.StatusCode != http.StatusOK {
+		p.warn("the egress proxy refused a tunnel", cmp.Or(resp.Header.Get("X-Smokescreen-Error"), resp.Header.Get("X-Squid-Error")),
+			"target", to, "status", resp.StatusCode)
 		return nil, &phaseError{fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode), nil}
 	}
 	if br.Buffered() > 0 {
 		return nil, &phaseError{"the proxy sent data before the tunnel was used", nil}
 	}
 	return nc, nil
+}
+
+// failure wraps an error of the connection to the proxy. A TLS error is only logged,
+// because the outcome would attribute it to the receiver.
+func (p *proxyDialer) failure(phase string, err error) error {
+	if !isTLSError(err) {
+		return &phaseError{phase, err}
+	}
+	p.warn("TLS with the egress proxy failed", err.Error())
+	return &phaseError{text: "TLS with the proxy failed"}
+}
+
+// warn logs a reason for the operator. It must stay out of the Result, which tenants
+// see, because it can describe the operator's network and rules.
+func (p *proxyDialer) warn(message, reason string, args ...any) {
+	p.log.Warn(message, append(args, "reason", printable(reason, maxProxyReason))...)
 }
 
 // phaseError is a failure with words of our own; err only classifies it.

@@ -2,14 +2,19 @@ package egress
 
 import (
 	"crypto/tls"
+	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // tunnel is a proxy that answers CONNECT and joins the two ends.
@@ -151,6 +156,71 @@ func TestProxySettingIsChecked(t *testing.T) {
 		if c, err := New(Config{Proxy: u}); err == nil {
 			c.Close()
 			t.Errorf("%s was accepted", bad)
+		}
+	}
+}
+
+func TestProxyReasonGoesOnlyToTheLog(t *testing.T) {
+	for header, logged := range map[string]string{
+		"X-Squid-Error: planted 0":                                   `target=hooks.example.com:443 status=403 reason="planted 0"`,
+		"X-Smokescreen-Error: planted\t\xff":                         "reason=planted??\n",
+		"X-Smokescreen-Error: planted" + strings.Repeat("x", 10_000): "reason=planted" + strings.Repeat("x", maxProxyReason-len("planted")) + "\n",
+	} {
+		var log testkit.Buffer
+		px := tunnel(t, nil, netip.AddrPort{}, "HTTP/1.1 403 No\r\n"+header+"\r\n\r\n")
+		c := through(t, Config{Resolver: resolving("hooks.example.com", pub4), Log: slog.New(slog.NewTextHandler(&log, nil))}, px.url())
+		res := post(t, c, hooks, "{}")
+		want(t, res, surehook.Connect, "the proxy refused the tunnel with 403")
+		if strings.Contains(fmt.Sprintf("%+v", res), "planted") || !strings.Contains(log.String(), logged) {
+			t.Errorf("the result is %+v, and the log has %q", res, &log)
+		}
+	}
+}
+
+func TestOnlyTheProxyGetsItsCurrentCertificate(t *testing.T) {
+	ca := newAuthority(t)
+	presented := make(chan string, 10)
+	asking := func(name string) *tls.Config {
+		conf := ca.serverConfig(t, name)
+		conf.ClientAuth = tls.RequestClientCert
+		conf.VerifyConnection = func(state tls.ConnectionState) error {
+			for _, peer := range state.PeerCertificates {
+				presented <- peer.DNSNames[0] + " to " + name
+			}
+			return nil
+		}
+		return conf
+	}
+	rc := newReceiver(t, asking("hooks.example.com"), answering("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"))
+	px := tunnel(t, asking("localhost"), rc.addr(), established)
+	var current atomic.Pointer[tls.Certificate]
+	c := through(t, Config{RootCAs: ca.pool, Resolver: resolving("hooks.example.com", pub4),
+		ProxyCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return current.Load(), nil }},
+		fmt.Sprint("https://localhost:", px.addr().Port()))
+	for _, name := range []string{"first.example.com", "renewed.example.com"} {
+		current.Store(new(ca.issue(t, time.Now().Add(time.Hour), name)))
+		want(t, post(t, c, hooks, "{}"), "", "")
+		if len(presented) != 1 {
+			t.Fatalf("%d certificates were presented", len(presented))
+		}
+		if got := <-presented; got != name+" to localhost" {
+			t.Errorf("presented %s, want %s", got, name)
+		}
+	}
+}
+
+func TestProxyTLSFailureIsNotBlamedOnTheReceiver(t *testing.T) {
+	ca := newAuthority(t)
+	conf := ca.serverConfig(t, "localhost")
+	conf.ClientAuth = tls.RequireAnyClientCert
+	px := tunnel(t, conf, netip.AddrPort{}, established)
+	for reason, cfg := range map[string]Config{"certificate required": {RootCAs: ca.pool}, "unknown authority": {RootCAs: newAuthority(t).pool}} {
+		var log testkit.Buffer
+		cfg.Resolver, cfg.Log = resolving("hooks.example.com", pub4), slog.New(slog.NewTextHandler(&log, nil))
+		c := through(t, cfg, fmt.Sprint("https://localhost:", px.addr().Port()))
+		want(t, post(t, c, hooks, "{}"), surehook.Connect, "TLS with the proxy failed")
+		if !strings.Contains(log.String(), reason) {
+			t.Errorf("the log has %q, want %q", &log, reason)
 		}
 	}
 }
