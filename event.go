@@ -42,7 +42,7 @@ func (e *Event) Start() time.Time { return e.DueAt(e.CreatedAt) }
 
 // Size returns the bytes of the event's data and headers, which count against memory limits.
 func (e *Event) Size() int {
-	size := len(e.Data)
+	size := len(e.Data) + len(e.TraceState)
 	if len(e.Headers) == 0 {
 		return size
 	}

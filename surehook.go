@@ -61,6 +61,11 @@ type Event struct {
 	// the same name. There may be 32, of 8 KiB together, and none may be a credential, a signature
 	// or reserved. They are erased with Data, and are not part of ContentHash.
 	Headers map[string]string
+
+	// TraceState is the tracestate header that came with Trace. It is kept only by an engine with
+	// Options.CarryTrace, not in the caller's own transaction, and is erased with Data. An invalid
+	// value is dropped, and a long one loses entries until it has at most 512 bytes.
+	TraceState string
 }
 
 // WebhookID is the webhook-id of an event at an endpoint. Ids are a tenant's own,

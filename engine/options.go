@@ -86,7 +86,7 @@ type Options struct {
 	APIVersion   string        // of events' pylota envelopes from now on; "2026-10-01"
 	TextFields   []string      // fields of events' data whose texts are truncated, e.g. "extracted_text" or "message.text"
 	MaxTextBytes int           // the limit of those texts, unless the tenant has TextBytes; 16 KiB; at most 64 KiB
-	CarryTrace   bool
+	CarryTrace   bool          // send events' Trace and TraceState to receivers; set it on the nodes that accept events too
 	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: forever. A tenant may have EventsDays of its own
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 

@@ -83,7 +83,7 @@ func (t *tracer) attempt(try engine.Try) {
 		return
 	}
 	ev, a := try.Event, try.Attempt
-	ctx := propagation.TraceContext{}.Extract(context.Background(), propagation.MapCarrier{"traceparent": ev.Trace})
+	ctx := propagation.TraceContext{}.Extract(context.Background(), propagation.MapCarrier{"traceparent": ev.Trace, "tracestate": ev.TraceState})
 	own := idsOf(ev)
 	if t.first(ev.Key) && try.First {
 		t.publish(ctx, own, ev, a)
@@ -97,8 +97,10 @@ func (t *tracer) attempt(try engine.Try) {
 		trace.WithAttributes(attribute.String("surehook.webhook_id", try.Endpoint.ID), attribute.String("surehook.event_id", ev.ID),
 			attribute.String("surehook.attempt_id", a.ID), attribute.String("surehook.event_type", ev.Type),
 			attribute.Int("surehook.attempt", a.Number), attribute.String("surehook.decision", decisionName(try)),
-			attribute.String("server.address", try.Host), attribute.String("http.request.method", cmp.Or(try.Endpoint.Method, "POST")),
-			attribute.Int("http.response.status_code", a.HTTPStatus)))
+			attribute.String("server.address", try.Host), attribute.String("http.request.method", cmp.Or(try.Endpoint.Method, "POST"))))
+	if a.HTTPStatus != 0 {
+		span.SetAttributes(attribute.Int("http.response.status_code", a.HTTPStatus))
+	}
 	if a.Code != surehook.OK {
 		span.SetAttributes(attribute.String("error.type", string(a.Code)))
 		span.SetStatus(codes.Error, attemptlog.ErrorWithoutTarget(a))

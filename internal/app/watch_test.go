@@ -242,6 +242,19 @@ func TestSpansHangBelowThePublishers(t *testing.T) {
 	}
 }
 
+func TestSpanHasAStatusCodeOnlyAfterAResponse(t *testing.T) {
+	for _, status := range []int{0, 503} {
+		rec := tracetest.NewSpanRecorder()
+		x := try(surehook.Timeout, surehook.Again)
+		x.Attempt.HTTPStatus = status
+		traceTo(rec, "test").attempt(x)
+		attributes := attribute.NewSet(rec.Ended()[0].Attributes()...)
+		if got, found := attributes.Value("http.response.status_code"); found != (status != 0) || got.AsInt64() != int64(status) {
+			t.Errorf("status %d: the attribute is %v, found: %v", status, got.AsInt64(), found)
+		}
+	}
+}
+
 func TestTracerForgetsOldEvents(t *testing.T) {
 	tr := traceTo(sdk.NewSimpleSpanProcessor(tracetest.NewNoopExporter()), "test")
 	for k := range int64(3 * tracedEvents) {

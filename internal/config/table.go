@@ -205,7 +205,7 @@ var options = []Option{
 
 	{Name: "otlp-endpoint", Value: "url", Help: "OpenTelemetry collector for traces (OTLP/HTTP); a URL with a path is used as given; if not set, the OTEL_EXPORTER_OTLP_* variables apply",
 		set: func(c *Config, v string) error { c.OTLPEndpoint = v; _, err := httpURL(v); return err }},
-	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "forward the publisher's traceparent header to receivers",
+	{Name: "carry-traceparent", Default: "false", Flag: true, Help: "forward the publisher's traceparent and tracestate headers to receivers; use the same value on every node",
 		set: func(c *Config, v string) (err error) { c.CarryTraceparent, err = parse.Bool(v); return err }},
 
 	{Name: "notify-command", Value: "command", Help: "program to run when an endpoint is disabled, with a JSON notification on standard input; quotes group arguments, and no shell is used",

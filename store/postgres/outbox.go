@@ -79,7 +79,7 @@ func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error)
 	var occurred int64
 	var hash []byte
 	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, intoTime{&e.DeliverAt},
-		intoHeaders{&e.Headers}, &o.NotFor, &read.poller)
+		intoHeaders{e}, &o.NotFor, &read.poller)
 	if err == nil {
 		e.OccurredAt = at(occurred)
 		e.Subjects, err = row.ParseList(subjects)

@@ -34,10 +34,10 @@ func (i intoMessage) ScanText(v pgtype.Text) (err error) {
 	return err
 }
 
-type intoHeaders struct{ to *map[string]string }
+type intoHeaders struct{ to *surehook.Event }
 
 func (i intoHeaders) ScanText(v pgtype.Text) (err error) {
-	*i.to, err = row.ParseEventHeaders(v.String)
+	i.to.Headers, i.to.TraceState, err = row.ParseEventHeaders(v.String)
 	return err
 }
 
@@ -53,7 +53,7 @@ const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequ
 func eventTargets(e *surehook.Event) []any {
 	return []any{&e.Key, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &e.Sequence, intoList{&e.Subjects}, intoTime{&e.OccurredAt},
 		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased, intoMessage{&e.Message},
-		intoTime{&e.DeliverAt}, intoTime{&e.CanceledAt}, intoHeaders{&e.Headers}}
+		intoTime{&e.DeliverAt}, intoTime{&e.CanceledAt}, intoHeaders{e}}
 }
 
 func scanEvent(r pgx.CollectableRow) (*surehook.Event, error) {

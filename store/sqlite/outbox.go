@@ -17,14 +17,14 @@ const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, oc
 
 func scanOutbox(st *sqlite3.Stmt) (surehook.OutboxEvent, error) {
 	subjects, err := unlist(st.ColumnRawText(6))
-	headers, headersErr := row.ParseEventHeaders(st.ColumnRawText(15))
+	headers, traceState, headersErr := row.ParseEventHeaders(st.ColumnRawText(15))
 	var given [16]byte
 	copy(given[:], st.ColumnRawBlob(13))
 	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
 		Owner: st.ColumnText(5), Subjects: subjects, OccurredAt: at(st.ColumnInt64(7)),
 		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil), Given: given,
-		DeliverAt: at(st.ColumnInt64(14)), Headers: headers,
+		DeliverAt: at(st.ColumnInt64(14)), Headers: headers, TraceState: traceState,
 	}, Refused: st.ColumnInt(12)}, cmp.Or(err, headersErr)
 }
 

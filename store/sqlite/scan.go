@@ -18,14 +18,14 @@ const (
 func scanEvent(st *sqlite3.Stmt, i int) (*surehook.Event, error) {
 	subjects, err := unlist(st.ColumnRawText(i + 7))
 	message, messageErr := row.ParseMessage(st.ColumnText(i + 16))
-	headers, headersErr := row.ParseEventHeaders(st.ColumnRawText(i + 19))
+	headers, traceState, headersErr := row.ParseEventHeaders(st.ColumnRawText(i + 19))
 	return &surehook.Event{
 		Key: st.ColumnInt64(i), Tenant: st.ColumnText(i + 1), ID: st.ColumnText(i + 2), Type: st.ColumnText(i + 3),
 		Identity: st.ColumnText(i + 4), Owner: st.ColumnText(i + 5), Sequence: st.ColumnInt64(i + 6), Subjects: subjects,
 		OccurredAt: at(st.ColumnInt64(i + 8)), CreatedAt: at(st.ColumnInt64(i + 9)), Trace: st.ColumnText(i + 10),
 		About: st.ColumnText(i + 11), Partner: st.ColumnText(i + 12), Alias: st.ColumnText(i + 13), APIVersion: st.ColumnText(i + 14),
 		Erased: st.ColumnBool(i + 15), Message: message, DeliverAt: at(st.ColumnInt64(i + 17)), CanceledAt: at(st.ColumnInt64(i + 18)),
-		Headers: headers,
+		Headers: headers, TraceState: traceState,
 	}, cmp.Or(err, messageErr, headersErr)
 }
 

@@ -22,6 +22,7 @@ type Rules struct {
 	Texts         *accept.Texts // nil if no field is truncated
 	MaxTextBytes  int           // for tenants without a limit of their own
 	APIVersion    string
+	CarryTrace    bool // keep events' tracestate
 	Now, StoreNow func() time.Time
 	NewULID       func(time.Time) string
 }
@@ -37,6 +38,9 @@ type ScheduleGuard struct {
 func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *ScheduleGuard) error {
 	if !ev.DeliverAt.IsZero() {
 		now = r.StoreNow() // by a node's clock that is ahead, the event would be sent at once
+	}
+	if !r.CarryTrace {
+		ev.TraceState = ""
 	}
 	if err := accept.Event(ev, r.Bounds, now, r.NewULID); err != nil {
 		return err

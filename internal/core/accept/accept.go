@@ -55,8 +55,9 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	ev.CanceledAt = time.Time{}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
 	if !traceparent(ev.Trace) {
-		ev.Trace = "" // as the standard for it says
+		ev.Trace, ev.TraceState = "", "" // as the standard for it says
 	}
+	ev.TraceState = tracestate(ev.TraceState)
 	if ev.ID == "" {
 		ev.ID = "evt_" + newULID(now)
 	}
@@ -85,7 +86,7 @@ func Events(events []surehook.Event, now time.Time) ([]*surehook.Event, error) {
 	out := make([]*surehook.Event, len(events))
 	for i := range events {
 		ev := events[i]
-		ev.Message = nil // the outbox does not store it
+		ev.Message, ev.TraceState = nil, "" // the outbox does not store them
 		if err := Event(&ev, Usual, now, newULID); err != nil {
 			return nil, among(err, i, len(events))
 		}

@@ -160,7 +160,7 @@ func attributesOf(header []egress.Field) []egress.Field {
 }
 
 func isAttribute(name string) bool {
-	return strings.HasPrefix(name, "webhook-") || strings.HasPrefix(name, "surehook-") || name == "traceparent"
+	return strings.HasPrefix(name, "webhook-") || strings.HasPrefix(name, "surehook-") || name == "traceparent" || name == "tracestate"
 }
 
 // jsonRequest returns a call in AWS's JSON protocol, which always goes to the root path.

@@ -224,6 +224,20 @@ func TestAnSQSMessageHasAtMostTenAttributes(t *testing.T) {
 	}
 }
 
+func TestAnSQSMessageHasTracestateOnlyIfThereIsRoom(t *testing.T) {
+	for extra, want := range map[int]string{5: "a=1", 6: ""} {
+		m := message("a")
+		m.Header = append(m.Header, egress.Field{Name: "tracestate", Value: "a=1"})
+		for i := range extra {
+			m.Header = append(m.Header, egress.Field{Name: fmt.Sprint("Surehook-", i), Value: "x"})
+		}
+		attributes := decode[sqsMessage](t, request(t, sqs, queueURL, m)).MessageAttributes
+		if attributes["tracestate"].StringValue != want || attributes["content-type"].StringValue == "" {
+			t.Errorf("with %d more headers: %v", extra, attributes)
+		}
+	}
+}
+
 func TestEventBridgeGetsOnlyObjectsWithinItsLimits(t *testing.T) {
 	for body, want := range map[string]surehook.Code{
 		`{"a":1}`: surehook.OK,

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -79,6 +80,9 @@ func sqsAttributes(m *Message) []egress.Field {
 	attributes := attributesOf(m.Header)
 	if contentType := m.header("Content-Type"); contentType != "" {
 		attributes = append(attributes, egress.Field{Name: "content-type", Value: contentType})
+	}
+	if len(attributes) > maxSQSAttributes {
+		attributes = slices.DeleteFunc(attributes, func(f egress.Field) bool { return f.Name == "tracestate" })
 	}
 	return attributes[:min(len(attributes), maxSQSAttributes)]
 }

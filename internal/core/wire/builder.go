@@ -43,6 +43,7 @@ type Request struct {
 	ContentType  string            // replaces the endpoint's, if it is set
 	Computed     []egress.Field    // by a request transform
 	Trace        string            // the traceparent to pass on
+	TraceState   string            // the tracestate to pass on, unless the endpoint sets its own
 	EventHeaders map[string]string // see Forwarded
 }
 
@@ -120,6 +121,9 @@ func (b *Builder) Build(r *Request, keys *Keys) ([]egress.Field, Signatures) {
 	}
 	if r.Trace != "" {
 		fields = append(fields, egress.Field{Name: "traceparent", Value: r.Trace})
+	}
+	if r.TraceState != "" && !slices.ContainsFunc(fields, func(f egress.Field) bool { return strings.EqualFold(f.Name, "tracestate") }) {
+		fields = append(fields, egress.Field{Name: "tracestate", Value: r.TraceState})
 	}
 	return append(fields, Forwarded(b.endpoint, b.profile, r.EventHeaders, r.Computed)...), v.signed
 }

@@ -40,7 +40,8 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.P
 			return nil, err
 		}
 	}
-	ev := surehook.Event{Trace: traceparent(r.Header)}
+	var ev surehook.Event
+	ev.Trace, ev.TraceState = eventjson.TraceContext(r.Header)
 	if err := decodeEvent(r, as, body, "", &ev); err != nil {
 		return nil, err
 	}
@@ -92,10 +93,10 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 		return nil, err
 	}
 	in := service.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
-	trace := traceparent(r.Header)
+	trace, traceState := eventjson.TraceContext(r.Header)
 	for i := range raw {
 		ev := &in.Events[i]
-		ev.Trace = trace
+		ev.Trace, ev.TraceState = trace, traceState
 		if err := decodeEvent(r, as, raw[i], fmt.Sprintf("events[%d].", i), ev); err != nil {
 			if in.Malformed == nil {
 				in.Malformed = map[int]error{}
@@ -183,12 +184,4 @@ func checkMedia(r *http.Request) error {
 		return nil
 	}
 	return httperror.New(httperror.CodeMedia, "unsupported content type; send Content-Type: application/json with a UTF-8 body", nil)
-}
-
-// traceparent gives the publisher's trace context, if the request has one valid header.
-func traceparent(h http.Header) string {
-	if v := h["Traceparent"]; len(v) == 1 {
-		return eventjson.Traceparent(v[0])
-	}
-	return ""
 }

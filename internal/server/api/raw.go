@@ -42,7 +42,8 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 	operation := o.operation()
 	if o.publishes() {
 		operation.Parameters = []*huma.Param{header("Idempotency-Key", "Makes the request safe to retry. Events without an id get one derived from this key."),
-			header("traceparent", "A W3C Trace Context header to store with the events.")}
+			header("traceparent", "A W3C Trace Context header to store with the events."),
+			header("tracestate", "Sent to receivers with traceparent, if the server runs with --carry-traceparent. At most 512 bytes are kept.")}
 	}
 	operation.RequestBody = &huma.RequestBody{Required: true, Content: given,
 		Extensions: map[string]any{"content": jsonFirst(given)}} // replaces Content when it is encoded

@@ -338,6 +338,7 @@ func (c *cloud) finish() {
 	}
 	if trace, ok := c.out.Extensions["traceparent"].(string); ok && c.ev.Trace == "" {
 		c.ev.Trace = trace
+		c.ev.TraceState, _ = c.out.Extensions["tracestate"].(string)
 	}
 	c.applyAliases()
 	c.ev.Data = c.out.Form()

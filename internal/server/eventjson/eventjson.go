@@ -134,6 +134,14 @@ func Text(body []byte) ([]byte, error) {
 	return bytes.TrimPrefix(body, []byte(usertext.BOM)), nil
 }
 
+// TraceContext returns a request's traceparent and tracestate, if it has one valid traceparent.
+func TraceContext(h http.Header) (parent, state string) {
+	if v := h["Traceparent"]; len(v) == 1 && Traceparent(v[0]) != "" {
+		return v[0], strings.Join(h["Tracestate"], ",")
+	}
+	return "", ""
+}
+
 // Traceparent returns a trace context if it is a valid one of version 00, and otherwise
 // nothing, as the standard requires.
 func Traceparent(t string) string {

@@ -43,7 +43,7 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.Sour
 }
 
 func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessage, error) {
-	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"])}
+	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"]), TraceState: m.Headers["tracestate"]}
 	if transform == nil {
 		out, err := decodeSingle(m.Headers, m.Body, base)
 		if err != nil && isSNSEnvelope(m.Body) {

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -118,6 +119,7 @@ func (s *server) createMessage(r *request) (any, error) {
 		return nil, err
 	}
 	in := usecase.CreateMessageRequest{App: r.PathValue("app"), IdempotencyKey: r.idempotencyKey()}
+	in.Trace, in.TraceState = eventjson.TraceContext(r.Header)
 	in.Malformed = r.decodeMessage(&in.Body)
 	ev, err := s.uses.CreateMessage(r.Context(), r.caller, in)
 	if err != nil {

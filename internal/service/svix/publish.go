@@ -85,6 +85,8 @@ func usableTag(tag string) bool {
 type CreateMessageRequest struct {
 	App            string
 	IdempotencyKey string
+	Trace          string // the publisher's traceparent
+	TraceState     string
 	Body           MessageInput
 	Malformed      error // why Body could not be decoded
 }
@@ -178,6 +180,7 @@ func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *Cre
 		in.Payload = in.Data
 	}
 	ev := s.blankMessage(in.EventType, in.Payload)
+	ev.Trace, ev.TraceState = req.Trace, req.TraceState
 	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev, s.storeNow())); err != nil {
 		return nil, err
 	}

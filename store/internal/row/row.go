@@ -5,6 +5,7 @@ package row
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -66,8 +67,17 @@ func ParseHeaders[T string | []byte](raw T) (map[string]string, error) {
 	return v, nil
 }
 
-// EventHeaders returns the stored form of an event's headers, which is empty for most events.
+// tracestate is the name under which Event.TraceState is stored among the event's headers.
+// No event may have a header of that name, and a version without the field sends it as one.
+const tracestate = "tracestate"
+
+// EventHeaders returns the stored form of an event's Headers and TraceState, which is empty for most events.
 func EventHeaders(e *surehook.Event) string {
+	if e.TraceState != "" {
+		headers := map[string]string{tracestate: e.TraceState}
+		maps.Copy(headers, e.Headers)
+		return Headers(headers)
+	}
 	if len(e.Headers) == 0 {
 		return ""
 	}
@@ -75,11 +85,17 @@ func EventHeaders(e *surehook.Event) string {
 }
 
 // ParseEventHeaders reverses EventHeaders.
-func ParseEventHeaders[T string | []byte](raw T) (headers map[string]string, err error) {
-	if len(raw) > 0 {
-		headers, err = ParseHeaders(raw)
+func ParseEventHeaders[T string | []byte](raw T) (headers map[string]string, traceState string, err error) {
+	if len(raw) == 0 {
+		return nil, "", nil
 	}
-	return headers, err
+	headers, err = ParseHeaders(raw)
+	traceState = headers[tracestate]
+	delete(headers, tracestate)
+	if len(headers) == 0 {
+		headers = nil
+	}
+	return headers, traceState, err
 }
 
 // limits is how surehook.Limits are stored: durations in milliseconds.

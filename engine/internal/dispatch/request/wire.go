@@ -27,7 +27,7 @@ func (r *Route) fields(ev *surehook.Event, a *surehook.Attempt, body []byte, tra
 		req.ContentType = ev.Message.ContentType
 	}
 	if trace {
-		req.Trace = ev.Trace
+		req.Trace, req.TraceState = ev.Trace, ev.TraceState
 	}
 	return r.builder.Build(&req, r.keys)
 }
