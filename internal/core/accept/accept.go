@@ -55,7 +55,8 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	ev.CanceledAt = time.Time{}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
 	if !traceparent(ev.Trace) {
-		ev.Trace, ev.TraceState = "", "" // as the standard for it says
+		ev.Trace = "" // as the standard for it says
+		ev.TraceState = ""
 	}
 	ev.TraceState = tracestate(ev.TraceState)
 	if ev.ID == "" {
@@ -86,7 +87,9 @@ func Events(events []surehook.Event, now time.Time) ([]*surehook.Event, error) {
 	out := make([]*surehook.Event, len(events))
 	for i := range events {
 		ev := events[i]
-		ev.Message, ev.TraceState = nil, "" // the outbox does not store them
+		// The outbox stores neither of these.
+		ev.Message = nil
+		ev.TraceState = ""
 		if err := Event(&ev, Usual, now, newULID); err != nil {
 			return nil, among(err, i, len(events))
 		}

@@ -17,6 +17,11 @@ const (
 
 var tracestateEntry = regexp.MustCompile(`^[a-z0-9][a-z0-9_*/@-]*=[ -<>-~]+$`)
 
+func validTracestateEntry(entry string) bool {
+	key, value, _ := strings.Cut(entry, "=")
+	return len(key) <= maxTracestateKey && len(value) <= maxTracestateValue && tracestateEntry.MatchString(entry)
+}
+
 // tracestate returns the part of a tracestate header to pass on, or "" if it is invalid.
 func tracestate(header string) string {
 	if header == "" {
@@ -27,8 +32,7 @@ func tracestate(header string) string {
 		if entry = strings.Trim(entry, " \t"); entry == "" {
 			continue
 		}
-		key, value, _ := strings.Cut(entry, "=")
-		if len(entries) == maxTracestateEntries || len(key) > maxTracestateKey || len(value) > maxTracestateValue || !tracestateEntry.MatchString(entry) {
+		if len(entries) == maxTracestateEntries || !validTracestateEntry(entry) {
 			return ""
 		}
 		entries = append(entries, entry)

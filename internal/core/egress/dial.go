@@ -150,7 +150,8 @@ type proxyDialer struct {
 const maxProxyReason = 300 // bytes
 
 func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config]) (*proxyDialer, error) {
-	u, certificate := settings.Proxy, settings.ProxyCertificate
+	u := settings.Proxy
+	certificate := settings.ProxyCertificate
 	p := &proxyDialer{log: or(settings.Log, slog.New(slog.DiscardHandler))}
 	port := u.Port()
 	switch u.Scheme {
@@ -166,8 +167,8 @@ func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config]) (*proxy
 			cfg := roots.Load().Clone()
 			cfg.ServerName, cfg.NextProtos, cfg.Certificates = u.Hostname(), nil, nil
 			if certificate != nil {
-				// A resumed session would keep the previous certificate after a renewal.
-				cfg.GetClientCertificate, cfg.ClientSessionCache = certificate, nil
+				cfg.GetClientCertificate = certificate
+				cfg.ClientSessionCache = nil // a resumed session would keep the previous certificate after a renewal
 			}
 			return cfg
 		}

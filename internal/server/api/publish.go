@@ -96,7 +96,8 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 	trace, traceState := eventjson.TraceContext(r.Header)
 	for i := range raw {
 		ev := &in.Events[i]
-		ev.Trace, ev.TraceState = trace, traceState
+		ev.Trace = trace
+		ev.TraceState = traceState
 		if err := decodeEvent(r, as, raw[i], fmt.Sprintf("events[%d].", i), ev); err != nil {
 			if in.Malformed == nil {
 				in.Malformed = map[int]error{}

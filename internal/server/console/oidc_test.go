@@ -196,7 +196,7 @@ func (p *idp) wrong() map[string]turnedDown {
 		"a failing provider":   {answer(500, func(t string) string { return `{"error":"oops","error_description":"` + t + `"}` }), 502, cant},
 		"an unverified e-mail": {say("email_verified", false, "groups", nil), 403, "has not verified"},
 		"one that says so not": {say("email_verified", nil, "groups", nil), 403, "no email_verified claim"},
-		"nobody we know":       {say("email", "eve@example.com", "groups", []string{"op", "OPS", "ops2"}), 403, "eve@example.com " + nobody},
+		"nobody we know":       {say("email", "eve@example.com", "groups", []string{"op", "OPS", "ops2"}), 403, "eve@example.com. This account " + nobody},
 		"a group within one":   {say("email", "eve@example.com", "groups", map[string]any{"ops": "ops"}), 403, nobody},
 		"a refusal":            {script{refuse: url.Values{"error": {"access_denied"}, "error_description": {"<b>no\x1b[31m"}}}, 403, "access_denied &lt;b&gt;no␛"},
 		"no state":             {script{back: func(q url.Values) { q.Del("state") }}, 400, elsewhere},

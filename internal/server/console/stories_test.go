@@ -205,7 +205,7 @@ func TestBrowserLoginProvider(t *testing.T) {
 		b.see("Sign in with localhost")
 		p.play(script{claims: map[string]any{"groups": nil}})
 		b.do(chromedp.Click(`main a.button`))
-		b.see("The account ann@example.com does not have access")
+		b.see("You signed in as ann@example.com. This account does not have access")
 		b.picture("login-refused")
 		b.quiet()
 	})

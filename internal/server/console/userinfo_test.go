@@ -26,7 +26,7 @@ func TestOIDCReadsMissingClaimsFromUserInfo(t *testing.T) {
 		"another user":            {noFlag, claims{"sub": "u-2", "groups": []string{"ops"}}, 502, ""},
 		"flag of another address": {noFlag, claims{"sub": "u-1", "email": "ann@example.org", "email_verified": true}, 403, "email_verified"},
 		"flag without an address": {claims{"groups": nil, "email": nil}, claims{"sub": "u-1", "email": ann}, 403, "email_verified"},
-		"token says unverified":   {claims{"groups": nil, "email_verified": false, "xms_edov": true}, claims{"sub": "u-1", "email": ann, "email_verified": true}, 403, "verified the email"},
+		"token says unverified":   {claims{"groups": nil, "email_verified": false, "xms_edov": true}, claims{"sub": "u-1", "email": ann, "email_verified": true}, 403, "verified your email"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newIDP(t)

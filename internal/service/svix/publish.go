@@ -180,7 +180,8 @@ func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *Cre
 		in.Payload = in.Data
 	}
 	ev := s.blankMessage(in.EventType, in.Payload)
-	ev.Trace, ev.TraceState = req.Trace, req.TraceState
+	ev.Trace = req.Trace
+	ev.TraceState = req.TraceState
 	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev, s.storeNow())); err != nil {
 		return nil, err
 	}

@@ -27,7 +27,8 @@ func (r *Route) fields(ev *surehook.Event, a *surehook.Attempt, body []byte, tra
 		req.ContentType = ev.Message.ContentType
 	}
 	if trace {
-		req.Trace, req.TraceState = ev.Trace, ev.TraceState
+		req.Trace = ev.Trace
+		req.TraceState = ev.TraceState
 	}
 	return r.builder.Build(&req, r.keys)
 }

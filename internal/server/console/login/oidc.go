@@ -8,12 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"net"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -145,50 +141,12 @@ func (s *signIn) leave(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, s.oidc.config(found).AuthCodeURL(derive(seed, "state"), oidc.Nonce(derive(seed, "nonce")), oauth2.S256ChallengeOption(derive(seed, "verifier"))), http.StatusSeeOther)
 }
 
-// discoveryDenial tells a wrong issuer, which waiting does not fix, from a provider that is down.
-func discoveryDenial(err error) *denial {
-	if wrongIssuer(err) {
-		return &denial{http.StatusBadGateway, "No identity provider matches the configured issuer. Ask your administrator to check --oidc-issuer and the server log, or sign in with an API key.",
-			fmt.Errorf("no provider matches --oidc-issuer: %w", err)}
-	}
-	return &denial{http.StatusBadGateway, "The identity provider is unreachable. Try again shortly, or sign in with an API key. See the server log for details.",
-		fmt.Errorf("the provider is unreachable: %w", err)}
-}
-
-// wrongIssuer reports whether discovery found an unknown host, or a response that is neither
-// a temporary failure nor this issuer's document.
-func wrongIssuer(err error) bool {
-	if dns, ok := errors.AsType[*net.DNSError](err); ok {
-		return dns.IsNotFound
-	}
-	if _, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return true
-	}
-	// The library has no error types for a status or an invalid document.
-	text := err.Error()
-	code, _, _ := strings.Cut(text, " ")
-	if status, err := strconv.Atoi(strings.TrimSuffix(code, ":")); err == nil {
-		return status < 500 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests
-	}
-	return strings.HasPrefix(text, "oidc: failed to decode")
-}
-
-// denial is a refused sign-in: the page's text, and the cause for the log. The text may name
-// the user. The cause holds no token, no code and no claim about the user.
-type denial struct {
-	status int
-	say    string
-	cause  error
-}
-
-func (r *denial) Error() string { return r.say }
-
 func (s *signIn) turnDown(w http.ResponseWriter, r *http.Request, next string, why *denial) {
 	if why.cause != nil {
 		text := why.cause.Error()
-		s.Log.Warn("OIDC sign-in failed", "error", strings.ToValidUTF8(text[:min(len(text), maxLoggedCause)], ""))
+		s.Log.Warn("OIDC sign-in failed", "why", why.say, "error", strings.ToValidUTF8(text[:min(len(text), maxLoggedCause)], ""))
 	}
-	s.Render(w, r, why.status, "login.html", s.page(next, why.say))
+	s.Render(w, r, why.status, "login.html", s.page(next, why.Error()))
 }
 
 // comeBack takes who comes from the provider. The page that it answers with goes on by
@@ -198,7 +156,7 @@ func (s *signIn) comeBack(w http.ResponseWriter, r *http.Request) {
 	address := s.address(r)
 	if wait := s.limiter.wait(address); wait > 0 {
 		w.Header().Set("Retry-After", format.Seconds(wait))
-		s.turnDown(w, r, "", &denial{http.StatusTooManyRequests, "Too many failed sign-in attempts. Wait " + format.Seconds(wait) + " s, then try again.", nil})
+		s.turnDown(w, r, "", &denial{status: http.StatusTooManyRequests, say: "Too many failed sign-in attempts. Wait " + format.Seconds(wait) + " s, then try again."})
 		return
 	}
 	var seed, next string
@@ -238,16 +196,16 @@ func (s *signIn) comeBack(w http.ResponseWriter, r *http.Request) {
 func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule, who string, err error) {
 	q := r.URL.Query()
 	if seed == "" || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(derive(seed, "state"))) != 1 {
-		return nil, "", &denial{http.StatusBadRequest, "This sign-in request has expired, was already used or was started in another browser. Sign in again.", nil}
+		return nil, "", &denial{status: http.StatusBadRequest, say: "This sign-in request has expired, was already used or was started in another browser. Sign in again."}
 	}
 	if code := q.Get("error"); code != "" {
 		reason := format.Inert(clip(code + " " + q.Get("error_description")))
-		return nil, "", &denial{http.StatusForbidden, "The identity provider denied the request: " + reason + ". Sign in again, or contact your administrator.",
-			errors.New("the provider denied the request: " + reason)}
+		return nil, "", &denial{status: http.StatusForbidden, say: "The identity provider denied the request: " + reason + ". Sign in again, or contact your administrator.",
+			cause: errors.New("the provider denied the request: " + reason)}
 	}
 	claims, err := s.oidc.claims(r.Context(), q.Get("code"), seed)
 	if err != nil {
-		return nil, "", &denial{http.StatusBadGateway, "The identity provider’s response could not be verified. Sign in again, or ask your administrator to check the server log.", err}
+		return nil, "", &denial{status: http.StatusBadGateway, say: "The identity provider’s response could not be verified. Sign in again, or ask your administrator to check the server log.", cause: err}
 	}
 	who = subject(claims)
 	rule, err = service.MatchLoginRule(s.oidc.Rules, claims)
@@ -255,25 +213,6 @@ func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule,
 		return nil, "", unmatchedDenial(claims, who, err)
 	}
 	return rule, who, nil
-}
-
-// unmatchedDenial explains why no rule admits a user. err is from MatchLoginRule, and may be nil.
-func unmatchedDenial(claims map[string]any, who string, err error) *denial {
-	var say string
-	switch withheld, isWithheld := errors.AsType[*service.WithheldClaimError](err); {
-	case isWithheld:
-		say = "The identity provider left out your " + withheld.Claim + " claim, as Entra ID does for a user in more than 200 groups. " +
-			"Ask its administrator to send only the groups assigned to this application."
-	case err != nil && service.EmailVerification(claims) == nil:
-		say = "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim."
-	case err != nil:
-		say = "The identity provider has not verified the email address of " + format.Inert(who) + ". Verify it with the provider, then sign in again."
-	default:
-		say = "The account " + format.Inert(who) + " does not have access. Ask your administrator to add it to --oidc-rules, or use another account."
-		err = errors.New("no rule matches")
-	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(claims)), func(name string) bool { return claims[name] == nil })
-	return &denial{http.StatusForbidden, say, fmt.Errorf("%w; claims received: %s", err, format.Inert(strings.Join(names, ", ")))}
 }
 
 // claims exchanges a code for an ID token, and gives what it says once it is proven to
