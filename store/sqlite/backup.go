@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/durable"
 )
 
 const backupStep = 100 // pages; a few milliseconds
@@ -138,30 +138,10 @@ func escapeURI(path string) string {
 // publish makes the finished copy durable under its name, without replacing a
 // file that came meanwhile.
 func publish(partial, path string) error {
-	if err := syncFile(partial); err != nil {
-		return unavailable("cannot write the backup", err)
-	}
-	if err := os.Link(partial, path); errors.Is(err, fs.ErrExist) {
+	if err := durable.RenameNew(partial, path); errors.Is(err, fs.ErrExist) {
 		return errTargetExists(err)
 	} else if err != nil {
-		// A file system without links: the target was seen not to be there.
-		if err := os.Rename(partial, path); err != nil {
-			return unavailable("cannot rename the finished backup", err)
-		}
-	}
-	if err := removeIfThere(partial); err != nil {
-		return unavailable("cannot rename the finished backup", err)
-	}
-	if err := syncFile(filepath.Dir(path)); err != nil {
 		return unavailable("cannot write the backup", err)
 	}
 	return nil
-}
-
-func syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/durable"
 )
 
 // A backup rebuilds the database if at least this much of it is free. Otherwise it
@@ -90,7 +91,7 @@ func CompactFile(ctx context.Context, path string) (err error) {
 		return surehook.Errorf(surehook.Conflict, "another program is reading %s; try again when it has finished", filepath.Base(path))
 	}
 	inheritOwner(partial)
-	if err := errors.Join(os.Rename(partial, path), syncFile(filepath.Dir(path))); err != nil {
+	if err := durable.Rename(partial, path); err != nil {
 		return unavailable("cannot replace the store's file", err)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/durable"
 )
 
 // RestoreFile puts a backup in place of a store that no process has open. The
@@ -63,7 +64,7 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 			return "", err
 		}
 	}
-	if err := errors.Join(os.Rename(partial, to), syncFile(filepath.Dir(to))); err != nil {
+	if err := durable.Rename(partial, to); err != nil {
 		return kept, unavailable("cannot rename the restored file", err)
 	}
 	return kept, nil
@@ -138,8 +139,7 @@ func copyBytes(ctx context.Context, from, to string, progress func(done, total i
 	return nil
 }
 
-// checkCopy tells whether the file is a sound store that this version can open,
-// and makes it durable.
+// checkCopy tells whether the file is a sound store that this version can open.
 func checkCopy(ctx context.Context, path string) error {
 	refuse := func(err error) error {
 		return surehook.Errorf(surehook.InvalidRequest, "the backup is unusable").WithCause(err)
@@ -164,7 +164,7 @@ func checkCopy(ctx context.Context, path string) error {
 	if n := fileSize(path + "-wal"); n > 0 {
 		return unavailable("cannot finish the restore", fmt.Errorf("%d bytes remain in the write-ahead log", n))
 	}
-	if err := errors.Join(removeIfThere(path+"-wal"), removeIfThere(path+"-shm"), syncFile(path)); err != nil {
+	if err := errors.Join(removeIfThere(path+"-wal"), removeIfThere(path+"-shm")); err != nil {
 		return unavailable("cannot write the restored file", err)
 	}
 	return nil
@@ -197,10 +197,10 @@ func setAside(path string) (string, error) {
 		}
 	}
 	dir := filepath.Dir(path)
-	if err := errors.Join(append(errs, syncFile(dir))...); err != nil {
+	if err := errors.Join(append(errs, durable.SyncDir(dir))...); err != nil {
 		return "", unavailable("cannot rename the existing store", err)
 	}
-	if err := errors.Join(removeStore(path), syncFile(dir)); err != nil {
+	if err := errors.Join(removeStore(path), durable.SyncDir(dir)); err != nil {
 		return "", unavailable("cannot rename the existing store", err)
 	}
 	return kept, nil

@@ -10,9 +10,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
+	"github.com/surehook/surehook/internal/core/durable"
 	textparse "github.com/surehook/surehook/internal/core/parse"
 	"github.com/surehook/surehook/internal/core/usertext"
 )
@@ -129,7 +129,7 @@ func CreateKey(path string, rand io.Reader) ([]byte, error) {
 	var text bytes.Buffer
 	fmt.Fprintf(&text, "# Surehook's master key. Signing secrets cannot be read without it. Keep a copy separate from the data.\n%s\n",
 		base64.StdEncoding.EncodeToString(key))
-	if err := writeNew(path, text.Bytes()); err != nil {
+	if err := durable.Create(path, text.Bytes()); err != nil {
 		return nil, fmt.Errorf("new master key file: %w", err)
 	}
 	return key, nil
@@ -151,37 +151,4 @@ func LoadOrCreate(path string, rand io.Reader) (keys [][]byte, created bool, err
 		return nil, false, err
 	}
 	return [][]byte{key}, true, nil
-}
-
-// writeNew writes beside the target and links the finished file to its name,
-// because a rename would replace a file that appeared meanwhile.
-func writeNew(path string, text []byte) (err error) {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // O_EXCL, 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }()
-	_, err = f.Write(text)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	if err := publish(os.Link, f.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-// publish gives the finished file its name. Where the file system has no links
-// (some network and container mounts) it looks first and renames then.
-func publish(link func(from, to string) error, from, to string) error {
-	err := link(from, to)
-	if err == nil || errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
-		return errors.Join(fs.ErrExist, err)
-	}
-	return os.Rename(from, to)
 }

@@ -137,27 +137,6 @@ func TestCreateKeyFailsWhole(t *testing.T) {
 	}
 }
 
-func TestPublishWhereThereAreNoLinks(t *testing.T) {
-	dir := t.TempDir()
-	from, to := filepath.Join(dir, "from"), filepath.Join(dir, "to")
-	unsupported := func(string, string) error { return errors.ErrUnsupported }
-	if err := os.WriteFile(from, []byte("1"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := publish(unsupported, from, to); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(from, []byte("2"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := publish(unsupported, from, to); !errors.Is(err, fs.ErrExist) {
-		t.Fatal(err)
-	}
-	if b, err := os.ReadFile(to); err != nil || string(b) != "1" {
-		t.Fatalf("%q, %v", b, err)
-	}
-}
-
 func TestTwoProcessesThatStartAtOnceShareAKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "master.key")
 	keys := make([][]byte, 8)
