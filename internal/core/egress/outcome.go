@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/socket"
 )
 
 var (
@@ -96,15 +97,15 @@ func reasonOf(err error) string {
 	case errors.Is(err, errClosed), errors.Is(err, errBusy), errors.Is(err, errInterim),
 		errors.Is(err, errHeadTooBig), errors.Is(err, errProtocol), errors.Is(err, errStatus):
 		return err.Error()
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case socket.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
-	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case socket.Is(err, syscall.ECONNRESET), socket.Is(err, syscall.EPIPE):
 		return "the receiver reset the connection"
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case socket.Is(err, syscall.EHOSTUNREACH), socket.Is(err, syscall.ENETUNREACH):
 		return "the address is unreachable"
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
+	case socket.Is(err, syscall.EADDRNOTAVAIL):
 		return "no local port or address is free"
-	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+	case socket.Is(err, syscall.EMFILE), socket.Is(err, syscall.ENFILE):
 		return "the sender has too many open files"
 	case errors.As(err, &dns):
 		return "cannot resolve the host name"
@@ -171,7 +172,7 @@ func tlsReason(err error) string {
 		return "the receiver does not use TLS on this port"
 	case errors.As(err, &op) && op.Op == "remote error":
 		return "the receiver refused: " + strings.TrimPrefix(op.Err.Error(), "tls: ")
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF), socket.Is(err, syscall.ECONNRESET):
 		return "the receiver aborted the TLS handshake"
 	}
 	return "the TLS handshake failed"

@@ -6,6 +6,8 @@ import (
 	"io"
 	"syscall"
 	"time"
+
+	"github.com/surehook/surehook/internal/core/socket"
 )
 
 // idleCloseWindow is how soon after the request a connection must end to count as
@@ -53,7 +55,7 @@ func (a *attempt) closedSilently(err error) bool {
 		return false
 	}
 	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE} {
-		if errors.Is(err, closed) {
+		if socket.Is(err, closed) {
 			return true
 		}
 	}
