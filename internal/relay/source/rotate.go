@@ -84,7 +84,10 @@ func (t *tail) adopt(path string, left time.Time) (bool, error) {
 		return false, err
 	}
 	offset := int64(0)
-	if k := t.knows(h, info); k != nil {
+	// Without file numbers, as on Windows, a new log that repeats a finished file would be
+	// mistaken for that file. Reading lines twice is better than skipping them.
+	unidentified := left.IsZero() && identOf(info) == ident{}
+	if k := t.knows(h, info); k != nil && !unidentified {
 		if offset = k.Mark.Offset; !left.IsZero() {
 			_ = h.Close()
 			return false, nil

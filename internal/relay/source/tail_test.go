@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -458,7 +459,7 @@ func TestSiblings(t *testing.T) {
 	}
 	var got []string
 	for _, s := range all {
-		got = append(got, strings.TrimPrefix(s.path, dir+"/"))
+		got = append(got, filepath.Base(s.path))
 	}
 	want := slices.Clone(names[1:6])
 	slices.Reverse(want)
