@@ -190,14 +190,52 @@ func TestMetricsExist(t *testing.T) {
 			}
 		}
 	}
+	eachQuery(t, check)
+}
+
+// eachQuery visits the query of every alert and panel.
+func eachQuery(t *testing.T, visit func(where, expr string)) {
 	for _, r := range rules(t) {
-		check(r.Alert, r.Expr)
+		visit(r.Alert, r.Expr)
 	}
 	for _, p := range board(t).Panels {
 		for _, target := range p.Targets {
-			check(p.Title, target.Expr)
+			visit(p.Title, target.Expr)
 		}
 	}
+}
+
+// Prometheus 2 stores the labels le and quantile as they are exposed, such as "30".
+// Prometheus 3 stores whole numbers as "30.0".
+func TestQueriesSelectTheSameBucketsOnPrometheus2And3(t *testing.T) {
+	body := exposition(t)
+	matcher := regexp.MustCompile(`\b(le|quantile)\s*(=~|!~|!=|=)\s*"([^"]*)"`)
+	eachQuery(t, func(where, expr string) {
+		for _, series := range selector.FindAllStringSubmatch(expr, -1) {
+			for _, m := range matcher.FindAllStringSubmatch(series[2], -1) {
+				name, operator, pattern := m[1], m[2], m[3]
+				if !strings.HasSuffix(operator, "~") {
+					pattern = regexp.QuoteMeta(pattern)
+				}
+				matches := regexp.MustCompile("^(?:" + pattern + ")$").MatchString
+				exposed := regexp.MustCompile(`(?m)^` + series[1] + `\{.*\b` + name + `="([^"]*)"`)
+				found := false
+				for _, sample := range exposed.FindAllStringSubmatch(body, -1) {
+					v2, v3 := sample[1], sample[1]
+					if !strings.ContainsAny(v2, ".eI") {
+						v3 += ".0"
+					}
+					if matches(v2) != matches(v3) {
+						t.Fatalf("%s: %s matches only one of %q and %q", where, m[0], v2, v3)
+					}
+					found = found || matches(v2)
+				}
+				if !found {
+					t.Errorf("%s: %s matches no series of %s", where, m[0], series[1])
+				}
+			}
+		}
+	})
 }
 
 // The page of metrics has each one, with its labels; and none that isn't there.
