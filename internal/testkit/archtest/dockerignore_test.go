@@ -13,9 +13,11 @@ func TestImageBuildHasEveryEmbeddedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The earlier rules only let the builder enter directories.
+	_, exceptions, _ := strings.Cut(string(rules), "\n**/*.*\n")
 	allowed := func(file string) bool {
 		for ; file != "."; file = path.Dir(file) {
-			for rule := range strings.SplitSeq(string(rules), "\n") {
+			for rule := range strings.SplitSeq(exceptions, "\n") {
 				if match, _ := path.Match(rule, "!"+file); match && rule[0] == '!' {
 					return true
 				}
