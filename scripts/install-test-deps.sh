@@ -3,7 +3,7 @@
 #
 # System packages come from apt-get, as root or through sudo. Without apt-get,
 # PostgreSQL comes from Homebrew. The script names what it cannot install and
-# exits with status 1. promtool, Traefik, gh, Helm and Docker Compose go to
+# exits with status 1. promtool and the programs from conda-forge go to
 # bin/tools in the checkout.
 set -eu
 
@@ -114,8 +114,14 @@ find_missing() {
 	else
 		have systemd-analyze || apt="$apt systemd"
 		have zip || apt="$apt zip"
+		have openssl || apt="$apt openssl"
+		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
+		have buildah || apt="$apt buildah"
 		have helm || conda="$conda kubernetes-helm"
 		have docker-compose || docker compose version >/dev/null 2>&1 || conda="$conda docker-compose"
+		have kube-apiserver || conda="$conda kubernetes-server"
+		have etcd || conda="$conda etcd"
+		have "$tools/conda/postgresql/bin/postgres" || conda="$conda postgresql=18"
 	fi
 }
 
@@ -208,10 +214,15 @@ install_from_conda() {
 	have micromamba || fail "micromamba is not available"
 	make_tools_dir
 	for package in $conda; do
-		rm -rf "$tools/conda/$package" # left by an interrupted run
-		micromamba create -q -y -p "$tools/conda/$package" --override-channels -c conda-forge "$package" ||
+		name=${package%=*}
+		rm -rf "$tools/conda/$name" # left by an interrupted run
+		micromamba create -q -y -p "$tools/conda/$name" --override-channels -c conda-forge "$package" ||
 			fail "micromamba failed"
-		ln -sf "conda/$package/bin/${package#kubernetes-}" "$tools/"
+		case $name in
+		postgresql) ;; # not on the PATH, so that the other tests use the system's version
+		kubernetes-server) ln -sf "conda/$name/bin/kube-apiserver" "$tools/" ;;
+		*) ln -sf "conda/$name/bin/${name#kubernetes-}" "$tools/" ;;
+		esac
 	done
 }
 

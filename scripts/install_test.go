@@ -131,7 +131,7 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		{programs{"cc": ""}, "test-all", "still missing", "gcc libc6-dev"},
 		{nil, "--check test-all", "programs are missing", "nodejs"},
 		{programs{"traefik": "", "gh": ""}, "test-all", "micromamba is not available", "traefik gh"},
-		{nil, "test-install", "micromamba is not available", "kubernetes-helm docker-compose"},
+		{programs{"buildah": ":"}, "test-install", "micromamba is not available", "kubernetes-helm docker-compose kubernetes-server etcd postgresql=18"},
 	} {
 		out, err := install(t, c.changes, strings.Fields(c.arg)...)
 		if err == nil || !strings.Contains(out, c.reason) || !strings.Contains(out, "packages: "+c.missing+"\n") {

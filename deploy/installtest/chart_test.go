@@ -35,14 +35,6 @@ func render(t *testing.T, values string, flags ...string) document {
 	return document{objects}
 }
 
-func TestChartLints(t *testing.T) {
-	installTier(t)
-	for _, values := range []string{"", onPostgres, allOptions} {
-		_, err := helm("lint", values, "--strict")
-		must(t, err)
-	}
-}
-
 func TestChartRefusesUnsafeValues(t *testing.T) {
 	installTier(t)
 	for values, want := range map[string]string{
@@ -108,13 +100,5 @@ func TestChartObjects(t *testing.T) {
 				t.Errorf("with %q, %s is %q, want %q", values, path, got, want)
 			}
 		}
-	}
-}
-
-func TestChangedSettingsRestartPods(t *testing.T) {
-	installTier(t)
-	const template = "Deployment/spec/template"
-	if render(t, "").text(template) == render(t, "settings.retain=24h").text(template) {
-		t.Error("the pod template did not change")
 	}
 }

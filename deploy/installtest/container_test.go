@@ -32,6 +32,7 @@ type container struct {
 	t           *testing.T
 	binary, key string
 	root, addr  string
+	chroot      string // the files of a built image, if any
 	args        []string
 	env         map[string]string
 	user        syscall.Credential
@@ -72,7 +73,7 @@ func (c *container) command(args ...string) *exec.Cmd {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
 	if os.Geteuid() == 0 {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &c.user}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &c.user, Chroot: c.chroot}
 	}
 	return cmd
 }

@@ -1,4 +1,4 @@
-// Package installtest checks the .deb, the Helm chart, the Compose files and the
-// Dockerfile without a cluster or a Docker engine. Run it on Linux with
+// Package installtest checks the .deb, the Helm chart, the Compose files, the image and
+// the newest PostgreSQL without a kubelet or a Docker engine. Run it on Linux with
 // make test-install.
 package installtest

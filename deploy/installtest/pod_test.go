@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const allowLoopback = "--set-json=settings={\"allow-networks\":[\"127.0.0.0/8\"],\"inbox-events\":5000000}"
@@ -105,21 +103,6 @@ func TestSQLitePodKeepsItsKeyThroughAnUpgrade(t *testing.T) {
 	c.applyPod(render(t, "image.tag=b", allowLoopback, "--is-upgrade"), secrets)
 	c.start()
 	deliver(c)
-}
-
-func TestPostgresPodsShareEndpoints(t *testing.T) {
-	installTier(t)
-	secrets, objects := keySecrets(), render(t, allOptions, allowLoopback)
-	secrets["db/url"] = pgserver.Database(t)
-	first, second := newContainer(t), newContainer(t)
-	first.applyPod(objects, secrets)
-	second.applyPod(objects, secrets)
-	stop := first.start()
-	second.start()
-	deliver := first.subscribe()
-	deliver(first)
-	stop()
-	deliver(second)
 }
 
 func TestPostgresPodRefusesAnEmptyAddress(t *testing.T) {

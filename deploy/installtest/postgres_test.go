@@ -1,0 +1,103 @@
+//go:build linux
+
+package installtest
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
+)
+
+// usePostgres18 makes pgserver find the version that scripts/install-test-deps.sh installed.
+// It uses a copy, because the server's user may not be able to reach the checkout.
+func usePostgres18(t *testing.T) {
+	dir, err := os.MkdirTemp(filepath.Dir(binary), "postgres-")
+	must(t, err)
+	onHost(t, "cp", "-a", filepath.Join(testkit.Root(t), "bin/tools/conda/postgresql")+"/.", dir)
+	onHost(t, "chmod", "-R", "a+rX", dir)
+	t.Setenv("PATH", filepath.Join(dir, "bin")+":"+os.Getenv("PATH"))
+	t.Setenv(pgserver.Env, "")
+	bin, err := pgserver.Find()
+	must(t, err)
+	if version := onHost(t, filepath.Join(bin, "postgres"), "--version"); !strings.Contains(version, ") 18.") {
+		t.Fatalf("found %s in %s", version, bin)
+	}
+}
+
+// selfSigned writes a certificate for 127.0.0.1 and its key.
+func selfSigned(t *testing.T, dir string) (cert, key string) {
+	cert, key = filepath.Join(dir, "server.crt"), filepath.Join(dir, "server.key")
+	onHost(t, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test",
+		"-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key)
+	return cert, key
+}
+
+// hardenedDatabase returns the URL of a database whose owner has no other privilege, on a
+// server that admits that user only with TLS and SCRAM.
+func hardenedDatabase(t *testing.T) string {
+	server, err := pgserver.Start(t.Context(), pgserver.Config{})
+	must(t, err)
+	t.Cleanup(func() { must(t, server.Close()) })
+	admin, err := pgx.Connect(t.Context(), server.DSN("postgres"))
+	must(t, err)
+	password := rand.Text()
+	for _, sql := range []string{"CREATE USER app PASSWORD '" + password + "'", "CREATE DATABASE app OWNER app"} {
+		_, err := admin.Exec(t.Context(), sql)
+		must(t, err)
+	}
+	var data string
+	must(t, admin.QueryRow(t.Context(), "SHOW data_directory").Scan(&data))
+	must(t, admin.Close(t.Context()))
+
+	dir, err := os.MkdirTemp(filepath.Dir(binary), "tls-")
+	must(t, err)
+	must(t, os.Chmod(dir, 0o755))
+	cert, key := selfSigned(t, dir)
+	info, err := os.Stat(data)
+	must(t, err)
+	must(t, os.Chown(key, int(info.Sys().(*syscall.Stat_t).Uid), -1))
+	must(t, os.Chmod(cert, 0o644))
+	rules := "hostssl app app 127.0.0.1/32 scram-sha-256\nhost all " + admin.Config().User + " 127.0.0.1/32 trust\n"
+	must(t, os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(rules), 0o600))
+	must(t, server.SetSettings(t.Context(), map[string]string{"ssl": "on", "ssl_cert_file": cert, "ssl_key_file": key}))
+
+	url := fmt.Sprintf("postgres://app:%s@127.0.0.1:%d/app", password, server.Port())
+	_, err = pgx.Connect(t.Context(), url+"?sslmode=disable")
+	wantError(t, err, "no pg_hba.conf entry")
+	return url + "?sslmode=verify-full&sslrootcert=" + cert
+}
+
+func TestTwoNodesDeliverOnPostgres18WithTLSAndNoSuperuser(t *testing.T) {
+	installTier(t)
+	usePostgres18(t)
+	secrets, objects := keySecrets(), render(t, allOptions, allowLoopback)
+	secrets["db/url"] = hardenedDatabase(t)
+	first, second := newContainer(t), newContainer(t)
+	first.applyPod(objects, secrets)
+	second.applyPod(objects, secrets)
+	stop := first.start()
+	second.start()
+	deliver := first.subscribe()
+	deliver(first)
+	stop()
+	deliver(second)
+}
+
+func TestStoreTestsPassOnPostgres18(t *testing.T) {
+	installTier(t)
+	usePostgres18(t)
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-timeout=15m", "../../store/postgres")
+	cmd.Env = append(os.Environ(), testkit.TierEnv+"=all")
+	_, err := output(cmd)
+	must(t, err)
+}
