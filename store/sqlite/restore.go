@@ -188,11 +188,7 @@ func setAside(path string) (string, error) {
 	kept := path + ".old-" + time.Now().UTC().Format("20060102T150405.000Z")
 	var errs []error
 	for _, end := range []string{"", "-wal"} {
-		err := os.Link(path+end, kept+end)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			err = os.Rename(path+end, kept+end) // a file system without links
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
+		if err := durable.LinkOrRename(path+end, kept+end); !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, err)
 		}
 	}

@@ -39,7 +39,16 @@ func Rename(from, to string) error { return move(from, to, os.Rename) }
 // RenameNew is like Rename, but returns an error that matches fs.ErrExist if the
 // new name is taken.
 func RenameNew(from, to string) error {
-	return move(from, to, func(from, to string) error { return renameNew(os.Link, from, to) })
+	return move(from, to, func(from, to string) error {
+		// A rename would replace a file that appeared meanwhile.
+		if err := LinkOrRename(from, to); err != nil {
+			return err
+		}
+		if err := os.Remove(from); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
 }
 
 func move(from, to string, rename func(from, to string) error) error {
@@ -56,14 +65,12 @@ func move(from, to string, rename func(from, to string) error) error {
 	return SyncDir(filepath.Dir(to))
 }
 
-// renameNew uses a link, because a rename would replace a file that appeared meanwhile.
-// Some network and container mounts have no links, so there it checks and then renames.
-func renameNew(link func(from, to string) error, from, to string) error {
-	err := link(from, to)
-	if err == nil {
-		return os.Remove(from)
-	}
-	if errors.Is(err, fs.ErrExist) {
+// LinkOrRename gives a file a second name, which must be free. Some network and container
+// mounts have no links, so there the file loses its first name. Call SyncDir afterwards.
+func LinkOrRename(from, to string) error { return linkOrRename(os.Link, from, to) }
+
+func linkOrRename(link func(from, to string) error, from, to string) error {
+	if err := link(from, to); err == nil || errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	if _, err := os.Lstat(to); err == nil {

@@ -42,7 +42,7 @@ func TestOnlyReplaceOverwritesAFile(t *testing.T) {
 func TestCreateWorksWithoutLinks(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "key")
 	withoutLinks := func(from, to string) error {
-		return renameNew(func(string, string) error { return errors.ErrUnsupported }, from, to)
+		return linkOrRename(func(string, string) error { return errors.ErrUnsupported }, from, to)
 	}
 	must(t, write(path, []byte("first"), withoutLinks))
 	if err := write(path, []byte("second"), withoutLinks); !errors.Is(err, fs.ErrExist) {
