@@ -285,10 +285,11 @@ func (p *pool) detach(c *conn) {
 	p.closedOne(c.host)
 }
 
-// dropIdleSince closes the connections of h that have been idle since before t.
+// dropIdleSince closes the connections of h that have been idle since t or earlier.
+// Equal times count, because the clock of Windows is coarse.
 func (p *pool) dropIdleSince(h *hostPool, t time.Time) {
 	p.mu.Lock()
-	for h.idle.back != nil && h.idle.back.item.idleAt.Before(t) {
+	for h.idle.back != nil && !h.idle.back.item.idleAt.After(t) {
 		p.drop(h.idle.back.item)
 	}
 	p.unlock()
