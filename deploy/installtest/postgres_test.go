@@ -19,13 +19,9 @@ import (
 )
 
 // usePostgres18 makes pgserver find the version that scripts/install-test-deps.sh installed.
-// It uses a copy, because the server's user may not be able to reach the checkout.
+// That build has absolute paths, so the server's user must be able to read the checkout.
 func usePostgres18(t *testing.T) {
-	dir, err := os.MkdirTemp(filepath.Dir(binary), "postgres-")
-	must(t, err)
-	onHost(t, "cp", "-a", filepath.Join(testkit.Root(t), "bin/tools/conda/postgresql")+"/.", dir)
-	onHost(t, "chmod", "-R", "a+rX", dir)
-	t.Setenv("PATH", filepath.Join(dir, "bin")+":"+os.Getenv("PATH"))
+	t.Setenv("PATH", filepath.Join(testkit.Root(t), "bin/tools/conda/postgresql/bin")+":"+os.Getenv("PATH"))
 	t.Setenv(pgserver.Env, "")
 	bin, err := pgserver.Find()
 	must(t, err)
