@@ -8,6 +8,7 @@
 //	go run ./bench --kafka    # Kafka intake against POST /v1/events/batch
 //	go run ./bench --against COMMIT  # the working tree and a commit, side by side
 //	go run ./bench --retention       # size and latency while retention deletes as fast as events arrive
+//	go run ./bench --soak            # two nodes for half an hour: nothing grows, and nothing is lost
 package main
 
 import (
@@ -46,6 +47,10 @@ func main() {
 	if paired.RetentionSelected(os.Args[1:]) {
 		os.Exit(runRetention(os.Args[1:]))
 	}
+	if paired.SoakSelected(os.Args[1:]) {
+		os.Exit(runSoak(os.Args[1:]))
+	}
+	flag.Bool("soak", false, "check that two nodes level off and lose nothing; has its own flags, which --soak --help lists")
 	flag.Bool("retention", false, "measure a store that deletes as fast as it accepts; has its own flags, which --retention --help lists")
 	flag.String("against", "", "compare the working tree with this `commit`; has its own flags, which --against HEAD --help lists")
 	var o options

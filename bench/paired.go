@@ -37,6 +37,12 @@ func runRetention(args []string) int {
 	return runParsed(err, func(ctx context.Context) error { return paired.RunRetention(ctx, o, os.Stdout, os.Stderr) })
 }
 
+// runSoak runs the soak test and returns the exit code.
+func runSoak(args []string) int {
+	o, err := paired.ParseSoakFlags(args, os.Stderr)
+	return runParsed(err, func(ctx context.Context) error { return paired.RunSoak(ctx, o, os.Stdout, os.Stderr) })
+}
+
 // runParsed runs a benchmark unless parsing its flags gave an error, and returns the exit code.
 func runParsed(err error, run func(context.Context) error) int {
 	if errors.Is(err, flag.ErrHelp) {

@@ -21,6 +21,16 @@ var partitionedTables = []string{"events", "attempts"}
 // calendar divides a run into short days, which end at the given times.
 type calendar []time.Time
 
+// newCalendar returns the days of nodes that have just started.
+func newCalendar(count int) calendar {
+	start := time.Now().Add(-passOffset)
+	days := make(calendar, count)
+	for day := range days {
+		days[day] = start.Add(time.Duration(day+1) * shortDay)
+	}
+	return days
+}
+
 // agingStore lets a running node's store expire one short day at a time. The
 // shortest retention is 48 hours, so a run cannot wait for that.
 type agingStore struct {

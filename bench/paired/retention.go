@@ -108,11 +108,7 @@ func (s *steadyState) run(ctx context.Context, count int) (err error) {
 	if err := s.pair.start(ctx); err != nil {
 		return err
 	}
-	start := time.Now().Add(-passOffset)
-	days := make(calendar, count)
-	for day := range days {
-		days[day] = start.Add(time.Duration(day+1) * shortDay)
-	}
+	days := newCalendar(count)
 	for i := range s.stores {
 		if s.stores[i], err = openAgingStore(&s.pair.sides[i], days); err != nil {
 			return err

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// build compiles the module that contains source and returns the binary's path.
-func build(ctx context.Context, source, outDir string) (string, error) {
+// Build compiles the module that contains source and returns the binary's path.
+func Build(ctx context.Context, source, outDir string) (string, error) {
 	binary := filepath.Join(outDir, "surehook.bin")
 	_, err := command(ctx, source, "go", "build", "-buildvcs=false", "-o", binary, "github.com/surehook/surehook/cmd/surehook")
 	return binary, err
@@ -30,7 +30,7 @@ func resolveBaseline(ctx context.Context, baseline, dir string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	return build(ctx, source, source)
+	return Build(ctx, source, source)
 }
 
 // ExportRevision writes the files of a revision of the repository at root to a

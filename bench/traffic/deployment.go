@@ -34,7 +34,7 @@ type DeploymentConfig struct {
 
 // Deployment is one or more nodes with default settings, an empty store and an endpoint
 // for each tenant that responds at once. It lets other benchmarks use this package's
-// publishers and receiver. Its methods must not be called concurrently.
+// publishers and receiver. Only Resources may be called concurrently with other methods.
 type Deployment struct {
 	config DeploymentConfig
 	rig    *rig

@@ -25,6 +25,7 @@ type event struct {
 // ledger maps the ids in payloads to events.
 type ledger struct {
 	mu     sync.Mutex
+	first  int // the id of events[0]
 	events []*event
 	counts map[string]int // by tenant
 }
@@ -34,7 +35,7 @@ func (l *ledger) add(s *stream, tenant string) *event {
 	if l.counts == nil {
 		l.counts = map[string]int{}
 	}
-	e := &event{stream: s, id: len(l.events), tenant: tenant, serial: l.counts[tenant], published: time.Since(s.start), arrived: forever}
+	e := &event{stream: s, id: l.first + len(l.events), tenant: tenant, serial: l.counts[tenant], published: time.Since(s.start), arrived: forever}
 	l.events = append(l.events, e)
 	l.counts[tenant]++
 	l.mu.Unlock()
@@ -49,10 +50,26 @@ func (l *ledger) add(s *stream, tenant string) *event {
 func (l *ledger) find(id int) *event {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if id < 0 || id >= len(l.events) {
+	if id < l.first || id >= l.first+len(l.events) {
 		return nil
 	}
-	return l.events[id]
+	return l.events[id-l.first]
+}
+
+// count returns the serial number of a tenant's next event.
+func (l *ledger) count(tenant string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.counts[tenant]
+}
+
+// keepLatest forgets all but the latest n events.
+func (l *ledger) keepLatest(n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	old := max(0, len(l.events)-n)
+	l.events = slices.Delete(l.events, 0, old)
+	l.first += old
 }
 
 // arrive records the event's first arrival and reports whether this is it.

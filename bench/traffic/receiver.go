@@ -94,6 +94,11 @@ func (r *rig) serve(handler http.Handler) string {
 			r.connections.Add(1)
 			return ctx
 		},
+		ConnState: func(_ net.Conn, state http.ConnState) {
+			if state == http.StateClosed || state == http.StateHijacked {
+				r.closed.Add(1)
+			}
+		},
 	}
 	s.Protocols.SetHTTP1(!r.env.HTTP2)
 	s.Protocols.SetHTTP2(r.env.HTTP2)

@@ -39,6 +39,7 @@ type rig struct {
 	receivers   []*http.Server
 	ledger      ledger
 	connections atomic.Int64 // accepted by all receivers
+	closed      atomic.Int64 // those of them that have ended
 }
 
 // deploy starts binary on an empty store, calls measure and removes everything.

@@ -142,7 +142,7 @@ func (e *environment) prepare(ctx context.Context, stores []string) (err error) 
 		return err
 	}
 	if e.Binary == "" {
-		if e.Binary, err = build(ctx, ".", e.dir); err != nil {
+		if e.Binary, err = Build(ctx, ".", e.dir); err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,11 @@ func (w Workload) id(e *event) string {
 	if w.IDs != OwnIDs && w.IDs != SharedIDs {
 		return ""
 	}
-	return fmt.Sprintf("order-%016x-paid", uint64(e.serial)*scatter)
+	serial := e.id
+	if w.IDs == SharedIDs {
+		serial = e.serial
+	}
+	return fmt.Sprintf("order-%016x-paid", uint64(serial)*scatter)
 }
 
 func (w Workload) owner(e *event) string {

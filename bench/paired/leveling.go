@@ -1,0 +1,85 @@
+package paired
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+)
+
+const megabyte = 1e6
+
+// gauge is a figure of the soak test. It has leveled off if its median in the last third
+// of the samples is at most factor times that in the middle third, plus slack units.
+type gauge struct {
+	name                string
+	unit, factor, slack float64
+}
+
+var nodeMetrics = []string{"process_resident_memory_bytes", "go_goroutines", "process_open_fds"}
+
+// gauges are nodeMetrics for each node, the receivers' connections, and the figures of soakQuery.
+var gauges = []gauge{
+	{"RSS 1 MB", megabyte, 1.1, 0}, {"goroutines 1", 1, 1.1, 5}, {"files 1", 1, 1.1, 5},
+	{"RSS 2 MB", megabyte, 1.1, 0}, {"goroutines 2", 1, 1.1, 5}, {"files 2", 1, 1.1, 5},
+	{"receiver conns", 1, 1.1, 5},
+	{"database conns", 1, 1.1, 2},
+	{"partitions MB", megabyte, 1.25, 0}, // retention's pass drifts through the day, which adds up to a day
+	{"tables MB", megabyte, 1.1, 0.5},
+	{"permanent MB", megabyte, 1, math.Inf(1)}, // the audit log and deleted endpoints are never removed
+}
+
+// soakQuery leaves out the unlogged tables, which only reserve disk space. Its last column counts the days.
+const soakQuery = `SELECT (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'),
+		sum(size) FILTER (WHERE relispartition), sum(size) FILTER (WHERE NOT relispartition AND NOT permanent),
+		sum(size) FILTER (WHERE permanent), count(*) FILTER (WHERE relname ~ '^events_(day)?[0-9]+$')
+	FROM pg_class, LATERAL (SELECT pg_total_relation_size(oid)::float8 AS size, relname IN ('audit_log', 'endpoints') AS permanent) x
+	WHERE relnamespace = 'surehook'::regnamespace AND relkind = 'r' AND relpersistence = 'p'`
+
+// median returns the median of the i-th figure of the samples, in the gauge's unit.
+func (g gauge) median(samples [][]float64, i int) float64 {
+	var values []float64
+	for _, sample := range samples {
+		values = append(values, sample[i]/g.unit)
+	}
+	slices.Sort(values)
+	return values[len(values)/2]
+}
+
+func printHeader(out io.Writer) {
+	fmt.Fprint(out, "minute")
+	for _, g := range gauges {
+		fmt.Fprint(out, "  ", g.name)
+	}
+	fmt.Fprintln(out)
+}
+
+func printRow(out io.Writer, minute int, samples [][]float64) {
+	fmt.Fprintf(out, "%6d", minute)
+	for i, g := range gauges {
+		fmt.Fprintf(out, "  %*.4g", len(g.name), g.median(samples, i))
+	}
+	fmt.Fprintln(out)
+}
+
+// judge prints a verdict for each gauge, and returns an error that names those that grow.
+func judge(out io.Writer, gauges []gauge, samples [][]float64) (err error) {
+	third := len(samples) / 3
+	fmt.Fprintf(out, "%-14s  %12s  %10s  %8s\n", "median", "middle third", "last third", "limit")
+	for i, g := range gauges {
+		middle := g.median(samples[third:2*third], i)
+		last := g.median(samples[2*third:], i)
+		limit := middle*g.factor + g.slack
+		verdict := "level"
+		switch {
+		case math.IsInf(limit, 1):
+			verdict = "not judged"
+		case last > limit:
+			verdict = "GROWS"
+			err = errors.Join(err, fmt.Errorf("%s grew from %.1f to %.1f", g.name, middle, last))
+		}
+		fmt.Fprintf(out, "%-14s  %12.1f  %10.1f  %8.1f  %s\n", g.name, middle, last, limit, verdict)
+	}
+	return err
+}
