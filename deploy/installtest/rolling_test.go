@@ -3,29 +3,41 @@
 package installtest
 
 import (
+	"bytes"
 	"context"
-	"fmt"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
 	"net/http"
-	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-const rollingAdminKey = "rolling-upgrade-admin-key"
+const (
+	rollingAdminKey = "rolling-upgrade-admin-key"
+	rollingTimeout  = 3 * time.Minute
 
-func buildFirstRelease(t *testing.T) string {
+	firstRelease            = "f8126b0" // 0.1.0
+	lastUncompressedRelease = "d9fcbe2" // 1.0.0
+
+	compressedEvents = `surehook.events WHERE original_size > 0`
+	pendingRetries   = `surehook.pending WHERE attempt > 0`
+)
+
+func buildRelease(t *testing.T, commit string) string {
 	dir := t.TempDir()
-	_, err := output(exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive f8126b0 | tar -xC "$0"; go build -C "$0" -trimpath -o old ./cmd/surehook`, dir))
+	_, err := output(exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$0"; go build -C "$0" -trimpath -o old ./cmd/surehook`, dir, commit))
 	must(t, err)
 	return filepath.Join(dir, "old")
 }
@@ -34,6 +46,7 @@ type rollingNode struct {
 	address, data, database string
 	api                     *client.Client
 	process                 *exec.Cmd
+	log                     *testkit.Buffer // of that process
 }
 
 func newRollingNode(t *testing.T, database, program string) *rollingNode {
@@ -46,70 +59,140 @@ func newRollingNode(t *testing.T, database, program string) *rollingNode {
 	return n
 }
 
+func (n *rollingNode) command(ctx context.Context, program string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, "serve", "--listen", n.address, "--data", n.data, "--allow-networks", "127.0.0.0/8", "--log-level", "warn")
+	cmd.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
+	return cmd
+}
+
 func (n *rollingNode) start(t *testing.T, program string) {
-	n.process = exec.CommandContext(t.Context(), program, "serve", "--listen", n.address, "--data", n.data, "--allow-networks", "127.0.0.0/8", "--log-level", "warn")
-	n.process.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
-	n.process.Stderr = t.Output()
+	n.log = new(testkit.Buffer)
+	n.process = n.command(t.Context(), program)
+	n.process.Stderr = io.MultiWriter(t.Output(), n.log)
 	must(t, n.process.Start())
-	testkit.WaitFor(t, 3*time.Minute, "the node is ready", func() bool {
+	testkit.WaitFor(t, rollingTimeout, "the node is ready", func() bool {
 		return exec.CommandContext(t.Context(), binary, "healthcheck", "http://"+n.address).Run() == nil
 	})
 }
 
+// stop ends the node with SIGTERM, and fails the test if the node has logged an error.
+func (n *rollingNode) stop(t *testing.T) {
+	t.Helper()
+	must(t, n.process.Process.Signal(syscall.SIGTERM))
+	must(t, n.process.Wait())
+	if strings.Contains(n.log.String(), `"level":"ERROR"`) {
+		t.Errorf("the node at %s logged an error", n.address)
+	}
+}
+
 func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	installTier(t)
-	var accepted, arrived sync.Map
-	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.RawQuery != "token=query" || r.Header.Get("Authorization") != "Bearer header" {
-			t.Errorf("wrong credentials: %s, %q", r.URL, r.Header.Get("Authorization"))
-		}
-		arrived.Store(r.URL.Path+r.Header.Get("Webhook-Id"), true)
-	}))
-	defer receiver.Close()
-	old, database := buildFirstRelease(t), pgserver.Database(t)
-	nodes := []*rollingNode{newRollingNode(t, database, old), newRollingNode(t, database, old)}
-	orderings := []string{"none", "sequence"}
-	for _, ordering := range orderings {
-		_, err := nodes[0].api.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL + "/" + ordering + "?token=query", Ordering: ordering,
-			Headers: map[string]string{"Authorization": "Bearer header"}})
-		must(t, err)
-	}
-
-	var count atomic.Int64
-	var publishers sync.WaitGroup
-	load, stop := context.WithCancel(t.Context())
-	defer stop()
-	for i := range 8 {
-		publishers.Go(func() {
-			for load.Err() == nil {
-				receipt, err := nodes[i%2].api.Publish(load, client.Event{Type: "a.b", Owner: fmt.Sprint(count.Load() / 3), Data: []byte("1")})
-				if err != nil {
-					<-time.After(10 * time.Millisecond) // this node is being replaced
-					continue
-				}
-				accepted.Store(receipt.ID, true)
-				count.Add(1)
-			}
-		})
-	}
-	publishMore := func() {
-		target := count.Load() + 2000
-		testkit.WaitFor(t, 3*time.Minute, "more events are accepted", func() bool { return count.Load() >= target })
-	}
-	for _, n := range nodes {
-		publishMore()
-		must(t, n.process.Process.Signal(syscall.SIGTERM))
-		must(t, n.process.Wait())
+	const events = 2000
+	c := startRollingCluster(t, buildRelease(t, firstRelease), 0)
+	for _, n := range c.nodes {
+		c.publishMore(t, events)
+		n.stop(t)
 		n.start(t, binary)
 	}
-	publishMore()
-	stop()
-	publishers.Wait()
-	for id := range accepted.Range {
-		for _, ordering := range orderings {
-			delivery := fmt.Sprint("/", ordering, id)
-			testkit.WaitFor(t, 3*time.Minute, delivery+" arrives", func() bool { _, ok := arrived.Load(delivery); return ok })
+	c.publishMore(t, events)
+	c.finish(t)
+}
+
+func TestRollingUpgradeAdoptsCompressionAndProfilesAfterTheLastOldNode(t *testing.T) {
+	installTier(t)
+	const events = 200
+	old := buildRelease(t, lastUncompressedRelease)
+	c := startRollingCluster(t, old, 50*time.Millisecond)
+	first := c.nodes[0]
+	second := c.nodes[1]
+	c.publishMore(t, events)
+	testkit.WaitFor(t, rollingTimeout, "a retry is pending", func() bool { return c.count(t, pendingRetries) > 0 })
+
+	first.stop(t)
+	first.start(t, binary)
+	c.publishMore(t, events)
+	err := putProfile(t, first)
+	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusConflict {
+		t.Errorf("storing a profile beside an old node: got %v, want 409", err)
+	}
+	wantError(t, err, "older release")
+	c.publishMore(t, events)
+	checkReads(t, c, second)
+	if n := c.count(t, compressedEvents); n > 0 {
+		t.Errorf("%d events were compressed beside an old node", n)
+	}
+
+	second.stop(t)
+	second.start(t, binary)
+	testkit.WaitFor(t, rollingTimeout, "both nodes compress", func() bool { return compresses(t, c, first) && compresses(t, c, second) })
+	c.publishMore(t, events)
+	must(t, putProfile(t, first))
+	checkProfile(t, c, second)
+	checkReads(t, c, first)
+	c.finish(t)
+	if n := c.count(t, compressedEvents); n < events {
+		t.Errorf("%d events were compressed, want at least %d", n, events)
+	}
+
+	first.stop(t)
+	second.stop(t)
+	ctx, cancel := context.WithTimeout(t.Context(), rollingTimeout)
+	defer cancel()
+	_, err = output(second.command(ctx, old))
+	wantError(t, err, "use a newer surehook")
+}
+
+// checkReads reads the latest events through a node, whichever node stored them.
+func checkReads(t *testing.T, c *rollingCluster, n *rollingNode) {
+	t.Helper()
+	left := 100
+	for listed, err := range n.api.Events(t.Context(), client.EventFilter{}) {
+		must(t, err)
+		event, err := n.api.Event(t.Context(), listed.ID)
+		must(t, err)
+		if !bytes.Equal(event.Data, c.payloads[c.indexes[event.Type]]) {
+			t.Errorf("%s has wrong data: %.100q", event.ID, event.Data)
+		}
+		if left--; left == 0 {
+			return
 		}
 	}
-	t.Logf("%d events arrived at both endpoints", count.Load())
+	t.Error("the list of events ended early")
+}
+
+func publishOne(t *testing.T, c *rollingCluster, n *rollingNode) string {
+	t.Helper()
+	receipt, err := n.api.Publish(t.Context(), client.Event{Type: payloadType(0), Data: c.payloads[0]})
+	must(t, err)
+	c.accepted.Store(receipt.ID, payloadType(0))
+	return receipt.ID
+}
+
+func compresses(t *testing.T, c *rollingCluster, n *rollingNode) bool {
+	return c.count(t, compressedEvents+` AND octet_length(data) < original_size AND id = $1`, publishOne(t, c, n)) > 0
+}
+
+func putProfile(t *testing.T, n *rollingNode) error {
+	_, err := n.api.Profiles().Put(t.Context(), "acme", client.ProfileInput{ProfileDefinition: surehook.ProfileDefinition{
+		Envelope:   "payload",
+		Signatures: []surehook.ProfileSignature{{Header: "X-Acme-Signature", Value: "sha256={signature}"}},
+	}})
+	return err
+}
+
+func checkProfile(t *testing.T, c *rollingCluster, n *rollingNode) {
+	t.Helper()
+	receiver := receivertest.New(t, nil)
+	hook, err := n.api.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL, Profile: "acme", EventTypes: []string{payloadType(0)}})
+	must(t, err)
+	publishOne(t, c, n)
+	request := receiver.Wait(t, 1)[0]
+	mac := hmac.New(sha256.New, []byte(hook.Secret))
+	mac.Write(c.payloads[0])
+	if got, want := request.Get("X-Acme-Signature"), "sha256="+hex.EncodeToString(mac.Sum(nil)); got != want {
+		t.Errorf("got the signature %q, want %q", got, want)
+	}
+	if !bytes.Equal(request.Body, c.payloads[0]) {
+		t.Errorf("the custom profile sent the wrong body: %.100q", request.Body)
+	}
 }
