@@ -70,7 +70,7 @@ func (a agingStore) partition(ctx context.Context) error {
 	for _, table := range partitionedTables {
 		from := "MINVALUE"
 		for day, end := range a.days {
-			to := strconv.FormatInt((end.UnixMilli()-move.KeyEpoch)<<move.KeyBits, 10)
+			to := strconv.FormatInt(keyAt(end), 10)
 			if day == len(a.days)-1 {
 				to = "MAXVALUE"
 			}
@@ -81,11 +81,28 @@ func (a agingStore) partition(ctx context.Context) error {
 	return a.exec(ctx, statements...)
 }
 
+func keyAt(t time.Time) int64 { return (t.UnixMilli() - move.KeyEpoch) << move.KeyBits }
+
+// expiredDate returns the start of the date that a day's partitions are named after.
+func (a agingStore) expiredDate(day int) time.Time {
+	return a.days[0].Add(-expiredAge).UTC().Truncate(24*time.Hour).AddDate(0, 0, day)
+}
+
+// backdateDeliveries moves a day's dead letters and unclaimed deliveries on PostgreSQL to the date
+// that expire gives the day. Retention selects them by the time in their event's key.
+func (a agingStore) backdateDeliveries(ctx context.Context, day int) error {
+	date := a.expiredDate(day)
+	keysPerDate := keyAt(date.AddDate(0, 0, 1)) - keyAt(date)
+	set := fmt.Sprintf(`SET event_key = %d + event_key %% %d WHERE event_key >= %d AND event_key < %d`,
+		keyAt(date), keysPerDate, keyAt(a.days[0].Add(-time.Hour)), keyAt(a.days[day]))
+	return a.exec(ctx, `UPDATE dead_letters `+set, `UPDATE pending `+set+` AND owner IS NULL`)
+}
+
 // expire makes retention delete a day's events. On PostgreSQL, which takes a partition's
 // date from its name, it changes no row. On SQLite, it overwrites the times in place.
 func (a agingStore) expire(ctx context.Context, day int) error {
 	if a.postgres {
-		date := a.days[0].Add(-expiredAge).UTC().AddDate(0, 0, day).Format("20060102")
+		date := a.expiredDate(day).Format("20060102")
 		return a.exec(ctx, fmt.Sprintf(`ALTER TABLE attempts_day%d RENAME TO attempts_%s; ALTER TABLE events_day%[1]d RENAME TO events_%[2]s`, day, date))
 	}
 	age := expiredAge.Milliseconds()

@@ -125,8 +125,11 @@ func (s *soak) run(ctx context.Context) error {
 func (s *soak) watch(ctx context.Context) error {
 	printHeader(s.out)
 	for day, end := range s.store.days {
-		if day > soakKeptDays {
-			if err := s.store.expire(ctx, day-soakKeptDays-1); err != nil {
+		if old := day - soakKeptDays - 1; old >= 0 {
+			if err := s.store.backdateDeliveries(ctx, old); err != nil {
+				return err
+			}
+			if err := s.store.expire(ctx, old); err != nil {
 				return err
 			}
 		}
