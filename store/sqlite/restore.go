@@ -199,5 +199,8 @@ func setAside(path string) (string, error) {
 	if err := errors.Join(removeStore(path), durable.SyncDir(dir)); err != nil {
 		return "", unavailable("cannot rename the existing store", err)
 	}
+	if _, err := os.Stat(kept); errors.Is(err, fs.ErrNotExist) {
+		return kept + "-wal", nil // only the log was left
+	}
 	return kept, nil
 }

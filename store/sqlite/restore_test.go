@@ -114,6 +114,12 @@ func TestRestoreFilePutsALogAside(t *testing.T) {
 	if _, err := RestoreFile(t.Context(), backup, lone, false, nil); surehook.CodeOf(err) != surehook.Conflict {
 		t.Errorf("over a log without its file: %v", err)
 	}
+	if kept, err = RestoreFile(t.Context(), backup, lone, true, nil); err != nil {
+		t.Fatal(err)
+	}
+	if b, err := os.ReadFile(kept); err != nil || string(b) != "its log" {
+		t.Errorf("the kept file of a log without its file has %q: %v", b, err)
+	}
 }
 
 func TestRestoreFileRefuses(t *testing.T) {
