@@ -191,6 +191,7 @@ install_packages() {
 
 make_tools_dir() {
 	mkdir -p "$tools"
+	chmod a+x "$checkout/bin" # make test creates it for its owner, but the user postgres runs a server from it
 	: >"$tools/go.mod" # keeps the directory out of the Go module
 }
 
