@@ -393,10 +393,7 @@ func stories(t *testing.T, f func(*testing.T, *site)) {
 	findBrowser(t) // skips before a server is started
 	t.Parallel()
 	if testkit.Full() {
-		both(t, func(t *testing.T, s *site) {
-			t.Parallel()
-			f(t, s)
-		})
+		both(t, f)
 		return
 	}
 	if crc32.ChecksumIEEE([]byte(t.Name()))%2 == 0 {
