@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -275,6 +276,7 @@ func (r *reserve) fill(ctx context.Context, conn *pgx.Conn, tables ...string) er
 }
 
 // release drops a table of the reserve. Unlike TRUNCATE, DROP adds no catalog row, so it needs no new page.
+// It uses the pool, because a full disk refuses new connections once the catalog's cache file must be rewritten.
 func (r *reserve) release(ctx context.Context, name string) {
 	if r == nil {
 		return
@@ -286,9 +288,9 @@ func (r *reserve) release(ctx context.Context, name string) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
 	defer cancel()
-	err := withConnection(ctx, namedSession(r.s.connConfig(), "surehook reserve"), func(conn *pgx.Conn) error {
+	err := r.s.pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 		var found bool
-		if err := conn.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, r.table(name)).Scan(&found); err != nil {
+		if err := conn.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, pgx.QueryExecModeExec, r.table(name)).Scan(&found); err != nil {
 			return err
 		}
 		if !found {
@@ -296,7 +298,7 @@ func (r *reserve) release(ctx context.Context, name string) {
 		}
 		r.shortages.Add(1)       // before a publisher can take the space
 		defer r.shortages.Add(1) // and after any check that still saw the table
-		return dropReserve(ctx, conn, r.s.opt.Schema, name)
+		return dropReserve(ctx, conn.Conn(), r.s.opt.Schema, name)
 	})
 	if err != nil {
 		r.s.log.Warn("cannot release the reserved space on the database's disk", "error", wrap(err))

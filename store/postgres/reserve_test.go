@@ -46,6 +46,22 @@ func TestReserveNeedsNoPrivilegesAndOutlastsARestart(t *testing.T) {
 	expect("with room again", s, nil)
 }
 
+// A full disk can refuse every new connection with "could not write init file".
+func TestReserveIsReleasedWithoutANewConnection(t *testing.T) {
+	t.Parallel()
+	l := newLogins(t)
+	s := reopenable(t, l.as(t, l.a), Options{Reserve: true})()
+	s.cancel() // no background work holds the pool's connections, or refills the table
+	s.bg.Wait()
+	must(t, s.pool.Ping(t.Context()))
+	exec(t, l.dsn, `ALTER ROLE `+l.a+` NOLOGIN`)
+
+	s.reserve.release(t.Context(), workReserve)
+	if countOf(t, l.admin, `pg_tables WHERE tablename = 'reserve_work'`) != 0 {
+		t.Error("the reserve still occupies the disk")
+	}
+}
+
 func TestNeonGetsNoWarningAboutFsync(t *testing.T) {
 	server := own(t) // with fsync off
 	for _, timeline := range []string{"", "de200bd42b49cc1814412c7e592dd6e9"} {
