@@ -54,16 +54,18 @@ func TestRecoveringFromAFullDisk(t *testing.T) {
 		rehearseRecovery(t, node, false, "")
 	})
 	for name, c := range map[string]struct {
-		volume  int
-		maxWAL  string
-		managed bool // the provider has limited the log, and no role may change settings
+		volume   int
+		settings map[string]string
+		managed  bool // step 2 was done in the provider's settings, and no role may change them
 	}{
-		"PostgreSQL":                  {250 * mib, "1GB", false}, // at this size, a new log segment fills it, and the server panics
-		"PostgreSQL with a small log": {264 * mib, "32MB", true}, // the tables fill it
+		// At this size, a new log segment fills the volume, and the server panics.
+		"PostgreSQL": {250 * mib, map[string]string{"max_wal_size": "1GB"}, false},
+		// The tables fill the volume.
+		"PostgreSQL with a small log": {264 * mib, map[string]string{"max_wal_size": "32MB", "checkpoint_completion_target": "0"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // most of its time is spent waiting for the next refill
-			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, c.volume), Settings: map[string]string{"max_wal_size": c.maxWAL}})
+			server, err := pgserver.Start(t.Context(), pgserver.Config{Dir: smallVolume(t, c.volume), Settings: c.settings})
 			check(t, err)
 			t.Cleanup(func() {
 				if log := server.Log(); t.Failed() {
