@@ -59,6 +59,7 @@ var scenarios = []scenario{
 	{"fleet", deployed(fleet), Params{Tenants: 1000, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
 	{"fragile", deployed(capacity{}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
 	{"burst", burst, Params{Duration: 2 * time.Second}},
+	{"realistic", deployed(realistic), Params{Duration: 10 * time.Second}},
 	{"stalled", deployed(isolation{}.run), Params{Rate: 50, Tenants: 2000, Count: 15, Duration: pastTimeout}},
 	{"shared-origin", deployed(isolation{sharedOrigin: true}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
 	{"queueing", deployed(capacity{queues: true}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/surehook/surehook/bench/payload"
 )
 
 // throughput holds the figures of one period of full load.
@@ -17,9 +19,9 @@ type throughput struct {
 
 // saturate publishes for the scenario's duration. CPU time is counted until the
 // last event has arrived, so a server gains nothing by postponing deliveries.
-func (r *rig) saturate(ctx context.Context, tenant func(int) string) throughput {
+func (r *rig) saturate(ctx context.Context, tenant func(int) string, w Workload) throughput {
 	before := r.cpuMicros()
-	s := r.publish(ctx, load{tenant: tenant, rate: r.Params.Rate, duration: r.Params.Duration})
+	s := r.publish(ctx, load{tenant: tenant, rate: r.Params.Rate, duration: r.Params.Duration, workload: w})
 	s.drain(ctx, 10*time.Second)
 	t := throughput{cpu: (r.cpuMicros() - before) / float64(len(s.events)), p50: s.percentile(50), p99: s.percentile(99), missing: s.missing()}
 	t.accepted, t.delivered = s.rates()
@@ -33,7 +35,22 @@ func fleet(ctx context.Context, r *rig) {
 		latency := time.Duration(float64(r.Params.Latency) * (0.5 + spread(i)))
 		r.subscribe(ctx, tenantName(i), r.listen(respondAfter(latency)))
 	}
-	t := r.saturate(ctx, zipf(r.Params.Tenants))
+	r.recordThroughput(r.saturate(ctx, zipf(r.Params.Tenants), Workload{}))
+	r.record("connections", float64(r.connections.Load()), noTarget)
+}
+
+// realistic puts full load on one receiver, with JSON payloads of about 10 KB.
+func realistic(ctx context.Context, r *rig) {
+	payloads, err := payload.Load(payload.Realistic)
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	r.subscribe(ctx, healthyTenant, r.listen(respondAfter(r.Params.Latency)))
+	r.recordThroughput(r.saturate(ctx, only(healthyTenant), Workload{Payloads: payloads}))
+}
+
+func (r *rig) recordThroughput(t throughput) {
 	r.record("accepted_per_s", t.accepted, noTarget)
 	r.record("delivered_per_s", t.delivered, atLeast(0.9*t.accepted))
 	r.record("p50_ms", t.p50, noTarget)
@@ -41,7 +58,6 @@ func fleet(ctx context.Context, r *rig) {
 	r.record("missing", float64(t.missing), atMost(0))
 	r.record("peak_rss_mb", r.peakMegabytes(), atMost(200))
 	r.record("cpu_us_per_event", t.cpu, noTarget)
-	r.record("connections", float64(r.connections.Load()), noTarget)
 }
 
 // spread returns the i-th value of a fixed sequence that starts at 0.5 and
@@ -105,7 +121,7 @@ func (rs *rounds) run(ctx context.Context, r *rig) {
 	const warmUpEvents = 500
 	r.subscribe(ctx, "burst", r.listen(respondAfter(r.Params.Latency)))
 	r.publish(ctx, load{tenant: only("burst"), count: warmUpEvents}).drain(ctx, drainTimeout)
-	*rs = append(*rs, r.saturate(ctx, only("burst")))
+	*rs = append(*rs, r.saturate(ctx, only("burst"), Workload{}))
 }
 
 // summary returns the median of each figure and the sum of missing events.

@@ -53,7 +53,7 @@ func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
 	fs.StringVar(&o.Routes, "routes", "", "traffic: regular expression that selects the calls of abuse (default all)")
 	p := &o.Override
-	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (per tenant in mixed; the rate limit in quota and chat; fleet and burst default to full load)")
+	fs.IntVar(&p.Rate, "rate", 0, "traffic: override the measured events per second (per tenant in mixed; the rate limit in quota and chat; fleet, burst and realistic default to full load)")
 	fs.DurationVar(&p.Latency, "latency", 0, "traffic: override the receivers' response time (the highest median in mixed; the later one in shift)")
 	fs.IntVar(&p.Count, "count", 0, "traffic: override the number of events published at once, per tenant (megabytes of stored events in abuse)")
 	fs.IntVar(&p.Tenants, "tenants", 0, "traffic: override the number of tenants")
