@@ -46,7 +46,7 @@ SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2
 EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
 RESULTS = bin/test/results
 
-test test-rest race check-tests cost: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+test test-rest race check-tests cost proof: export TMPDIR := $(shell scripts/test-tmpdir.sh)
 
 test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (installs it if it is missing)
 	@scripts/install-test-deps.sh test
@@ -111,9 +111,11 @@ test-install: ## check the .deb, Helm chart, Compose files, image and PostgreSQL
 	@scripts/install-test-deps.sh test-install
 	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 20m ./deploy/installtest
 
+SLOWEST_IN_PROOF = ./internal/testkit/modeltest ./store/postgres ./examples/profiles ./engine
+
 proof: test-deps ## the crash tests, and then all other tests, with full workloads and seed ranges
 	TEST_TIER=proof $(GO) test -count=1 -timeout 60m -v ./e2e
-	TEST_TIER=proof $(GO) test -count=1 -timeout 60m $$($(GO) list ./... | grep -v '/e2e$$')
+	TEST_TIER=proof $(GO) test -vet=off -count=1 -timeout 60m -p 4 $(SLOWEST_IN_PROOF) $$($(GO) list ./... | grep -v '/e2e$$')
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
