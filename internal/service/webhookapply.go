@@ -313,7 +313,7 @@ func (p *endpointPlanner) noteOldSecret(ctx context.Context, ep *surehook.Endpoi
 	case had:
 		change.OldSecrets = append(change.OldSecrets, field+" was replaced earlier, and would sign again")
 	case unknown && field == "secret":
-		change.OldSecrets = append(change.OldSecrets, field+" may be the one that was revoked before the upgrade, of which there is no record")
+		change.OldSecrets = append(change.OldSecrets, field+" may be the one that was revoked before the upgrade, of which there is no record, so even a new secret must be allowed")
 	}
 	return err
 }
