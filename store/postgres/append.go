@@ -46,17 +46,17 @@ var (
 	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, ``)
 )
 
-// The number of parameters that eventArgs and pendingArgs return.
-const (
-	eventParams   = 20
-	pendingParams = 8
-)
+// pendingParams is the number of parameters that pendingArgs returns.
+const pendingParams = 8
 
 // insertEventsSQL inserts the lists of eventArgs. key, now and alias are expressions over those
 // lists and over the tables in join.
 //
 // Lists of one length in a SELECT's columns cost the server less than in its FROM: it keeps
 // no copy. Lists that say nothing come as NULL (see sparse).
+//
+// The data must be a statement's last list. pgx appends all parameters to one buffer, and that
+// to another one, so a later list would make both buffers grow and copy the data twice more.
 func insertEventsSQL(key, now, alias, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
 		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
@@ -66,8 +66,8 @@ func insertEventsSQL(key, now, alias, join string) string {
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
 		unnest($10::text[]) AS trace, unnest($11::text[]) AS about, unnest($12::text[]) AS partner, unnest($13::text[]) AS alias,
-		unnest($14::text[]) AS api_version, unnest($15::bytea[]) AS data, unnest($16::text[]) AS message, unnest($17::text[]) AS request_key,
-		unnest($18::bigint[]) AS deliver_at, unnest($19::text[]) AS headers, unnest($20::int[]) AS original_size) x` + join
+		unnest($14::text[]) AS api_version, unnest($15::text[]) AS message, unnest($16::text[]) AS request_key, unnest($17::bigint[]) AS deliver_at,
+		unnest($18::text[]) AS headers, unnest($19::int[]) AS original_size, unnest($20::bytea[]) AS data) x` + join
 }
 
 // insertPendingSQL is insertEventsSQL for the lists of pendingArgs.

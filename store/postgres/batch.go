@@ -178,7 +178,7 @@ func (b *appendBatch) eventArgs(in *incarnation) []any {
 	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], data, text[11], text[12], deliverAt, headers, originalSize}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], text[11], text[12], deliverAt, headers, originalSize, data}
 }
 
 // pendingArgs are the lists of insertPending; nil: there are none.

@@ -54,10 +54,11 @@ func directGuard(columns, condition string) string {
 }
 
 // directInserts defines the inserts of the events and the pending rows, whose parameters follow the first n.
+// The events' parameters come last; see insertEventsSQL.
 func directInserts(n int, alias, whereEvents, wherePending string) string {
 	events := insertEventsSQL(`high | key`, `ms`, alias, `, t`+whereEvents)
 	pending := insertPendingSQL(`high | event`, `CASE WHEN owner <> 0 THEN me END`, `ms`, `, t`+wherePending)
-	return `e AS (` + shiftParams(events, n) + `), p AS (` + shiftParams(pending, n+eventParams) + `)`
+	return `e AS (` + shiftParams(events, n+pendingParams) + `), p AS (` + shiftParams(pending, n) + `)`
 }
 
 // shiftParams adds n to the number of each parameter in sql.
@@ -171,7 +172,7 @@ func (b *appendBatch) rowArgs(in *incarnation) []any {
 	if pending == nil {
 		pending = make([]any, pendingParams)
 	}
-	return append(b.eventArgs(in), pending...)
+	return slices.Concat(pending, b.eventArgs(in))
 }
 
 // checkedArgs returns the parameters of checkedSQL. It leaves out the events that repeat an

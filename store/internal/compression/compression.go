@@ -2,6 +2,7 @@
 package compression
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"sync"
@@ -30,6 +31,10 @@ var (
 	})
 )
 
+// buffers hold the encoder's output, which takes several allocations to grow, and is
+// discarded if the data does not compress.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // ErrDamaged means that stored data does not decompress to its recorded size.
 var ErrDamaged = errors.New("an event's compressed data is damaged")
 
@@ -56,11 +61,13 @@ func Compress(data []byte) (Stored, error) {
 	if err != nil {
 		return Stored{}, fmt.Errorf("creating the compressor: %w", err)
 	}
-	compressed := encoder.EncodeAll(data, make([]byte, 0, len(data)/4))
-	if len(compressed) > len(data)-len(data)/8 {
+	buffer := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	*buffer = encoder.EncodeAll(data, (*buffer)[:0])
+	if len(*buffer) > len(data)-len(data)/8 {
 		return Plain(data), nil
 	}
-	return Stored{Data: compressed, OriginalSize: len(data)}, nil
+	return Stored{Data: bytes.Clone(*buffer), OriginalSize: len(data)}, nil
 }
 
 // Decompress returns the original of compressed data. It produces at most originalSize
