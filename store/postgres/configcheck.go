@@ -52,32 +52,47 @@ func (b *appendBatch) refuseOtherGenerations(current int64) {
 
 // checkConfig refuses the jobs that are affected by a change after their version. It
 // checks each job once: a later change is concurrent with the job's call of Append.
-// Enabling an endpoint is the exception; see refuseSkipping.
+// Enabling an endpoint is the exception: it refuses a job in the endpoint's scope at
+// any time, whatever check the job asks for. checkConfig returns errOutdated if it refuses a job.
 func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
-	var changes []configcheck.Change
-	if oldest := b.oldestScopedVersion(); oldest < b.config {
-		var err error
-		changes, err = collect(ctx, tx, pgx.RowToStructByPos[configcheck.Change], s.q(recentChangesSQL),
-			oldest, configcheck.MaxChanges, b.partners(), b.config)
-		if err != nil {
-			return err
-		}
+	changes, enabled, err := s.readChanges(ctx, tx, b)
+	if err != nil {
+		return err
 	}
 	var refused error
 	for _, j := range b.jobs {
-		if j.checked {
+		if j.changed {
 			continue
 		}
+		outdated := !j.checked && j.outdated(b.config, changes)
 		j.checked = true
-		j.changed = j.outdated(b.config, changes)
-		if j.changed {
+		if outdated || j.skips(b.config, enabled) {
+			j.changed = true
 			refused = errOutdated
 		}
 	}
-	if refused != nil {
-		return refused
+	return refused
+}
+
+// readChanges returns the changes and the enabled endpoints that checkConfig needs, in at most one round trip.
+func (s *Store) readChanges(ctx context.Context, tx pgx.Tx, b *appendBatch) (changes, enabled []configcheck.Change, err error) {
+	oldest, oldestScoped := b.oldestVersions()
+	if oldest == b.config {
+		return nil, nil, nil
 	}
-	return s.refuseSkipping(ctx, tx, b)
+	into := func(list *[]configcheck.Change) func(pgx.Rows) error {
+		return func(rows pgx.Rows) (err error) {
+			*list, err = pgx.CollectRows(rows, pgx.RowToStructByPos[configcheck.Change])
+			return err
+		}
+	}
+	batch := &pgx.Batch{}
+	if oldestScoped < b.config {
+		batch.Queue(s.q(recentChangesSQL), oldestScoped, configcheck.MaxChanges, b.partners(), b.config).Query(into(&changes))
+	}
+	batch.Queue(s.q(enabledSinceSQL), oldest, configcheck.MaxChanges).Query(into(&enabled))
+	err = tx.SendBatch(ctx, batch).Close()
+	return changes, enabled, err
 }
 
 func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {
@@ -94,15 +109,25 @@ func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {
 	}
 }
 
-// oldestScopedVersion returns the version after which checkConfig needs the changes.
-func (b *appendBatch) oldestScopedVersion() int64 {
-	oldest := b.config
+// skips reports whether the job was routed before an endpoint in its scope was enabled.
+func (j *appendJob) skips(config int64, enabled []configcheck.Change) bool {
+	return j.version < config && configcheck.Affects(enabled, j.version, j.items)
+}
+
+// oldestVersions returns the versions after which checkConfig needs the enabled endpoints and the other changes.
+func (b *appendBatch) oldestVersions() (oldest, oldestScoped int64) {
+	oldest = b.config
+	oldestScoped = b.config
 	for _, j := range b.jobs {
-		if !j.checked && j.version < oldest && configcheck.Strictest(j.items) == surehook.CheckScopes {
-			oldest = j.version
+		if j.changed {
+			continue
+		}
+		oldest = min(oldest, j.version)
+		if !j.checked && configcheck.Strictest(j.items) == surehook.CheckScopes {
+			oldestScoped = min(oldestScoped, j.version)
 		}
 	}
-	return oldest
+	return oldest, oldestScoped
 }
 
 // partners lists the partners of the batch's events.

@@ -6,15 +6,13 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/surehook/surehook/store/internal/configcheck"
 )
 
 // Keys follow the database's clock, and commit out of order. Three rules still keep every
 // event that an endpoint skipped within the keys of its disabled period:
 //
 //   - A batch with keys below the start of a period lowers that start (widenPeriods).
-//   - A batch that was routed before an endpoint was enabled is refused (refuseSkipping).
+//   - A batch that was routed before an endpoint was enabled is refused (checkConfig).
 //   - A period's end is set after the batches that passed that check have finished (SealPeriods).
 
 // unsealed selects the periods without a last key. It is the condition of an index.
@@ -44,32 +42,6 @@ const enabledSinceSQL = `SELECT CASE WHEN p.` + unsealed + ` THEN e.changed ELSE
 	FROM surehook.endpoints e CROSS JOIN LATERAL (SELECT last_key, config FROM surehook.disabled_periods
 		WHERE endpoint_key = e.key AND ended_at <> 0 ORDER BY version DESC LIMIT 1) p
 	WHERE e.changed > $1 AND (p.` + unsealed + ` OR p.config > $1) LIMIT $2`
-
-// refuseSkipping refuses the jobs that were routed before an endpoint in their scope was
-// enabled, whatever check they ask for. It returns errOutdated if there is such a job.
-func (s *Store) refuseSkipping(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
-	oldest := b.config
-	for _, j := range b.jobs {
-		if !j.changed {
-			oldest = min(oldest, j.version)
-		}
-	}
-	if oldest == b.config {
-		return nil
-	}
-	enabled, err := collect(ctx, tx, pgx.RowToStructByPos[configcheck.Change], s.q(enabledSinceSQL), oldest, configcheck.MaxChanges)
-	if err != nil || len(enabled) == 0 {
-		return err
-	}
-	var refused error
-	for _, j := range b.jobs {
-		if !j.changed && j.version < b.config && configcheck.Affects(enabled, j.version, j.items) {
-			j.changed = true
-			refused = errOutdated
-		}
-	}
-	return refused
-}
 
 // SealPeriods implements admin.DB.
 func (d adminDB) SealPeriods(ctx context.Context, endpoints ...int64) error {

@@ -29,7 +29,7 @@ type DB interface {
 	Read(ctx context.Context, f func(Tx) error) error
 	// ReadHistory is Read for events, attempts and deliveries.
 	ReadHistory(ctx context.Context, f func(HistoryTx) error) error
-	// ReadOnce is Read in one round trip. f may run only one query, for one row by its key.
+	// ReadOnce is Read in one round trip. f may run only one query, on a small table or by a key.
 	ReadOnce(ctx context.Context, f func(Tx) error) error
 	// Write runs f atomically and waits for the commit, even if ctx is canceled.
 	Write(ctx context.Context, f func(Tx) error) error

@@ -24,7 +24,7 @@ func (f feed) Changes(ctx context.Context, since int64, visit func([]*surehook.E
 		return version, err
 	}
 	// An endpoint also changes with its custom profile, although its row does not.
-	changed, err := profileRows.list(ctx, f.db, `WHERE changed > $1 AND changed <= $2`, since, version)
+	changed, err := profileRows.listOnce(ctx, f.db, `WHERE changed > $1 AND changed <= $2`, since, version)
 	if err != nil {
 		return 0, err
 	}

@@ -67,5 +67,5 @@ func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEn
 // Suspended lists the IDs of suspended partners in order.
 func (s Store) Suspended(ctx context.Context) ([]string, error) {
 	ids := source[string]{from: `partners`, columns: func(id *string) columns { return columns{{"id", id}} }}
-	return values(ids.list(ctx, s.db, `WHERE suspended = true ORDER BY id`))
+	return values(ids.listOnce(ctx, s.db, `WHERE suspended = true ORDER BY id`))
 }

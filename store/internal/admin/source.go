@@ -56,6 +56,15 @@ func (s source[T]) list(ctx context.Context, db DB, rest string, args ...any) ([
 	return readValue(ctx, db, func(tx Tx) ([]*T, error) { return s.all(tx, rest, args...) })
 }
 
+// listOnce is list in one round trip, for a small table.
+func (s source[T]) listOnce(ctx context.Context, db DB, rest string, args ...any) (found []*T, err error) {
+	err = db.ReadOnce(ctx, func(tx Tx) error {
+		found, err = s.all(tx, rest, args...)
+		return err
+	})
+	return found, err
+}
+
 // find is one in a snapshot of its own.
 func (s source[T]) find(ctx context.Context, db DB, rest string, args ...any) (*T, error) {
 	return s.first(s.list(ctx, db, rest, args...))

@@ -1,0 +1,37 @@
+package postgres
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/surehook/surehook"
+)
+
+// The round trips are the direct append that stores nothing, the IDs, the changes, and the rows.
+func TestAnAppendAfterAnotherTenantsChangeTakesFourRoundTrips(t *testing.T) {
+	node := reopenable(t, migrated(t), Options{})()
+	s, roundTrips := countRoundTrips(t, node)
+	var version int64
+	publish := func(id string) int64 {
+		items := of(id, "acme")
+		items[0].Check = surehook.CheckScopes
+		roundTrips.Store(0)
+		out, err := s.Append(t.Context(), version, items)
+		if err != nil || out[0].Err != nil {
+			t.Fatal(err, out)
+		}
+		return roundTrips.Load()
+	}
+	var last int64
+	for i := range 2 { // the first round prepares the statements
+		publish(fmt.Sprint("before", i))
+		must(t, node.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: fmt.Sprint("whk", i), Tenant: "globex", Enabled: true}, 0, nil))
+		last = publish(fmt.Sprint("after", i))
+		var err error
+		_, version, err = node.Changes(t.Context(), version)
+		must(t, err)
+	}
+	if last != 4 {
+		t.Errorf("the append took %d round trips", last)
+	}
+}
