@@ -167,6 +167,10 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 			polls, _, err := b.store.ClaimPolls(ctx, "provider", nil, time.Minute, 1)
 			return err == nil && len(polls) == 1
 		})
+		b.until("the unclaimed deliveries are due", func() bool {
+			n, err := b.store.PendingCount(ctx)
+			return err == nil && n.Due >= deliveries-1
+		})
 		_, err = b.store.Record(ctx, []surehook.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.Release}}, nil)
 		b.require(err)
 		if n, err := b.store.PendingCount(ctx); err != nil || n.Due != deliveries {

@@ -46,6 +46,7 @@ func (e *Engine) addJobs() {
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(trust.Check)})
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
+	add(background.Job{Name: "due times at startup", Every: time.Hour, Run: once(dueTimes.CheckAtStartup)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})

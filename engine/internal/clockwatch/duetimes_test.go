@@ -1,7 +1,9 @@
 package clockwatch_test
 
 import (
+	"context"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +35,42 @@ func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
 			if err := watcher.Check(t.Context()); err != nil || wakes != step.wakes {
 				t.Errorf("step %d: %d wakes, want %d; error %v", i, wakes, step.wakes, err)
 			}
+		}
+	})
+}
+
+// backlog stands in for a store with many pages of correct due times.
+type backlog struct{ passes atomic.Int64 }
+
+func (b *backlog) Clamp(_ context.Context, pause func() error) (int64, error) {
+	for range 100 {
+		if err := pause(); err != nil {
+			return 0, err
+		}
+	}
+	b.passes.Add(1)
+	return 0, nil
+}
+
+func TestOnlyTheStartupCheckIsPaced(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		var times backlog
+		var offset time.Duration
+		clock := func() time.Time { return time.Now().Add(offset) }
+		watcher := clockwatch.NewDueWatcher(&times, clock, clock, func() {}, slog.New(slog.DiscardHandler))
+		start := time.Now()
+		startup := make(chan error)
+		go func() { startup <- watcher.CheckAtStartup(t.Context()) }()
+
+		offset = -time.Hour
+		if err := watcher.Check(t.Context()); err != nil || times.passes.Load() != 1 || time.Since(start) > 0 {
+			t.Errorf("a step got %d passes in %s, want one at once: %v", times.passes.Load(), time.Since(start), err)
+		}
+		if err := <-startup; err != nil || time.Since(start) == 0 {
+			t.Errorf("the startup check took %s, want pauses: %v", time.Since(start), err)
+		}
+		if err := watcher.CheckAtStartup(t.Context()); err != nil || times.passes.Load() != 2 {
+			t.Errorf("%d passes, want no second startup check: %v", times.passes.Load(), err)
 		}
 	})
 }

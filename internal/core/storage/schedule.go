@@ -32,7 +32,8 @@ type Schedule interface {
 type DueTimes interface {
 	// Clamp moves back every due time that is further ahead than its rule allows, and returns
 	// how many it moved. It reads all pending deliveries, and writes only if a time is wrong.
-	Clamp(ctx context.Context) (int64, error)
+	// Until it finds such a time, it calls pause between pages of deliveries, and stops if that fails.
+	Clamp(ctx context.Context, pause func() error) (int64, error)
 }
 
 // RequireSchedule returns Schedule, or an error for a custom store.

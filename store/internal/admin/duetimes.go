@@ -34,11 +34,7 @@ type DueTimes struct {
 }
 
 // Clamp implements storage.DueTimes.
-func (d DueTimes) Clamp(ctx context.Context) (int64, error) {
-	total, err := d.clampDeliveries(ctx)
-	if err != nil {
-		return total, fmt.Errorf("checking the due times of deliveries: %w", err)
-	}
+func (d DueTimes) Clamp(ctx context.Context, pause func() error) (total int64, err error) {
 	for _, limit := range timeLimits {
 		n, err := d.clampColumn(ctx, limit.table, limit.column, limit.ahead)
 		if err != nil {
@@ -46,7 +42,11 @@ func (d DueTimes) Clamp(ctx context.Context) (int64, error) {
 		}
 		total += n
 	}
-	return total, nil
+	moved, err := d.clampDeliveries(ctx, pause)
+	if err != nil {
+		err = fmt.Errorf("checking the due times of deliveries: %w", err)
+	}
+	return total + moved, err
 }
 
 // clampColumn sets the times that are too far ahead to the present.
@@ -102,7 +102,7 @@ func (f *futureDelivery) clamped(now time.Time) (time.Time, bool) {
 }
 
 // clampDeliveries includes claimed deliveries, which keep their due times if they are released.
-func (d DueTimes) clampDeliveries(ctx context.Context) (total int64, err error) {
+func (d DueTimes) clampDeliveries(ctx context.Context, pause func() error) (total int64, err error) {
 	var after deliveryKey
 	for {
 		var now time.Time
@@ -124,6 +124,12 @@ func (d DueTimes) clampDeliveries(ctx context.Context) (total int64, err error) 
 			return total, nil
 		}
 		after = page[clampPage-1].deliveryKey
+		if total > 0 {
+			continue
+		}
+		if err := pause(); err != nil {
+			return 0, err
+		}
 	}
 }
 
