@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -31,7 +32,7 @@ var (
 	})
 )
 
-// buffers hold the encoder's output, which takes several allocations to grow, and is
+// buffers hold the encoder's output, whose size is not known in advance, and which is
 // discarded if the data does not compress.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -63,7 +64,7 @@ func Compress(data []byte) (Stored, error) {
 	}
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	*buffer = encoder.EncodeAll(data, (*buffer)[:0])
+	*buffer = encoder.EncodeAll(data, slices.Grow((*buffer)[:0], encoder.MaxEncodedSize(len(data))))
 	if len(*buffer) > len(data)-len(data)/8 {
 		return Plain(data), nil
 	}
