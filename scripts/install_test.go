@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -30,6 +31,9 @@ type machine struct {
 	env []string
 }
 
+// systemPath matches the start of a path that the script uses without searching the PATH.
+var systemPath = regexp.MustCompile(`([ '])/(usr|etc|Applications)/`)
+
 // newMachine returns a machine where the user is root, only Node.js is missing, and apt-get
 // fails to update its lists but can install.
 func newMachine(t *testing.T, changes programs) machine {
@@ -43,7 +47,7 @@ func newMachine(t *testing.T, changes programs) machine {
 		"apt-get":  `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp bin/git bin/node`,
 		"postgres": server(pgserver.MinVersion),
 	}
-	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server java mvn systemd-analyze zip install rm true") {
+	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server squid java mvn systemd-analyze zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)
@@ -51,6 +55,12 @@ func newMachine(t *testing.T, changes programs) machine {
 	m := machine{dir: dir, env: []string{"PATH=" + filepath.Join(dir, "bin"), "REAL_PATH=" + os.Getenv("PATH")}}
 	m.add(t, "bin", stubs)
 	writeFile(t, filepath.Join(dir, "internal/testkit/pgserver/places.txt"), "# comment\n"+dir+"/opt/*/bin # comment\n")
+	script, err := os.ReadFile("install-test-deps.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// With relative paths, a program in the real /usr/sbin cannot replace a missing stub.
+	writeFile(t, filepath.Join(dir, "install-test-deps.sh"), systemPath.ReplaceAllString(string(script), "$1./$2/"))
 	return m
 }
 
@@ -65,11 +75,7 @@ func (m machine) add(t *testing.T, dir string, stubs programs) {
 
 func (m machine) install(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	script, err := filepath.Abs("install-test-deps.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), "/bin/sh", append([]string{script}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "/bin/sh", append([]string{"install-test-deps.sh"}, args...)...)
 	cmd.Dir = m.dir
 	cmd.Env = m.env
 	out, err := cmd.CombinedOutput()
@@ -104,6 +110,19 @@ func symlink(t *testing.T, target, link string) {
 func TestDoesNothingWhenNothingIsMissing(t *testing.T) {
 	if out, err := install(t, programs{"node": ":"}, "test-all"); err != nil || out != "" {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestFindsServersOutsideThePath(t *testing.T) {
+	for _, name := range []string{"nginx", "pgbouncer", "apache2", "squid"} {
+		m := newMachine(t, programs{"node": ":", name: ""})
+		if out, err := m.install(t, "--check", "test-all"); err == nil || !strings.Contains(out, "packages: "+name) {
+			t.Errorf("without %s: %v\n%s", name, err, out)
+		}
+		m.add(t, "usr/sbin", programs{name: ":"})
+		if out, err := m.install(t, "--check", "test-all"); err != nil {
+			t.Errorf("with %s in /usr/sbin: %v\n%s", name, err, out)
+		}
 	}
 }
 
