@@ -33,7 +33,10 @@ type stress struct {
 	done   []surehook.Outcome // of before, to be recorded again
 }
 
-const stressEndpoints = 4
+const (
+	stressEndpoints = 4
+	stressWork      = 100 // the minimum number of events, and of outcomes, in a run
+)
 
 // N-04, N-05: locks are taken in one order for all, whatever is mixed: the server finds no
 // deadlock, and nothing fails that isn't meant to.
@@ -49,7 +52,7 @@ func TestNoDeadlocks(t *testing.T) {
 		x.endpoints = append(x.endpoints, e)
 	}
 	length := testkit.Size(testkit.RaceSize(3*time.Second, 6*time.Second), 3*time.Minute)
-	ctx, cancel := context.WithTimeout(t.Context(), length)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var work sync.WaitGroup
 	for _, s := range x.nodes {
@@ -67,6 +70,12 @@ func TestNoDeadlocks(t *testing.T) {
 			})
 		}
 	}
+	<-time.After(length)
+	// A slow machine needs longer for the same work.
+	if !testkit.Eventually(5*time.Minute, func() bool { return x.appended.Load() >= stressWork && x.recorded.Load() >= stressWork }) {
+		t.Errorf("fewer than %d events or outcomes were stored", stressWork)
+	}
+	cancel()
 	work.Wait()
 	x.look(dsn)
 	x.drain()
@@ -126,9 +135,6 @@ func (x *stress) look(dsn string) {
 	if deadlocks > 0 {
 		x.t.Errorf("%d deadlocks:\n%s", deadlocks, strings.Join(regexp.MustCompile(`(?ms)^[^\n]*deadlock detected.*?STATEMENT:[^\n]*`).FindAllString(pgserver.Shared(x.t).Log(), 3), "\n"))
 	}
-	if x.appended.Load() == 0 || x.recorded.Load() == 0 {
-		x.t.Error("nothing was done")
-	}
 }
 
 func expected(err error) bool {
@@ -160,6 +166,9 @@ func (x *stress) append(s *Store) error {
 	if err != nil {
 		return err
 	}
+	// The endpoints change so often that most checked appends are refused. The engine
+	// then retries with CheckNone.
+	check := []surehook.VersionCheck{surehook.CheckAll, surehook.CheckScopes, surehook.CheckNone}[rand.IntN(3)]
 	var items []surehook.Append
 	base := time.Now().UnixMilli() / 20 // all goroutines meet at the same ids
 	for _, i := range rand.Perm(12) {
@@ -167,7 +176,7 @@ func (x *stress) append(s *Store) error {
 		if i%3 > 0 {
 			ev.Owner = fmt.Sprint("o", i%3)
 		}
-		item := surehook.Append{Event: ev}
+		item := surehook.Append{Event: ev, Check: check}
 		for _, p := range rand.Perm(len(x.endpoints)) {
 			e := x.endpoints[p]
 			item.Targets = append(item.Targets, surehook.Target{EndpointKey: e.Key, Ordered: e.Ordered && ev.Owner != "", Remote: p == 0})
