@@ -223,12 +223,12 @@ func TestH12_SecretsStayOutOfTheLog(t *testing.T) {
 	b := start(t)
 	r := receivertest.New(t, always(receivertest.Answer{Status: 401}))
 	_, secret := b.hook(r, func(w *engine.Webhook) { w.URL = r.URL + "/p4th?token=s3cret" })
-	b.publish("a", `{"card":"4111"}`)
+	b.publish("a", `{"card":"4111111111111111"}`)
 	b.idle()
 	for _, try := range b.seen() {
 		b.opt.Logger.Info("try", "endpoint", try.Endpoint.ID, "host", try.Host, "error", try.Attempt.Error)
 	}
-	for _, word := range []string{"p4th", "s3cret", "4111", secret, strings.TrimPrefix(secret, "whsec_")} {
+	for _, word := range []string{"p4th", "s3cret", "4111111111111111", secret, strings.TrimPrefix(secret, "whsec_")} {
 		if strings.Contains(b.logs.String(), word) {
 			t.Errorf("the log holds %q", word)
 		}

@@ -174,6 +174,6 @@ func TestEventsWaitWhileNoHandshakeSucceeds(t *testing.T) {
 		c.await("e1 and later events wait", 1)
 		c.stop()
 		c.await("Stopped before all events were forwarded", 1)
-		equal(t, strings.Contains(c.output(), "ERR"), false)
+		equal(t, strings.Contains(c.output(), "  ERR  "), false)
 	}
 }

@@ -21,16 +21,6 @@ func (s *site) latestAttempt(hook string) string {
 	return fmt.Sprintf("/endpoints/%s/events/%s/attempts/%s", hook, url.PathEscape(a["event_id"].(string)), a["id"])
 }
 
-// omits checks that the last page contains none of the texts.
-func (b *browser) omits(texts ...string) {
-	b.s.t.Helper()
-	for _, text := range texts {
-		if strings.Contains(b.last, text) {
-			b.s.t.Errorf("the page contains %q", text)
-		}
-	}
-}
-
 func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
 	both(t, func(t *testing.T, s *site) {
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {

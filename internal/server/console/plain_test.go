@@ -27,16 +27,6 @@ func TestARedirectSaysWhereItLeads(t *testing.T) {
 	b.lacks(b.get("/console/endpoints/"+hook), "token=secret")
 }
 
-// lacks checks that texts aren't on a page.
-func (b *browser) lacks(p answer, texts ...string) {
-	b.s.t.Helper()
-	for _, text := range texts {
-		if strings.Contains(p.Body, text) {
-			b.s.t.Errorf("%s has %q: %.900s", p.URL, text, p.Body)
-		}
-	}
-}
-
 // What can't be undone asks first, also whom no script and no browser keeps from sending
 // the form as it is.
 func TestFinalActionsAsk(t *testing.T) {

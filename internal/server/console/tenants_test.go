@@ -26,9 +26,7 @@ func TestTenantsPageFindsRegisteredAndUnregisteredTenants(t *testing.T) {
 		b := s.signIn(adminKey)
 		found := b.get("/console/tenants?search=GLOBEX")
 		b.sees(found, 200, "Globex École", `action="/console/tenants/globex-eu/portal"`)
-		if strings.Contains(found.Body, "Initech") || strings.Contains(found.Body, "shop") {
-			t.Errorf("the search found too much: %s", found.Body)
-		}
+		b.lacks(found, "Initech", "shop")
 		b.sees(b.get("/console/tenants?search=shop69"), 200, `/tenants/shop69"`)
 		b.sees(b.get("/console/tenants?search=nobody"), 200, "No matching tenants")
 		b.sees(b.get("/console/tenants?show=other"), 400, "registered or unregistered")

@@ -36,9 +36,7 @@ func TestUsagePages(t *testing.T) {
 			t.Errorf("%q ranks the tenants in the wrong order", query)
 		}
 	}
-	if strings.Contains(b.get("/console/usage?period=week").Body, "GiB") {
-		t.Error("the last week includes an older day")
-	}
+	b.lacks(b.get("/console/usage?period=week"), "GiB") // used on an older day
 	page := b.get("/console/tenants/acme")
 	b.sees(page, http.StatusOK, "Events per day", "1,234", "9,102")
 	if bars := strings.Count(page.Body, `<rect class="good"`); bars != 2*21 {
