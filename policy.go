@@ -6,7 +6,7 @@ import (
 )
 
 // RetryPolicy says when a failed attempt is followed by another. It is data:
-// internal/core/retry does the arithmetic.
+// internal/core/endpoint/retry does the arithmetic.
 type RetryPolicy struct {
 	// Waits is the table of waits, the first after the first failure. With
 	// more attempts than waits the last one repeats. If it is empty, waits grow

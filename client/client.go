@@ -25,8 +25,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // Client speaks to one server with one key. It is safe for concurrent use.

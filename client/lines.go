@@ -14,8 +14,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/core/rawjson"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // Bounds of a batch that PublishLines makes.

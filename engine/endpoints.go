@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/endpoint"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 // MaxExpressionBytes is the size limit of a filter or a transform.

@@ -19,13 +19,13 @@ import (
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
-	"github.com/surehook/surehook/internal/core/background"
-	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/engineparts"
-	"github.com/surehook/surehook/internal/core/expr"
-	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
+	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
 // capabilityHolder lets Engine embed storage.Holder without exporting a field.

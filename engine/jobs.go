@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/clockwatch"
 	"github.com/surehook/surehook/engine/internal/retention"
-	"github.com/surehook/surehook/internal/core/background"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // jobs is the engine's background work, with the handles of the jobs that can be woken.

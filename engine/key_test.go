@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/store/sqlite"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/engineparts"
-	"github.com/surehook/surehook/internal/core/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 

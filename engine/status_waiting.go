@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 )
 
 // Reasons for waiting that a lane cannot know. Package dispatch has the others.

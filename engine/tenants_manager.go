@@ -11,9 +11,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/endpoint"
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 // tenants changes tenants, applications and partners. Its exported methods are documented on Engine.

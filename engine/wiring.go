@@ -18,15 +18,15 @@ import (
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/engineparts"
-	"github.com/surehook/surehook/internal/core/expr"
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/clock"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // New creates an engine on an open store. The caller closes the store after Stop.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"

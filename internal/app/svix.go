@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/svix"
 	"github.com/surehook/surehook/internal/service"

@@ -22,7 +22,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/surehook/surehook/internal/buildinfo"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // The exit codes.

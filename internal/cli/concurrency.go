@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // concurrencyFlag is the value of --concurrency. Both "0" and "adaptive" remove a

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/conformance"
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 func (c *cmd) conformanceCmd() *cobra.Command {

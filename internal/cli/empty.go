@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // readOnlyCommands change no stored data, so an empty filter may mean "no filter".

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // verbatim is text that output.line writes unchanged, because it is already escaped.

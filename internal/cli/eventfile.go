@@ -12,8 +12,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // maxEventDocument bounds an array or an indented file, which is checked as a whole

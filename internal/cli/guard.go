@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 const maxGuardLine = 1 << 20

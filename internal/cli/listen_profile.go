@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/cli/diagnose"
-	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/recorded"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/signing"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 	"github.com/surehook/surehook/internal/move"
 )
 

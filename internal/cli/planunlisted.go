@@ -3,7 +3,7 @@ package cli
 import (
 	"fmt"
 
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // maxUnlisted limits the names in one warning. --json has them all.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/recorded"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 func profilesCmd(c *cmd) *cobra.Command {

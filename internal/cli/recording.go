@@ -13,8 +13,8 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/surehook/surehook/internal/core/recorded"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
 // openRecording opens the file of listen --record. Requests can carry credentials, so a new file

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // isStandardKey reports whether text starts with a Standard Webhooks key. White space around

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/signing"
 )
 

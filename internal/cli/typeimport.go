@@ -13,7 +13,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
-	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
 )
 
 // typeImport holds the flags of event-types import.

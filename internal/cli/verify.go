@@ -17,8 +17,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/cli/diagnose"
-	"github.com/surehook/surehook/internal/core/recorded"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/signing"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/mail"
 )
 

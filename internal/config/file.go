@@ -8,8 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/surehook/surehook/internal/core/usertext"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/usertext"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 const maxFile = 1 << 20

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // commandVariables are read by commands rather than by Load.

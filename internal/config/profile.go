@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 )
 

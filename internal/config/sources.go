@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 	"github.com/surehook/surehook/internal/source"
 )
 

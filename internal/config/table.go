@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/pgdsn"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service"
 )
 

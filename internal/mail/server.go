@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 // Security is how a connection to an SMTP server is protected.

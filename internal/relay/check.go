@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/enrich"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // Adviser is a provider that can tell when a new watch is likely to miss events.

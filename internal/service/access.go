@@ -7,8 +7,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 

@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 

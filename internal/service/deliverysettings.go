@@ -9,7 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 )
 
 // DeliverySettings are the endpoint settings that have the same form in a request that creates

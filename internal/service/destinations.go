@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 

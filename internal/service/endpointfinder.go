@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/recorded"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
 // endpointQuery selects endpoints. An empty field matches every endpoint.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // LoginRule grants the permissions and scope of a key to OIDC users whose claim has a value.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // recentDefaultAge is how long a change on another node takes to reach RecentDefault.

@@ -2,7 +2,7 @@ package service
 
 import (
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 )
 
 // OAuth2Input configures the client credentials grant.

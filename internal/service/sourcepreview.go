@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )

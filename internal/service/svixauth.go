@@ -15,7 +15,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 )
 
 // SvixJWT accepts the tokens that a Svix server issued for one organization.

@@ -6,7 +6,7 @@ package source
 import (
 	"crypto/tls"
 
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 // The types of sources.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/hmacsig"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 )
 
 // Handshake describes the request with which a provider verifies a URL, and the response.

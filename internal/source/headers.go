@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 // HeaderPatterns are names of headers. One that ends in * stands for all names with that prefix.

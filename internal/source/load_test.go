@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 // planted is in every secret of these tests, and must not be in any error.

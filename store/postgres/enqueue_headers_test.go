@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 const enqueueHeaders = `SELECT surehook.enqueue_with_headers($1::text::json, 'a', '1')`
@@ -123,7 +123,7 @@ func headerCases(t *testing.T) []map[string]string {
 // ruleWords returns the string literals of the rules in Go, so that a new rule is compared too.
 func ruleWords(t *testing.T) (words []string) {
 	t.Helper()
-	for _, path := range []string{"../../internal/core/accept/headers.go", "../../internal/core/egress/client.go"} {
+	for _, path := range []string{"../../internal/core/event/accept/headers.go", "../../internal/core/egress/client.go"} {
 		source, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/bodyformat"
-	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/event/bodyformat"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 )
 
 // hostHeadStart is how long connect waits for one host before it also tries the next.

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"github.com/pressly/goose/v3"
 	"github.com/pressly/goose/v3/database"
 
-	"github.com/surehook/surehook/internal/core/pgdsn"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 )
 
 //go:embed migrations/*.sql

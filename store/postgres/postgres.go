@@ -29,9 +29,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/budget"
-	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/pgdsn"
+	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage/pgdsn"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	fastsocket "github.com/surehook/surehook/internal/core/socket"
+	fastsocket "github.com/surehook/surehook/internal/core/system/socket"
 )
 
 // socketGroup is a set of connections that can be closed together, even while in use.

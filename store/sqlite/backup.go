@@ -10,7 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/durable"
+	"github.com/surehook/surehook/internal/core/system/durable"
 )
 
 const backupStep = 100 // pages; a few milliseconds

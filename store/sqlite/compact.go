@@ -9,7 +9,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/durable"
+	"github.com/surehook/surehook/internal/core/system/durable"
 )
 
 // A backup rebuilds the database if at least this much of it is free. Otherwise it

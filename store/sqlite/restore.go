@@ -15,7 +15,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/durable"
+	"github.com/surehook/surehook/internal/core/system/durable"
 )
 
 // RestoreFile puts a backup in place of a store that no process has open. The

@@ -18,9 +18,9 @@ import (
 	sigv4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 )
 
 // maxAWSLifetime bounds how long credentials are cached, and so how often a role is checked.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 )
 
 const (

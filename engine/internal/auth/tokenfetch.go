@@ -21,8 +21,8 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 )
 
 const defaultLifetime = time.Hour // of a token without expires_in

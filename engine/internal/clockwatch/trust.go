@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/clock"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
 // Trust keeps a node that doubts its clock from leading.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/svixid"
 )
 
 // applicationTTL bounds the cache's size, and the age of fields that do not affect routing.

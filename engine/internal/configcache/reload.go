@@ -6,8 +6,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
-	"github.com/surehook/surehook/internal/core/budget"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/system/budget"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // ReloadAll is Reload, but reads the whole configuration again.

@@ -4,7 +4,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 )
 
 // batchWorker is the worker of a turn whose request carries several deliveries.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpointstate"
-	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 

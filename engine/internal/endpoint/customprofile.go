@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/profiles"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // checkCustomProfile rejects the settings that an endpoint's custom profile excludes.

@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/bodyformat"
-	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/event/bodyformat"
 	"github.com/surehook/surehook/profile"
 )
 

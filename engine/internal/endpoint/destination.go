@@ -8,9 +8,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
-	"github.com/surehook/surehook/internal/core/destination"
-	"github.com/surehook/surehook/internal/core/endpointstate"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/wire/destination"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // Destinations applies the operator's and AWS's rules to endpoints that deliver to AWS services.

@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
-	"github.com/surehook/surehook/internal/core/seal"
+	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/signing"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 // maxListed is the number of event type patterns up to which a scope is searched

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 // A disabled pull endpoint keeps its inbox, but a scheduled event that becomes due meanwhile

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/meter"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpointstate"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 )
 
 // routed is an event with the endpoints that it matches.

@@ -9,9 +9,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
-	"github.com/surehook/surehook/internal/core/budget"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
 // maxClockLead is how far in the future a missed event may occur and still be replayed in the

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
 const backdatedSetting = "backdated_events"

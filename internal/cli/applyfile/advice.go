@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/apidoc"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // exampleProfile is a complete profile, because a custom one has no signature of its own.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 // MaxProfileBytes is the size limit of a file with one profile.

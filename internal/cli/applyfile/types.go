@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/apidoc"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 var (

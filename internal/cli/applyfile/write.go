@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 // maxYAMLSchema is the size above which a schema is written as JSON text. Parsing YAML takes

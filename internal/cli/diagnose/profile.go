@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/recorded"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/signing"
 )
 

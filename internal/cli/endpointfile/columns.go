@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // column is a field of client.ImportedWebhook.

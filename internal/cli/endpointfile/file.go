@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 // The limits of a file.

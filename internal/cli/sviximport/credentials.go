@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/endpointsettings"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 )
 
 // credentials are an endpoint's secret and headers, as far as they can be read.

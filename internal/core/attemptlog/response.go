@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 )
 
 // The limits apply to the recorded body and, separately, to the recorded headers.

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/socket"
+	"github.com/surehook/surehook/internal/core/system/socket"
 )
 
 // Config is the operator's settings. The zero value is the strict guard with

@@ -3,7 +3,7 @@ package egress
 import (
 	"testing"
 
-	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
 // countPasses sends a request while it acts as the other side of an unbuffered gate.

@@ -2,7 +2,7 @@
 
 package egress
 
-import "github.com/surehook/surehook/internal/core/socket"
+import "github.com/surehook/surehook/internal/core/system/socket"
 
 // watch prepares the look that decides whether an idle connection is alive.
 func (c *conn) watch() {

@@ -17,7 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/socket"
+	"github.com/surehook/surehook/internal/core/system/socket"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
 // conn is one guarded connection. It carries one request at a time.

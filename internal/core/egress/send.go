@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/socket"
+	"github.com/surehook/surehook/internal/core/system/socket"
 )
 
 // idleCloseWindow is how soon after the request a connection must end to count as

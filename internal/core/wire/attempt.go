@@ -11,8 +11,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // AttemptUUID returns a custom profile's {attempt_id}: the bytes of the attempt's ULID, marked

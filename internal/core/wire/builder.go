@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/hmacsig"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // Media types of the CloudEvents envelope.

@@ -22,9 +22,9 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/credential"
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/profiles"
+	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/signing"
 )
 

@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook/internal/core/egress"
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/yamlfile"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
 	"github.com/surehook/surehook/internal/relay/audit"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/upload"
+	"github.com/surehook/surehook/internal/core/text/upload"
 )
 
 // Strangers that send slowly, or nothing, keep nobody out: of those that hold too much

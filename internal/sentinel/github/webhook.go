@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/upload"
+	"github.com/surehook/surehook/internal/core/text/upload"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/surehook/surehook/internal/core/budget"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service"
 )
 

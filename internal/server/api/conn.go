@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/surehook/surehook/internal/core/socket"
+	"github.com/surehook/surehook/internal/core/system/socket"
 )
 
 // While a handler runs, net/http keeps a one-byte read pending on the connection,

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/surehook/surehook/internal/core/apidoc"
-	"github.com/surehook/surehook/internal/core/budget"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/system/budget"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 

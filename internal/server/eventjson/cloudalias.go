@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service"
 )
 

@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // CloudEvents 1.0 by its HTTP binding and JSON format, into events of ours. What

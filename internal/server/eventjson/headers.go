@@ -1,6 +1,6 @@
 package eventjson
 
-import "github.com/surehook/surehook/internal/core/accept"
+import "github.com/surehook/surehook/internal/core/event/accept"
 
 // headers decodes an event's headers. The engine validates their names and values.
 func (d *decoder) headers(v []byte) map[string]string {

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"

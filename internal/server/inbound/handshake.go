@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/source"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/signing"
 )

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/upload"
+	"github.com/surehook/surehook/internal/core/text/upload"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 // defaultType is the type of a message that names none.

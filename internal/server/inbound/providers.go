@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"

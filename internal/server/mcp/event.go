@@ -9,7 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // Limits of a result, in bytes. Hosts cut or refuse a result that takes too much of the context.

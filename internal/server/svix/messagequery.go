@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 

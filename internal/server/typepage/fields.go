@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/surehook/surehook/internal/core/outline"
+	"github.com/surehook/surehook/internal/core/schema/outline"
 )
 
 // rowLimits bounds the text of one row. A row that reaches a limit links to its own page.

@@ -3,7 +3,7 @@ package typepage
 import (
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 // FewTypes is the largest number of event types that are easy to read as one group.

@@ -6,7 +6,7 @@ import (
 	"html/template"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // maxShownString keeps one long value, such as a file in base64, from filling an example.

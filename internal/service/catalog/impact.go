@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/catalog/schemadiff"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
 )
 
 // lazyRedaction is a type without its private fields, computed for its first reader.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )

@@ -1,21 +1,69 @@
 package archtest
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-const minCoreLines = 100
+// coreGroups lists the directories of internal/core, and the other groups that each may
+// import. A group may import only groups that are listed before it.
+var coreGroups = []struct {
+	name    string
+	imports []string
+}{
+	{"text", nil},
+	{"system", nil},
+	{"secret", []string{"text", "system"}},
+	{"egress", []string{"text", "system"}},
+	{"event", []string{"text", "system", "egress"}},
+	{"schema", []string{"text", "system", "event"}},
+	{"wire", []string{"text", "system", "secret", "egress", "event"}},
+	{"endpoint", []string{"text", "system", "secret", "event", "wire"}},
+	{"storage", []string{"text", "system", "secret"}},
+	{"engineparts", []string{"text", "system", "secret", "wire", "storage"}},
+}
 
-// pinnedCore lists the packages that cannot join core/storage, because released methods
-// of the stores name their types. They may be small.
-var pinnedCore = map[string]bool{
-	"internal/core/attemptlog": true,
-	"internal/core/claim":      true,
-	"internal/core/messagelog": true,
+// pinnedStorage lists the packages of the storage group that cannot move into its
+// directory, because released methods of the stores name their types.
+var pinnedStorage = []string{"attemptlog", "claim", "messagelog"}
+
+// coreGroup reports false for a package outside internal/core.
+func coreGroup(importPath string) (group string, inCore bool) {
+	dir, inCore := strings.CutPrefix(name(importPath), "internal/core/")
+	group, _, _ = strings.Cut(dir, "/")
+	if slices.Contains(pinnedStorage, group) {
+		return "storage", inCore
+	}
+	return group, inCore
+}
+
+func TestCoreGroupsImportInOneDirection(t *testing.T) {
+	allowed := map[string][]string{}
+	for _, group := range coreGroups {
+		for _, imported := range group.imports {
+			if allowed[imported] == nil {
+				t.Errorf("the group %s may import %s, which is not listed before it", group.name, imported)
+			}
+		}
+		allowed[group.name] = append([]string{group.name}, group.imports...)
+	}
+	for _, p := range packages(t) {
+		from, inCore := coreGroup(p.ImportPath)
+		if !inCore {
+			continue
+		}
+		if allowed[from] == nil {
+			t.Errorf("%s is in no group: move it to one of coreGroups", p.name())
+			continue
+		}
+		for _, path := range p.Imports {
+			to, inCore := coreGroup(path)
+			if inCore && !slices.Contains(allowed[from], to) {
+				t.Errorf("%s imports %s, but its group may import only %v", p.name(), name(path), allowed[from])
+			}
+		}
+	}
 }
 
 // layer returns the layer of docs/ARCHITECTURE.md that a package belongs to. The engine
@@ -34,7 +82,7 @@ func layer(name string) string {
 	return parts[1]
 }
 
-func TestCorePackagesAreSharedAndNotTiny(t *testing.T) {
+func TestCorePackagesAreShared(t *testing.T) {
 	users := map[string]map[string]bool{} // the layers that import each package
 	for _, p := range packages(t) {
 		if isExempt(p.name()) {
@@ -54,22 +102,5 @@ func TestCorePackagesAreSharedAndNotTiny(t *testing.T) {
 		if len(users[p.ImportPath]) < 2 {
 			t.Errorf("%s is imported by fewer than two layers: move it to the layer that uses it", p.name())
 		}
-		if pinnedCore[p.name()] {
-			continue
-		}
-		if lines := countLines(t, p); lines < minCoreLines {
-			t.Errorf("%s has only %d lines: merge it into a related package", p.name(), lines)
-		}
 	}
-}
-
-func countLines(t *testing.T, p pkg) (lines int) {
-	for _, file := range p.GoFiles {
-		source, err := os.ReadFile(filepath.Join(p.Dir, file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		lines += bytes.Count(source, []byte("\n"))
-	}
-	return lines
 }

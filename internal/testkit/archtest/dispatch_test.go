@@ -30,8 +30,8 @@ var deciderImports = []string{
 	"cmp", "iter", "math", "math/bits", "reflect", "slices", "time",
 	"net/http", // for status codes
 	"golang.org/x/time/rate",
-	module, module + "/profile", module + "/internal/dispatch", module + "/internal/core/claim", module + "/internal/core/retry",
-	module + "/internal/core/endpointstate",
+	module, module + "/profile", module + "/internal/dispatch", module + "/internal/core/claim", module + "/internal/core/endpoint/retry",
+	module + "/internal/core/endpoint/endpointstate",
 }
 
 // clockFunctions of package time read or wait for the clock.

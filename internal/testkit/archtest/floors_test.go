@@ -213,7 +213,7 @@ func TestJudge(t *testing.T) {
 		{"engine", "internal/server/api", false},
 		{"engine/internal/dispatch", "engine/internal/fanout", false},
 		{"engine/internal/dispatch", "profile", true},
-		{"profile", "internal/core/retry", false},
+		{"profile", "internal/core/endpoint/retry", false},
 		{"store/sqlite/migrations", "store/sqlite", true},
 		{"store/sqlite/migrations", "store/postgres", false},
 		{"signing", "", false},

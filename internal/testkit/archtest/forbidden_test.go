@@ -24,7 +24,7 @@ var bans = []ban{
 	{path: "database/sql", why: "the stores use their drivers' native API, which is what the speed rests on",
 		except: []string{"store/sqlite", "store/postgres", "engine", "examples", "receiver", "bench"}}, // receiver works in its user's database
 	{path: "unsafe", why: "only direct system calls need it",
-		except: []string{"internal/core/socket"}},
+		except: []string{"internal/core/system/socket"}},
 	{path: "plugin", why: "needs cgo"},
 	{path: "expvar", why: "publishes on the default mux and in global variables; metrics go through a registry"},
 	{path: "net/http/pprof", why: "registers itself on the default mux",

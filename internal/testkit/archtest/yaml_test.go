@@ -16,7 +16,7 @@ const yamlLibrary = "go.yaml.in/yaml/v3"
 // Other packages may use the library's nodes and its encoder, but its decoder has no limits.
 func TestOnlyYAMLFileDecodesYAML(t *testing.T) {
 	root, paths := files(t)
-	reader := filepath.Join(root, "internal", "core", "yamlfile")
+	reader := filepath.Join(root, "internal", "core", "text", "yamlfile")
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == reader {
 			continue
@@ -26,7 +26,7 @@ func TestOnlyYAMLFileDecodesYAML(t *testing.T) {
 			t.Fatal(err)
 		}
 		if use := yamlDecoding(f); use != "" {
-			t.Errorf("%s uses %s; read YAML with internal/core/yamlfile", path, use)
+			t.Errorf("%s uses %s; read YAML with internal/core/text/yamlfile", path, use)
 		}
 	}
 }

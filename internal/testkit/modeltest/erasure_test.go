@@ -21,7 +21,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/mail"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/store/internal/row"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/clock"
+	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
 var errSessionEnded = surehook.Errorf(surehook.NotAlive, "the session has ended")

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/store/internal/row"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 

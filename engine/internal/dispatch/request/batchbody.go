@@ -10,7 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // CloudEvents extension attributes that replace headers in a batch.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 // computedRoute returns the route of an attempt at an event whose texts all contain "private".

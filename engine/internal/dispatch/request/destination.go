@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/destination"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 )
 
 // sendToDestination delivers the headers and body of an ordinary request as a message.

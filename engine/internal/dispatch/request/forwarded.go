@@ -2,7 +2,7 @@ package request
 
 import (
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/wire"
 )
 

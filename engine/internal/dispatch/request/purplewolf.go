@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/rawjson"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // audit makes the body of one attempt in the purple-wolf envelope. What it says

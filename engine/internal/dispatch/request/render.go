@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/rawjson"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // Parcel is an event on its way to any number of endpoints. Each envelope is

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/expr"
+	"github.com/surehook/surehook/internal/core/event/expr"
 )
 
 func FuzzSentRequestReturnsNoOtherBody(f *testing.F) {

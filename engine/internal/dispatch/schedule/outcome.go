@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
-	"github.com/surehook/surehook/internal/core/retry"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/profile"
 )
 

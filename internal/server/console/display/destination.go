@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 )
 

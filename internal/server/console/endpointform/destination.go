@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/destination"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/endpoints"
 	"github.com/surehook/surehook/internal/server/console/kit/format"

@@ -3,9 +3,9 @@ package endpointform
 import (
 	"cmp"
 
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/retry"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"

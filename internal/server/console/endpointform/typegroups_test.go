@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/surehook/surehook/internal/core/accept"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/server/console/display"
 )
 

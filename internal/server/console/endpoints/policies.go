@@ -4,7 +4,7 @@ import (
 	"regexp"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/destination"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/format"

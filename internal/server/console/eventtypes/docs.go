@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/apidoc"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"

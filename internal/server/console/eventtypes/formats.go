@@ -4,9 +4,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/surehook/surehook/internal/core/accept"
-	"github.com/surehook/surehook/internal/core/profiles"
-	"github.com/surehook/surehook/internal/core/svixid"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"

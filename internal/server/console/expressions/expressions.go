@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"

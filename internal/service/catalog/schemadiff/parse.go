@@ -1,6 +1,6 @@
 package schemadiff
 
-import "github.com/surehook/surehook/internal/core/apidoc"
+import "github.com/surehook/surehook/internal/core/schema/apidoc"
 
 // maxNodes limits the subschemas of one schema, of about 250 bytes each. It is well above the limit for storing one.
 const maxNodes = 200_000

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/parse"
-	"github.com/surehook/surehook/internal/core/rawjson"
-	"github.com/surehook/surehook/internal/core/usertext"
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
+	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/service"
 )
 

@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // ReadTime reads what a field for date and time sends; a zone may follow, UTC by

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/surehook/surehook/internal/core/parse"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service"
 )
 
