@@ -44,6 +44,7 @@ const (
 	secondRelease = "d35415f"
 	thirdRelease  = "7a427bb"
 	fourthRelease = "d9fcbe2"
+	fifthRelease  = "809df73"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -117,7 +118,7 @@ type server struct {
 
 // eachRelease runs a test on every upgrade from every release.
 func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
-	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
+	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease} {
 		t.Run(release, func(t *testing.T) { eachUpgrade(t, release, opt, test) })
 	}
 }

@@ -36,6 +36,7 @@ SECRET = "whsec_" + "A" * 32
 FIRST_RELEASE = "f8126b0"  # it has no endpoint credentials, expressions or Svix API
 SECOND_RELEASE = "d35415f"  # it has no batches, destinations, scheduled events or sources
 THIRD_RELEASE = "7a427bb"  # it has no request transforms, quotas or replays of undelivered events
+FOURTH_RELEASE = "d9fcbe2"  # it has no custom profiles or event headers
 SOURCE_SECRET = "source-secret"
 SOURCES = "sources: [{name: git, type: webhook, provider: github, secret_env: SOURCE_SECRET, tenant: umbrella}]\n"
 
@@ -250,6 +251,24 @@ def fill_recovery(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -
     return [*paths, "/v1/events/request-1/deliveries", "/v1/events/outage-1/deliveries"]
 
 
+def fill_profile(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -> list[str]:
+    """Create a custom profile, and an endpoint that has one failed and one pending event with headers."""
+    api("PUT", "/v1/tenants/stark", {"name": "Stark"})
+    signature = {"header": "X-Legacy-Signature", "content": "{id}.{body}", "value": "v1={signature}"}
+    api("PUT", "/v1/profiles/legacy", {"envelope": "payload", "headers": {"X-Legacy-Event": "{type}"}, "signatures": [signature]})
+    ids["profile"] = api("POST", "/v1/webhooks", {"tenant_id": "stark", "event_types": ["profile.*"], "url": receiver + "/profile", "profile": "legacy",
+                                                  "secret": "profile-secret", "limits": {"attempts": 1, "initial_concurrency": 2}})["id"]
+    endpoint = "/v1/webhooks/" + ids["profile"]
+    event = {"type": "profile.created", "tenant_id": "stark", "headers": {"X-Shop": "stark.example.com"}, "data": [1]}
+    attempts = "/v1/events/profile-1/attempts"
+    api("POST", "/v1/events", {"id": "profile-1", **event})
+    wait_for(lambda: api("GET", attempts)["items"])
+    api("PATCH", endpoint, {"paused": True})
+    api("POST", "/v1/events", {"id": "profile-2", **event})
+    attempt = attempts + "/" + api("GET", attempts)["items"][0]["id"]
+    return ["/v1/profiles/legacy", endpoint, attempt, "/v1/events/profile-2", "/v1/events/profile-2/deliveries"]
+
+
 def snapshot(commit, api, receiver):
     """Fill the store with everything that the release supports and return the API's view of it."""
     ids, paths = fill(api, receiver)
@@ -263,6 +282,8 @@ def snapshot(commit, api, receiver):
         paths += fill_source(api)
     if commit not in (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE):
         paths += fill_recovery(api, receiver, ids)
+    if commit not in (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE):
+        paths += fill_profile(api, receiver, ids)
     time.sleep(3)  # endpoint health is written in the background
     return {**fixture, "responses": {p: api("GET", p) for p in paths}}
 
