@@ -1,18 +1,17 @@
 #!/usr/bin/env bash
-# Runs make targets in order until one fails, and prints the time that each took.
+# Runs make targets in order, even after a failure, and prints the time that each took.
 # The CPU time includes the child processes that were waited for.
 set -uo pipefail
 
 table=$(mktemp)
 trap 'rm -f "$table"' EXIT
+trap 'exit 130' INT
 
-status=0
+failed=
 for stage; do
   echo "== $stage"
   TIMEFORMAT="$stage %0R %0U %0S"
-  { time "${MAKE:-make}" --no-print-directory "$stage" 2>&3; } 3>&2 2>>"$table"
-  status=$?
-  if [ $status != 0 ]; then break; fi
+  { time "${MAKE:-make}" --no-print-directory "$stage" 2>&3; } 3>&2 2>>"$table" || failed="$failed $stage"
 done
 
 awk '
@@ -22,5 +21,7 @@ awk '
   { row($1, clock($2), clock($3 + $4)); elapsed += $2; cpu += $3 + $4 }
   END { row("total", clock(elapsed), clock(cpu)) }
 ' "$table"
-if [ $status != 0 ]; then echo "FAILED in stage $stage" >&2; fi
-exit $status
+if [ -n "$failed" ]; then
+  echo "FAILED stages:$failed" >&2
+  exit 1
+fi
