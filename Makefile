@@ -38,7 +38,7 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 # The test targets add no compiler flags, so they share the build cache with a plain go run or
 # go test. TEST_TIER alone selects the tests: see internal/testkit/tier.go.
 PACKAGES ?= ./...
-TESTRUN = $(GO) run ./scripts/testrun
+TESTRUN = $(GO) run ./scripts/testrun $(if $(PAUSES),-pauses)
 TESTFLAGS = -vet=off -count=1 -timeout 30m
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
@@ -46,7 +46,7 @@ SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2
 EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
 RESULTS = bin/test/results
 
-test test-rest race check-tests cost proof: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+test test-rest race check-tests stress cost proof: export TMPDIR := $(shell scripts/test-tmpdir.sh)
 
 test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (installs it if it is missing)
 	@scripts/install-test-deps.sh test
@@ -55,17 +55,21 @@ test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (insta
 
 # .ci/run sets STATIC to vet and lint.
 .PHONY: test-all
-test-all: ## make test, then the tests that it left out, then the race run (installs their programs)
-	@MAKE="$(MAKE)" scripts/stages.sh $(STATIC) test test-rest race
+test-all: ## make test, then the race run, then the tests that neither ran in full (installs their programs)
+	@rm -rf $(RESULTS)
+	@MAKE="$(MAKE)" RACE_RESULTS=$(RESULTS)/race.json scripts/stages.sh $(STATIC) test race test-rest
 
 .PHONY: test-deps
 test-deps: ## install the programs that make test-all needs, as root or through sudo
 	@scripts/install-test-deps.sh test-all
 
 # The crash and cluster tests in e2e check rates and limits, so nothing runs beside them.
+ALONE = -alone $$($(GO) list ./e2e)
+
+# Without RACE_RESULTS, it runs every test that make test left out.
 .PHONY: test-rest
 test-rest: test-deps
-	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -alone $$($(GO) list ./e2e) -- $(TESTFLAGS)
+	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -raced '$(RACE_RESULTS)' $(ALONE) -- $(TESTFLAGS)
 
 # Every package of the product. The others start the binary, or test the tools.
 RACED = $(shell $(GO) list $(PACKAGES) | grep -vE '/(bench|deploy|e2e|examples|scripts|testkit)(/|$$)')
@@ -88,6 +92,18 @@ check: ## vet, lint and go test for the packages changed since BASE, and their i
 
 check-tests:
 	@$(TESTRUN) -- -vet=off -p 4 $(PACKAGES)
+
+STRESS_TIME ?= 5m
+
+.PHONY: stress
+stress: PAUSES = 1
+stress: ## repeat the tests changed since BASE for STRESS_TIME (5m), while their processes are paused at random
+	@mkdir -p $(RESULTS)
+	@$(GO) run ./scripts/affected -tests '$(BASE)' >$(RESULTS)/changed.txt
+	@if [ ! -s $(RESULTS)/changed.txt ]; then echo "No test changed since $(BASE). For the last commit, run: make stress BASE=HEAD~1"; exit; fi; \
+	awk '{ print $$1 ": " NF - 1 " changed" }' $(RESULTS)/changed.txt; \
+	scripts/install-test-deps.sh test-all && \
+	TEST_TIER=all $(TESTRUN) -repeat $(RESULTS)/changed.txt -for $(STRESS_TIME) $(ALONE) -- $(TESTFLAGS)
 
 # The analyzers spend much of their time collecting garbage.
 vet vet-platforms lint lint-new: export GOGC = 300

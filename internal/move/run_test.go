@@ -21,14 +21,14 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-func bulk() int {
-	return testkit.RaceSize(3000, 20_000)
+func bulk(t testing.TB) int {
+	return testkit.RaceSize(t, 3000, 20_000)
 }
 
 // A move, whole and cut off anywhere, brings the same.
 func TestMove(t *testing.T) {
 	testkit.NeedsPostgres(t)
-	f := fill(t, bulk())
+	f := fill(t, bulk(t))
 	whole := pgserver.Database(t)
 	want, err := try(t.Context(), f.path, whole, nil, nil)
 	if err != nil {
@@ -39,7 +39,7 @@ func TestMove(t *testing.T) {
 			t.Errorf("%+v", tr)
 		}
 	}
-	if want.Resumed || want.Already || int(want.Rows) < 3*bulk() {
+	if want.Resumed || want.Already || int(want.Rows) < 3*bulk(t) {
 		t.Errorf("%+v", want)
 	}
 	again, err := try(t.Context(), f.path, whole, nil, nil)

@@ -19,6 +19,10 @@ const (
 	ReasonAttr = "reason"
 )
 
+// ReducedAttr marks a test that is skipped or does less work under the race detector.
+// make test-all then runs it without the detector too.
+const ReducedAttr = "reduced"
+
 // A Tier is a set of tests. Each tier includes the lower ones.
 type Tier int
 
@@ -107,6 +111,7 @@ func Needs(t testing.TB, what string) {
 func SkipUnderRace(t testing.TB, reason string) {
 	t.Helper()
 	if Race {
+		t.Attr(ReducedAttr, "skipped")
 		t.Skip("not under the race detector: " + reason)
 	}
 }
@@ -127,8 +132,9 @@ func Size[T any](small, full T) T {
 
 // RaceSize chooses a smaller workload under the race detector, which needs every code path
 // but not every case.
-func RaceSize[T any](underRace, normal T) T {
+func RaceSize[T any](t testing.TB, underRace, normal T) T {
 	if Race {
+		t.Attr(ReducedAttr, "smaller")
 		return underRace
 	}
 	return normal

@@ -2,6 +2,8 @@
 // The changes include the working tree and untracked files. Run it in the module's root:
 //
 //	go run ./scripts/affected COMMIT
+//
+// With -tests, it prints the packages whose tests have changed, each with the names of those tests.
 package main
 
 import (
@@ -9,6 +11,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -18,17 +21,23 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: affected COMMIT")
+	tests := flag.Bool("tests", false, "list the changed tests")
+	flag.Parse()
+	if flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: affected [-tests] COMMIT")
 		os.Exit(2)
 	}
-	dirs, err := run(context.Background(), ".", os.Args[1])
+	list := run
+	if *tests {
+		list = changedTests
+	}
+	lines, err := list(context.Background(), ".", flag.Arg(0))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "affected:", err)
 		os.Exit(1)
 	}
-	for _, dir := range dirs {
-		fmt.Println(dir)
+	for _, line := range lines {
+		fmt.Println(line)
 	}
 }
 
@@ -58,7 +67,7 @@ func changedFiles(ctx context.Context, root, base string) ([]string, error) {
 }
 
 func listPackages(ctx context.Context, root string) ([]pkg, error) {
-	const fields = "ImportPath,Dir,Root,Imports,Deps,TestImports,XTestImports,TestGoFiles,XTestGoFiles,Error,DepsErrors"
+	const fields = "ImportPath,Dir,Root,Imports,Deps,TestImports,XTestImports,GoFiles,TestGoFiles,XTestGoFiles,Error,DepsErrors"
 	out, err := output(ctx, root, "go", "list", "-e", "-json="+fields, "./...")
 	if err != nil {
 		return nil, err

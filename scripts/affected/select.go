@@ -15,7 +15,8 @@ const repositoryTests = "internal/testkit/archtest"
 // A pkg is a package as go list describes it.
 type pkg struct {
 	ImportPath, Dir, Root     string
-	Deps                      []string
+	GoFiles                   []string
+	Imports, Deps             []string
 	TestImports, XTestImports []string
 	TestGoFiles, XTestGoFiles []string
 	DepsErrors                []struct{} // set if, for example, an imported package was deleted
@@ -85,11 +86,15 @@ func ownerOf(packages []pkg, file string) (pkg, bool) {
 }
 
 func onlyForTests(file string) bool {
-	return strings.HasSuffix(file, "_test.go") || slices.Contains(strings.Split(file, "/"), "testdata")
+	return strings.HasSuffix(file, "_test.go") || isTestData(file)
 }
 
-func anyOf(importPaths []string, set map[string]bool) bool {
-	return slices.ContainsFunc(importPaths, func(p string) bool { return set[p] })
+func isTestData(file string) bool {
+	return slices.Contains(strings.Split(file, "/"), "testdata")
+}
+
+func anyOf(keys []string, set map[string]bool) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return set[key] })
 }
 
 // testsMention finds the tests that compare a page of the manual with the code.

@@ -2,8 +2,10 @@
 //
 //	testrun [-record FILE] -- ARGUMENTS    run go test with the arguments
 //	testrun -rest FILE -- FLAGS            run only the tests that a recorded run left out
+//	testrun -repeat FILE -- FLAGS          repeat the tests that scripts/affected -tests has listed
 //
 // With -rest, it fails if one of those tests does not run, or if another test runs again.
+// With -pauses, it suspends the tests' processes at random.
 package main
 
 import (
@@ -17,6 +19,8 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"github.com/surehook/surehook/scripts/internal/testlog"
 )
@@ -25,7 +29,7 @@ var errTestsFailed = errors.New("tests failed")
 
 func main() {
 	// go test removes its build directory after an interrupt only if its output is still read.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stdout)
 	stop()
 	if err != nil {
@@ -38,17 +42,32 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("testrun", flag.ExitOnError)
 	record := flags.String("record", "", "write the results to this `file`")
 	restOf := flags.String("rest", "", "run the tests that were left out in this `file`")
-	alone := flags.String("alone", "", "with -rest, run this `package` last, with nothing beside it")
+	raced := flags.String("raced", "", "with -rest, omit the tests that ran at their normal size in this `file`")
+	repeat := flags.String("repeat", "", "repeat the tests that this `file` lists")
+	limit := flags.Duration("for", 5*time.Minute, "with -repeat, the time to use")
+	alone := flags.String("alone", "", "with -rest or -repeat, run this `package` last, with nothing beside it")
+	pauses := flags.Bool("pauses", false, "suspend the tests' processes at random")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
+	if *pauses {
+		stop, err := startPauses(ctx)
+		if err != nil {
+			return err
+		}
+		defer func() { fmt.Fprintf(out, "Processes were paused %d times.\n", stop()) }()
+	}
 
+	r := runner{flags: flags.Args(), alone: *alone, out: out}
 	var log *testlog.Log
 	var err error
-	if *restOf == "" {
+	switch {
+	case *restOf != "":
+		log, err = r.rest(ctx, *restOf, *raced)
+	case *repeat != "":
+		log, err = r.repeat(ctx, *repeat, *limit)
+	default:
 		log, err = goTest(ctx, flags.Args(), out)
-	} else {
-		log, err = rest{flags: flags.Args(), alone: *alone, out: out}.run(ctx, *restOf)
 	}
 	if err != nil {
 		return err
@@ -86,7 +105,7 @@ func save(path string, log *testlog.Log) error {
 func load(path string) (*testlog.Log, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w (make test writes this file)", err)
+		return nil, fmt.Errorf("%w (an earlier stage of make test-all writes this file)", err)
 	}
 	log := new(testlog.Log)
 	if err := json.Unmarshal(data, log); err != nil {

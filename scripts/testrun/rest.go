@@ -3,54 +3,33 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/surehook/surehook/scripts/internal/testlog"
 )
 
-// The tests wait about half of the time, so four packages keep two cores busy.
-const parallelPackages = 4
-
-// rest runs the tests that an earlier run left out. Test names are not unique across
-// packages, so each package gets a go test command of its own.
-type rest struct {
-	flags []string
-	alone string
-	out   io.Writer
-}
-
-func (r rest) run(ctx context.Context, record string) (*testlog.Log, error) {
+// rest runs the tests that a recorded run left out, except those that the race run has
+// completed at their normal size. raceRecord is empty if there was no race run.
+func (r runner) rest(ctx context.Context, record, raceRecord string) (*testlog.Log, error) {
 	earlier, err := load(record)
 	if err != nil {
 		return nil, err
 	}
-	leftOut := map[string][]string{}
-	for _, test := range earlier.Tests {
-		if test.Tier != "" {
-			leftOut[test.Package] = append(leftOut[test.Package], test.Name)
+	if raceRecord != "" {
+		raced, err := load(raceRecord)
+		if err != nil {
+			return nil, err
 		}
-	}
-	var together, alone []string
-	for _, pkg := range earlier.Packages {
-		switch {
-		case leftOut[pkg] == nil:
-		case pkg == r.alone:
-			alone = append(alone, pkg)
-		default:
-			together = append(together, pkg)
-		}
+		done := completedInFull(raced)
+		earlier.Tests = slices.DeleteFunc(earlier.Tests, func(test *testlog.Test) bool {
+			return test.Tier != "" && done[fullName(test)]
+		})
 	}
 
 	log := new(testlog.Log)
-	for _, packages := range [][]string{together, alone} {
-		if err := r.runPackages(ctx, packages, leftOut, log); err != nil {
-			return nil, err
-		}
+	if err := r.run(ctx, leftOut(earlier), log); err != nil {
+		return nil, err
 	}
 	for _, problem := range compare(earlier, log) {
 		fmt.Fprintln(r.out, problem)
@@ -59,38 +38,40 @@ func (r rest) run(ctx context.Context, record string) (*testlog.Log, error) {
 	return log, nil
 }
 
-// runPackages runs the named tests of some packages, and adds the results to total.
-func (r rest) runPackages(ctx context.Context, packages []string, names map[string][]string, total *testlog.Log) error {
-	logs := make([]*testlog.Log, len(packages))
-	var group errgroup.Group
-	group.SetLimit(parallelPackages)
-	for i, pkg := range packages {
-		group.Go(func() error {
-			var err error
-			logs[i], err = goTest(ctx, slices.Concat(r.flags, []string{"-run", pattern(names[pkg]), pkg}), r.out)
-			return err
-		})
+// completedInFull returns the full names of the tests that passed or failed, and whose
+// work was not reduced by the test itself, a parent or a subtest.
+func completedInFull(raced *testlog.Log) map[string]bool {
+	reduced := map[string]bool{}
+	done := map[string]bool{}
+	for _, test := range raced.Tests { // a parent comes before its subtests
+		inherited := slices.ContainsFunc(parents(test), func(name string) bool { return reduced[name] })
+		if test.Reduced || inherited {
+			reduced[fullName(test)] = true
+			for _, parent := range parents(test) {
+				delete(done, parent)
+			}
+			continue
+		}
+		done[fullName(test)] = test.Outcome == testlog.Pass || test.Outcome == testlog.Fail
 	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	for _, log := range logs {
-		total.Packages = append(total.Packages, log.Packages...)
-		total.FailedPackages = append(total.FailedPackages, log.FailedPackages...)
-		total.Tests = append(total.Tests, log.Tests...)
-		total.Failed = total.Failed || log.Failed
-	}
-	return nil
+	return done
 }
 
-// pattern returns a value for -run that selects the named tests and their subtests.
-func pattern(names []string) string {
-	var alternatives []string
-	for _, name := range names {
-		levels := strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")
-		alternatives = append(alternatives, "^"+levels+"$")
+// leftOut selects the tests that a run left to a higher tier, in the order of its packages.
+func leftOut(log *testlog.Log) []selection {
+	names := map[string][]string{}
+	for _, test := range log.Tests {
+		if test.Tier != "" {
+			names[test.Package] = append(names[test.Package], test.Name)
+		}
 	}
-	return strings.Join(alternatives, "|")
+	var selections []selection
+	for _, pkg := range log.Packages {
+		if names[pkg] != nil {
+			selections = append(selections, selection{pkg, names[pkg]})
+		}
+	}
+	return selections
 }
 
 // compare names the tests that ran in neither log, or in both. A test that contains a
@@ -100,15 +81,13 @@ func compare(earlier, later *testlog.Log) []string {
 	for _, test := range later.Tests {
 		started[fullName(test)] = true
 	}
-	parents := map[string]bool{}
+	containers := map[string]bool{}
 	for _, test := range earlier.Tests {
 		if test.Tier == "" {
 			continue
 		}
-		name := test.Name
-		for i := strings.LastIndex(name, "/"); i >= 0; i = strings.LastIndex(name, "/") {
-			name = name[:i]
-			parents[test.Package+" "+name] = true
+		for _, parent := range parents(test) {
+			containers[parent] = true
 		}
 	}
 
@@ -116,7 +95,7 @@ func compare(earlier, later *testlog.Log) []string {
 	for _, test := range earlier.Tests {
 		name := fullName(test)
 		switch {
-		case parents[name]:
+		case containers[name]:
 		case test.Tier != "":
 			if !started[name] {
 				problems = append(problems, name+" was left out, and did not run now: its name must be the same in every run")
@@ -130,4 +109,15 @@ func compare(earlier, later *testlog.Log) []string {
 
 func fullName(test *testlog.Test) string {
 	return test.Package + " " + test.Name
+}
+
+// parents returns the full names of the tests that contain a subtest.
+func parents(test *testlog.Test) []string {
+	var names []string
+	name := test.Name
+	for i := strings.LastIndex(name, "/"); i >= 0; i = strings.LastIndex(name, "/") {
+		name = name[:i]
+		names = append(names, test.Package+" "+name)
+	}
+	return names
 }

@@ -77,7 +77,7 @@ func listLeftOut(out io.Writer, log *testlog.Log) {
 		fmt.Fprintf(out, "Run them with: make %s\n", c.target)
 		if c.tier == testkit.All {
 			fmt.Fprintf(out, "For one package, run: %s=%s go test ./engine\n", testkit.TierEnv, c.tier)
-			fmt.Fprintf(out, "The race run is left out too, and make %s ends with it.\n", c.target)
+			fmt.Fprintf(out, "The race run is left out too, and make %s includes it.\n", c.target)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -60,6 +61,54 @@ func TestEachTestRunsInExactlyOneStage(t *testing.T) {
 		"TestGood/PostgreSQL", "TestGood/GET_/a|[b]", "TestGood/same#01"}
 	if got := strings.Fields(string(data)); !slices.Equal(got, want) {
 		t.Errorf("ran %q, want %q", got, want)
+	}
+}
+
+func TestRestRepeatsOnlyWhatTheRaceRunReduced(t *testing.T) {
+	testkit.Slow(t)
+	testkit.DependOnSources(t)
+	stage := func(tier testkit.Tier, args ...string) {
+		if out, err := runFixture(t, tier, args...); err != nil {
+			t.Fatalf("testrun %v: %v\n%s", args, err, out)
+		}
+	}
+	record := filepath.Join(t.TempDir(), "record.json")
+	raced := filepath.Join(t.TempDir(), "raced.json")
+	stage(testkit.Standard, "-record", record, "--", "-vet=off", "-count=1", "-run", "TestRaced", "./testdata/fixture")
+	stage(testkit.All, "-record", raced, "--", "-vet=off", "-count=1", "-run", "TestRaced", "-skip", "/missing", "./testdata/fixture")
+	trace := filepath.Join(t.TempDir(), "trace")
+	t.Setenv("FIXTURE_TRACE", trace)
+	stage(testkit.All, "-rest", record, "-raced", raced, "--", "-vet=off", "-count=1")
+
+	data, err := os.ReadFile(trace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"TestRaced/itself", "TestRaced/parent/child", "TestRaced/subtest", "TestRaced/skipped", "TestRaced/missing"}
+	if got := strings.Fields(string(data)); !slices.Equal(got, want) {
+		t.Errorf("ran %q, want %q", got, want)
+	}
+}
+
+func TestRepeatStopsAfterAFailure(t *testing.T) {
+	testkit.Slow(t)
+	testkit.DependOnSources(t)
+	list := filepath.Join(t.TempDir(), "list")
+	if err := os.WriteFile(list, []byte("./testdata/fixture TestFlaky\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err := runFixture(t, testkit.All, "-repeat", list, "-for", "1h", "--", "-vet=off")
+	if !errors.Is(err, errTestsFailed) {
+		t.Errorf("got the error %v, want a failure although later runs passed", err)
+	}
+	wantOutput(t, out, "the second run in one process", "4 passed, 1 failed")
+}
+
+func TestRoundsFitInTheRemainingTime(t *testing.T) {
+	for left, want := range map[time.Duration]int{time.Hour: 16, 90 * time.Second: 6, 10 * time.Second: 0, -time.Hour: 0} {
+		if got := nextCount(4, time.Minute, left); got != want {
+			t.Errorf("after 4 runs in a minute, with %v left: got %d runs, want %d", left, got, want)
+		}
 	}
 }
 

@@ -353,7 +353,7 @@ func TestFaultsAtEveryStatement(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	step := testkit.Size(testkit.RaceSize(20, 4), 1)
+	step := testkit.Size(testkit.RaceSize(t, 20, 4), 1)
 	x.all()
 	x.deliver("without a fault")
 	runs := 0

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 func TestStore(t *testing.T) {
 	testkit.Essential(t)
 	if !testkit.Full() {
-		few(t, "rapid.checks", testkit.RaceSize("2", "10")) // each takes the server a second
+		few(t, "rapid.checks", testkit.RaceSize(t, "2", "10")) // each takes the server a second
 	}
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
 		dsn := timed(t, clock)

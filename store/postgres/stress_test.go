@@ -51,7 +51,7 @@ func TestNoDeadlocks(t *testing.T) {
 		}
 		x.endpoints = append(x.endpoints, e)
 	}
-	length := testkit.Size(testkit.RaceSize(3*time.Second, 6*time.Second), 3*time.Minute)
+	length := testkit.Size(testkit.RaceSize(t, 3*time.Second, 6*time.Second), 3*time.Minute)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var work sync.WaitGroup

@@ -95,7 +95,7 @@ func (f *deadFleet) noteArrival(key string, arrived bool) {
 }
 
 func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
-	deadEndpoints := testkit.RaceSize(300, maxDeadEndpoints)
+	deadEndpoints := testkit.RaceSize(t, 300, maxDeadEndpoints)
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		k.endpoint(healthyKey, func(e *surehook.Endpoint) { e.Ordered = true }) // its events need a claim
 		for range 60 {
@@ -117,7 +117,7 @@ func TestDeadEndpointsDoNotDelayClaims(t *testing.T) {
 }
 
 func TestProbesShareABudget(t *testing.T) {
-	deadEndpoints := testkit.RaceSize(1200, maxDeadEndpoints) // enough that their recovery at the budget would take over 20 s
+	deadEndpoints := testkit.RaceSize(t, 1200, maxDeadEndpoints) // enough that their recovery at the budget would take over 20 s
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, healthyFails *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.rows.Load()
@@ -155,7 +155,7 @@ func TestProbesShareABudget(t *testing.T) {
 
 // A scan is the only sign of a delivery whose notification was lost.
 func TestScanFindsFirstAttemptsBehindFailingRetries(t *testing.T) {
-	deadEndpoints := testkit.RaceSize(200, maxDeadEndpoints)
+	deadEndpoints := testkit.RaceSize(t, 200, maxDeadEndpoints)
 	withDeadFleet(t, deadEndpoints, func(k *desk, f *deadFleet, _ *atomic.Bool) {
 		after(30 * time.Second)
 		before := f.firstClaims.Load()

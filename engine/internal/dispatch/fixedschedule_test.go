@@ -37,7 +37,7 @@ func (s *traffic) keptSchedule(events []*sentEvent, tolerance time.Duration) {
 }
 
 func TestFixedSchedulesHoldWhenDeliveriesFailTogether(t *testing.T) {
-	for _, name := range lastUnderRace(fixedScheduleProfiles...) {
+	for _, name := range lastUnderRace(t, fixedScheduleProfiles...) {
 		for _, failure := range []reply{
 			{status: 500},
 			{status: 502, latency: time.Second},
@@ -167,7 +167,7 @@ func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
 }
 
 func TestFailingFixedSchedulesDoNotDelayOtherTenants(t *testing.T) {
-	for _, name := range lastUnderRace(fixedScheduleProfiles...) {
+	for _, name := range lastUnderRace(t, fixedScheduleProfiles...) {
 		for _, failure := range []reply{{status: 500}, hangs} {
 			simulate(t, fmt.Sprint(name, failure), func(s *traffic) {
 				for key := int64(2); key <= 20; key++ {

@@ -29,7 +29,7 @@ func TestHeldRowsCostTheOthersNothing(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
 		k.endpoint(2)
-		held := testkit.RaceSize(1000, 10_000)
+		held := testkit.RaceSize(t, 1000, 10_000)
 		for range held {
 			k.publish(1, 1)
 		}

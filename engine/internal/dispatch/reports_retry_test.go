@@ -120,7 +120,7 @@ func TestE11_AFailingEndpointIsProbed(t *testing.T) {
 		}))
 		k.endpoint(1, profiled)
 		k.endpoint(2)
-		for range testkit.RaceSize(500, 5000) {
+		for range testkit.RaceSize(t, 500, 5000) {
 			k.publish(1, 1)
 		}
 		start := time.Now()

@@ -62,7 +62,7 @@ func TestF09_AnOpenBreakerOutlastsTheRetries(t *testing.T) {
 // request at a time. That every breaker is open is there to be seen meanwhile.
 func TestG11_AnOutageOfOursBuriesNothing(t *testing.T) {
 	const rows = 20
-	endpoints := testkit.RaceSize(5, 30)
+	endpoints := testkit.RaceSize(t, 5, 30)
 	bubble(t, func(k *desk) {
 		k.w.use(status(surehook.DNS, 0))
 		for key := int64(1); key <= int64(endpoints); key++ {

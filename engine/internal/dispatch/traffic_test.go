@@ -145,7 +145,7 @@ func TestACapIsUsedAgainAfterOverload(t *testing.T) {
 }
 
 func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
-	for _, status := range lastUnderRace(400, 500, 503) {
+	for _, status := range lastUnderRace(t, 400, 500, 503) {
 		for _, c := range []struct {
 			bad                 int
 			latency, gap, pause time.Duration
@@ -167,8 +167,8 @@ func TestRejectedEventsDoNotDelayGoodOnes(t *testing.T) {
 }
 
 func TestAMixOfFailingEventsDoesNotDelayGoodOnes(t *testing.T) {
-	for _, share := range lastUnderRace(0.2, 0.5, 0.8) {
-		for _, pause := range lastUnderRace(0, 100*ms) {
+	for _, share := range lastUnderRace(t, 0.2, 0.5, 0.8) {
+		for _, pause := range lastUnderRace(t, 0, 100*ms) {
 			simulate(t, fmt.Sprint(share, pause), func(s *traffic) {
 				s.change(1, func(e *surehook.Endpoint) { e.Limits.Waits = slices.Repeat([]time.Duration{2 * time.Second}, 7) })
 				var good []*sentEvent
@@ -187,8 +187,8 @@ func TestAMixOfFailingEventsDoesNotDelayGoodOnes(t *testing.T) {
 }
 
 func TestASteadyShareOfFailuresDoesNotThrottleAnEndpoint(t *testing.T) {
-	for _, status := range lastUnderRace(429, 500, 503) {
-		for _, share := range lastUnderRace(0.05, 0.2) {
+	for _, status := range lastUnderRace(t, 429, 500, 503) {
+		for _, share := range lastUnderRace(t, 0.05, 0.2) {
 			simulate(t, fmt.Sprint(status, share), func(s *traffic) {
 				var events []*sentEvent
 				random := rng()
@@ -207,7 +207,7 @@ func TestASteadyShareOfFailuresDoesNotThrottleAnEndpoint(t *testing.T) {
 
 func TestHangingEventsDoNotDelayGoodOnes(t *testing.T) {
 	good := reply{status: 200, latency: 100 * ms}
-	for _, n := range lastUnderRace(10, 40, 300) {
+	for _, n := range lastUnderRace(t, 10, 40, 300) {
 		simulate(t, fmt.Sprint(n, " at once"), func(s *traffic) {
 			s.send(1, n, 1, 0, hangs)
 			after(time.Second)
@@ -251,8 +251,8 @@ func TestSteadyEventsDoNotWaitWhileLatencyDrifts(t *testing.T) {
 }
 
 func TestAShortOutageLeavesNoLimitBehind(t *testing.T) {
-	for _, latency := range lastUnderRace(20*ms, 200*ms, time.Second) {
-		for _, failing := range lastUnderRace(15, 50, 200) {
+	for _, latency := range lastUnderRace(t, 20*ms, 200*ms, time.Second) {
+		for _, failing := range lastUnderRace(t, 15, 50, 200) {
 			simulate(t, fmt.Sprint(latency, failing), func(s *traffic) {
 				good := reply{status: 200, latency: latency}
 				s.send(1, 300, 1, 10*ms, good)
@@ -287,7 +287,7 @@ func TestRetriesAndFirstAttemptsShareAnEndpoint(t *testing.T) {
 }
 
 func TestSentinelKeepsItsScheduleWithABacklog(t *testing.T) {
-	for _, status := range lastUnderRace(500, 503, 429) {
+	for _, status := range lastUnderRace(t, 500, 503, 429) {
 		simulate(t, status, func(s *traffic) {
 			s.change(1, func(e *surehook.Endpoint) { e.Profile = "sentinel" })
 			s.attemptedWithin(s.send(1, 200, 1, 0, reply{status: status, latency: 20 * ms, retryAfter: []string{"30"}}), 5, 8*time.Second)

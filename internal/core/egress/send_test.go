@@ -180,7 +180,7 @@ func TestManyInterimResponses(t *testing.T) {
 }
 
 func TestLargeBurstsReuseConnectionsAndResumeSessions(t *testing.T) {
-	burst := testkit.RaceSize(100, 2000)
+	burst := testkit.RaceSize(t, 100, 2000)
 	if runtime.GOOS != "linux" {
 		burst = 100 // macOS resets connections beyond its listen backlog of 128
 	}

@@ -27,6 +27,7 @@ type Test struct {
 	Elapsed float64 // in seconds
 	Tier    string  // set if the test was left to a higher tier
 	Reason  string  // why it was
+	Reduced bool    // it was skipped or did less work because of the race detector
 
 	output strings.Builder
 }
@@ -131,6 +132,8 @@ func (t *Test) setAttr(key, value string) {
 		t.Tier = value
 	case testkit.ReasonAttr:
 		t.Reason = value
+	case testkit.ReducedAttr:
+		t.Reduced = true
 	}
 }
 
