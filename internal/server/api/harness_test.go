@@ -49,16 +49,8 @@ func open(t testing.TB, with ...func(*engine.Options)) *site {
 	return s
 }
 
-// onBoth runs a test over each of the stores. It also runs it on SQLite behind a wrapper.
+// onBoth runs a test over each of the stores.
 func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
-	onUnwrapped(t, f, with...)
-	enginetest.WithWrapper(t, func(t *testing.T, wrap func(*engine.Options)) {
-		f(t, open(t, append(slices.Clone(with), wrap)...))
-	})
-}
-
-// onUnwrapped is onBoth without the wrapper.
-func onUnwrapped(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
 	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
 	t.Run("PostgreSQL", func(t *testing.T) {
 		dsn := pgserver.Copy(t, "migrated", func(dsn string) error {

@@ -60,7 +60,7 @@ func gated(t *testing.T) (*receivertest.Receiver, chan struct{}) {
 }
 
 func TestARetryTakesTheNextRequestInABacklog(t *testing.T) {
-	onUnwrapped(t, func(t *testing.T, s *site) {
+	onBoth(t, func(t *testing.T, s *site) {
 		r, gate := gated(t)
 		hook := s.hook(`{"url":"` + r.URL + `","limits":{"concurrency":1,"timeout_ms":60000}}`)
 		ids := s.publishMany(60)
@@ -104,7 +104,7 @@ func TestARetryOnOneNodeGoesFirstOnAnother(t *testing.T) {
 }
 
 func TestARetryGoesThroughAnOpenBreaker(t *testing.T) {
-	onUnwrapped(t, func(t *testing.T, s *site) {
+	onBoth(t, func(t *testing.T, s *site) {
 		const wanted = "wanted"
 		r := receivertest.New(t, func(_ int, req receivertest.Request) receivertest.Answer {
 			if req.ID() == wanted {
@@ -131,7 +131,7 @@ func TestARetryGoesThroughAnOpenBreaker(t *testing.T) {
 }
 
 func TestARetrySaysWhatDelaysIt(t *testing.T) {
-	onUnwrapped(t, func(t *testing.T, s *site) {
+	onBoth(t, func(t *testing.T, s *site) {
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `","ordering":"sequence","limits":{"waits_ms":[3600000]}}`)
 		first := s.publish(`{"type":"a.b","owner":"o","data":1}`)
@@ -150,7 +150,7 @@ func TestARetrySaysWhatDelaysIt(t *testing.T) {
 }
 
 func TestARetryWaitsForRetryAfter(t *testing.T) {
-	onUnwrapped(t, func(t *testing.T, s *site) {
+	onBoth(t, func(t *testing.T, s *site) {
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusTooManyRequests, Header: []string{"Retry-After: 600"}}
 		})
@@ -173,7 +173,7 @@ func TestARetryWaitsForRetryAfter(t *testing.T) {
 }
 
 func TestPriorityRetriesAreLimited(t *testing.T) {
-	onUnwrapped(t, func(t *testing.T, s *site) {
+	onBoth(t, func(t *testing.T, s *site) {
 		r, gate := gated(t)
 		hook := s.hook(`{"url":"` + r.URL + `","limits":{"concurrency":1,"timeout_ms":60000}}`)
 		ids := s.publishMany(50)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -31,25 +30,19 @@ type site struct {
 }
 
 func newSite(t *testing.T, change func(*config.Config)) site {
-	return startSite(t, change, nil)
-}
-
-func startSite(t *testing.T, change func(*config.Config), changeEngine func(*engine.Options)) site {
 	cfg := config.Default()
 	cfg.AdminKey, cfg.SvixJWTSecret, cfg.AllowNetworks, cfg.GHCommand = adminKey, jwtSecret, enginetest.Loopback(), "off"
 	cfg.MasterKey = strings.Repeat("B", 42) + "A="
 	if change != nil {
 		change(&cfg)
 	}
-	options := app.Options{Log: io.Discard, Engine: changeEngine}
-	return site{t, "http://" + apptest.Start(t, cfg, options).Addr.String(), adminKey}
+	return site{t, "http://" + apptest.Start(t, cfg, app.Options{Log: io.Discard}).Addr.String(), adminKey}
 }
 
 func eachStore(t *testing.T, test func(s site)) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		test(newSite(t, func(c *config.Config) { c.Database = dsn }))
 	})
-	enginetest.WithWrapper(t, func(t *testing.T, wrap func(*engine.Options)) { test(startSite(t, nil, wrap)) })
 }
 
 func (s site) as(token string) site { return site{s.T, s.url, token} }

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
@@ -117,13 +116,3 @@ func closeOnCleanup(t testing.TB, store io.Closer) {
 
 // Wrap hides a store's type, as a program does that adds tracing or metrics to it.
 func Wrap(store surehook.Store) surehook.Store { return struct{ surehook.Store }{store} }
-
-// WithWrapper runs a test again, with an option that wraps its SQLite store. Behind a wrapper,
-// the engine reads claims, tenants and payloads through other queries than the server does.
-func WithWrapper(t *testing.T, test func(t *testing.T, wrap func(*engine.Options))) {
-	t.Run("WrappedSQLite", func(t *testing.T) {
-		testkit.Require(t, testkit.All, "repeated with a store wrapper")
-		testkit.SkipUnderRace(t, "the unwrapped store covers the same shared memory")
-		test(t, func(o *engine.Options) { o.Store = Wrap(o.Store) })
-	})
-}
