@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 )
@@ -45,7 +45,7 @@ func (b *bed) leapDatabase() {
 	b.sql(fmt.Sprintf(`UPDATE surehook.nodes SET expires_at = expires_at + %[1]d - (SELECT ahead FROM surehook.test_clock);
 		UPDATE surehook.test_clock SET ahead = %[1]d`, b.clock.Milliseconds()))
 	if b.Engine != nil {
-		_ = storage.Of(b.Engine).Cluster.MeasureClock(b.t.Context()) // fails while the store is closed
+		_ = engineparts.Of(b.Engine).Capabilities.Cluster.MeasureClock(b.t.Context()) // fails while the store is closed
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -80,7 +80,7 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	b.leap(clock.Settle)
 	b.pruneUntil("the paused delivery to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
 	b.awaitLog(`expired" webhook_id=` + inbox.ID)
-	b.until("the metric", func() bool { return background.Of(b.Engine).Expired() == 2 })
+	b.until("the metric", func() bool { return engineparts.Of(b.Engine).Background.Expired() == 2 })
 	if got := b.endpoint(inbox.ID).Health; got.ExpiredDeliveries != 1 || got.LastExpiredAt.IsZero() {
 		t.Errorf("the inbox's health is %+v", got)
 	}
@@ -126,7 +126,7 @@ func TestDeliveryPastItsProfilesMaximumAgeCountsAsExpired(t *testing.T) {
 		b.leap(8 * day)
 		b.opt.APIOnly = false
 		b.restart()
-		b.until("the metric", func() bool { return background.Of(b.Engine).Expired() == 1 })
+		b.until("the metric", func() bool { return engineparts.Of(b.Engine).Background.Expired() == 1 })
 		if n := b.endpoint(ep.ID).Health.ExpiredDeliveries; n != 1 {
 			t.Errorf("the endpoint counts %d expired deliveries", n)
 		}
@@ -182,7 +182,7 @@ func steppingBed(t *testing.T, change ...func(*engine.Options)) (b *bed, step fu
 		b.clock += d
 		stepped += d
 		b.mu.Unlock()
-		background.Of(b.Engine).Clock.Read()
+		engineparts.Of(b.Engine).Background.Clock.Read()
 	}
 }
 
@@ -229,7 +229,7 @@ func TestReplayStartedWhileTheClockIsAheadQueuesEveryEvent(t *testing.T) {
 		t.Fatal(err)
 	}
 	skipped := b.publishFor("", "a")
-	b.until("a trusted reading", func() bool { return background.Of(b.Engine).Clock.Read().Trusted() })
+	b.until("a trusted reading", func() bool { return engineparts.Of(b.Engine).Background.Clock.Read().Trusted() })
 	step(400 * day)
 	if _, err := b.SendUndelivered(t.Context(), ep.ID, engine.SendUndeliveredRequest{Enable: true}, engine.Actor{}); err != nil {
 		t.Fatal(err)

@@ -24,15 +24,8 @@ import (
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
-
-// capabilityHolder lets Engine embed storage.Holder without exporting a field.
-type capabilityHolder = storage.Holder
-
-// statusHolder lets Engine embed background.Holder without exporting a field.
-type statusHolder = background.Holder
 
 // partsHolder lets Engine embed engineparts.Holder without exporting a field.
 type partsHolder = engineparts.Holder[*importer]
@@ -40,8 +33,6 @@ type partsHolder = engineparts.Holder[*importer]
 // Engine accepts events and delivers them. Create one with New. Its methods are safe for
 // concurrent use, and the package comment groups them by task.
 type Engine struct {
-	capabilityHolder
-	statusHolder
 	partsHolder
 
 	// The resources from which the parts are built. No part receives the Engine.

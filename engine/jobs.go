@@ -41,7 +41,6 @@ func (e *Engine) addJobs() {
 	trust := &clockwatch.Trust{Store: e.store, Cluster: e.caps.Cluster, Clock: e.clock, Log: e.log, Changed: func() { j.checkpoint.Wake() }}
 	dueTimes := clockwatch.NewDueWatcher(e.caps.DueTimes, e.now, e.storeNow, func() { e.storeChanged(surehook.Change{Rows: true, Outbox: true}) }, e.log)
 	j.runner = background.NewRunner(e.log, trust.Leads)
-	e.statusHolder = background.Hold(background.Status{Runner: j.runner, Clock: e.clock, Expired: e.retention.TotalExpired})
 
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(trust.Check)})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -118,7 +118,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 					t.Errorf("%d endpoints were loaded, want %d", n, clones/2)
 				}
 				seen := make(map[int64]bool)
-				_, err := storage.Of(b.Engine).Config.Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
+				_, err := engineparts.Of(b.Engine).Capabilities.Config.Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
 					if len(page) > clones/4 {
 						t.Errorf("a page has %d endpoints", len(page))
 					}
@@ -147,7 +147,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 			}
 		}
 		days := 0
-		b.require(storage.Of(b.Engine).Config.Retentions(t.Context(), func(_ string, n int) error {
+		b.require(engineparts.Of(b.Engine).Capabilities.Config.Retentions(t.Context(), func(_ string, n int) error {
 			days += n
 			return nil
 		}))

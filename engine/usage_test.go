@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -64,7 +65,7 @@ func (m metered) subscribe(tenant, url string, types ...string) {
 
 func (m metered) stored(tenant string) (total storage.UsageCounts) {
 	m.t.Helper()
-	rows, err := storage.Of(m.Engine).Usage.List(m.t.Context(), storage.UsageQuery{Tenant: tenant, Limit: 100})
+	rows, err := engineparts.Of(m.Engine).Capabilities.Usage.List(m.t.Context(), storage.UsageQuery{Tenant: tenant, Limit: 100})
 	m.check(err)
 	for _, r := range rows {
 		total = total.Plus(r.UsageCounts)

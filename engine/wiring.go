@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -84,15 +85,14 @@ func (e *Engine) wire() error {
 	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
-	e.wireServerParts()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
 	e.addJobs()
+	e.wireServerParts()
 	return nil
 }
 
 func (e *Engine) wireResources() {
-	e.capabilityHolder = storage.Hold(e.caps)
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
 	}
@@ -182,9 +182,10 @@ func (e *Engine) wireEndpoints() {
 
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
+	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
-		HadSecret: e.editor.writer.History.Had}
+		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 

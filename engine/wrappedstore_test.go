@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -51,7 +52,7 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 			t.Errorf("the store has only %v", want)
 		}
 		wrapped := enginetest.New(t, engine.Options{Store: contextChecker{enginetest.Wrap(store)}})
-		if got := presentCapabilities(storage.Of(wrapped)); !reflect.DeepEqual(got, want) {
+		if got := presentCapabilities(engineparts.Of(wrapped).Capabilities); !reflect.DeepEqual(got, want) {
 			t.Errorf("the wrapped store has %v, want %v", got, want)
 		}
 	})
@@ -108,7 +109,7 @@ func TestOverriddenStoreMethodsAreCalled(t *testing.T) {
 				t.Fatal(err)
 			}
 			options.APIOnly = false
-			caps := storage.Of(enginetest.Start(t, options))
+			caps := engineparts.Of(enginetest.Start(t, options)).Capabilities
 			testkit.WaitFor(t, time.Minute, "a claim", func() bool { return counter.claims.Load() > 0 })
 
 			if _, err := caps.Tenants.UpdateTenant(t.Context(), "t", func(*surehook.Tenant) {}, nil); err != nil {
@@ -131,7 +132,7 @@ func TestCustomStoreExplainsMissingCapabilities(t *testing.T) {
 	if _, err := e.Application(t.Context(), "a"); err == nil || !strings.Contains(err.Error(), "require the SQLite or PostgreSQL store") {
 		t.Errorf("Application: %v", err)
 	}
-	if _, err := storage.Of(e).RequireMessageLog(); surehook.CodeOf(err) != surehook.InvalidRequest {
+	if _, err := engineparts.Of(e).Capabilities.RequireMessageLog(); surehook.CodeOf(err) != surehook.InvalidRequest {
 		t.Errorf("RequireMessageLog: %v", err)
 	}
 	if id, err := e.TenantID(t.Context(), "a"); err != nil || id != "a" {

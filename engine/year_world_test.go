@@ -17,7 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -264,7 +264,7 @@ func (y *year) to(at time.Time) {
 		y.ahead += d
 		y.mu.Unlock()
 		y.tell()
-		if cluster := storage.Of(y.Engine).Cluster; cluster != nil {
+		if cluster := engineparts.Of(y.Engine).Capabilities.Cluster; cluster != nil {
 			if err := cluster.MeasureClock(y.t.Context()); err != nil { // the database leaps with the node
 				y.t.Fatal(err)
 			}

@@ -22,7 +22,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/engine/awsprovider"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/inbound"
 	"github.com/surehook/surehook/internal/service"
@@ -239,7 +239,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	if err != nil {
 		return nil, err
 	}
-	a.stopOnStoreFailure(storage.Of(e).Monitor)
+	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
 	a.stack.push("the engine", e.Stop)
 	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {
 		return nil, err

@@ -9,18 +9,17 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/system/background"
+	"github.com/surehook/surehook/internal/core/engineparts"
 )
 
 // watch adds what is asked of the engine and its store at each scrape.
 func (m *metrics) watch(e *engine.Engine) {
 	m.registry.MustRegister(&backlog{store: e.Store(), stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
-	m.registry.MustRegister(clockOffsetGauge(storage.Of(e).Cluster))
+	m.registry.MustRegister(clockOffsetGauge(engineparts.Of(e).Capabilities.Cluster))
 	m.registry.MustRegister(storeUpGauge(e))
 	expired := prometheus.CounterOpts{Name: "surehook_expired_deliveries_total",
 		Help: "Pending deliveries and unread inbox events that this node ended because their event passed its retention period or replay window."}
-	m.registry.MustRegister(prometheus.NewCounterFunc(expired, func() float64 { return float64(background.Of(e).Expired()) }))
+	m.registry.MustRegister(prometheus.NewCounterFunc(expired, func() float64 { return float64(engineparts.Of(e).Background.Expired()) }))
 }
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/mail"
 )
@@ -56,7 +56,7 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engin
 	}
 	worker := mail.Start(ctx, mail.Options{
 		Sender:   sender,
-		Queue:    storage.Of(e).Mail,
+		Queue:    engineparts.Of(e).Capabilities.Mail,
 		Tenants:  e.Store(),
 		Operator: cfg.NotifyEmail,
 		Logger:   a.log,

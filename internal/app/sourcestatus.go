@@ -7,16 +7,15 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/system/background"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // trackSources must run before the sources start, so that it stops after them.
 func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics) *source.Tracker {
-	caps := storage.Of(e)
+	caps := engineparts.Of(e).Capabilities
 	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: caps.Sources, Shared: caps.Cluster != nil, Retain: cfg.Retain,
-		Clock: background.Of(e).Clock, Logger: a.log})
+		Clock: engineparts.Of(e).Background.Clock, Logger: a.log})
 	tracker.Start(ctx)
 	a.stack.push("the status of sources", func(ctx context.Context) error {
 		tracker.Stop(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
@@ -79,7 +80,7 @@ func (f *importFixture) run(file, flags string, code int, want ...string) (stdou
 
 func (f *importFixture) endpoint(tenant, uid string) *surehook.Endpoint {
 	f.t.Helper()
-	found, err := storage.Of(f.engine).EndpointBatches.Find(f.t.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
+	found, err := engineparts.Of(f.engine).Capabilities.EndpointBatches.Find(f.t.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
 	f.check(err)
 	return found[0]
 }
@@ -148,7 +149,7 @@ off;globex;https://example.com/3;;f;;;;;`, "", 0, "3 created", "3 rows have no s
 		if !off.Enabled || f.endpoint("globex", "off").Enabled {
 			t.Error("--tenant enabled the wrong endpoints")
 		}
-		periods, err := storage.Of(f.engine).Recovery.DisabledPeriods(t.Context(), off.Key, time.Time{})
+		periods, err := engineparts.Of(f.engine).Capabilities.Recovery.DisabledPeriods(t.Context(), off.Key, time.Time{})
 		if err != nil || len(periods) != 1 || periods[0].Last == math.MaxInt64 {
 			t.Errorf("disabled periods: %+v, %v", periods, err)
 		}
@@ -296,7 +297,7 @@ func TestConcurrentBatchesKeepTheLimitAndUniqueUIDs(t *testing.T) {
 					ep := &surehook.Endpoint{ID: fmt.Sprintf("whk_%d_%d", w, i), Tenant: "acme", UID: fmt.Sprint(w + i), EventTypes: []string{"*"}}
 					batch = append(batch, &storage.NewEndpoint{Endpoint: ep, Limit: limit, Audit: &surehook.AuditEntry{At: time.Now()}})
 				}
-				done <- storage.Of(f.engine).EndpointBatches.Create(t.Context(), batch)
+				done <- engineparts.Of(f.engine).Capabilities.EndpointBatches.Create(t.Context(), batch)
 			}()
 		}
 		for range writers {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -27,7 +28,7 @@ func eachQueue(t *testing.T, test func(*testing.T, *queue)) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), MaxWebhooks: 1000})
 		gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
-		test(t, &queue{MailQueue: storage.Of(e).Mail, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
+		test(t, &queue{MailQueue: engineparts.Of(e).Capabilities.Mail, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
 			Burst: 2, Interval: time.Hour, MaxItems: 10, Recipients: func(t *surehook.Tenant) []string { return []string{t.ID + "@example.com"} },
 		}})
 	})

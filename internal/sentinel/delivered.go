@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 )
 
 // keepDelivered is how long a delivered event stays in a webhook target's DeliveryStatus.
@@ -18,5 +18,5 @@ func (s *Service) outboxEmpty(ep *surehook.Endpoint, d surehook.SentinelDelivery
 	if d.Last == nil || d.Last.Status != surehook.AttemptSucceeded {
 		return false
 	}
-	return storage.Of(s.e).Now(time.Now).Sub(d.Last.CreatedAt) >= keepDelivered
+	return engineparts.Of(s.e).Capabilities.Now(time.Now).Sub(d.Last.CreatedAt) >= keepDelivered
 }

@@ -111,7 +111,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,
 			Message: "No delivering node is running: events are accepted, but wait until a node starts with --deliver"})
 	}
-	problems = append(problems, backgroundProblems(background.Of(s.e))...)
+	problems = append(problems, backgroundProblems(s.parts.Background)...)
 	if s.opt.EmailFailure == nil {
 		return problems
 	}

@@ -88,9 +88,10 @@ func New(opt Options) *Service {
 	if opt.Sentinels == nil {
 		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
 	}
-	s := &Service{e: opt.Engine, store: opt.Engine.Store(), caps: storage.Of(opt.Engine), log: opt.Logger, now: opt.Now, opt: opt}
+	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.parts = &engineparts.Of(opt.Engine).Common
+	s.caps = s.parts.Capabilities
 	s.Profiles = &Profiles{s: s}
 	s.EventEndpoints = &EventEndpoints{s: s}
 	s.keys = newKeyCache(s.store, s.now, s.log)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -20,6 +22,11 @@ type Parts[Importer any] struct {
 
 // Common has the parts that need no type of the engine.
 type Common struct {
+	// Capabilities are those of the engine's store, resolved once by engine.New.
+	Capabilities *storage.Capabilities
+	// Background is the state of the engine's periodic jobs and its clock.
+	Background background.Status
+
 	// ResolveProfile is profiles.Resolver.Resolve with the engine's default.
 	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)
 	// ExampleRequest is Engine.ExampleRequest with the profile, envelope and method of an endpoint.

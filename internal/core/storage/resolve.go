@@ -62,15 +62,3 @@ func AnswerProbe(ctx context.Context, describe func() BuiltIn) bool {
 	}
 	return true
 }
-
-// Holder lets a public type, the engine, pass its store's capabilities to other packages
-// of this module without an exported method. The type embeds a Holder, and they call Of.
-type Holder struct{ capabilities *Capabilities }
-
-// Hold returns a Holder of c.
-func Hold(c *Capabilities) Holder { return Holder{c} }
-
-func (h *Holder) held() *Capabilities { return h.capabilities }
-
-// Of returns the capabilities that an engine resolved at startup.
-func Of(engine interface{ held() *Capabilities }) *Capabilities { return engine.held() }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
@@ -123,7 +124,7 @@ func TestReprocessingCreatesNoDuplicates(t *testing.T) {
 		return out
 	}
 	onBoth(t, func(t *testing.T, s *site) {
-		store := storage.Of(s.e).Sources
+		store := engineparts.Of(s.e).Capabilities.Sources
 		newSourceNode(t, s, store, brokenTransform).consume(t, batch())
 		interrupted := newSourceNode(t, s, failingRemoval{store}, fixedTransform)
 		_, listed := interrupted.call(adminKey, "GET", refusalsPath, "")
@@ -158,7 +159,7 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 			shopMessage(3, paid+strings.Repeat(" ", source.MaxRefusalBody)), shopMessage(4, paid), shopMessage(5, paid), {Position: "gap", Refusal: errors.New("deleted")}}
 		batch[4].Headers["large"] = strings.Repeat("x", source.MaxRefusalBody)
 		batch[5].Identity = ""
-		store := storage.Of(s.e).Sources
+		store := engineparts.Of(s.e).Capabilities.Sources
 		old := newSourceNode(t, s, store, brokenTransform)
 		old.consume(t, batch)
 		old.expect(t, "GET", refusalsPath, "", "items.@reverse.#.whole", "[true,true,true,true,true,true,false]")
@@ -200,7 +201,7 @@ const perTenantTransform = `body.map(tenant, {"type": "paid", "tenant_id": tenan
 
 func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
-		store := storage.Of(s.e).Sources
+		store := engineparts.Of(s.e).Capabilities.Sources
 		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
 		fixed := newTenantSourceNode(t, s, store, "", perTenantTransform)
 		broken.consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`), shopMessage(1, `["acme"]`)})
@@ -239,7 +240,7 @@ func (r racingErasure) Refusal(ctx context.Context, name, digest string, maxAge 
 
 func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
-		store := storage.Of(s.e).Sources
+		store := engineparts.Of(s.e).Capabilities.Sources
 		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`)})
 		fixed := newTenantSourceNode(t, s, racingErasure{store, s.e}, "", perTenantTransform)
 		fixed.expect(t, "POST", reprocessPath, "{}", "remaining", "[]")
@@ -252,14 +253,14 @@ func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
 
 func TestErasureFindsRefusalsUnderEachNameOfATenant(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *site) {
-		store := storage.Of(s.e).Sources
+		store := engineparts.Of(s.e).Capabilities.Sources
 		for i, c := range []struct{ sourceTenant, transform, erase string }{
 			{"uid-0", brokenTransform, "app_0"},
 			{"app_1", brokenTransform, "uid-1"},
 			{"", `{"type": "not a type", "tenant_id": "uid-2", "data": 1}`, "app_2"},
 		} {
 			setUID := func(app *surehook.Tenant) { app.UID = fmt.Sprint("uid-", i) }
-			if _, err := storage.Of(s.e).Applications.Save(t.Context(), fmt.Sprint("app_", i), true, setUID, nil); err != nil {
+			if _, err := engineparts.Of(s.e).Capabilities.Applications.Save(t.Context(), fmt.Sprint("app_", i), true, setUID, nil); err != nil {
 				t.Fatal(err)
 			}
 			n := newTenantSourceNode(t, s, store, c.sourceTenant, c.transform)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -19,7 +20,7 @@ func TestUsageReports(t *testing.T) {
 		row := func(tenant, partner string, day storage.Day, events, bytes int64) storage.UsageRow {
 			return storage.UsageRow{TenantDay: storage.TenantDay{Tenant: tenant, Day: first + day}, Partner: partner, UsageCounts: storage.UsageCounts{Events: events, Bytes: bytes}}
 		}
-		_, err := storage.Of(s.e).Usage.Add(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: []storage.UsageRow{
+		_, err := engineparts.Of(s.e).Capabilities.Usage.Add(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: []storage.UsageRow{
 			row("acme", "north", 0, 1, 10), row("acme", "north", 1, 2, 10), row("acme", "south", 1, 4, 10),
 			row("bolt", "", 1, 7, 5), row("cogs", "south", 2, 3, 1<<40), row("", "", 2, 8, 1),
 		}})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -92,7 +93,7 @@ func TestTenantContactsForm(t *testing.T) {
 func TestEmailFailuresAreShown(t *testing.T) {
 	s := lite(t)
 	ctx := t.Context()
-	queue := storage.Of(s.e).Mail
+	queue := engineparts.Of(s.e).Capabilities.Mail
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

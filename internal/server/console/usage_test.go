@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -19,7 +20,7 @@ func (s *site) withUsage() {
 		batch.Rows = append(batch.Rows, storage.UsageRow{TenantDay: storage.TenantDay{Tenant: "acme", Day: today - storage.Day(age)},
 			UsageCounts: storage.UsageCounts{Events: events, Bytes: events << 10, Deliveries: 2 * events, Attempts: 3 * events}})
 	}
-	if _, err := storage.Of(s.e).Usage.Add(s.t.Context(), batch); err != nil {
+	if _, err := engineparts.Of(s.e).Capabilities.Usage.Add(s.t.Context(), batch); err != nil {
 		s.t.Fatal(err)
 	}
 }

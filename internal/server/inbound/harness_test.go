@@ -26,7 +26,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
@@ -120,7 +120,7 @@ func open(t *testing.T) *site {
 	})
 	check(t, err)
 	// The statuses get a store of their own, because a wrapped store has no capabilities.
-	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: storage.Of(enginetest.New(t, engine.Options{})).Sources})
+	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: engineparts.Of(enginetest.New(t, engine.Options{})).Capabilities.Sources})
 	public, err := url.Parse(publicURL)
 	check(t, err)
 	svc := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -26,5 +27,5 @@ type Service struct {
 func New(core *service.Service) *Service {
 	shared := service.SharedOf(core)
 	e := shared.Engine()
-	return &Service{core: core, shared: shared, e: e, store: e.Store(), caps: storage.Of(e), now: shared.Now}
+	return &Service{core: core, shared: shared, e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, now: shared.Now}
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -13,7 +13,7 @@ func Sources(t testing.TB, e *engine.Engine, refused ...string) *source.Tracker 
 	t.Helper()
 	tracker := source.NewTracker(source.TrackerOptions{
 		Sources: []source.Config{{Name: "orders", Type: source.TypeKafka, Tenant: "acme"}},
-		Store:   storage.Of(e).Sources,
+		Store:   engineparts.Of(e).Capabilities.Sources,
 	})
 	for _, body := range refused {
 		refusal := source.Refusal{Position: "orders/0/7", Reason: "is not valid JSON", Body: []byte(body)}
