@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
@@ -156,18 +155,10 @@ func quickRetries(attempts int) surehook.Limits {
 	return limits
 }
 
-func withBatches(t *testing.T, settings engine.Webhook, test func(*expressionTest)) {
-	t.Helper()
-	t.Parallel()
-	withExpressions(t, settings, test)
-}
-
-// withoutBatchWait runs a test in which no batch may wait for MaxWait, which must be the highest allowed.
-func withoutBatchWait(t *testing.T, settings engine.Webhook, test func(*expressionTest)) {
-	t.Helper()
-	withBatches(t, settings, func(x *expressionTest) {
-		start := time.Now()
-		test(x)
+// forbidBatchWait fails the test if a batch waits for MaxWait, which must be the highest allowed.
+func (x *expressionTest) forbidBatchWait() {
+	start := time.Now()
+	x.Cleanup(func() {
 		if time.Since(start) >= surehook.MaxBatchWait {
 			x.Error("a batch waited for MaxWait")
 		}

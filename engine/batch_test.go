@@ -15,13 +15,17 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestFullBatchesDoNotWait(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		t.Run(fmt.Sprint("ordered=", ordered), func(t *testing.T) {
-			withoutBatchWait(t, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: ordered}, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: ordered})
+				x.forbidBatchWait()
 				for i := range 30 {
 					x.publish("e"+strconv.Itoa(i), `{}`)
 				}
@@ -33,7 +37,9 @@ func TestFullBatchesDoNotWait(t *testing.T) {
 }
 
 func TestPartialBatchIsSentAfterMaxWait(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(10, 200*time.Millisecond)}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(10, 200*time.Millisecond)})
 		x.publish("only", `{}`)
 		x.expectSizes(1)
 		ev, _ := x.attemptsOf("only")
@@ -59,7 +65,9 @@ func TestBatchElementsReplaceHeaders(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.settings.Batch = batchOf(5, 0)
-			withBatches(t, c.settings, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, c.settings)
 				x.enqueue(surehook.Event{ID: "e1", Type: "order.paid", Tenant: "acme", Owner: "o", Data: []byte(`{"n": 1}`)})
 				r := x.drained()[0]
 				ev, attempts := x.attemptsOf("e1")
@@ -97,7 +105,9 @@ func (x *expressionTest) expectShown(shown *surehook.SentRequest, r receivertest
 }
 
 func TestTestDeliveryIsABatchOfOne(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(10, time.Minute)})
 		_, err := x.engine.TestWebhook(x.Context(), x.endpoint.ID, engine.Actor{})
 		x.check(err)
 		x.expectSizes(1)
@@ -107,7 +117,9 @@ func TestTestDeliveryIsABatchOfOne(t *testing.T) {
 func TestBatchesStayWithinTheSizeLimit(t *testing.T) {
 	// The transform triples each body, so the size of the stored data is no guide.
 	settings := engine.Webhook{Batch: batchOf(100, 0), Transform: `[event.data, event.data, event.data]`}
-	withBatches(t, settings, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, settings)
 		events := numberedEvents(20)
 		for i := range events {
 			events[i].Data = []byte(`"` + strings.Repeat("x", 40_000) + `"`)
@@ -126,7 +138,9 @@ func TestBatchesStayWithinTheSizeLimit(t *testing.T) {
 func TestOneBadEventDoesNotFailItsBatch(t *testing.T) {
 	for _, c := range []struct{ status, attempts int }{{400, 2}, {413, 2}, {422, 1}, {500, 3}, {500, 1}, {404, 2}} {
 		t.Run(fmt.Sprintf("%d with %d attempts", c.status, c.attempts), func(t *testing.T) {
-			withBatches(t, engine.Webhook{Batch: batchOf(8, time.Second), Limits: quickRetries(c.attempts)}, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(8, time.Second), Limits: quickRetries(c.attempts)})
 				x.receiver.Use(rejecting(c.status, "e5"))
 				x.enqueue(numberedEvents(8)...)
 				x.drained()
@@ -151,7 +165,9 @@ func TestOneBadEventDoesNotFailItsBatch(t *testing.T) {
 func TestAttemptKeepsNothingOfItsSiblings(t *testing.T) {
 	for _, status := range []int{200, 302, 500} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
-			withBatches(t, engine.Webhook{Batch: batchOf(2, time.Minute), Limits: quickRetries(2)}, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(2, time.Minute), Limits: quickRetries(2)})
 				x.receiver.Use(func(_ int, r receivertest.Request) receivertest.Answer {
 					ids := strings.Join(elementIDs(r), "/")
 					return receivertest.Answer{Status: status, Body: string(r.Body), Header: []string{"Location: /" + ids, "X-Seen: " + ids}}
@@ -177,7 +193,9 @@ func TestAttemptKeepsNothingOfItsSiblings(t *testing.T) {
 }
 
 func TestFailedBatchIsRetriedWholeAndCountsOnce(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(20, time.Minute), Limits: quickRetries(3)}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(20, time.Minute), Limits: quickRetries(3)})
 		retried := make(chan struct{})
 		x.receiver.Use(func(n int, _ receivertest.Request) receivertest.Answer {
 			if len(x.receiver.Requests()) == 1 {
@@ -198,7 +216,9 @@ func TestFailedBatchIsRetriedWholeAndCountsOnce(t *testing.T) {
 }
 
 func TestErasedEventLeavesAWaitingBatch(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(2, time.Minute)}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(2, time.Minute)})
 		_, err := x.engine.Publish(x.Context(), surehook.Event{ID: "erased", Type: "order.paid", Identity: "ada", Data: []byte(`"private"`)})
 		x.check(err)
 		_, err = x.engine.Erase(x.Context(), engine.EraseRequest{Identity: "ada"}, engine.Actor{})
@@ -212,7 +232,10 @@ func TestErasedEventLeavesAWaitingBatch(t *testing.T) {
 }
 
 func TestTurningBatchesOffSendsWaitingEvents(t *testing.T) {
-	withoutBatchWait(t, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: true}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(10, surehook.MaxBatchWait), Ordered: true})
+		x.forbidBatchWait()
 		x.publish("a", `{}`)
 		x.publish("b", `{}`)
 		x.update(engine.Patch{Batch: &surehook.Batch{}})
@@ -222,7 +245,8 @@ func TestTurningBatchesOffSendsWaitingEvents(t *testing.T) {
 
 func TestScheduledEventDoesNotWaitForItsBatch(t *testing.T) {
 	t.Parallel()
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		b.hook(r, func(w *engine.Webhook) { w.Batch = batchOf(10, surehook.MaxBatchWait) })
 		at := b.now().Add(time.Hour)
@@ -236,7 +260,9 @@ func TestScheduledEventDoesNotWaitForItsBatch(t *testing.T) {
 }
 
 func TestDeliveryWaitingForItsBatchSaysSo(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(10, time.Minute)}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(10, time.Minute)})
 		x.publish("first", `{}`)
 		testkit.WaitFor(x, time.Minute, "the reason batch", func() bool { return x.engine.EndpointWaitingReason(x.endpoint) == "batch" })
 	})
@@ -246,7 +272,9 @@ func TestSuccessStatusCountsOnlyForASingleEvent(t *testing.T) {
 	for _, status := range []int{http.StatusSeeOther, http.StatusConflict, http.StatusGone} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			settings := engine.Webhook{Batch: batchOf(5, time.Minute), SuccessStatuses: []int{status}, Ordered: status == http.StatusGone}
-			withBatches(t, settings, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, settings)
 				x.receiver.Use(rejecting(status, "e3"))
 				x.enqueue(numberedEvents(5)...)
 				x.drained()
@@ -266,7 +294,9 @@ func TestSuccessStatusCountsOnlyForASingleEvent(t *testing.T) {
 
 func TestExpensiveTransformKeepsBatchesFull(t *testing.T) {
 	settings := engine.Webhook{Batch: batchOf(4, time.Minute), Transform: `event.data.transformMap(k, v, k != "secret", v)`}
-	withBatches(t, settings, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, settings)
 		fields := map[string]int{}
 		for i := range 100 {
 			fields["field"+strconv.Itoa(i)] = i
@@ -290,7 +320,9 @@ func TestBatchThatFailsAgainIsHalved(t *testing.T) {
 		attempts int // of a good event, at most
 	}{{500, "e0", 2}, {404, "e9", 2}, {500, "e6", 3}, {503, "e4", 5}} {
 		t.Run(fmt.Sprint(c.status, " for ", c.bad), func(t *testing.T) {
-			withBatches(t, engine.Webhook{Batch: batchOf(events, 100*time.Millisecond), Limits: quickRetries(7)}, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(events, 100*time.Millisecond), Limits: quickRetries(7)})
 				x.receiver.Use(rejecting(c.status, c.bad))
 				x.enqueue(numberedEvents(events)...)
 				x.drained()
@@ -308,7 +340,9 @@ func TestBatchThatFailsAgainIsHalved(t *testing.T) {
 }
 
 func TestBadEventLeavesItsFollowersTheirRetries(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(5, 100*time.Millisecond), Limits: quickRetries(4), Ordered: true}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(5, 100*time.Millisecond), Limits: quickRetries(4), Ordered: true})
 		var failuresAfter atomic.Int32
 		x.receiver.Use(func(_ int, r receivertest.Request) receivertest.Answer {
 			if slices.Contains(elementIDs(r), "e0") || failuresAfter.Add(1) == 1 {
@@ -327,7 +361,9 @@ func TestBadEventLeavesItsFollowersTheirRetries(t *testing.T) {
 func TestBatchIsNotHalvedWhileItsReceiverIsDown(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		t.Run(fmt.Sprint("ordered=", ordered), func(t *testing.T) {
-			withBatches(t, engine.Webhook{Batch: batchOf(8, time.Minute), Limits: quickRetries(8), Ordered: ordered}, func(x *expressionTest) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(8, time.Minute), Limits: quickRetries(8), Ordered: ordered})
 				x.receiver.Use(func(int, receivertest.Request) receivertest.Answer {
 					if len(x.receiver.Requests()) <= 8 {
 						return receivertest.Answer{Status: http.StatusBadGateway}

@@ -10,19 +10,16 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
-	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 )
 
-// both runs a test on an engine over each of the stores. Time is the test's on
-// both: see leap.
-func both(t *testing.T, f func(t *testing.T, b *bed), change ...func(*engine.Options)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := prepare(t, change...)
-		b.dsn = dsn
-		b.open()
-		f(t, b)
-	})
+// startOn is start on the store that dsn selects. The test controls the time on both stores: see leap.
+func startOn(t *testing.T, dsn string, change ...func(*engine.Options)) *bed {
+	t.Helper()
+	b := prepare(t, change...)
+	b.dsn = dsn
+	b.open()
+	return b
 }
 
 // openDatabase opens the store, whose clock then is the test's.

@@ -10,12 +10,16 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-func TestL07_RotationSignsWithBoth(t *testing.T) { both(t, testL07RotationSignsWithBoth) }
+func TestL07_RotationSignsWithBoth(t *testing.T) {
+	enginetest.EachStore(t, testL07RotationSignsWithBoth)
+}
 
-func testL07RotationSignsWithBoth(t *testing.T, b *bed) {
+func testL07RotationSignsWithBoth(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	ep, old := b.hook(r)
 	_, fresh, err := b.RotateSecret(t.Context(), ep.ID, time.Hour, engine.Actor{})
@@ -77,9 +81,10 @@ func TestR03_RetryUsesCurrentSettings(t *testing.T) {
 
 // What waits when the URL changes is due and stays, over a restart as well, until a test
 // has passed at the new one.
-func TestANewURLHoldsWhatWaits(t *testing.T) { both(t, testANewURLHoldsWhatWaits) }
+func TestANewURLHoldsWhatWaits(t *testing.T) { enginetest.EachStore(t, testANewURLHoldsWhatWaits) }
 
-func testANewURLHoldsWhatWaits(t *testing.T, b *bed) {
+func testANewURLHoldsWhatWaits(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	old := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 	ep, _ := b.hook(old, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Minute, time.Hour} })
 	for range 3 {

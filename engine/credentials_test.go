@@ -63,7 +63,8 @@ func (b *bed) requireDeliveryWithCredentials(r *receivertest.Receiver) {
 }
 
 func TestCredentialsAreSealedAtRestAndSentInClear(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		ep, _ := b.hook(r, withCredentials)
 		updated, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{URL: &ep.URL, Description: new("edited")}, engine.Actor{})
@@ -82,7 +83,8 @@ func TestCredentialsAreSealedAtRestAndSentInClear(t *testing.T) {
 }
 
 func TestSearchMatchesNeitherTokensNorCiphertext(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		b.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.URL += "/orders/" + planted + planted })
 		for text, want := range map[string]int{"/in/orders": 1, planted: 0, "sealed": 0} {
 			found, err := b.store.ListEndpoints(t.Context(), surehook.EndpointFilter{Search: text}, surehook.Page{Limit: 10})
@@ -164,7 +166,8 @@ func TestSealingWaitsForOldNodesAndThenExcludesThem(t *testing.T) {
 }
 
 func TestCredentialsUnderALostKeyAreNotSentAndCanBeReplaced(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		ep, _ := b.hook(r, withCredentials)
 		b.opt.MasterKeys, b.opt.KeyLost = [][]byte{bytes.Repeat([]byte{9}, 32)}, true

@@ -39,17 +39,15 @@ func acmeProfile() surehook.ProfileDefinition {
 // profileTest is an engine with the profile acme, and one endpoint that uses it.
 type profileTest struct{ *expressionTest }
 
-func withProfile(t *testing.T, d surehook.ProfileDefinition, test func(profileTest)) {
+func newProfileTest(t *testing.T, dsn string, d surehook.ProfileDefinition) profileTest {
 	t.Helper()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		x := profileTest{&expressionTest{T: t, store: enginetest.Open(t, dsn), receiver: receivertest.New(t, nil)}}
-		x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
-		x.check(x.put("acme", d, nil))
-		var err error
-		x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), engine.Webhook{URL: x.receiver.URL, Profile: "acme", UID: "shop", Secret: acmeSecret}, engine.Actor{})
-		x.check(err)
-		test(x)
-	})
+	x := profileTest{&expressionTest{T: t, store: enginetest.Open(t, dsn), receiver: receivertest.New(t, nil)}}
+	x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
+	x.check(x.put("acme", d, nil))
+	var err error
+	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), engine.Webhook{URL: x.receiver.URL, Profile: "acme", UID: "shop", Secret: acmeSecret}, engine.Actor{})
+	x.check(err)
+	return x
 }
 
 func (x profileTest) put(name string, d surehook.ProfileDefinition, makeDefault *bool) error {
@@ -101,7 +99,8 @@ func (x profileTest) expectSignedBy(r receivertest.Request, secrets ...string) {
 }
 
 func TestHistoryShowsACustomRequestAfterItsProfileIsGone(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		x.receiver.Use(func(n int, r receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: []int{500, 200}[n-1], Body: "got " + r.Get("X-Acme-Signature")}
 		})
@@ -141,7 +140,8 @@ func TestHistoryShowsACustomRequestAfterItsProfileIsGone(t *testing.T) {
 }
 
 func TestAProfileInUseKeepsItsFormatButNotItsPolicy(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		changed := acmeProfile()
 		changed.Signatures[0].Encoding = "base64"
 		x.refused(x.put("acme", changed, nil), surehook.Conflict, "cannot change")
@@ -174,7 +174,8 @@ func TestAProfileInUseKeepsItsFormatButNotItsPolicy(t *testing.T) {
 }
 
 func TestRotationWithASeparator(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		_, second, err := x.engine.RotateSecret(x.Context(), x.endpoint.ID, time.Hour, engine.Actor{})
 		x.check(err)
 		if !strings.HasPrefix(second, "acme_") {
@@ -196,7 +197,8 @@ func TestRotationWithASeparator(t *testing.T) {
 }
 
 func TestAReceiverKeepsItsSecretWhenItsProfileChanges(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		const second = "whsec_c2Vjb25kIHNlY3JldCBvZiAyNCBieXRl"
 		_, _, err := x.engine.RotateSecretTo(x.Context(), x.endpoint.ID, second, time.Hour, engine.Actor{})
 		x.check(err)
@@ -215,7 +217,8 @@ func TestAReceiverKeepsItsSecretWhenItsProfileChanges(t *testing.T) {
 }
 
 func TestASecretInAHeaderIsAPassword(t *testing.T) {
-	withProfile(t, surehook.ProfileDefinition{Headers: map[string]string{"Authorization": "Token {secret}"}}, func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, surehook.ProfileDefinition{Headers: map[string]string{"Authorization": "Token {secret}"}})
 		x.receiver.Use(func(_ int, r receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Body: r.Get("Authorization"), Header: []string{"X-Echo: " + r.Get("Authorization")}}
 		})
@@ -237,7 +240,8 @@ func TestASecretInAHeaderIsAPassword(t *testing.T) {
 }
 
 func TestATransformedBodyGetsTheProfilesTimeField(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		x.check(x.patch(engine.Patch{Transform: new(`{"id": event.id}`)}))
 		sent := x.deliver("e").Body
 		ev, _ := x.attemptsOf("e")
@@ -251,7 +255,8 @@ func TestATransformedBodyGetsTheProfilesTimeField(t *testing.T) {
 }
 
 func TestSettingsOfAnEndpointWithACustomProfile(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		x.refused(x.patch(engine.Patch{Batch: &surehook.Batch{MaxEvents: 2}}), surehook.InvalidRequest, "custom profile")
 		x.refused(x.patch(engine.Patch{Headers: &map[string]string{"x-acme-signature": "1"}}), surehook.InvalidRequest, "a header of the profile")
 		x.refused(x.patch(engine.Patch{Profile: new("typo")}), surehook.InvalidRequest, "name of a custom profile")
@@ -266,7 +271,8 @@ func TestSettingsOfAnEndpointWithACustomProfile(t *testing.T) {
 }
 
 func TestTheDefaultProfileMovesNoEndpoint(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		expect := func(e *engine.Engine, want string) {
 			x.Helper()
 			ep, _, err := e.CreateWebhook(x.Context(), engine.Webhook{URL: x.receiver.URL}, engine.Actor{})
@@ -301,7 +307,8 @@ func TestTheDefaultProfileMovesNoEndpoint(t *testing.T) {
 }
 
 func TestAMissingProfileHoldsDeliveries(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		_, err := x.store.UpdateEndpoint(x.Context(), x.endpoint.ID, func(ep *surehook.Endpoint) error {
 			ep.Profile = "lost"
 			ep.ProfileDefinition = nil
@@ -327,7 +334,8 @@ func TestAMissingProfileHoldsDeliveries(t *testing.T) {
 }
 
 func TestNoEndpointIsLeftWithoutItsProfileByARace(t *testing.T) {
-	withProfile(t, acmeProfile(), func(x profileTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newProfileTest(t, dsn, acmeProfile())
 		for round := range testkit.Size(20, 200) {
 			name := fmt.Sprint("raced-", round%2)
 			x.check(x.put(name, acmeProfile(), nil))

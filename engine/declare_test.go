@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -50,9 +51,10 @@ func TestDeclare(t *testing.T) {
 
 // What matches a paused endpoint waits for it, over restarts too, and goes out
 // when it isn't paused any more; nothing goes out before.
-func TestPausedEndpointLosesNothing(t *testing.T) { both(t, testPaused) }
+func TestPausedEndpointLosesNothing(t *testing.T) { enginetest.EachStore(t, testPaused) }
 
-func testPaused(t *testing.T, b *bed) {
+func testPaused(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: []int{500, 200}[min(n, 2)-1]}
 	})

@@ -59,7 +59,8 @@ func inAnyFile(t *testing.T, dir string, text []byte) bool {
 // The deletion needs several steps, and several transactions for the deliveries of each.
 func TestDeleteRemovesOnlyOneTenantsEvents(t *testing.T) {
 	const events, inboxes = 210, 6
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		must := func(err error) {
 			t.Helper()
 			if err != nil {

@@ -30,7 +30,8 @@ func TestAFormIsSignedSentAndShownWithItsMethod(t *testing.T) {
 	const formType, want = "application/x-www-form-urlencoded", "Body=a+b&To=15"
 	w := engine.Webhook{Method: "PUT", Headers: contentTypeHeader(formType), Transform: `{"To": event.data.to, "Body": "a b"}`,
 		Credentials: surehook.Credentials{SecondarySignature: timestampedSignature()}}
-	withExpressions(t, w, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, w)
 		x.publish("a", `{"to":"15"}`)
 		x.expect("a")
 		got := x.receiver.Requests()[0]
@@ -98,7 +99,8 @@ func allowedOptions(w engine.Webhook) bool {
 }
 
 func TestEveryWayToSaveAnEndpointChecksItsDeliveryOptions(t *testing.T) {
-	withExpressions(t, engine.Webhook{}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{})
 		random := rand.New(rand.NewPCG(5, 6))
 		pick := func(values ...string) string { return values[random.IntN(len(values))] }
 		saved := engine.Webhook{URL: x.receiver.URL, Profile: "standard", Method: "POST"}
@@ -143,7 +145,8 @@ func TestEveryWayToSaveAnEndpointChecksItsDeliveryOptions(t *testing.T) {
 }
 
 func TestAStoredPylotaEndpointKeepsSendingJSON(t *testing.T) {
-	withExpressions(t, engine.Webhook{Profile: "pylota", Transform: `"a"`}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Profile: "pylota", Transform: `"a"`})
 		_, err := x.store.UpdateEndpoint(x.Context(), x.endpoint.ID, func(ep *surehook.Endpoint) error {
 			ep.Headers = contentTypeHeader("text/plain") // as an earlier release allowed
 			return nil

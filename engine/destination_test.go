@@ -14,10 +14,12 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestThrottlingIsRetriedAsA429(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		service := newScriptedService(t, func(n int, call awsCall) (int, string) {
 			if n == 1 {
 				return http.StatusBadRequest, `{"__type":"RequestThrottled","message":"` + call.header.Get("Authorization") + `"}`
@@ -77,7 +79,8 @@ func TestAFailedEntryIsRetried(t *testing.T) {
 }
 
 func TestATestChecksTheEventBus(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		for code, want := range map[string]struct {
 			status  surehook.AttemptStatus
 			message string

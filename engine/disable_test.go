@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -80,9 +81,10 @@ func (x *ailing) told() int {
 
 // a hundred failures in a row disable, once they are spread over 24 hours: not
 // within them, and not 99 of them. Enabling begins anew.
-func TestAHundredFailuresOverADayDisable(t *testing.T) { both(t, testHundredFailures) }
+func TestAHundredFailuresOverADayDisable(t *testing.T) { enginetest.EachStore(t, testHundredFailures) }
 
-func testHundredFailures(t *testing.T, b *bed) {
+func testHundredFailures(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newAiling(t, b)
 	x.fail(100)
 	x.is(true, "", 100)
@@ -111,9 +113,10 @@ func testHundredFailures(t *testing.T, b *bed) {
 }
 
 // a success in between begins the count and the day anew.
-func TestASuccessResetsTheCount(t *testing.T) { both(t, testSuccessResets) }
+func TestASuccessResetsTheCount(t *testing.T) { enginetest.EachStore(t, testSuccessResets) }
 
-func testSuccessResets(t *testing.T, b *bed) {
+func testSuccessResets(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newAiling(t, b)
 	x.fail(99)
 	b.leap(25 * time.Hour)
@@ -133,9 +136,10 @@ func testSuccessResets(t *testing.T, b *bed) {
 
 // switching off by hand says so, ends no count, and makes no event; switching on
 // resets count and reason.
-func TestSwitchedOffByHand(t *testing.T) { both(t, testSwitchedOff) }
+func TestSwitchedOffByHand(t *testing.T) { enginetest.EachStore(t, testSwitchedOff) }
 
-func testSwitchedOff(t *testing.T, b *bed) {
+func testSwitchedOff(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newAiling(t, b)
 	x.fail(5)
 	set(t, b, x.ep, false)
@@ -149,9 +153,10 @@ func testSwitchedOff(t *testing.T, b *bed) {
 
 // a 410 disables at once; what waited becomes dead as endpoint_disabled, and all
 // of it can be replayed.
-func TestGoneDisablesAtOnce(t *testing.T) { both(t, testGone) }
+func TestGoneDisablesAtOnce(t *testing.T) { enginetest.EachStore(t, testGone) }
 
-func testGone(t *testing.T, b *bed) {
+func testGone(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newAiling(t, b)
 	if _, err := b.UpdateWebhook(t.Context(), x.ep.ID, engine.Patch{Limits: &surehook.Limits{Concurrency: 1, Timeout: time.Minute}}, engine.Actor{}); err != nil {
 		t.Fatal(err)
@@ -187,9 +192,10 @@ func testGone(t *testing.T, b *bed) {
 
 // a new URL disables until a test of it has passed; enabling it before is refused
 // and says so. What comes meanwhile isn't queued, and can be replayed.
-func TestANewURLNeedsAPassingTest(t *testing.T) { both(t, testNewURL) }
+func TestANewURLNeedsAPassingTest(t *testing.T) { enginetest.EachStore(t, testNewURL) }
 
-func testNewURL(t *testing.T, b *bed) {
+func testNewURL(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newAiling(t, b)
 	x.fail(3)
 	x.restart()
@@ -238,9 +244,10 @@ func testNewURL(t *testing.T, b *bed) {
 
 // a test is one attempt, now, of a webhook.test event, signed as any other; it works
 // on a disabled endpoint, counts no failure, and is never sent again.
-func TestTestDeliveries(t *testing.T) { both(t, testTestDeliveries) }
+func TestTestDeliveries(t *testing.T) { enginetest.EachStore(t, testTestDeliveries) }
 
-func testTestDeliveries(t *testing.T, b *bed) {
+func testTestDeliveries(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, fails(1, 500))
 	all := receivertest.New(t, nil) // takes everything, and gets no test of another
 	b.hook(all)

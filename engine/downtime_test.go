@@ -52,7 +52,10 @@ func onlyType(eventType string) func(*engine.Webhook) {
 func TestBacklogIsDeliveredBeforeRetentionAndExpiryIsCounted(t *testing.T) {
 	for _, tenant := range []string{"usual", "own-period"} {
 		t.Run(tenant, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) { testBacklogBeforeRetention(t, b, tenant) }, keep30Days, func(o *engine.Options) { o.APIOnly = true })
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn, keep30Days, func(o *engine.Options) { o.APIOnly = true })
+				testBacklogBeforeRetention(t, b, tenant)
+			})
 		})
 	}
 }
@@ -101,7 +104,8 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 }
 
 func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, keep30Days)
 		r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 		failing, _ := b.hook(r, onlyType("retried"), func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour, 20 * time.Hour} })
 		paused, _ := b.hook(r, onlyType("unsent"), func(w *engine.Webhook) { w.Limits.Paused = true })
@@ -116,11 +120,12 @@ func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
 		if got := b.deliveries(retried); len(got) != 1 || got[0].Status != surehook.Pending {
 			t.Errorf("the delivery with a retry left is %+v", got)
 		}
-	}, keep30Days)
+	})
 }
 
 func TestDeliveryPastItsProfilesMaximumAgeCountsAsExpired(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) { o.APIOnly = true })
 		ep := b.sentinel(receivertest.New(t, passing(status(200))))
 		b.see("old")
 		b.leap(8 * day)
@@ -130,7 +135,7 @@ func TestDeliveryPastItsProfilesMaximumAgeCountsAsExpired(t *testing.T) {
 		if n := b.endpoint(ep.ID).Health.ExpiredDeliveries; n != 1 {
 			t.Errorf("the endpoint counts %d expired deliveries", n)
 		}
-	}, func(o *engine.Options) { o.APIOnly = true })
+	})
 }
 
 func TestReplayKeepsItsWindowWhenOnlyTheDatabasesClockStepsAhead(t *testing.T) {
@@ -147,7 +152,8 @@ func TestReplayKeepsItsWindowWhenOnlyTheDatabasesClockStepsAhead(t *testing.T) {
 }
 
 func TestDowntimeDoesNotEndASession(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		open := func() error {
 			_, err := b.OpenSession(t.Context(), engine.SessionScope{}, "agent", false, engine.Actor{})
 			return err

@@ -46,7 +46,8 @@ func eachCorrection(t *testing.T, test func(t *testing.T, b *bed, correct func()
 		for _, ahead := range []time.Duration{time.Hour, wrongBy} {
 			t.Run(fmt.Sprint(name, "/", ahead), func(t *testing.T) {
 				t.Parallel()
-				both(t, func(t *testing.T, b *bed) {
+				enginetest.EachStore(t, func(t *testing.T, dsn string) {
+					b := startOn(t, dsn)
 					b.leap(ahead)
 					b.restart()
 					test(t, b, func() {
@@ -64,7 +65,8 @@ func eachCorrection(t *testing.T, test func(t *testing.T, b *bed, correct func()
 
 func TestRetriesThatAForwardStepMakesDueAreSent(t *testing.T) {
 	t.Parallel()
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
 		b.retrying(r, "a", 5*time.Hour)
 		for range 5 {
@@ -144,7 +146,8 @@ func TestInboxAndOutboxEventsAppearAfterTheClockIsCorrected(t *testing.T) {
 
 func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 	t.Parallel()
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) { o.APIOnly = true })
 		const deliveries = 1100 // more than two pages
 		ctx := t.Context()
 		ep := b.retrying(receivertest.New(t, nil), "a", time.Hour)
@@ -176,12 +179,13 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 		if n, err := b.store.PendingCount(ctx); err != nil || n.Due != deliveries {
 			t.Errorf("%+v, want %d due: %v", n, deliveries, err)
 		}
-	}, func(o *engine.Options) { o.APIOnly = true })
+	})
 }
 
 func TestAStepBackDoesNotProlongARetryAfterHoldOrAnOpenBreaker(t *testing.T) {
 	t.Parallel()
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		busy := receivertest.New(t, always(receivertest.Answer{Status: 429, Header: []string{"Retry-After: 1"}}))
 		b.retrying(busy, "busy", time.Second)
 		down := receivertest.New(t, always(receivertest.Answer{Status: 500}))

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -215,9 +216,10 @@ func TestG03_ReplayTakesTheScheduledRetryOver(t *testing.T) {
 }
 
 // G-08: what can't be replayed is refused, and nothing of it queued.
-func TestG08_ReplaysThatCantBe(t *testing.T) { both(t, testG08ReplaysThatCantBe) }
+func TestG08_ReplaysThatCantBe(t *testing.T) { enginetest.EachStore(t, testG08ReplaysThatCantBe) }
 
-func testG08ReplaysThatCantBe(t *testing.T, b *bed) {
+func testG08ReplaysThatCantBe(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.EventTypes = []string{"a"} })
 	other := b.publish("b", "1")
@@ -247,7 +249,10 @@ func testG08ReplaysThatCantBe(t *testing.T, b *bed) {
 // ends visibly, and nothing is asked again.
 func TestD15_GoneDisablesAndEndsWhatIsDue(t *testing.T) {
 	notices := make(chan engine.Notice, 1)
-	both(t, func(t *testing.T, b *bed) { testD15Gone(t, b, notices) }, func(o *engine.Options) { o.Notify = func(n engine.Notice) { notices <- n } })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) { o.Notify = func(n engine.Notice) { notices <- n } })
+		testD15Gone(t, b, notices)
+	})
 }
 
 func testD15Gone(t *testing.T, b *bed, notices <-chan engine.Notice) {

@@ -16,14 +16,16 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // The bytes of an event are those of the time when it was accepted: on a retry
 // after a restart with another api_version, and on replay to any endpoint.
-func TestBytesAreFixedWhenAccepted(t *testing.T) { both(t, testBytesAreFixed) }
+func TestBytesAreFixedWhenAccepted(t *testing.T) { enginetest.EachStore(t, testBytesAreFixed) }
 
-func testBytesAreFixed(t *testing.T, b *bed) {
+func testBytesAreFixed(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	first := true
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 		if first {
@@ -72,9 +74,10 @@ func testBytesAreFixed(t *testing.T, b *bed) {
 
 // A second append of a given id changes nothing, and takes no place in the
 // sequence; whichever way the events come.
-func TestDeterministicIDs(t *testing.T) { both(t, testDeterministicIDs) }
+func TestDeterministicIDs(t *testing.T) { enginetest.EachStore(t, testDeterministicIDs) }
 
-func testDeterministicIDs(t *testing.T, b *bed) {
+func testDeterministicIDs(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	put := func(id, data string) (engine.Receipt, error) {
 		return b.Publish(t.Context(), surehook.Event{ID: id, Type: "suppression.created", Tenant: "acme", Owner: "mailbox", Data: []byte(data)})
 	}
@@ -106,7 +109,9 @@ func testDeterministicIDs(t *testing.T, b *bed) {
 // Long texts in the fields that the operator names are cut, before anything is
 // stored; a repeat of the whole is still a repeat.
 func TestTextsAreCut(t *testing.T) {
-	both(t, testTextsAreCut, func(o *engine.Options) { o.TextFields, o.MaxTextBytes = []string{"extracted_text"}, 20 })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		testTextsAreCut(t, startOn(t, dsn, func(o *engine.Options) { o.TextFields, o.MaxTextBytes = []string{"extracted_text"}, 20 }))
+	})
 }
 
 func testTextsAreCut(t *testing.T, b *bed) {
@@ -146,9 +151,10 @@ func testTextsAreCut(t *testing.T, b *bed) {
 
 // The id of webhook.disabled is the source's function of its cause, under a key
 // that is stored sealed and outlives the master key.
-func TestDisabledIDIsDeterministic(t *testing.T) { both(t, testDisabledID) }
+func TestDisabledIDIsDeterministic(t *testing.T) { enginetest.EachStore(t, testDisabledID) }
 
-func testDisabledID(t *testing.T, b *bed) {
+func testDisabledID(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	fail := func(master ...[]byte) {
 		t.Helper()
 		ring, err := seal.NewKeyring(rand.Reader, master...)
@@ -211,9 +217,10 @@ func testDisabledID(t *testing.T, b *bed) {
 // There is no moment at which an endpoint is disabled and the news of it isn't
 // either fanned out or waiting for that: it is told once, whatever ends the
 // process in between.
-func TestDisabledIsNeverLost(t *testing.T) { both(t, testDisabledIsNeverLost) }
+func TestDisabledIsNeverLost(t *testing.T) { enginetest.EachStore(t, testDisabledIsNeverLost) }
 
-func testDisabledIsNeverLost(t *testing.T, b *bed) {
+func testDisabledIsNeverLost(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	watcher := receivertest.New(t, nil)
 	b.hook(watcher, func(w *engine.Webhook) { w.EventTypes = []string{surehook.TypeDisabled} })
 	r := receivertest.New(t, always(receivertest.Answer{Status: 410}))

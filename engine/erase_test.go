@@ -18,9 +18,10 @@ import (
 // E-1: what is erased isn't sent any more: not what waits for its retry, not what a
 // lane holds, and by no replay. The record stays, and the health of the endpoint as
 // well.
-func TestErase(t *testing.T) { both(t, testErase) }
+func TestErase(t *testing.T) { enginetest.EachStore(t, testErase) }
 
-func testErase(t *testing.T, b *bed) {
+func testErase(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	gate := make(chan struct{})
 	slow := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
 	failing := receivertest.New(t, always(receivertest.Answer{Status: 500}))
@@ -75,9 +76,10 @@ func testErase(t *testing.T, b *bed) {
 
 // What the store keeps refusing is erased too, before it ever became an event: by
 // id, or with all that is its tenant's. Nothing waits for it.
-func TestEraseWhatIsRefused(t *testing.T) { both(t, testEraseRefused) }
+func TestEraseWhatIsRefused(t *testing.T) { enginetest.EachStore(t, testEraseRefused) }
 
-func testEraseRefused(t *testing.T, b *bed) {
+func testEraseRefused(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	f := b.fanned()
 	b.refuseBad()
 	good := b.publish("a", "1").ID

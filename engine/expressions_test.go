@@ -28,18 +28,16 @@ type expressionTest struct {
 	secret   string
 }
 
-func withExpressions(t *testing.T, settings engine.Webhook, test func(*expressionTest)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		x, w := &expressionTest{T: t, store: enginetest.Open(t, dsn), receiver: receivertest.New(t, nil)}, settings
-		x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
-		if !w.Pull {
-			w.URL = x.receiver.URL
-		}
-		var err error
-		x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), w, engine.Actor{})
-		x.check(err)
-		test(x)
-	})
+func newExpressionTest(t *testing.T, dsn string, w engine.Webhook) *expressionTest {
+	x := &expressionTest{T: t, store: enginetest.Open(t, dsn), receiver: receivertest.New(t, nil)}
+	x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
+	if !w.Pull {
+		w.URL = x.receiver.URL
+	}
+	var err error
+	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), w, engine.Actor{})
+	x.check(err)
+	return x
 }
 
 func (x *expressionTest) check(err error) {
@@ -82,7 +80,8 @@ func (x *expressionTest) expect(want ...string) {
 }
 
 func TestFilterAppliesToNewEventsAndReplays(t *testing.T) {
-	withExpressions(t, engine.Webhook{Filter: `event.data.total > 100`}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Filter: `event.data.total > 100`})
 		x.publish("large", `{"total":101}`)
 		x.publish("text", `{"total":"500"}`)
 		if n := x.publish("small", `{"total":5}`) + x.publish("none", `{}`); n != 0 {
@@ -105,7 +104,8 @@ func TestFilterAppliesToNewEventsAndReplays(t *testing.T) {
 }
 
 func TestReplayingDeadLettersLeavesThoseThatTheFilterRejects(t *testing.T) {
-	withExpressions(t, engine.Webhook{Filter: `event.data > 100`}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Filter: `event.data > 100`})
 		x.publish("large", `"150"`)
 		x.publish("small", `"5"`)
 		x.expect("large:filter_failed", "small:filter_failed")
@@ -123,7 +123,8 @@ func TestReplayingDeadLettersLeavesThoseThatTheFilterRejects(t *testing.T) {
 func longList(last int) string { return fmt.Sprintf(`[%s%d]`, strings.Repeat("0,", 2000), last) }
 
 func TestExpensiveFilterIsDecidedBeforeSending(t *testing.T) {
-	withExpressions(t, engine.Webhook{Filter: `1 in event.data`, Ordered: true}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Filter: `1 in event.data`, Ordered: true})
 		x.publish("no", longList(0))
 		x.publish("yes", longList(1))
 		x.expect("yes")
@@ -132,7 +133,8 @@ func TestExpensiveFilterIsDecidedBeforeSending(t *testing.T) {
 
 func TestChangingAFilterKeepsQueuedDeliveries(t *testing.T) {
 	for _, filter := range []string{`false`, `1 in event.data`} {
-		withExpressions(t, engine.Webhook{Limits: surehook.Limits{Paused: true}}, func(x *expressionTest) {
+		enginetest.EachStore(t, func(t *testing.T, dsn string) {
+			x := newExpressionTest(t, dsn, engine.Webhook{Limits: surehook.Limits{Paused: true}})
 			x.publish("queued", longList(0))
 			x.update(engine.Patch{Filter: &filter, Paused: new(false)})
 			x.expect("queued")
@@ -143,7 +145,8 @@ func TestChangingAFilterKeepsQueuedDeliveries(t *testing.T) {
 func TestTransformedBodyIsSignedAndRepeated(t *testing.T) {
 	const want = `{"n":9007199254740993,"text":"Paid: A1"}`
 	w := engine.Webhook{Transform: `{"text": "Paid: " + event.data.order, "n": event.data.n}`, Limits: surehook.Limits{Waits: []time.Duration{time.Millisecond}}}
-	withExpressions(t, w, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, w)
 		x.receiver.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		x.publish("bad", `{}`)
 		x.expect("bad:transform_failed")
@@ -177,7 +180,8 @@ func TestTransformedBodyIsSignedAndRepeated(t *testing.T) {
 }
 
 func TestExpressionsApplyToPulledEvents(t *testing.T) {
-	withExpressions(t, engine.Webhook{Pull: true, Filter: `1 in event.data`, Transform: `event.data[1]`}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Pull: true, Filter: `1 in event.data`, Transform: `event.data[1]`})
 		for id, data := range map[string]string{"rejected": longList(0), "scalar": `1`, "short": `[1]`, "good": `[1,"body"]`} {
 			x.publish(id, data)
 		}
@@ -199,7 +203,8 @@ func TestExpressionsApplyToPulledEvents(t *testing.T) {
 }
 
 func TestInvalidExpressionsAreNotSaved(t *testing.T) {
-	withExpressions(t, engine.Webhook{Transform: `{}`}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Transform: `{}`})
 		ctx, by, invalid := x.Context(), engine.Actor{}, engine.Webhook{URL: x.receiver.URL, Filter: `1 +`}
 		_, _, create := x.engine.CreateWebhook(ctx, invalid, by)
 		_, declare := x.engine.Declare(ctx, x.endpoint.ID, invalid, by)

@@ -3,10 +3,13 @@ package engine_test
 import (
 	"bytes"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestExternalIDsReturnWhenALostMasterKeyIsFound(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		second := bytes.Repeat([]byte{2}, 32)
 		third := bytes.Repeat([]byte{3}, 32)
 		externalID := func(lost bool, keys ...[]byte) string {

@@ -21,21 +21,18 @@ type patient struct {
 	stepped time.Duration // the part of the bed's leaps that the monotonic clock has not seen
 }
 
-func eachPatient(t *testing.T, test func(t *testing.T, p *patient)) {
-	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		p := &patient{bed: prepare(t), r: receivertest.New(t, nil)}
-		p.dsn = dsn
-		p.opt.SetMonotonic(p.monotonic)
-		p.open()
-		p.require(p.PutTenant(t.Context(), &surehook.Tenant{ID: "acme"}, "tenant.put", engine.Actor{}))
-		p.ep, _ = p.hook(p.r, func(w *engine.Webhook) {
-			w.Tenant = "acme"
-			w.EventTypes = []string{"a"}
-			w.Limits.Attempts = 1
-		})
-		test(t, p)
+func newPatient(t *testing.T, dsn string) *patient {
+	p := &patient{bed: prepare(t), r: receivertest.New(t, nil)}
+	p.dsn = dsn
+	p.opt.SetMonotonic(p.monotonic)
+	p.open()
+	p.require(p.PutTenant(t.Context(), &surehook.Tenant{ID: "acme"}, "tenant.put", engine.Actor{}))
+	p.ep, _ = p.hook(p.r, func(w *engine.Webhook) {
+		w.Tenant = "acme"
+		w.EventTypes = []string{"a"}
+		w.Limits.Attempts = 1
 	})
+	return p
 }
 
 // step moves only the wall clock.
@@ -102,7 +99,9 @@ func TestTimeWithoutAttemptsDoesNotCountTowardsDisabling(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			eachPatient(t, func(t *testing.T, p *patient) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				p := newPatient(t, dsn)
 				p.respond(500, "")
 				began := p.endpoint(p.ep.ID).Health.FirstFailureAt
 				p.failDaily(4)
@@ -120,7 +119,9 @@ func TestTimeWithoutAttemptsDoesNotCountTowardsDisabling(t *testing.T) {
 }
 
 func TestASuccessForgetsTheTimeThatDidNotCount(t *testing.T) {
-	eachPatient(t, func(_ *testing.T, p *patient) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		p := newPatient(t, dsn)
 		p.respond(500, "")
 		p.leap(30 * day)
 		p.respond(500, "")
@@ -133,7 +134,9 @@ func TestASuccessForgetsTheTimeThatDidNotCount(t *testing.T) {
 }
 
 func TestDisablingForAgeWaitsForATrustedClock(t *testing.T) {
-	eachPatient(t, func(_ *testing.T, p *patient) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		p := newPatient(t, dsn)
 		p.respond(500, "")
 		p.failDaily(4)
 		p.leap(day - clock.Settle/4)
@@ -148,7 +151,9 @@ func TestDisablingForAgeWaitsForATrustedClock(t *testing.T) {
 }
 
 func TestFutureHealthTimestampsDoNotDisable(t *testing.T) {
-	eachPatient(t, func(t *testing.T, p *patient) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		p := newPatient(t, dsn)
 		p.step(wrongBy)
 		p.respond(500, "")
 		p.step(-wrongBy)
@@ -162,7 +167,9 @@ func TestFutureHealthTimestampsDoNotDisable(t *testing.T) {
 }
 
 func TestAFutureSuccessDoesNotHideA410(t *testing.T) {
-	eachPatient(t, func(_ *testing.T, p *patient) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		p := newPatient(t, dsn)
 		p.step(wrongBy)
 		p.respond(200, "")
 		p.step(-wrongBy)

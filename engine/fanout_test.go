@@ -12,6 +12,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -119,9 +120,10 @@ func (f *fanning) next(t *testing.T) surehook.PutOff {
 // An event of the outbox that the store refuses is tried again after 30 s, and after
 // twice as long each time, up to 5 minutes, in whichever process. It holds up nobody,
 // not even its owner, and isn't lost: when nothing is in its way any more it goes.
-func TestARefusedEventIsTriedLater(t *testing.T) { both(t, testRefusedLater) }
+func TestARefusedEventIsTriedLater(t *testing.T) { enginetest.EachStore(t, testRefusedLater) }
 
-func testRefusedLater(t *testing.T, b *bed) {
+func testRefusedLater(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	f := b.fanned()
 	b.refuseBad()
 	r := receivertest.New(t, nil)
@@ -171,9 +173,12 @@ func testRefusedLater(t *testing.T, b *bed) {
 // A store that is away has refused nothing: all is tried again in a moment. So is an
 // event that was left out because the store went away in the middle, or because
 // endpoints changed.
-func TestAFanOutThatCouldntBeMadeIsRepeatedAtOnce(t *testing.T) { both(t, testFanOutRepeated) }
+func TestAFanOutThatCouldntBeMadeIsRepeatedAtOnce(t *testing.T) {
+	enginetest.EachStore(t, testFanOutRepeated)
+}
 
-func testFanOutRepeated(t *testing.T, b *bed) {
+func testFanOutRepeated(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	f := b.fanned()
 	b.restart()
 	r := receivertest.New(t, nil)

@@ -138,7 +138,23 @@ func testHandoffThatHangs(t *testing.T, dsn string) {
 
 func TestHandoffThatFails(t *testing.T) {
 	var f *follower
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) {
+			f = &follower{}
+			o.Handoff = func(ctx context.Context, ev surehook.Event) error {
+				_ = f.handoff(ctx, ev)
+				if _, bounded := ctx.Deadline(); !bounded {
+					t.Error("a call without a bound")
+				}
+				switch string(ev.Data) {
+				case "1":
+					return errors.New("no notifier there")
+				case "2":
+					panic("a notifier's fault")
+				}
+				return nil
+			}
+		})
 		r := receivertest.New(t, nil)
 		b.hook(r)
 		for i := range 4 {
@@ -149,21 +165,6 @@ func TestHandoffThatFails(t *testing.T) {
 		b.awaitLog(`tenant_id="" error="no notifier there"`)
 		b.awaitLog(`tenant_id="" error="panic: a notifier's fault"`)
 		b.idle()
-	}, func(o *engine.Options) {
-		f = &follower{}
-		o.Handoff = func(ctx context.Context, ev surehook.Event) error {
-			_ = f.handoff(ctx, ev)
-			if _, bounded := ctx.Deadline(); !bounded {
-				t.Error("a call without a bound")
-			}
-			switch string(ev.Data) {
-			case "1":
-				return errors.New("no notifier there")
-			case "2":
-				panic("a notifier's fault")
-			}
-			return nil
-		}
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/receiver"
@@ -59,7 +60,8 @@ func (x *expressionTest) sameLines(what string, got []string, want ...string) {
 
 func TestAnEndpointsHeadersWinOverForwardedHeaders(t *testing.T) {
 	settings := engine.Webhook{Headers: map[string]string{"x-from-own": "own"}, RequestTransform: `{"headers": {"X-From-Computed": "computed"}}`}
-	withExpressions(t, settings, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, settings)
 		_, err := x.engine.Publish(x.Context(), eventWithHeaders("e", "X-From-GitHub", "X-From-Own", "x-from_computed"))
 		x.check(err)
 		x.expect("e")
@@ -111,7 +113,9 @@ func TestFixedProfilesGetNoForwardedHeaders(t *testing.T) {
 }
 
 func TestABatchElementHasItsEventsForwardedHeaders(t *testing.T) {
-	withBatches(t, engine.Webhook{Batch: batchOf(2, time.Minute), Headers: map[string]string{"X-From-Own": "own"}}, func(x *expressionTest) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(2, time.Minute), Headers: map[string]string{"X-From-Own": "own"}})
 		x.enqueue(eventWithHeaders("with", "X-From-A", "X-From-B", "x-from-own"), eventWithHeaders("without"))
 		request := x.drained()[0]
 		x.sameLines("request", forwardedLines(request.Header), "X-From-Own: own")
@@ -132,7 +136,8 @@ func TestABatchElementHasItsEventsForwardedHeaders(t *testing.T) {
 }
 
 func TestPulledEventsHaveForwardedHeaders(t *testing.T) {
-	withExpressions(t, engine.Webhook{Pull: true}, func(x *expressionTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Pull: true})
 		ev := eventWithHeaders("e", "X-From-GitHub")
 		_, err := x.engine.Publish(x.Context(), ev)
 		x.check(err)

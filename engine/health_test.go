@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -73,9 +74,12 @@ func TestF10_DisablingIsVisible(t *testing.T) {
 
 // F-04: many attempts that fail at once disable once, count what there were, and
 // tell once.
-func TestF04_ManyReportersDisableOnce(t *testing.T) { both(t, testF04ManyReportersDisableOnce) }
+func TestF04_ManyReportersDisableOnce(t *testing.T) {
+	enginetest.EachStore(t, testF04ManyReportersDisableOnce)
+}
 
-func testF04ManyReportersDisableOnce(t *testing.T, b *bed) {
+func testF04ManyReportersDisableOnce(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	gate := make(chan struct{})
 	r := receivertest.New(t, always(receivertest.Answer{Status: 410, Gate: gate}))
 	watcher := receivertest.New(t, nil)
@@ -99,9 +103,10 @@ func testF04ManyReportersDisableOnce(t *testing.T, b *bed) {
 }
 
 // S-05, S-06: watchers of disablings that fail themselves don't set off others.
-func TestS05_DisablingsDontLoop(t *testing.T) { both(t, testS05DisablingsDontLoop) }
+func TestS05_DisablingsDontLoop(t *testing.T) { enginetest.EachStore(t, testS05DisablingsDontLoop) }
 
-func testS05DisablingsDontLoop(t *testing.T, b *bed) {
+func testS05DisablingsDontLoop(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	var watchers []*receivertest.Receiver
 	for range 5 {
 		w := receivertest.New(t, always(receivertest.Answer{Status: 410}))
@@ -134,10 +139,11 @@ func testS05DisablingsDontLoop(t *testing.T, b *bed) {
 // G-06: what comes while an endpoint is disabled isn't queued, doesn't flood it
 // later, and can be replayed.
 func TestG06_EventsForADisabledEndpointCanBeReplayed(t *testing.T) {
-	both(t, testG06EventsForADisabledEndpointCanBeReplayed)
+	enginetest.EachStore(t, testG06EventsForADisabledEndpointCanBeReplayed)
 }
 
-func testG06EventsForADisabledEndpointCanBeReplayed(t *testing.T, b *bed) {
+func testG06EventsForADisabledEndpointCanBeReplayed(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	ep, _ := b.hook(r)
 	since := b.now().Add(-time.Second)
@@ -168,9 +174,12 @@ func set(t *testing.T, b *bed, ep *surehook.Endpoint, on bool) {
 
 // G-07: what is due while the endpoint is disabled becomes a dead letter, what is
 // due later goes on, whenever the event came.
-func TestG07_OneRuleAroundADisabling(t *testing.T) { both(t, testG07OneRuleAroundADisabling) }
+func TestG07_OneRuleAroundADisabling(t *testing.T) {
+	enginetest.EachStore(t, testG07OneRuleAroundADisabling)
+}
 
-func testG07OneRuleAroundADisabling(t *testing.T, b *bed) {
+func testG07OneRuleAroundADisabling(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, fails(2, 500))
 	early, _ := b.hook(r, func(w *engine.Webhook) { w.EventTypes = []string{"early"}; w.Limits.Waits = []time.Duration{time.Hour} })
 	late, _ := b.hook(r, func(w *engine.Webhook) {
@@ -222,9 +231,12 @@ func TestR04_PendingDeliveriesOfAnUnsubscribedTypeAreFinished(t *testing.T) {
 }
 
 // Deleting an endpoint ends what is in flight by itself, and nothing follows.
-func TestDeletedWhileAttemptsAreInFlight(t *testing.T) { both(t, testDeletedWhileAttemptsAreInFlight) }
+func TestDeletedWhileAttemptsAreInFlight(t *testing.T) {
+	enginetest.EachStore(t, testDeletedWhileAttemptsAreInFlight)
+}
 
-func testDeletedWhileAttemptsAreInFlight(t *testing.T, b *bed) {
+func testDeletedWhileAttemptsAreInFlight(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	gate := make(chan struct{})
 	r := receivertest.New(t, always(receivertest.Answer{Status: 500, Gate: gate}))
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Concurrency = 4 })

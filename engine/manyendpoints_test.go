@@ -16,20 +16,18 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// unwrapped runs a test on both stores, without a wrapper, which would turn off their shortcuts.
-func unwrapped(t *testing.T, test func(t *testing.T, b *bed)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := prepare(t)
-		b.dsn = dsn
-		b.wrap = func(s surehook.Store) surehook.Store {
-			if wrapper, ok := s.(wrapped); ok {
-				return wrapper.Store
-			}
-			return s
+// startUnwrapped is startOn without a wrapper, which would turn off the store's shortcuts.
+func startUnwrapped(t *testing.T, dsn string) *bed {
+	b := prepare(t)
+	b.dsn = dsn
+	b.wrap = func(s surehook.Store) surehook.Store {
+		if wrapper, ok := s.(wrapped); ok {
+			return wrapper.Store
 		}
-		b.open()
-		test(t, b)
-	})
+		return s
+	}
+	b.open()
+	return b
 }
 
 // restartAfter runs SQL between a stop and a start.
@@ -81,7 +79,8 @@ func TestAnIdleEndpointTakesLittleMemory(t *testing.T) {
 	// engine's fixed memory, a share that grows with fewer clones.
 	// The server's heap grows to 1.4 times the live data, so this is 2.2 KB of RSS.
 	const maxBytes = 1550
-	unwrapped(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startUnwrapped(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) {
 			w.Tenant = "tenant_0"
 			w.EventTypes = []string{"order.paid", "invoice.*"}
@@ -109,7 +108,8 @@ func TestChangesAreReadInPages(t *testing.T) {
 		"a late group":  `1 + CASE WHEN key - %[1]d < 3000 THEN key - %[1]d ELSE 3000 END`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			unwrapped(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startUnwrapped(t, dsn)
 				ep, _ := b.hook(receivertest.New(t, nil))
 				version := strings.NewReplacer("%d", fmt.Sprint(ep.Key), "%[1]d", fmt.Sprint(ep.Key)).Replace(changed)
 				b.restartAfter(cloneSQL(ep) + `UPDATE surehook.endpoints SET deleted = key % 2 = 0, changed = ` + version + `;
@@ -137,7 +137,8 @@ func TestChangesAreReadInPages(t *testing.T) {
 
 func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 	const tenants = 4500
-	unwrapped(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startUnwrapped(t, dsn)
 		b.restartAfter(fmt.Sprintf(`INSERT INTO surehook.tenants (key, id, name, partner, events_days, created_at)
 			WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
 			SELECT i, 't' || i, '', 'p' || (i %% 3), 7, 0 FROM n`, tenants))
@@ -168,7 +169,8 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 
 // The row is damaged, so that any read of it fails.
 func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
-	unwrapped(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startUnwrapped(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil))
 		b.require(b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}))
 		b.restart()
@@ -180,7 +182,8 @@ func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
 }
 
 func TestAStartEndsTheDeliveriesOfADeletedEndpoint(t *testing.T) {
-	unwrapped(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startUnwrapped(t, dsn)
 		r := receivertest.New(t, nil)
 		b.hook(r, func(w *engine.Webhook) { w.Limits.Paused = true })
 		b.publish("a", "1")
@@ -194,7 +197,8 @@ func TestAStartEndsTheDeliveriesOfADeletedEndpoint(t *testing.T) {
 }
 
 func TestTheScanFindsEveryEndpointWithDeliveries(t *testing.T) {
-	unwrapped(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startUnwrapped(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.Limits.Paused = true })
 		b.restartAfter(cloneSQL(ep))
 		item := surehook.Append{Event: &surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1"), OccurredAt: b.now()}}
@@ -212,7 +216,8 @@ func TestTheScanFindsEveryEndpointWithDeliveries(t *testing.T) {
 }
 
 func TestALaterStartSealsWhatWasWrittenWithoutKeys(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		b.hook(receivertest.New(t, nil), withCredentials)
 		b.restart()
 		b.wrap = func(s surehook.Store) surehook.Store { // the store has no keys yet

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -39,14 +40,17 @@ func (m *measured) options(o *engine.Options) {
 // Deliveries of a disabled endpoint end without an attempt, and are counted as such.
 func TestWhatEndsWithoutAnAttemptIsCounted(t *testing.T) {
 	ended := make(chan int, 10)
-	both(t, func(t *testing.T, b *bed) { endWaiting(t, b, ended) }, func(o *engine.Options) {
-		o.Ended = func(why surehook.Code, n int) {
-			if why != surehook.EndpointDisabled {
-				t.Errorf("ended for %s", why)
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) {
+			o.Ended = func(why surehook.Code, n int) {
+				if why != surehook.EndpointDisabled {
+					t.Errorf("ended for %s", why)
+				}
+				ended <- n
+				panic("a broken observer")
 			}
-			ended <- n
-			panic("a broken observer")
-		}
+		})
+		endWaiting(t, b, ended)
 	})
 }
 
@@ -89,9 +93,12 @@ func (m *measured) died(typ string) int {
 // success; a replay of what had arrived isn't one.
 func TestEachDeliveryIsMeasuredOnce(t *testing.T) {
 	var m *measured
-	both(t, func(t *testing.T, b *bed) { measureOnce(t, b, m) }, func(o *engine.Options) {
-		m = &measured{}
-		m.options(o)
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) {
+			m = &measured{}
+			m.options(o)
+		})
+		measureOnce(t, b, m)
 	})
 }
 

@@ -39,7 +39,8 @@ func (s scriptedBed) emitted(want string) []surehook.OperationalData {
 }
 
 func TestOperationalEventsFollowEndpointChanges(t *testing.T) {
-	scripted(t, func(t *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ctx, by := t.Context(), engine.Actor{}
 		s.create(engine.Webhook{EventTypes: allOperational()})
 		ep := s.create(engine.Webhook{Tenant: "acme"})
@@ -62,7 +63,8 @@ func TestOperationalEventsFollowEndpointChanges(t *testing.T) {
 }
 
 func TestOperationalEventsNeedASubscriberInScope(t *testing.T) {
-	scripted(t, func(t *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		s.ok(s.PutTenant(t.Context(), &surehook.Tenant{ID: "resold", Partner: "p"}, "tenant.put", engine.Actor{}))
 		tenant := s.create(engine.Webhook{Tenant: "acme", EventTypes: allOperational()})
 		partner := s.create(engine.Webhook{Partner: "p", EventTypes: allOperational()})
@@ -92,7 +94,8 @@ func TestOperationalEventsNeedASubscriberInScope(t *testing.T) {
 }
 
 func TestOperationalHealthEventsAreLimitedAndEndWithTheLatestState(t *testing.T) {
-	scripted(t, func(t *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: []string{surehook.TypeEndpointFailing, surehook.TypeEndpointRecovered}})
 		s.record(s.outcomes(ep, 9, surehook.Again)...)
@@ -116,7 +119,8 @@ func TestOperationalHealthEventsAreLimitedAndEndWithTheLatestState(t *testing.T)
 }
 
 func TestOperationalEventsAccountForEveryExhaustedDelivery(t *testing.T) {
-	scripted(t, func(_ *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: []string{surehook.TypeDeliveryExhausted}})
 		var wg sync.WaitGroup
@@ -136,7 +140,8 @@ func TestOperationalEventsAccountForEveryExhaustedDelivery(t *testing.T) {
 }
 
 func TestOperationalDeliveriesThatFailCauseNoEvents(t *testing.T) {
-	scripted(t, func(_ *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: allOperational()})
 		failures := s.outcomes(ep, 12, surehook.Bury)
@@ -151,7 +156,8 @@ func TestOperationalDeliveriesThatFailCauseNoEvents(t *testing.T) {
 }
 
 func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		s, watcher := scriptedBed{b}, receivertest.New(t, nil)
 		b.hook(receivertest.New(t, always(receivertest.Answer{Status: 410})))
 		_, secret := b.hook(watcher, func(w *engine.Webhook) { w.EventTypes = allOperational() })

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -53,9 +54,10 @@ func (h *hub) send(tenant string) string {
 // P-1: what goes to a suspended partner's and its tenants' endpoints waits: no
 // attempt, no failure, no place in a lane. The platform's and others' go on. When
 // the partner is active again it is sent.
-func TestSuspendedPartner(t *testing.T) { both(t, testSuspendedPartner) }
+func TestSuspendedPartner(t *testing.T) { enginetest.EachStore(t, testSuspendedPartner) }
 
-func testSuspendedPartner(t *testing.T, b *bed) {
+func testSuspendedPartner(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	h := newHub(t, b)
 	h.suspend(true)
 	id := h.send("acme")
@@ -91,9 +93,12 @@ func testSuspendedPartner(t *testing.T, b *bed) {
 }
 
 // P-2: suspending takes back what lanes hold, and retries wait too.
-func TestSuspendingTakesLanesBack(t *testing.T) { both(t, testSuspendingTakesLanesBack) }
+func TestSuspendingTakesLanesBack(t *testing.T) {
+	enginetest.EachStore(t, testSuspendingTakesLanesBack)
+}
 
-func testSuspendingTakesLanesBack(t *testing.T, b *bed) {
+func testSuspendingTakesLanesBack(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	h := newHub(t, b)
 	gate := make(chan struct{})
 	h.tenant.Use(func(i int, _ receivertest.Request) receivertest.Answer {
@@ -127,9 +132,10 @@ func testSuspendingTakesLanesBack(t *testing.T, b *bed) {
 // P-3: what is held when its event leaves the window is dead, event_unavailable,
 // without a request: while it is held or when it is released; what is younger is
 // sent.
-func TestHeldPastTheWindow(t *testing.T) { both(t, testHeldPastTheWindow) }
+func TestHeldPastTheWindow(t *testing.T) { enginetest.EachStore(t, testHeldPastTheWindow) }
 
-func testHeldPastTheWindow(t *testing.T, b *bed) {
+func testHeldPastTheWindow(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	h := newHub(t, b)
 	h.suspend(true)
 	old := h.send("acme")
@@ -158,9 +164,12 @@ func testHeldPastTheWindow(t *testing.T, b *bed) {
 
 // P-4: a tenant that leaves a suspended partner is sent to again, and one that
 // joins it isn't.
-func TestTenantsOfASuspendedPartner(t *testing.T) { both(t, testTenantsOfASuspendedPartner) }
+func TestTenantsOfASuspendedPartner(t *testing.T) {
+	enginetest.EachStore(t, testTenantsOfASuspendedPartner)
+}
 
-func testTenantsOfASuspendedPartner(t *testing.T, b *bed) {
+func testTenantsOfASuspendedPartner(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	h := newHub(t, b)
 	h.suspend(true)
 	h.send("acme")

@@ -7,10 +7,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestAUIDIsUniqueInItsScope(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		for _, scope := range []engine.Webhook{{}, {Tenant: "a"}, {Tenant: "b"}, {Partner: "a"}, {Partner: "b"}} {
 			w := engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Pull: true, UID: "inbox", Managed: true}
 			created, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{})
@@ -28,7 +30,8 @@ func TestAUIDIsUniqueInItsScope(t *testing.T) {
 }
 
 func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		ctx := t.Context()
 		store := b.store
 		if wrapper, ok := store.(wrapped); ok {

@@ -6,13 +6,16 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // Events go when they are past retention, or past their tenant's own days, fewer or
 // more, and no others: delivered ones, dead ones with their dead letters, erased ones.
 func TestRetention(t *testing.T) {
-	both(t, testRetention, func(o *engine.Options) { o.Retain = 10 * day })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		testRetention(t, startOn(t, dsn, func(o *engine.Options) { o.Retain = 10 * day }))
+	})
 }
 
 func testRetention(t *testing.T, b *bed) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // inbox registers an endpoint that is pulled.
@@ -50,7 +51,8 @@ func bodies(p engine.PullPage) []string {
 
 // What is published waits, is given until it is acknowledged, and is delivered then.
 func TestPull(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		ep := b.inbox(func(w *engine.Webhook) { w.EventTypes = []string{"order.*"} })
 		var ids []string
 		for i := range 5 {
@@ -105,7 +107,8 @@ func TestPull(t *testing.T) {
 
 // A reader that waits is called, by this engine's own events and by a replay.
 func TestPullWaits(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		ep := b.inbox()
 		got := make(chan engine.PullPage, 1)
 		wait := func(cursor string) {
@@ -188,7 +191,8 @@ func TestPullThousands(t *testing.T) {
 
 // What leaves the inbox unread is told once, with where to go on.
 func TestPullTellsOfLosses(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		ep := b.inbox()
 		var ids []string
 		for i := range 4 {
@@ -218,7 +222,8 @@ func TestPullTellsOfLosses(t *testing.T) {
 
 // The bound holds, its oldest become dead letters, and a replay brings them back.
 func TestPullBound(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) { o.InboxEvents = 6 })
 		ep := b.inbox()
 		p := b.pull(ep, engine.PullRequest{})
 		for i := range 10 {
@@ -246,7 +251,7 @@ func TestPullBound(t *testing.T) {
 		if _, err := b.ReplayEvents(t.Context(), ep.ID, []int64{letters[3].EventKey}, func(int) string { return "" }, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
-	}, func(o *engine.Options) { o.InboxEvents = 6 })
+	})
 }
 
 func TestPullRefuses(t *testing.T) {
@@ -313,7 +318,8 @@ func TestPullRefuses(t *testing.T) {
 
 // A suspended partner's inbox gives nothing, and a disabled endpoint's what it has.
 func TestPullHeld(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		ep := b.inbox(func(w *engine.Webhook) { w.Partner = "hub" })
 		if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", Partner: "hub"}, "tenant.create", engine.Actor{}); err != nil {
 			t.Fatal(err)
@@ -349,7 +355,8 @@ func TestPullHeld(t *testing.T) {
 // A session begins with its first pull, gathers what several endpoints feed it, and
 // ends by hand or when nobody asks.
 func TestPullSession(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		of := engine.SessionScope{Tenant: "acme"}
 		pull := func(req engine.PullRequest) (engine.PullPage, error) {
 			return b.PullSession(t.Context(), of, "agent-1", req, engine.Actor{})
@@ -424,7 +431,8 @@ func (b *bed) endIdleSessions() {
 
 // Whoever waits at a session's inbox is told of its end, and doesn't wait on.
 func TestPullSessionEndsWhoWaits(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		told := make(chan error, 1)
 		start := time.Now()
 		go func() {

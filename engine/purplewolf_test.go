@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -234,7 +235,8 @@ func wolfIDs(t *testing.T, r receivertest.Request) (id, original string) {
 }
 
 func TestPurpleWolfGivesAPublishersIDOneULID(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, fails(1, 500))
 		ep, _ := b.wolf(r)
 		b.publishEvent(surehook.Event{ID: "order-42", Type: "a", Tenant: "acme", OccurredAt: b.now()})
@@ -253,7 +255,8 @@ func TestPurpleWolfGivesAPublishersIDOneULID(t *testing.T) {
 }
 
 func TestPurpleWolfKeepsTenantsEqualIDsApart(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		b.wolf(r)
 		occurred := b.now()

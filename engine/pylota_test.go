@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -31,7 +32,8 @@ func wantSkipped(t *testing.T, got engine.ReplayReceipt, queued int, skipped ...
 }
 
 func TestPylotaReplaySkipsIDsWithTheirReasons(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		ep, _ := b.hook(r, pylota, func(w *engine.Webhook) {
 			w.EventTypes = []string{"a"}
@@ -74,7 +76,8 @@ func TestPylotaReplaySkipsIDsWithTheirReasons(t *testing.T) {
 }
 
 func TestPylotaReplayTreatsOtherTenantsEventsAsUnknown(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		h := newHub(t, b)
 		subscribed := b.publishEvent(surehook.Event{Type: "a", Tenant: "solo"}).ID
 		unsubscribed := b.publishEvent(surehook.Event{Type: "b", Tenant: "solo"}).ID
@@ -92,7 +95,8 @@ func TestPylotaReplayTreatsOtherTenantsEventsAsUnknown(t *testing.T) {
 }
 
 func TestPylotaReplayToADisabledEndpointLeavesReplayableDeadLetters(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		ep, _ := b.hook(r, pylota)
 		set(t, b, ep, false)
@@ -120,7 +124,8 @@ func TestPylotaReplayToADisabledEndpointLeavesReplayableDeadLetters(t *testing.T
 }
 
 func TestPylotaReplayToAnUntestedURLWaitsForTheTest(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		ep, _ := b.hook(r, pylota)
 		if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{URL: new(r.URL + "/new")}, engine.Actor{}); err != nil {
@@ -144,7 +149,8 @@ func (b *bed) passTest(ep *surehook.Endpoint) {
 }
 
 func TestAPassingTestRestartsPylotasDayOfFailure(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		x := newAiling(t, b)
 		x.fail(100)
 		b.leap(23 * time.Hour)
@@ -202,7 +208,8 @@ func TestPylotaCountsUnsentDeliveriesAsDead(t *testing.T) {
 			o.Ended = func(_ surehook.Code, n int) { ended.Add(int64(n)) }
 		}
 		t.Run(name, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn, observe)
 				h := newHub(t, b)
 				ep, _ := b.hook(h.tenant, pylota, func(w *engine.Webhook) { w.Tenant = "acme" })
 				h.suspend(true)
@@ -218,7 +225,7 @@ func TestPylotaCountsUnsentDeliveriesAsDead(t *testing.T) {
 				if want := map[string]int{"a": 1, "b": 2}; !maps.Equal(m.dead, want) {
 					t.Errorf("dead letters by type: %v, want only the pylota endpoint's %v", m.dead, want)
 				}
-			}, observe)
+			})
 		})
 	}
 }

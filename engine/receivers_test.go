@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -214,9 +215,10 @@ func checkV1a(t *testing.T, r receivertest.Request, publics ...string) {
 
 // Profiles that there aren't are refused, as are those that only the operator's own
 // files may name, wherever they come from; and rotation keeps to the profile's bounds.
-func TestProfilesAndTheirBounds(t *testing.T) { both(t, testProfilesAndTheirBounds) }
+func TestProfilesAndTheirBounds(t *testing.T) { enginetest.EachStore(t, testProfilesAndTheirBounds) }
 
-func testProfilesAndTheirBounds(t *testing.T, b *bed) {
+func testProfilesAndTheirBounds(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	for _, name := range []string{"Sentinel", "Standard", "x"} {
 		_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Profile: name}, engine.Actor{})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -17,30 +18,30 @@ type delivered struct {
 	last     *surehook.Event
 }
 
-// whileDelaying runs f while the engine delays successes for longer than any test runs.
-func whileDelaying(t *testing.T, f func(t *testing.T, b *bed, d delivered)) {
+// startDelaying returns an engine that is delaying successes for longer than any test runs.
+func startDelaying(t *testing.T, dsn string) (*bed, delivered) {
 	const delayed = 3
-	both(t, func(t *testing.T, b *bed) {
-		d := delivered{receiver: receivertest.New(t, always(receivertest.Answer{Status: 200}))}
-		d.endpoint, _ = b.hook(d.receiver, func(w *engine.Webhook) { w.Tenant = "acme" })
-		for b.Stats().Backlog < delayed {
-			r, err := b.Publish(t.Context(), surehook.Event{Type: "a", Tenant: "acme", Data: []byte(`1`)})
-			if err != nil {
-				t.Fatal(err)
-			}
-			d.events++
-			b.until("the attempt starts", func() bool { return len(b.seen()) == d.events })
-			b.until("the attempt ends", func() bool { return b.Stats().InFlight == 0 })
-			if d.last, err = b.store.Event(t.Context(), nil, r.ID); err != nil {
-				t.Fatal(err)
-			}
+	b := startOn(t, dsn, func(o *engine.Options) { o.RecordDelay = time.Hour })
+	d := delivered{receiver: receivertest.New(t, always(receivertest.Answer{Status: 200}))}
+	d.endpoint, _ = b.hook(d.receiver, func(w *engine.Webhook) { w.Tenant = "acme" })
+	for b.Stats().Backlog < delayed {
+		r, err := b.Publish(t.Context(), surehook.Event{Type: "a", Tenant: "acme", Data: []byte(`1`)})
+		if err != nil {
+			t.Fatal(err)
 		}
-		f(t, b, d)
-	}, func(o *engine.Options) { o.RecordDelay = time.Hour })
+		d.events++
+		b.until("the attempt starts", func() bool { return len(b.seen()) == d.events })
+		b.until("the attempt ends", func() bool { return b.Stats().InFlight == 0 })
+		if d.last, err = b.store.Event(t.Context(), nil, r.ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return b, d
 }
 
 func TestAReplayFollowsADelayedSuccess(t *testing.T) {
-	whileDelaying(t, func(t *testing.T, b *bed, d delivered) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b, d := startDelaying(t, dsn)
 		got, err := b.Replay(t.Context(), d.endpoint.ID, engine.ReplayRequest{IDs: []string{d.last.ID}}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
@@ -52,7 +53,8 @@ func TestAReplayFollowsADelayedSuccess(t *testing.T) {
 }
 
 func TestABackgroundReplaySelectsDelayedSuccesses(t *testing.T) {
-	whileDelaying(t, func(t *testing.T, b *bed, d delivered) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b, d := startDelaying(t, dsn)
 		b.leap(time.Second) // the range ends now, and must include the last event
 		request := engine.ReplayRequest{Since: time.Now().Add(-time.Hour), Status: "succeeded"}
 		if _, err := b.StartReplay(t.Context(), d.endpoint.ID, request, engine.Actor{}); err != nil {
@@ -63,7 +65,8 @@ func TestABackgroundReplaySelectsDelayedSuccesses(t *testing.T) {
 }
 
 func TestAResendFollowsADelayedSuccess(t *testing.T) {
-	whileDelaying(t, func(t *testing.T, b *bed, d delivered) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b, d := startDelaying(t, dsn)
 		if err := b.Resend(t.Context(), d.endpoint, d.last, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +75,8 @@ func TestAResendFollowsADelayedSuccess(t *testing.T) {
 }
 
 func TestADeletionIncludesEventsWithDelayedSuccesses(t *testing.T) {
-	whileDelaying(t, func(t *testing.T, b *bed, d delivered) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b, d := startDelaying(t, dsn)
 		if _, err := b.Erase(t.Context(), engine.EraseRequest{Tenant: "acme", Delete: true}, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +91,8 @@ func TestADeletionIncludesEventsWithDelayedSuccesses(t *testing.T) {
 }
 
 func TestDelayedSuccessesSurviveTheDeletionOfTheirEndpoint(t *testing.T) {
-	whileDelaying(t, func(t *testing.T, b *bed, d delivered) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b, d := startDelaying(t, dsn)
 		if err := b.DeleteWebhook(t.Context(), d.endpoint.ID, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}

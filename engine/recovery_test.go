@@ -157,7 +157,8 @@ func (r recovery) skipAcross(steps [4]time.Duration) (want []string) {
 func TestSkippedEventsAreFoundAfterClockSteps(t *testing.T) {
 	for name, steps := range clockSteps {
 		t.Run(name, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn)
 				r := newRecovery(b)
 				want := r.skipAcross(steps)
 				if got := r.count(100); got != (engine.Undelivered{Skipped: len(want)}) {
@@ -180,7 +181,8 @@ func TestSkippedEventsAreFoundAfterClockSteps(t *testing.T) {
 func TestOfferedReplayDeliversSkippedEventsAfterClockSteps(t *testing.T) {
 	for name, steps := range clockSteps {
 		t.Run(name, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn)
 				r := newRecovery(b)
 				want := r.skipAcross(steps)
 				skipped, err := r.Skipped(t.Context(), r.ep.ID)
@@ -197,7 +199,8 @@ func TestOfferedReplayDeliversSkippedEventsAfterClockSteps(t *testing.T) {
 }
 
 func TestJobWhileTheClockIsAheadDoesNotHideSkippedEvents(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		const year = 365 * 24 * time.Hour
 		r := newRecovery(b)
 		want := r.skipAcross([4]time.Duration{0, 0, 0, year})
@@ -209,7 +212,8 @@ func TestJobWhileTheClockIsAheadDoesNotHideSkippedEvents(t *testing.T) {
 }
 
 func TestDisabledPeriodExcludesItsNeighbors(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := newRecovery(b)
 		r.emit(surehook.Event{Type: "other"})
 		r.leap(time.Second) // PostgreSQL cannot order the keys of one millisecond
@@ -292,7 +296,8 @@ func countHandled(ctx context.Context, store surehook.Store, job *surehook.Repla
 func TestJobWithoutAnEndIncludesEventsFromBeforeTheClockWentBack(t *testing.T) {
 	for kind, start := range jobKinds {
 		t.Run(kind, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn)
 				since := b.now().Add(-24 * time.Hour)
 				ep := skipForTenant(t, b.Engine, 5)
 				b.leap(-5 * time.Hour)
@@ -331,7 +336,8 @@ func (r recovery) readPeriodsFromAuditLog() {
 func TestPeriodsAreReadFromAnEarlierReleasesAuditLog(t *testing.T) {
 	for _, step := range []time.Duration{0, -time.Hour, time.Hour} {
 		t.Run(fmt.Sprint("clock step of ", step), func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn)
 				r := newRecovery(b)
 				r.emit(surehook.Event{Type: "other"})
 				r.leap(time.Second)
@@ -350,7 +356,8 @@ func TestPeriodsAreReadFromAnEarlierReleasesAuditLog(t *testing.T) {
 }
 
 func TestQueuedDeliveryKeepsItsFilterAfterTheClockGoesBack(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := newRecovery(b)
 		r.patch(engine.Patch{Paused: new(true), Filter: new(`event.data == 1`)})
 		want := r.emitMany(1)

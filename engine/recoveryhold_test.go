@@ -61,21 +61,19 @@ type holdTest struct {
 	skipped string
 }
 
-func withHold(t *testing.T, test func(*testing.T, holdTest)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		steps := &steppedStore{reached: make(chan struct{}, 1), result: make(chan error)}
-		b := prepare(t)
-		b.dsn = dsn
-		b.wrap = func(s surehook.Store) surehook.Store {
-			steps.Store = s
-			return steps
-		}
-		b.open()
-		h := holdTest{recovery: newRecovery(b), steps: steps}
-		h.patch(engine.Patch{Enabled: new(false)})
-		h.skipped = h.emitMany(1)[0]
-		test(t, h)
-	})
+func newHoldTest(t *testing.T, dsn string) holdTest {
+	steps := &steppedStore{reached: make(chan struct{}, 1), result: make(chan error)}
+	b := prepare(t)
+	b.dsn = dsn
+	b.wrap = func(s surehook.Store) surehook.Store {
+		steps.Store = s
+		return steps
+	}
+	b.open()
+	h := holdTest{recovery: newRecovery(b), steps: steps}
+	h.patch(engine.Patch{Enabled: new(false)})
+	h.skipped = h.emitMany(1)[0]
+	return h
 }
 
 func (h holdTest) start() (*surehook.Replay, error) {
@@ -101,7 +99,8 @@ var jobEndings = map[string]struct {
 func TestHoldEndsWithItsJob(t *testing.T) {
 	for name, ending := range jobEndings {
 		t.Run(name, func(t *testing.T) {
-			withHold(t, func(t *testing.T, h holdTest) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				h := newHoldTest(t, dsn)
 				job, err := h.start()
 				h.check(err)
 				<-h.steps.reached
@@ -129,7 +128,8 @@ func TestHoldEndsWithItsJob(t *testing.T) {
 func TestEndOfAJobKeepsAPersonsPause(t *testing.T) {
 	for name, ending := range jobEndings {
 		t.Run(name, func(t *testing.T) {
-			withHold(t, func(t *testing.T, h holdTest) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				h := newHoldTest(t, dsn)
 				job, err := h.start()
 				h.check(err)
 				<-h.steps.reached
@@ -145,7 +145,8 @@ func TestEndOfAJobKeepsAPersonsPause(t *testing.T) {
 }
 
 func TestFailedLaunchLeavesNoHold(t *testing.T) {
-	withHold(t, func(t *testing.T, h holdTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		h := newHoldTest(t, dsn)
 		for _, refuse := range []*atomic.Bool{&h.steps.refuseCreate, &h.steps.refuseUpdate} {
 			refuse.Store(true)
 			if _, err := h.start(); !errors.Is(err, errRefused) {
@@ -162,7 +163,8 @@ func TestFailedLaunchLeavesNoHold(t *testing.T) {
 }
 
 func TestCrashBeforeEnablingLeavesNoHold(t *testing.T) {
-	withHold(t, func(t *testing.T, h holdTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		h := newHoldTest(t, dsn)
 		job := &surehook.Replay{ID: "rpl_1", EndpointKey: h.ep.Key, Status: storage.ReplayUndeliveredThenResume}
 		h.check(h.store.CreateReplay(t.Context(), job, nil))
 		h.restart()
@@ -174,7 +176,8 @@ func TestCrashBeforeEnablingLeavesNoHold(t *testing.T) {
 
 // Release 1.0.0 paused the endpoint, and stored the job with an Until.
 func TestCancelingAnEarlierReleasesJobEndsItsPause(t *testing.T) {
-	withHold(t, func(t *testing.T, h holdTest) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		h := newHoldTest(t, dsn)
 		h.patch(engine.Patch{Enabled: new(true), Paused: new(true)})
 		job := &surehook.Replay{ID: "rpl_1", EndpointKey: h.ep.Key, Until: h.now(), Status: storage.ReplayUndeliveredThenResume}
 		h.check(h.store.CreateReplay(t.Context(), job, nil))

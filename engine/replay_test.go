@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -71,9 +72,10 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 
 // What can't be delivered again is refused by its place in the request, which says
 // why, and nothing of the request is queued. A window passes over it.
-func TestReplayRefusals(t *testing.T) { both(t, testReplayRefusals) }
+func TestReplayRefusals(t *testing.T) { enginetest.EachStore(t, testReplayRefusals) }
 
-func testReplayRefusals(t *testing.T, b *bed) {
+func testReplayRefusals(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 5}, "tenant.put", engine.Actor{}); err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -23,7 +24,8 @@ func TestRetrySchedulesRunForDaysAcrossRestarts(t *testing.T) {
 			delays: []time.Duration{30 * s, 2 * m, 10 * m, 30 * m, h, 2 * h, 4 * h, 8 * h, 12 * h, 12 * h, 12 * h, 19 * h}},
 	} {
 		t.Run(c.profile, func(t *testing.T) {
-			both(t, func(t *testing.T, b *bed) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				b := startOn(t, dsn)
 				r := receivertest.New(t, status(500))
 				ep, _ := b.hook(r, func(w *engine.Webhook) {
 					w.Profile = c.profile

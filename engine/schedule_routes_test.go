@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -40,16 +41,16 @@ func (s scheduling) inbox(ep *surehook.Endpoint) []string {
 	return ids
 }
 
-// withSchedulingClock is withScheduling with a clock that the test can advance.
-func withSchedulingClock(t *testing.T, test func(s scheduling, clock *bed)) {
-	both(t, func(t *testing.T, b *bed) {
-		test(scheduling{T: t, e: b.Engine, receiver: receivertest.New(t, nil)}, b)
-	})
+// newSchedulingWithClock is newScheduling with a clock that the test can advance.
+func newSchedulingWithClock(t *testing.T, dsn string) (scheduling, *bed) {
+	b := startOn(t, dsn)
+	return scheduling{T: t, e: b.Engine, receiver: receivertest.New(t, nil)}, b
 }
 
 func TestADisabledPullEndpointMissesAScheduledEvent(t *testing.T) {
 	t.Parallel()
-	withSchedulingClock(t, func(s scheduling, clock *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s, clock := newSchedulingWithClock(t, dsn)
 		pull := engine.Webhook{Pull: true}
 		read, enabledAgain, unread, enabledInTime := s.endpoint(pull), s.endpoint(pull), s.endpoint(pull), s.endpoint(pull)
 		s.publish("earlier", 0)
@@ -82,7 +83,8 @@ func TestADisabledPullEndpointMissesAScheduledEvent(t *testing.T) {
 
 func TestTheAdvisedReplayStartsAtAScheduledEventsTime(t *testing.T) {
 	t.Parallel()
-	withSchedulingClock(t, func(s scheduling, clock *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s, clock := newSchedulingWithClock(t, dsn)
 		// The second event is not subscribed to at first, so it is missed, but not in the outage.
 		only := engine.Webhook{EventTypes: []string{"a"}}
 		inForeground, inBackground := s.endpoint(only), s.endpoint(only)
@@ -132,7 +134,8 @@ func (s scheduling) replayMissed(ep *surehook.Endpoint, skipped engine.Skipped, 
 
 func TestAResentScheduledEventKeepsItsRetries(t *testing.T) {
 	t.Parallel()
-	withSchedulingClock(t, func(s scheduling, clock *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s, clock := newSchedulingWithClock(t, dsn)
 		s.publish("scheduled", time.Hour)
 		s.receiver.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		ep := s.endpoint(engine.Webhook{Limits: quickRetries(2)})
@@ -143,7 +146,8 @@ func TestAResentScheduledEventKeepsItsRetries(t *testing.T) {
 }
 
 func TestADuplicateReportsTheStoredSchedule(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		s.publish("plain", 0)
 		s.publish("scheduled", time.Hour)
 		s.publish("canceled", time.Hour)

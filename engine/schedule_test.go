@@ -23,12 +23,10 @@ type scheduling struct {
 	receiver *receivertest.Receiver
 }
 
-func withScheduling(t *testing.T, opt engine.Options, test func(s scheduling)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		opt.Store = enginetest.Open(t, dsn)
-		opt.AllowNetworks = enginetest.Loopback()
-		test(scheduling{T: t, e: enginetest.Start(t, opt), receiver: receivertest.New(t, nil)})
-	})
+func newScheduling(t *testing.T, dsn string, opt engine.Options) scheduling {
+	opt.Store = enginetest.Open(t, dsn)
+	opt.AllowNetworks = enginetest.Loopback()
+	return scheduling{T: t, e: enginetest.Start(t, opt), receiver: receivertest.New(t, nil)}
 }
 
 func (s scheduling) check(err error) {
@@ -83,7 +81,8 @@ func (s scheduling) awaitIdle() {
 
 // Cancellations race with the delivery time. Each event is either canceled or delivered, and never early.
 func TestAScheduledEventIsDeliveredOnTimeOrCanceled(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		s.endpoint(engine.Webhook{})
 		random := rand.New(rand.NewPCG(1, 2))
 		due := make(map[string]time.Time)
@@ -124,7 +123,8 @@ func TestAScheduledEventIsDeliveredOnTimeOrCanceled(t *testing.T) {
 }
 
 func TestAScheduledEventIsOutsideItsOwnersSequence(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		s.endpoint(engine.Webhook{Ordered: true})
 		s.publish("first", 0)
 		s.publish("scheduled", time.Hour)
@@ -139,7 +139,8 @@ func TestAScheduledEventIsOutsideItsOwnersSequence(t *testing.T) {
 }
 
 func TestAWaitingReaderGetsAScheduledEvent(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		ep := s.endpoint(engine.Webhook{Pull: true})
 		s.publish("tomorrow", 24*time.Hour)
 		at := s.publish("soon", 400*time.Millisecond)
@@ -154,7 +155,8 @@ func TestAWaitingReaderGetsAScheduledEvent(t *testing.T) {
 }
 
 func TestReplaysKeepTheScheduleAndSkipCanceledEvents(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		s.publish("scheduled", time.Hour)
 		s.publish("canceled", time.Hour)
 		s.check(s.cancel("canceled"))
@@ -184,7 +186,8 @@ func TestReplaysKeepTheScheduleAndSkipCanceledEvents(t *testing.T) {
 }
 
 func TestTheReplayWindowStartsAtTheDeliveryTime(t *testing.T) {
-	withScheduling(t, engine.Options{}, func(s scheduling) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScheduling(t, dsn, engine.Options{})
 		ep := s.endpoint(engine.Webhook{Limits: surehook.Limits{Paused: true}})
 		s.publish("scheduled", time.Hour)
 		s.publish("now", 0)
@@ -218,7 +221,8 @@ func TestRetentionCountsFromTheDeliveryTime(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withScheduling(t, engine.Options{APIOnly: true}, func(s scheduling) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				s := newScheduling(t, dsn, engine.Options{APIOnly: true})
 				s.endpoint(engine.Webhook{})
 				random := rand.New(rand.NewPCG(3, 4))
 				delays := make([]time.Duration, 40)

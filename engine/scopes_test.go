@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -113,9 +114,10 @@ func (x *town) wanted(t *testing.T, what, id string, names ...string) {
 
 // Every rule by which an event finds its endpoints, for new events and replay
 // alike.
-func TestVisibility(t *testing.T) { both(t, testVisibility) }
+func TestVisibility(t *testing.T) { enginetest.EachStore(t, testVisibility) }
 
-func testVisibility(t *testing.T, b *bed) {
+func testVisibility(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newTown(t, b)
 	rows := []struct {
 		what string
@@ -159,9 +161,10 @@ func testVisibility(t *testing.T, b *bed) {
 
 // What tells of a disabled endpoint goes to the platform, and to the other
 // endpoints of its partner; and a test to nobody else.
-func TestPlatformEventsVisibility(t *testing.T) { both(t, testPlatformEvents) }
+func TestPlatformEventsVisibility(t *testing.T) { enginetest.EachStore(t, testPlatformEvents) }
 
-func testPlatformEvents(t *testing.T, b *bed) {
+func testPlatformEvents(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newTown(t, b)
 	for _, c := range []struct {
 		name   string
@@ -228,9 +231,10 @@ func (x *town) told(news *surehook.Event, ep *surehook.Endpoint, reason string) 
 
 // An endpoint gets what is accepted after it was made, and older events by replay
 // alone; and a partner what was accepted while a tenant was its own.
-func TestVisibilityInTime(t *testing.T) { both(t, testVisibilityInTime) }
+func TestVisibilityInTime(t *testing.T) { enginetest.EachStore(t, testVisibilityInTime) }
 
-func testVisibilityInTime(t *testing.T, b *bed) {
+func testVisibilityInTime(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newTown(t, b)
 	publish := func() string {
 		t.Helper()
@@ -268,9 +272,10 @@ func testVisibilityInTime(t *testing.T, b *bed) {
 
 // Two tenants' events with one id are two to everybody: a receiver that sees both
 // knows them by two webhook-ids, and each tenant by its own.
-func TestOneIDOfTwoTenants(t *testing.T) { both(t, testOneID) }
+func TestOneIDOfTwoTenants(t *testing.T) { enginetest.EachStore(t, testOneID) }
 
-func testOneID(t *testing.T, b *bed) {
+func testOneID(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	x := newTown(t, b)
 	for _, tenant := range []string{"t1", "t3", "t2"} {
 		for range 2 { // a repeat is one

@@ -14,8 +14,8 @@ import (
 // can claim rows and record their outcomes itself.
 type scriptedBed struct{ *bed }
 
-func scripted(t *testing.T, f func(*testing.T, scriptedBed)) {
-	both(t, func(t *testing.T, b *bed) { f(t, scriptedBed{b}) }, func(o *engine.Options) { o.APIOnly = true })
+func newScriptedBed(t *testing.T, dsn string) scriptedBed {
+	return scriptedBed{startOn(t, dsn, func(o *engine.Options) { o.APIOnly = true })}
 }
 
 func (s scriptedBed) ok(err error) {

@@ -7,13 +7,15 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // What a dead node held for a sentinel that was removed meanwhile ends as everything
 // else of that sentinel does: dead letters with sentinel_removed.
 func TestSentinelRemovedWhileItsNodeWasDead(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, passing(status(500)))
 		ep := b.sentinel(r)
 		b.postponeRetries(ep)
@@ -32,7 +34,8 @@ func TestSentinelRemovedWhileItsNodeWasDead(t *testing.T) {
 
 // What has waited for 7 days isn't sent any more, and what arrived leaves no row.
 func TestSentinelMaxAge(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		answer := 200
 		r := receivertest.New(t, passing(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: answer} }))
 		ep := b.sentinel(r)
@@ -56,7 +59,11 @@ func TestSentinelMaxAge(t *testing.T) {
 
 // A sentinel's queue may be bounded: the oldest go, as dead letters.
 func TestSentinelQueue(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) {
+			o.SentinelQueue = 5
+			o.APIOnly = true // nothing is sent, so all of them wait
+		})
 		r := receivertest.New(t, passing(status(503)))
 		ep := b.sentinel(r)
 		ids := make([]string, 20)
@@ -81,15 +88,13 @@ func TestSentinelQueue(t *testing.T) {
 		if n := len(letters()); n != len(ids)-5 {
 			t.Errorf("%d dead letters", n)
 		}
-	}, func(o *engine.Options) {
-		o.SentinelQueue = 5
-		o.APIOnly = true // nothing is sent, so all of them wait
 	})
 }
 
 // Those that ended count to no bound, and are removed after their time.
 func TestSentinelsAreReaped(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) { o.MaxSentinels = 1 })
 		r := receivertest.New(t, passing(nil))
 		ep := b.sentinel(r, until(surehook.Until{Kind: surehook.UntilCount, Count: 1}))
 		spec := engine.Sentinel{Principal: "key_1", Match: []surehook.Clause{{Subject: "other"}}, Until: surehook.Until{Kind: surehook.UntilNever}, URL: r.URL + "/in", Secret: sentinelSecret}
@@ -115,13 +120,14 @@ func TestSentinelsAreReaped(t *testing.T) {
 		if all, err := b.store.ListEndpoints(t.Context(), surehook.EndpointFilter{}, surehook.Page{Limit: 9}); err != nil || len(all) != 1 {
 			t.Errorf("%v, %v", all, err)
 		}
-	}, func(o *engine.Options) { o.MaxSentinels = 1 })
+	})
 }
 
 // A session that nobody pulls ends, and takes its sentinels along; before that is
 // written down, it is over for new ones.
 func TestSentinelOfAnIdleSession(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		if _, err := b.OpenSession(t.Context(), engine.SessionScope{}, "s", false, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}

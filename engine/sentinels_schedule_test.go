@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestScheduledEventsDoNotEndSentinels(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, passing(nil))
 		sentinels := []*surehook.Endpoint{
 			b.sentinel(r, until(surehook.Until{Kind: surehook.UntilTerminal})),

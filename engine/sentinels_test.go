@@ -104,7 +104,8 @@ func (b *bed) letter(ep *surehook.Endpoint) surehook.Code {
 // The schedule, across restarts: 0.5, 1, 2, 4 s, then dead; the same bytes each
 // time, under a signature of their own.
 func TestSentinelSchedule(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, passing(status(503)))
 		ep := b.sentinel(r)
 		b.see("e1")
@@ -135,7 +136,8 @@ func TestSentinelSchedule(t *testing.T) {
 
 // What refuses for good is asked once.
 func TestSentinelFinalAnswers(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		for code, want := range map[int]surehook.Code{410: surehook.Status410, 413: surehook.Status4xx} {
 			r := receivertest.New(t, passing(status(code)))
 			ep := b.sentinel(r)
@@ -162,7 +164,8 @@ func TestSentinelFinalAnswers(t *testing.T) {
 
 // Past its time nothing is sent any more, whatever waits; nor after its removal.
 func TestSentinelEndsWhatWaits(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := receivertest.New(t, passing(status(500)))
 		timed := b.sentinel(r, until(surehook.Until{Kind: surehook.UntilAt, At: b.now().Add(time.Hour)}))
 		removed := b.sentinel(r)
@@ -189,9 +192,10 @@ func TestSentinelEndsWhatWaits(t *testing.T) {
 }
 
 // A body over the bound keeps its subject and summary alone.
-func TestSentinelClamp(t *testing.T) { both(t, testSentinelClamp) }
+func TestSentinelClamp(t *testing.T) { enginetest.EachStore(t, testSentinelClamp) }
 
-func testSentinelClamp(t *testing.T, b *bed) {
+func testSentinelClamp(t *testing.T, dsn string) {
+	b := startOn(t, dsn)
 	r := receivertest.New(t, passing(nil))
 	b.sentinel(r)
 	long := `{"subject":"x","text":"` + strings.Repeat("a", 256<<10) + `"}`

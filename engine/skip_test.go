@@ -5,10 +5,12 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestSkipRemovesAnOwnedRowAndUnblocksItsSequence(t *testing.T) {
-	scripted(t, func(t *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{Ordered: true})
 		for range 2 {
 			_, err := s.Publish(t.Context(), surehook.Event{Type: "a", Owner: "o", Data: []byte("1")})
@@ -28,7 +30,8 @@ func TestSkipRemovesAnOwnedRowAndUnblocksItsSequence(t *testing.T) {
 }
 
 func TestSkipRemovesAnInboxRow(t *testing.T) {
-	scripted(t, func(t *testing.T, s scriptedBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newScriptedBed(t, dsn)
 		ep, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Pull: true}, engine.Actor{})
 		s.ok(err)
 		s.publish("a", "1")

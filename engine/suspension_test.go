@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // A suspended tenant cannot pull. If its sessions timed out, their held deliveries would fail.
 func TestASuspendedTenantsPullSessionsDoNotTimeOut(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		open := func() {
 			t.Helper()
 			if _, err := b.OpenSession(t.Context(), engine.SessionScope{Tenant: "acme"}, "agent", false, engine.Actor{}); err != nil {

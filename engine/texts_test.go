@@ -6,13 +6,18 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestATenantHasItsOwnTextLimit(t *testing.T) {
 	const serverLimit = 20
 	data := func(bytes int) string { return `{"text":"` + strings.Repeat("x", bytes) + `"}` }
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn, func(o *engine.Options) {
+			o.TextFields = []string{"text"}
+			o.MaxTextBytes = serverLimit
+		})
 		r := receivertest.New(t, nil)
 		b.hook(r)
 		// Writing to the store stands for another node.
@@ -54,8 +59,5 @@ func TestATenantHasItsOwnTextLimit(t *testing.T) {
 				t.Errorf("a limit of %d: %v", limit, err)
 			}
 		}
-	}, func(o *engine.Options) {
-		o.TextFields = []string{"text"}
-		o.MaxTextBytes = serverLimit
 	})
 }

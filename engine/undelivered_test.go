@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -74,7 +75,8 @@ func (r recovery) send() (p engine.UndeliveredProgress) {
 }
 
 func TestSendUndeliveredAfterAnOutage(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := newRecovery(b)
 		event := surehook.Event{Type: "a.b"}
 		r.emit(event) // delivered
@@ -118,7 +120,8 @@ func TestSendUndeliveredAfterAnOutage(t *testing.T) {
 }
 
 func TestSendUndeliveredReportsPermanentFailures(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := newRecovery(b)
 		r.respond(400)
 		r.patch(engine.Patch{Enabled: new(false)})
@@ -134,7 +137,8 @@ func TestSendUndeliveredReportsPermanentFailures(t *testing.T) {
 
 // A step reads its events before it queues them, and a delivery can succeed in between.
 func TestSendUndeliveredSkipsAnEventDeliveredMeanwhile(t *testing.T) {
-	both(t, func(t *testing.T, b *bed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
 		r := newRecovery(b)
 		id := r.emit(surehook.Event{Type: "a.b"})
 		b.idle()

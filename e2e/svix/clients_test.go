@@ -20,6 +20,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -39,15 +40,13 @@ func TestOfficialClients(t *testing.T) {
 			t.Parallel()
 			_, major, _ := strings.Cut(name, "-")
 			command := install(t, major)
-			for _, store := range []string{"sqlite", "postgres"} {
-				t.Run(store, func(t *testing.T) {
-					var settings []string
-					if store == "postgres" {
-						settings = []string{"SUREHOOK_DATABASE=" + pgserver.Database(t)}
-					}
-					run(t, ".", []string{"SERVER_URL=" + serve(t, binary, settings...), "SERVER_TOKEN=" + adminKey, "RECEIVER_URL=" + receiver(t), "no_proxy=127.0.0.1"}, command...)
-				})
-			}
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				var settings []string
+				if dsn != "" {
+					settings = []string{"SUREHOOK_DATABASE=" + dsn}
+				}
+				run(t, ".", []string{"SERVER_URL=" + serve(t, binary, settings...), "SERVER_TOKEN=" + adminKey, "RECEIVER_URL=" + receiver(t), "no_proxy=127.0.0.1"}, command...)
+			})
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -55,7 +56,7 @@ func requireSealedUnderCurrentKey(t *testing.T, cfg config.Config) {
 }
 
 func TestRotateMasterSealsAndResealsCredentials(t *testing.T) {
-	onBoth(t, func(t *testing.T, database string) {
+	enginetest.EachStore(t, func(t *testing.T, database string) {
 		cfg := storeWithClearTextCredentials(t, database)
 		for range 2 {
 			out, err := RotateMaster(t.Context(), cfg, false, nil, nil)

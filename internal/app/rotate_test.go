@@ -19,16 +19,11 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
-
-// onBoth runs a test with each of the stores.
-func onBoth(t *testing.T, f func(t *testing.T, database string)) {
-	t.Run("SQLite", func(t *testing.T) { f(t, "") })
-	t.Run("PostgreSQL", func(t *testing.T) { f(t, pgserver.Database(t)) })
-}
 
 func mustOpen(t *testing.T, cfg config.Config) surehook.Store {
 	t.Helper()
@@ -106,7 +101,7 @@ func checkSecrets(t *testing.T, cfg config.Config, want map[string]string, keysL
 	}
 }
 
-func TestRotateMaster(t *testing.T) { onBoth(t, testRotateMaster) }
+func TestRotateMaster(t *testing.T) { enginetest.EachStore(t, testRotateMaster) }
 
 func testRotateMaster(t *testing.T, database string) {
 	cfg, secrets := filled(t, database, 20)
@@ -135,7 +130,9 @@ func testRotateMaster(t *testing.T, database string) {
 
 // The key of the deterministic ids is another secret under the master key: after a
 // rotation it is the same, and the old key opens it no longer.
-func TestRotateMasterKeepsTheKeyOfIDs(t *testing.T) { onBoth(t, testRotateMasterKeepsTheKeyOfIDs) }
+func TestRotateMasterKeepsTheKeyOfIDs(t *testing.T) {
+	enginetest.EachStore(t, testRotateMasterKeepsTheKeyOfIDs)
+}
 
 func testRotateMasterKeepsTheKeyOfIDs(t *testing.T, database string) {
 	cfg, _ := filled(t, database, 1)
@@ -172,7 +169,7 @@ func testRotateMasterKeepsTheKeyOfIDs(t *testing.T, database string) {
 }
 
 func TestRotateMasterGoesOnWhereItWasInterrupted(t *testing.T) {
-	onBoth(t, testRotateMasterGoesOnWhereItWasInterrupted)
+	enginetest.EachStore(t, testRotateMasterGoesOnWhereItWasInterrupted)
 }
 
 func testRotateMasterGoesOnWhereItWasInterrupted(t *testing.T, database string) {
@@ -195,7 +192,7 @@ func testRotateMasterGoesOnWhereItWasInterrupted(t *testing.T, database string) 
 }
 
 func TestRotateMasterKeepsAKeyThatIsStillNeeded(t *testing.T) {
-	onBoth(t, testRotateMasterKeepsAKeyThatIsStillNeeded)
+	enginetest.EachStore(t, testRotateMasterKeepsAKeyThatIsStillNeeded)
 }
 
 func testRotateMasterKeepsAKeyThatIsStillNeeded(t *testing.T, database string) {
@@ -222,7 +219,7 @@ func testRotateMasterKeepsAKeyThatIsStillNeeded(t *testing.T, database string) {
 }
 
 func TestRotateMasterNeedsAStoppedServer(t *testing.T) {
-	onBoth(t, testRotateMasterNeedsAStoppedServer)
+	enginetest.EachStore(t, testRotateMasterNeedsAStoppedServer)
 }
 
 func testRotateMasterNeedsAStoppedServer(t *testing.T, database string) {

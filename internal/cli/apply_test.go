@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // applyFixture runs commands against a server, with the variable SECRET.
@@ -23,10 +24,8 @@ type applyFixture struct {
 	secret string
 }
 
-func eachApplyFixture(t *testing.T, test func(*testing.T, *applyFixture)) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
-		test(t, &applyFixture{importFixture: f, path: filepath.Join(t.TempDir(), "file.yaml")})
-	})
+func newApplyFixture(t *testing.T, dsn string) *applyFixture {
+	return &applyFixture{importFixture: newImportFixture(t, dsn), path: filepath.Join(t.TempDir(), "file.yaml")}
 }
 
 // command checks the exit code, and that the output has each wanted text but not the secret.
@@ -66,7 +65,8 @@ func hookFile(uid, settings string) string {
 }
 
 func TestApplyDoesNotUndoARotation(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		ctx := t.Context()
 		rotate := func(id string, overlap time.Duration) {
 			_, err := f.api.RotateSecret(ctx, id, overlap)
@@ -115,7 +115,8 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 }
 
 func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		list := client.WebhookList{Endpoints: []client.WebhookInput{{UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
 		planned, err := f.api.ApplyWebhooks(t.Context(), list)
 		f.check(err)
@@ -137,7 +138,8 @@ func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
 }
 
 func TestApplyDoesNotRestoreASecondarySecret(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		file := hookFile("a", "secondary_signature: {format: github, secret_env: SECRET}")
 		f.secret = "HUSH-leaked"
 		f.apply(file, "", 0)
@@ -151,7 +153,8 @@ func TestApplyDoesNotRestoreASecondarySecret(t *testing.T) {
 }
 
 func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		file := hookFile("a", "secret_env: SECRET")
 		f.secret = numberedSecret(1)
 		f.apply(file, "", 0)
@@ -169,7 +172,8 @@ func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
 }
 
 func TestApplyKeepsAnAutomaticDisabling(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		for _, reason := range []string{surehook.ReasonGone, surehook.ReasonFailing} {
 			f.apply(hookFile(reason, ""), "", 0)
 			f.disable(f.endpoint("", reason).ID, reason)
@@ -197,7 +201,8 @@ func (f *applyFixture) disable(id, reason string) {
 }
 
 func TestUnlistedTypesAreReported(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		importTypes := func(names []string, want ...string) {
 			document := "openapi: 3.1.0\nwebhooks:\n"
 			for _, name := range names {
@@ -215,7 +220,8 @@ func TestUnlistedTypesAreReported(t *testing.T) {
 }
 
 func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		f.apply(hookFile("managed", ""), "", 0)
 		byHand, err := f.api.CreateWebhook(t.Context(), client.WebhookInput{UID: "by-hand", URL: "http://127.0.0.1:9/in"})
 		f.check(err)
@@ -228,7 +234,8 @@ func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
 }
 
 func TestApplyWarnsOfALiteralVariable(t *testing.T) {
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		for _, value := range []string{"Bearer ${TOKEN}", "${{ secrets.TOKEN }}", "Bearer $TOKEN"} {
 			if stderr := f.apply(hookFile("a", "headers: {Authorization: '"+value+"'}"), "", 0, `file.yaml:1: "Authorization" seems to contain a variable`); strings.Contains(stderr, "TOKEN") {
 				t.Errorf("the warning quotes the value: %s", stderr)

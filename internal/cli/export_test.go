@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // endpointSettings has JSON values for every field of client.WebhookInput.
@@ -127,7 +128,8 @@ func TestApplyingAnExportChangesNothing(t *testing.T) {
 			all = append(all, fmt.Sprintf("%q:%s", name, value))
 		}
 	}
-	eachApplyFixture(t, func(t *testing.T, f *applyFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
 		_, err := f.api.PutPartner(t.Context(), "reseller", "Reseller", "active")
 		f.check(err)
 		certificates := certificateValues(f)

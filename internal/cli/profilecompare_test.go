@@ -24,7 +24,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const oldProfile = `{"envelope":"payload","headers":{"User-Agent":"Old/1","Accept":"","X-Id":"{id}","X-Account":"{tenant}"},
@@ -112,8 +112,7 @@ func (m *migration) expect(stdin, command string, want int, parts ...string) (st
 
 func TestCompareFindsEachRequestsEndpoint(t *testing.T) {
 	t.Parallel()
-	t.Run("SQLite", func(t *testing.T) { findEachEndpoint(startMigration(t, "")) })
-	t.Run("PostgreSQL", func(t *testing.T) { findEachEndpoint(startMigration(t, pgserver.Database(t))) })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) { findEachEndpoint(startMigration(t, dsn)) })
 }
 
 func findEachEndpoint(m *migration) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // publishOn publishes events until that fails: killed in the middle, whether the
@@ -29,8 +29,13 @@ func publishOn(ctx context.Context, api *client.Client, prefix string, accepted 
 // A server that is killed while events come in and go out of an inbox loses none, and
 // a cursor goes on where it was.
 func TestAKilledServerLosesNothingOfAnInbox(t *testing.T) {
-	t.Run("SQLite", func(t *testing.T) { killedInbox(t) })
-	t.Run("PostgreSQL", func(t *testing.T) { killedInbox(t, "--database", pgserver.Database(t)) })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		var args []string
+		if dsn != "" {
+			args = []string{"--database", dsn}
+		}
+		killedInbox(t, args...)
+	})
 }
 
 func killedInbox(t *testing.T, args ...string) {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -247,18 +247,19 @@ func (b *relayBed) same(who string, got map[string]string, want []string) {
 	}
 }
 
-func stores(t *testing.T, f func(t *testing.T, b *relayBed)) {
-	t.Run("sqlite", func(t *testing.T) { f(t, newRelayBed(t)) })
-	t.Run("postgres", func(t *testing.T) {
-		f(t, newRelayBed(t, "--database", pgserver.Database(t), "--database-lease", "10s"))
-	})
+func newRelayBedOn(t *testing.T, dsn string) *relayBed {
+	if dsn == "" {
+		return newRelayBed(t)
+	}
+	return newRelayBed(t, "--database", dsn, "--database-lease", "10s")
 }
 
 // Whatever was read arrives exactly where the filters say, though the relay is
 // killed twice, one subscriber never answers, and another fails at first.
 func TestRelayLosesNothing(t *testing.T) {
 	testkit.Slow(t)
-	stores(t, func(t *testing.T, b *relayBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := newRelayBedOn(t, dsn)
 		all := receivertest.New(t, nil)
 		high := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: []int{500, 429, 408, 200}[min(n%5, 3)]}
@@ -294,7 +295,8 @@ func TestRelayLosesNothing(t *testing.T) {
 
 // Subscribers come, change, pause, go and come back while the relay runs.
 func TestRelayReload(t *testing.T) {
-	stores(t, func(t *testing.T, b *relayBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := newRelayBedOn(t, dsn)
 		one, two := receivertest.New(t, nil), receivertest.New(t, nil)
 		first := `id: siem, url: "` + one.URL + `/in", secret_env: WOLF_SECRET`
 		other := `id: other, url: "` + two.URL + `/other", secret_env: WOLF_SECRET`
@@ -346,7 +348,8 @@ func TestRelayReload(t *testing.T) {
 
 // Dead letters are kept, listed, exported, replayed and discarded, behind the token.
 func TestRelayDeadLetters(t *testing.T) {
-	stores(t, func(t *testing.T, b *relayBed) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := newRelayBedOn(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 403} })
 		b.file(`id: siem, url: "`+r.URL+`/in", secret_env: WOLF_SECRET`, `id: archive, url: "`+r.URL+`/in", secret_env: WOLF_SECRET, schemas: [1, 2]`)
 		objects := b.audit(3, "low")

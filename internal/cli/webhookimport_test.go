@@ -53,10 +53,6 @@ func newImportFixture(t testing.TB, dsn string) *importFixture {
 	return f
 }
 
-func eachImportFixture(t *testing.T, test func(*testing.T, *importFixture)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { test(t, newImportFixture(t, dsn)) })
-}
-
 func (f *importFixture) check(err error) {
 	f.t.Helper()
 	if err != nil {
@@ -86,7 +82,8 @@ func (f *importFixture) endpoint(tenant, uid string) *surehook.Endpoint {
 }
 
 func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		type request struct {
 			header http.Header
 			body   []byte
@@ -124,7 +121,8 @@ func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
 }
 
 func TestImportChangesOnlyTheGivenSettings(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		f.run(`uid;tenant_id;url;event_types;enabled;paused;description;headers;limits;ordering
 on;acme;https://example.com/1;a.b;t;t;kept;{"A":"1"};{"attempts":3};sequence
 off;acme;https://example.com/2;;f;;;;;
@@ -160,7 +158,8 @@ off;globex;https://example.com/3;;f;;;;;`, "", 0, "3 created", "3 rows have no s
 }
 
 func TestImportRefusesRowsAndContinues(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		_, err := f.api.ApplyWebhooks(t.Context(), client.WebhookList{Endpoints: []client.WebhookInput{{UID: "managed", TenantID: "acme", Target: "pull"}}})
 		f.check(err)
 		f.run("uid,tenant_id,url,profile\nstrict,acme,https://example.com/,pylota", "", 0)
@@ -232,7 +231,8 @@ func manyEndpoints(rows, tenants int) string {
 }
 
 func TestImportDryRunPredictsTheEndpointLimitAcrossBatches(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		f.run("uid,tenant_id,url\nearlier,t0,https://example.com/", "", 0)
 		file := manyEndpoints(2*importBatchRows+12, 25)
 		refused := func(flags string) (lines []int) {
@@ -268,7 +268,8 @@ func TestImportReportsSharedAndMissingSecrets(t *testing.T) {
 }
 
 func TestImportEmitsOperationalEvents(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		types := make(chan string, 2)
 		receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			var event struct{ Type string }
@@ -287,7 +288,8 @@ func TestImportEmitsOperationalEvents(t *testing.T) {
 }
 
 func TestConcurrentBatchesKeepTheLimitAndUniqueUIDs(t *testing.T) {
-	eachImportFixture(t, func(t *testing.T, f *importFixture) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newImportFixture(t, dsn)
 		const writers, limit = 4, 5
 		done := make(chan error)
 		for w := range writers {

@@ -24,14 +24,12 @@ type queue struct {
 	policy storage.MailPolicy
 }
 
-func eachQueue(t *testing.T, test func(*testing.T, *queue)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), MaxWebhooks: 1000})
-		gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
-		test(t, &queue{MailQueue: engineparts.Of(e).Capabilities.Mail, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
-			Burst: 2, Interval: time.Hour, MaxItems: 10, Recipients: func(t *surehook.Tenant) []string { return []string{t.ID + "@example.com"} },
-		}})
-	})
+func newQueue(t *testing.T, dsn string) *queue {
+	e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), MaxWebhooks: 1000})
+	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
+	return &queue{MailQueue: engineparts.Of(e).Capabilities.Mail, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
+		Burst: 2, Interval: time.Hour, MaxItems: 10, Recipients: func(t *surehook.Tenant) []string { return []string{t.ID + "@example.com"} },
+	}}
 }
 
 // disable creates endpoints of a tenant, and returns once a delivery has disabled each.
@@ -73,7 +71,8 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 }
 
 func TestEveryDisablingIsReportedOnceWithinTheAllowance(t *testing.T) {
-	eachQueue(t, func(t *testing.T, q *queue) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		q := newQueue(t, dsn)
 		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
 		random := rand.New(rand.NewPCG(1, 2))
 		unreported := map[string]int{}
@@ -113,7 +112,8 @@ func TestEveryDisablingIsReportedOnceWithinTheAllowance(t *testing.T) {
 }
 
 func TestNoNoticeIsStoredWithoutASender(t *testing.T) {
-	eachQueue(t, func(t *testing.T, q *queue) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		q := newQueue(t, dsn)
 		q.disable("a", 1)
 		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
 		if got := q.take(); len(got) > 0 {
@@ -123,7 +123,8 @@ func TestNoNoticeIsStoredWithoutASender(t *testing.T) {
 }
 
 func TestARecipientsMessagesKeepTheirOrderAndFailuresAreListed(t *testing.T) {
-	eachQueue(t, func(t *testing.T, q *queue) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		q := newQueue(t, dsn)
 		ctx := t.Context()
 		check(t, q.Activate(ctx, time.Hour, time.Hour))
 		for range 2 {
@@ -152,7 +153,8 @@ func TestARecipientsMessagesKeepTheirOrderAndFailuresAreListed(t *testing.T) {
 }
 
 func TestAQueuedMessageHasTheRuleOfACustomProfile(t *testing.T) {
-	eachQueue(t, func(t *testing.T, q *queue) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		q := newQueue(t, dsn)
 		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
 		definition := surehook.ProfileDefinition{Disable: &surehook.ProfileDisable{Failures: 7, Hours: 1.5, Gone: true}}
 		_, err := q.e.PutProfile(t.Context(), "legacy", definition, new(true), engine.Actor{})

@@ -82,20 +82,18 @@ type world struct {
 	after time.Duration // Options.Abandon
 }
 
-func both(t *testing.T, f func(t *testing.T, w *world)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		path := filepath.Join(t.TempDir(), "surehook.db")
-		open := func() (surehook.Store, error) {
-			if dsn == "" {
-				return sqlite.Open(context.Background(), path, sqlite.Options{})
-			}
-			return postgres.Open(context.Background(), dsn, postgres.Options{})
+func newWorld(t *testing.T, dsn string) *world {
+	path := filepath.Join(t.TempDir(), "surehook.db")
+	open := func() (surehook.Store, error) {
+		if dsn == "" {
+			return sqlite.Open(context.Background(), path, sqlite.Options{})
 		}
-		w := &world{t: t, open: open, p: &remote{watches: map[string]bool{}}, after: time.Minute}
-		w.start()
-		t.Cleanup(w.stop)
-		f(t, w)
-	})
+		return postgres.Open(context.Background(), dsn, postgres.Options{})
+	}
+	w := &world{t: t, open: open, p: &remote{watches: map[string]bool{}}, after: time.Minute}
+	w.start()
+	t.Cleanup(w.stop)
+	return w
 }
 
 func (w *world) start() {
@@ -152,7 +150,8 @@ func (w *world) until(what string, ok func() bool) {
 
 // A crash between the provider's watch and the sentinel's row leaves no watch.
 func TestACrashLeavesNoWatch(t *testing.T) {
-	both(t, func(t *testing.T, w *world) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		w := newWorld(t, dsn)
 		w.after = time.Millisecond
 		w.stop()
 		w.start()
@@ -178,7 +177,8 @@ func TestACrashLeavesNoWatch(t *testing.T) {
 // A sentinel that the provider, or the store, refuses has its watch cancelled at once,
 // as often as it takes.
 func TestARefusalLeavesNoWatch(t *testing.T) {
-	both(t, func(t *testing.T, w *world) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		w := newWorld(t, dsn)
 		w.p.onCreate = func() error { return errors.New("half of it") }
 		if _, err := w.create(); surehook.CodeOf(err) != ProviderCreateFailed {
 			t.Errorf("%v", err)
@@ -197,7 +197,8 @@ func TestARefusalLeavesNoWatch(t *testing.T) {
 // While the provider fails, the cancelling of a removed sentinel's watch is tried
 // again, over a restart too; pausing and reports go on.
 func TestAFailingProvider(t *testing.T) {
-	both(t, func(t *testing.T, w *world) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		w := newWorld(t, dsn)
 		removed, err := w.create()
 		if err != nil {
 			t.Fatal(err)

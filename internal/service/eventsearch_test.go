@@ -21,14 +21,11 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
-// onEachStore runs a test with a Service over each store.
-func onEachStore(t *testing.T, scanLimit int, test func(*testing.T, *Service)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})
-		s := New(Options{Engine: e, LookThrough: scanLimit})
-		t.Cleanup(func() { s.Close(context.Background()) })
-		test(t, s)
-	})
+func newSearchService(t *testing.T, dsn string, scanLimit int) *Service {
+	e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})
+	s := New(Options{Engine: e, LookThrough: scanLimit})
+	t.Cleanup(func() { s.Close(context.Background()) })
+	return s
 }
 
 // searcher describes a caller.
@@ -156,7 +153,8 @@ func searchAll(t *testing.T, s *Service, c *Principal, in ListEventsRequest) (id
 func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 	searchers := []searcher{{}, {partner: "north"}, {partner: "south"}, {tenant: "acme"}, {tenant: "globex", endUser: true},
 		{tenant: "acme", endUser: true}, {tenant: "acme", endUser: true, mayMail: true}}
-	onEachStore(t, 45, func(t *testing.T, s *Service) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSearchService(t, dsn, 45)
 		r := rand.New(rand.NewPCG(1, 2))
 		events := seedEvents(t, s, r)
 		matched := 0
@@ -189,7 +187,8 @@ func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 
 func TestSearchStopsAtItsLimitsAndResumes(t *testing.T) {
 	testkit.SkipUnderRace(t, "it makes one call at a time")
-	onEachStore(t, 2000, func(t *testing.T, s *Service) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSearchService(t, dsn, 2000)
 		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {searchBytes/200_000 + 20, 200_000}} {
 			oldest := must(s.e.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"needle"`)}))
 			filler := surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"` + strings.Repeat("x", c.bytes) + `"`)}
@@ -205,7 +204,8 @@ func TestSearchStopsAtItsLimitsAndResumes(t *testing.T) {
 }
 
 func TestFindEventsByAnyID(t *testing.T) {
-	onEachStore(t, 0, func(t *testing.T, s *Service) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSearchService(t, dsn, 0)
 		setPartner(t, s, "acme", "north")
 		setPartner(t, s, "globex", "south")
 		for _, tenant := range []string{"acme", "globex"} {

@@ -31,8 +31,8 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func eachStore(t *testing.T, test func(*testing.T, storage.Sources)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { test(t, storage.Resolve(enginetest.Open(t, dsn)).Sources) })
+func openSources(t *testing.T, dsn string) storage.Sources {
+	return storage.Resolve(enginetest.Open(t, dsn)).Sources
 }
 
 // node is a tracker with one source.
@@ -62,7 +62,8 @@ func (n node) refusals(t *testing.T, name string) []storage.SourceRefusal {
 }
 
 func TestStatusCoversAllNodesAndSurvivesThem(t *testing.T) {
-	eachStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		a := newNode(store, "orders")
 		b := newNode(store, "orders")
 		a.Set(source.Running, nil)
@@ -111,7 +112,8 @@ func (u *unreliable) Report(ctx context.Context, reports []storage.SourceReport)
 }
 
 func TestCountsAreExactWhenReportsFail(t *testing.T) {
-	eachStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		random := rand.New(rand.NewPCG(34, 0))
 		n := newNode(&unreliable{store, random}, "orders")
 		var want int64
@@ -130,7 +132,8 @@ func TestCountsAreExactWhenReportsFail(t *testing.T) {
 }
 
 func TestNodesListARefusalOnce(t *testing.T) {
-	eachStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		batch := []source.Refusal{
 			{Position: "p\x00", Reason: strings.Repeat("é", 5000), Body: []byte("\x00\xff")},
 			{Position: "q"},
@@ -163,7 +166,8 @@ func TestNodesListARefusalOnce(t *testing.T) {
 }
 
 func TestRefusalsAreBoundedAndRowsExpire(t *testing.T) {
-	eachStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		ctx := t.Context()
 		n := newNode(store, "orders")
 		check(t, newNode(store, "payments").Refuse(ctx, []source.Refusal{{Position: "other"}}))
@@ -199,7 +203,8 @@ func TestRefusalsAreBoundedAndRowsExpire(t *testing.T) {
 }
 
 func TestWholeWebhooksStayWithinTheBudgetAndAreNotEvicted(t *testing.T) {
-	eachStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		ctx := t.Context()
 		const size = 3 * source.MaxRefusalBody
 		id := storage.SourceID{Name: "code", Type: source.TypeWebhook}

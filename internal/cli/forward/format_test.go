@@ -22,7 +22,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/forward"
-	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -59,7 +59,9 @@ func TestCustomProfilesMatchProduction(t *testing.T) {
 	definition, err := json.Marshal(acmeProfile)
 	check(t, err)
 	check(t, os.WriteFile(file, definition, 0o600))
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
 		_, err := s.admin.Profiles().Put(t.Context(), "acme", client.ProfileInput{ProfileDefinition: acmeProfile})
 		check(t, err)
@@ -89,7 +91,7 @@ func TestCustomProfilesMatchProduction(t *testing.T) {
 
 func TestLikeCopiesAnEndpointsFormatAndEvents(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	secret := forward.Secret(adminKey)
 	production := startApplication(t, anyPort, nil)
 	endpoint, err := s.admin.CreateWebhook(t.Context(), client.WebhookInput{URL: production.url, TenantID: tenant, Method: http.MethodDelete, EventTypes: []string{"order.*"},
@@ -132,7 +134,7 @@ func (s *server) svixPost(path, body string) gjson.Result {
 
 func TestASvixApplicationGetsSvixRequests(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	app := s.svixPost("", `{"name":"Shop"}`).Get("id").Str
 	production := startApplication(t, anyPort, nil)
 	s.svixPost("/"+app+"/endpoint", `{"url":"`+production.url+`"}`)
@@ -151,7 +153,7 @@ func TestASvixApplicationGetsSvixRequests(t *testing.T) {
 
 func TestSubdomainsOfLocalhostNeedNoNameServer(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	local := startApplication(t, anyPort, nil)
 	s.forward(s.key, strings.Replace(local.url, "127.0.0.1", "shop.localhost", 1))
 	s.publish("e1", "a.b")
@@ -167,7 +169,7 @@ func TestEventsWaitWhileNoHandshakeSucceeds(t *testing.T) {
 	silent, err := net.Listen("tcp", anyPort) // never accepts, so the handshake times out
 	check(t, err)
 	t.Cleanup(func() { check(t, silent.Close()) })
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	commands := []*command{s.forward(s.key, untrusted.URL), s.forward(s.key, "https://"+silent.Addr().String(), "--timeout", "100ms")}
 	s.publish("e1", "a.b")
 	for _, c := range commands {

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/forward"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/receiver"
 )
@@ -73,14 +74,20 @@ func compareWithProduction(t *testing.T, cfg config.Config, profileName string, 
 func TestRequestsMatchProduction(t *testing.T) {
 	t.Parallel()
 	for _, name := range profile.Names() {
-		t.Run(name, func(t *testing.T) { compareWithProduction(t, sqliteConfig(), name, false) })
+		t.Run(name, func(t *testing.T) { compareWithProduction(t, serverConfig(""), name, false) })
 	}
-	onBothStores(t, func(t *testing.T, cfg config.Config) { compareWithProduction(t, cfg, profile.Standard.Name, true) })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
+		compareWithProduction(t, cfg, profile.Standard.Name, true)
+	})
 }
 
 func TestRunsAreIndependentAndCleanUp(t *testing.T) {
 	t.Parallel()
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
 		all := startApplication(t, anyPort, nil)
 		orders := startApplication(t, anyPort, nil)
@@ -108,7 +115,7 @@ func TestRunsAreIndependentAndCleanUp(t *testing.T) {
 
 func TestFailuresAreShownAndDoNotBlock(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	local := startApplication(t, anyPort, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.Header.Get("webhook-id") {
 		case "redirect":
@@ -140,7 +147,7 @@ func TestFailuresAreShownAndDoNotBlock(t *testing.T) {
 
 func TestCompressedFailureIsShownAsText(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	message := strings.Repeat("no such order; ", 20) // repeats, so that gzip does not store it as it is
 	local := startApplication(t, anyPort, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Encoding", "gzip")
@@ -157,7 +164,7 @@ func TestCompressedFailureIsShownAsText(t *testing.T) {
 
 func TestSlowApplicationTimesOut(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	local := startApplication(t, anyPort, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	c := s.forward(s.key, local.url, "--timeout", "100ms")
 	s.publish("e1", "a.b")
@@ -167,7 +174,9 @@ func TestSlowApplicationTimesOut(t *testing.T) {
 
 func TestEventsWaitForTheApplication(t *testing.T) {
 	t.Parallel()
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
 		address := testkit.FreeAddr(t)
 		patient := s.forward(s.key, "http://"+address+"/hook")
@@ -187,7 +196,7 @@ func TestEventsWaitForTheApplication(t *testing.T) {
 
 func TestDroppedEventsAreReported(t *testing.T) {
 	t.Parallel()
-	cfg := sqliteConfig()
+	cfg := serverConfig("")
 	cfg.InboxEvents = 1
 	s := startServer(t, cfg)
 	address := testkit.FreeAddr(t)
@@ -200,7 +209,9 @@ func TestDroppedEventsAreReported(t *testing.T) {
 
 func TestEndedSessionIsReplaced(t *testing.T) {
 	t.Parallel()
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
 		local := startApplication(t, anyPort, nil)
 		c := s.forward(s.key, local.url)
@@ -215,7 +226,9 @@ func TestEndedSessionIsReplaced(t *testing.T) {
 
 func TestReconnectsAfterARestart(t *testing.T) {
 	t.Parallel()
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		cfg.Listen = testkit.FreeAddr(t)
 		cfg.Data = t.TempDir()
 		cfg.DatabaseReserve = false
@@ -263,7 +276,9 @@ func TestReconnectsAfterARestart(t *testing.T) {
 
 func TestAbandonedEndpointsAreRemoved(t *testing.T) {
 	t.Parallel()
-	onBothStores(t, func(t *testing.T, cfg config.Config) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		t.Parallel()
+		cfg := serverConfig(dsn)
 		cfg.MaxWebhooks = 2
 		s := startServer(t, cfg)
 		api := s.api(s.key)
@@ -289,7 +304,7 @@ func TestAbandonedEndpointsAreRemoved(t *testing.T) {
 
 func TestSecrets(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	printed := s.start("some-key", "--print-secret")
 	equal(t, printed.exitCode(), 0)
 	// Developers keep the secret in their configuration, so the derivation must never change.
@@ -305,7 +320,7 @@ func TestSecrets(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	t.Parallel()
-	s := startServer(t, sqliteConfig())
+	s := startServer(t, serverConfig(""))
 	url := startApplication(t, anyPort, nil).url
 	const permissions = "needs the events:pull and webhooks:manage permissions"
 	for _, test := range []struct {

@@ -44,24 +44,12 @@ func equal[T comparable](t *testing.T, got, want T) {
 	}
 }
 
-func sqliteConfig() config.Config {
+func serverConfig(dsn string) config.Config {
 	cfg := config.Default()
+	cfg.Database = dsn
 	cfg.AdminKey = adminKey
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	return cfg
-}
-
-func onBothStores(t *testing.T, test func(*testing.T, config.Config)) {
-	t.Run("SQLite", func(t *testing.T) {
-		t.Parallel()
-		test(t, sqliteConfig())
-	})
-	t.Run("PostgreSQL", func(t *testing.T) {
-		t.Parallel()
-		cfg := sqliteConfig()
-		cfg.Database = pgserver.Database(t)
-		test(t, cfg)
-	})
 }
 
 // server is a Surehook server with one tenant.

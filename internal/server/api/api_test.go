@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -175,9 +176,10 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-func TestTenantsAreApart(t *testing.T) { onBoth(t, testTenantsAreApart) }
+func TestTenantsAreApart(t *testing.T) { enginetest.EachStore(t, testTenantsAreApart) }
 
-func testTenantsAreApart(t *testing.T, s *site) {
+func testTenantsAreApart(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, nil)
 	acme, other := s.key("acme", "events:write", "webhooks:manage", "read"), s.key("other", "events:write", "webhooks:manage", "read")
 	a := s.do(acme, "POST", "/v1/webhooks", `{"url":"`+r.URL+`/in"}`)
@@ -254,9 +256,10 @@ func TestIdempotentCreate(t *testing.T) {
 
 // L-10, L-11, Q-07: no answer but those of create and rotate holds a secret, and
 // those are kept by nobody on the way.
-func TestL10_SecretsAreShownOnce(t *testing.T) { onBoth(t, testL10SecretsAreShownOnce) }
+func TestL10_SecretsAreShownOnce(t *testing.T) { enginetest.EachStore(t, testL10SecretsAreShownOnce) }
 
-func testL10SecretsAreShownOnce(t *testing.T, s *site) {
+func testL10SecretsAreShownOnce(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: 500, Body: "\x00\xffno"}
 	})
@@ -286,9 +289,10 @@ func testL10SecretsAreShownOnce(t *testing.T, s *site) {
 	}
 }
 
-func TestRevokedKey(t *testing.T) { onBoth(t, testRevokedKey) }
+func TestRevokedKey(t *testing.T) { enginetest.EachStore(t, testRevokedKey) }
 
-func testRevokedKey(t *testing.T, s *site) {
+func testRevokedKey(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	key := s.key("", "read")
 	if a := s.do(key, "GET", "/v1/events", ""); a.Status != 200 {
 		t.Fatalf("%d", a.Status)

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -48,7 +49,8 @@ func echoReceiver(t *testing.T, status int, before func()) string {
 }
 
 func TestAttemptShowsTheRequestAsSentAfterTheEndpointChanged(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for i, setting := range []string{`"envelope":"standard"`, `"envelope":"cloudevents"`, `"envelope":"payload"`, `"profile":"pylota"`, `"profile":"purple-wolf"`} {
 			r, tenant := receivertest.New(t, nil), fmt.Sprintf(`"tenant_id":"t%d"`, i)
 			hook := s.hook(`{"url":"` + r.URL + `/in?k=v","event_types":["a.b"],"headers":{"X-Custom":"v"},` + tenant + `,` + setting + `}`)
@@ -82,7 +84,8 @@ func TestAttemptShowsTheRequestAsSentAfterTheEndpointChanged(t *testing.T) {
 }
 
 func TestAttemptResponseIsMaskedAndLimited(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for status, limit := range map[int]int{200: 256, 500: 1024} {
 			hook := s.hook(`{"url":"` + echoReceiver(t, status, func() {}) + `/in?k=s3cr3t-query","envelope":"payload","headers":{"X-Custom":"s3cr3t-header"}}`)
 			s.admin("POST", "/v1/webhooks/"+hook+"/test", `{"data":7}`)
@@ -118,7 +121,8 @@ func TestAttemptRespectsScopeAndRequiredPermissions(t *testing.T) {
 }
 
 func TestErasureRemovesRecordedAndInFlightResponses(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		arrived, release := make(chan struct{}), make(chan struct{})
 		fast := s.hook(`{"url":"` + echoReceiver(t, 200, func() {}) + `"}`)
 		slow := s.hook(`{"url":"` + echoReceiver(t, 200, func() { close(arrived); <-release }) + `"}`)
@@ -142,7 +146,8 @@ func TestErasureRemovesRecordedAndInFlightResponses(t *testing.T) {
 }
 
 func TestAttemptFiltersContinuePastTheScanLimit(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(_ int, r receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: map[string]int{"a": 500, "b": 200, "c": 404}[r.Get("webhook-id")]}
 		})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -156,9 +157,10 @@ func TestM03_TimeFilters(t *testing.T) {
 }
 
 // O-05: an Idempotency-Key belongs to its tenant, and to its place in a batch.
-func TestO05_KeysAreScoped(t *testing.T) { onBoth(t, testO05KeysAreScoped) }
+func TestO05_KeysAreScoped(t *testing.T) { enginetest.EachStore(t, testO05KeysAreScoped) }
 
-func testO05KeysAreScoped(t *testing.T, s *site) {
+func testO05KeysAreScoped(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	acme, other := s.key("acme", "events:write"), s.key("other", "events:write")
 	const body = `{"type":"a","data":1}`
 	ids := map[any]bool{}
@@ -388,9 +390,12 @@ func TestOrderingIsKept(t *testing.T) {
 }
 
 // When a key was used last is seen in the listing, a moment later.
-func TestKeysTellWhenTheyWereUsed(t *testing.T) { onBoth(t, testKeysTellWhenTheyWereUsed) }
+func TestKeysTellWhenTheyWereUsed(t *testing.T) {
+	enginetest.EachStore(t, testKeysTellWhenTheyWereUsed)
+}
 
-func testKeysTellWhenTheyWereUsed(t *testing.T, s *site) {
+func testKeysTellWhenTheyWereUsed(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	unused := s.admin("POST", "/v1/keys", `{"permissions":["read"]}`).field("id").(string)
 	var keys struct {
 		Items []struct {

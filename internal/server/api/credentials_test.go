@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		prefix := receivertest.New(t, nil).URL + "/services/"
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+prefix+`Xk29fLq0Zr7TbV4mWc81NdYe"}`)
 		s.admin("PATCH", hook, `{"url":"`+prefix+`[hidden]"}`).refused(400, surehook.InvalidRequest, "url")
@@ -25,7 +27,8 @@ func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
 }
 
 func TestResponsesRecordedWithACredentialAreRedactedWhenRead(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: 401, Body: "bad key s3cr3t-key"}
 		})
@@ -39,7 +42,8 @@ func TestResponsesRecordedWithACredentialAreRedactedWhenRead(t *testing.T) {
 }
 
 func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r, token := receivertest.New(t, nil), strings.Repeat("t", 8<<10)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
 		s.admin("POST", hook+"/test", "")
@@ -59,7 +63,8 @@ func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
 }
 
 func TestRotationSaysWhenTheOldSecretStopsSigning(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`"}`)
 		for body, overlap := range map[string]time.Duration{`{}`: 0, `{"overlap_hours":24}`: 24 * time.Hour} {
 			a := s.admin("POST", hook+"/rotate-secret", body)

@@ -7,11 +7,13 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestMethodAndBatchAreKeptUntilRemoved(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`","method":"PUT","batch":{}}`)
 		for _, step := range [][2]string{
 			{`"description":"a"`, `["PUT",{"max_events":100,"max_wait_ms":500}]`},

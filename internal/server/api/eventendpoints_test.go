@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -42,7 +43,8 @@ func (s *site) eventEndpoints(key, event string) (results, messages map[string]s
 }
 
 func TestEveryEndpointInScopeHasAResultOrAReason(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		url := receivertest.New(t, nil).URL
 		want := map[string]string{}
 		add := func(result, settings string) string {
@@ -86,7 +88,8 @@ func TestEveryEndpointInScopeHasAResultOrAReason(t *testing.T) {
 }
 
 func TestAnEndpointDisabledByGoneIsNamedUntilItGetsTheEvent(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusGone}
 		})
@@ -126,7 +129,8 @@ func TestAnEndpointDisabledByGoneIsNamedUntilItGetsTheEvent(t *testing.T) {
 }
 
 func TestAFilterIsNotBlamedWithoutTheEventsData(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `","filter":"event.data.total > 100"}`)
 		event := s.publish(`{"type":"a.b","data":{"total":1}}`)
 		if a := s.admin("POST", "/v1/erasures", `{"ids":["`+event+`"]}`); a.Status >= 300 {
@@ -139,7 +143,8 @@ func TestAFilterIsNotBlamedWithoutTheEventsData(t *testing.T) {
 }
 
 func TestTheEndpointsOfASharedEventIDNeedATenant(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for _, tenant := range []string{"b", "a", "c"} {
 			s.publish(`{"id":"order-17","type":"a.b","tenant_id":"` + tenant + `","data":1}`)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -16,7 +17,8 @@ func eventWithHeaders(id, headers string) string {
 }
 
 func TestPublishedHeadersAreDelivered(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `","headers":{"X-Own":"endpoint"}}`)
 		s.publish(eventWithHeaders("one", `{"X-Shop":"one","x-own":"event"}`))

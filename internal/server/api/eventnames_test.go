@@ -9,13 +9,15 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 const cloudBatchJSON = "application/cloudevents-batch+json"
 
 func TestTypesMayContainSlashesAndColons(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for typ, pattern := range map[string]string{"orders/create": "orders/*", "orders:push": "orders:*", "orders.a://b/./c/": "orders.*"} {
 			s.hook(`{"target":"pull","event_types":["` + pattern + `"]}`)
 			s.hook(`{"target":"pull","event_types":["` + typ + `"]}`)
@@ -33,7 +35,8 @@ func TestTypesMayContainSlashesAndColons(t *testing.T) {
 }
 
 func TestCloudEventsAreIdentifiedBySourceAndID(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `","envelope":"cloudevents","event_types":["a.*"],"subjects":["é*"]}`)
 		long := strings.Repeat("é", 2000)

@@ -20,7 +20,6 @@ import (
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -49,23 +48,17 @@ func open(t testing.TB, with ...func(*engine.Options)) *site {
 	return s
 }
 
-// onBoth runs a test over each of the stores.
-func onBoth(t *testing.T, f func(t *testing.T, s *site), with ...func(*engine.Options)) {
-	t.Run("SQLite", func(t *testing.T) { f(t, open(t, with...)) })
-	t.Run("PostgreSQL", func(t *testing.T) {
-		dsn := pgserver.Copy(t, "migrated", func(dsn string) error {
-			store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-			if err != nil {
-				return err
-			}
-			return store.Close()
-		})
-		store, err := postgres.Open(t.Context(), dsn, postgres.Options{MaxConns: 4}) // the lowest --database-conns
-		if err != nil {
-			t.Fatal(err)
-		}
-		f(t, openOn(t, store, with...))
-	})
+// newSite is open on the store that dsn selects.
+func newSite(t *testing.T, dsn string, with ...func(*engine.Options)) *site {
+	t.Helper()
+	if dsn == "" {
+		return open(t, with...)
+	}
+	store, err := postgres.Open(t.Context(), dsn, postgres.Options{MaxConns: 4}) // the lowest --database-conns
+	if err != nil {
+		t.Fatal(err)
+	}
+	return openOn(t, store, with...)
 }
 
 // noNames resolves nothing, so that no test reaches a DNS server or a real host.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -52,7 +53,8 @@ func TestStatsInTime(t *testing.T) {
 // What was done to an endpoint, by people and by the server, is told to whoever sees
 // the endpoint; whose keys the others are isn't.
 func TestHistory(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
 		hook := s.hook(fmt.Sprintf(`{"url":"%s/in?token=x","tenant_id":"acme"}`, gone.URL))
 		path := "/v1/webhooks/" + hook

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // Earlier releases store any name with a colon as a custom permission. During a rolling
 // upgrade they do so after the migration, as this test does.
 func TestAStoredCustomPermissionWithABuiltInNameGainsNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const old = "shk_key_from_an_earlier_release"
 		hash := sha256.Sum256([]byte(old))
 		stored := &surehook.APIKey{ID: "key_old", Hash: hash[:], Permissions: []string{"catalog:write", "portal:create", "webhooks:manage"}}

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // No store can hold or look for U+0000: whatever takes a text refuses it, and names
 // the text.
 func TestNUL(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		var doc struct {
 			Paths map[string]map[string]struct {
 				Parameters []struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -63,7 +64,8 @@ func occurred(ago time.Duration) string {
 const fortyDays = 40 * 24 * time.Hour
 
 func TestTheOfferedReplayCoversTheFailuresBeforeDisabling(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, respond(400))
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`","limits":{"attempts":1}}`)
 		before := s.ends("dead", "")
@@ -86,7 +88,8 @@ func TestTheOfferedReplayCoversTheFailuresBeforeDisabling(t *testing.T) {
 }
 
 func TestTheOfferedReplayCoversPendingDeliveries(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
 		s.admin("PATCH", hook, `{"paused":true}`)
@@ -99,7 +102,8 @@ func TestTheOfferedReplayCoversPendingDeliveries(t *testing.T) {
 }
 
 func TestAnOutageLastsUntilADeliverySucceeds(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
 		s.admin("PATCH", hook, `{"enabled":false}`)
@@ -122,7 +126,8 @@ func TestAnOutageLastsUntilADeliverySucceeds(t *testing.T) {
 }
 
 func TestTheWindowOfABackfilledEventStartsAtAcceptance(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.publish(`{"type":"a","data":"older than the endpoint"}`)
 		r := receivertest.New(t, respond(400))
 		id := s.hook(`{"url":"` + r.URL + `","limits":{"attempts":1}}`)
@@ -151,7 +156,8 @@ func TestTheWindowOfABackfilledEventStartsAtAcceptance(t *testing.T) {
 }
 
 func TestThePylotaWindowStartsAtOccurrence(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, respond(400))
 		id := s.hook(`{"url":"` + r.URL + `","profile":"pylota","limits":{"attempts":1}}`)
 		s.ends("dead", occurred(fortyDays))
@@ -199,7 +205,8 @@ func (s *site) bury(letters int, publish func(), hooks ...string) {
 }
 
 func TestABulkReplayQueuesWhatItCanAndReportsTheRest(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme"}`)
 		off := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme","event_types":["kept"]}`)
@@ -240,7 +247,8 @@ func TestABulkReplayQueuesWhatItCanAndReportsTheRest(t *testing.T) {
 }
 
 func TestABulkReplayKeepsAnOwnersOrder(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const owners, events = 20, 600 // more than one step
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `","ordering":"sequence"}`)

@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestFullLastPageHasNoNext(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		var hook string
 		for _, id := range []string{"a", "b", "c"} {
 			hook = s.hook(`{"target":"pull","event_types":["a"]}`)

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/httperror"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 type pulledPage struct {
@@ -40,9 +41,10 @@ func (s *site) pull(key, path string) (p pulledPage) {
 	return p
 }
 
-func TestPullRoutes(t *testing.T) { onBoth(t, testPullRoutes) }
+func TestPullRoutes(t *testing.T) { enginetest.EachStore(t, testPullRoutes) }
 
-func testPullRoutes(t *testing.T, s *site) {
+func testPullRoutes(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	a := s.admin("POST", "/v1/webhooks", `{"target":"pull","event_types":["order.*"]}`)
 	if a.Status != 201 || a.field("target") != "pull" || a.field("secret") != nil || a.field("url") != "" {
 		t.Fatalf("%d %s", a.Status, a.Raw)
@@ -133,9 +135,10 @@ func TestPullIsRefused(t *testing.T) {
 	s.admin("PATCH", "/v1/webhooks/"+mine, `{"url":"https://example.com/"}`).refused(400, surehook.InvalidRequest, "url")
 }
 
-func TestSessions(t *testing.T) { onBoth(t, testSessions) }
+func TestSessions(t *testing.T) { enginetest.EachStore(t, testSessions) }
 
-func testSessions(t *testing.T, s *site) {
+func testSessions(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	acme, globex := s.key("acme", "events:pull", "webhooks:manage", "events:write"), s.key("globex", "events:pull")
 	if a := s.do(acme, "PUT", "/v1/sessions/agent-1", ""); a.Status != 200 || a.field("alive") != true || a.field("tenant_id") != "acme" {
 		t.Fatalf("%d %s", a.Status, a.Raw)
@@ -227,9 +230,10 @@ func (st *streamed) want() map[string]string {
 	return m
 }
 
-func TestStream(t *testing.T) { onBoth(t, testStream) }
+func TestStream(t *testing.T) { enginetest.EachStore(t, testStream) }
 
-func testStream(t *testing.T, s *site) {
+func testStream(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	srv := httptest.NewServer(s.h)
 	defer srv.Close()
 	hook := s.hook(`{"target":"pull"}`)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -14,7 +15,8 @@ func TestEditingAFilterLeavesTheVerdictOfQueuedDeliveries(t *testing.T) {
 		return `{"n":"text","items":[` + strings.Repeat(`{"sku":"B"},`, 1000) + `{"sku":"` + last + `"}]}`
 	}
 	const failing = "event.data.n > 1"
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for i, c := range []struct {
 			filters    []string
 			data, want string
@@ -53,7 +55,8 @@ func TestEditingAFilterLeavesTheVerdictOfQueuedDeliveries(t *testing.T) {
 }
 
 func TestAMistypedFilterDoesNotEmptyAnInbox(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"target":"pull"}`)
 		event := s.publish(`{"type":"a","data":{"n":"text"}}`)
 		s.admin("PATCH", hook, `{"filter":"event.data.n > 1"}`)

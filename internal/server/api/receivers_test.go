@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -20,7 +21,8 @@ func (a answer) revealsNoSecret(status int) answer {
 }
 
 func TestReceiverSettingsAreKeptUntilRemoved(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		target := receivertest.New(t, nil).URL
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+target+`","filter":"true","transform":"[1]","success_statuses":[302],"metadata":{"a":""},
 			"oauth2":{"token_url":"`+target+`","client_id":"c","client_secret":"hunter2"},"secondary_signature":{"format":"github","secret":"hunter2"}}`)

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const (
@@ -123,7 +124,8 @@ func TestReprocessingCreatesNoDuplicates(t *testing.T) {
 		}
 		return out
 	}
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		store := engineparts.Of(s.e).Capabilities.Sources
 		newSourceNode(t, s, store, brokenTransform).consume(t, batch())
 		interrupted := newSourceNode(t, s, failingRemoval{store}, fixedTransform)
@@ -153,7 +155,8 @@ func TestReprocessingCreatesNoDuplicates(t *testing.T) {
 }
 
 func TestPreviewAndReprocessRefusals(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const paid = `{"kind":"paid"}`
 		batch := []broker.Message{shopMessage(0, paid), shopMessage(1, `{"kind":"ping"}`), shopMessage(2, `{"kind":"not a type"}`),
 			shopMessage(3, paid+strings.Repeat(" ", source.MaxRefusalBody)), shopMessage(4, paid), shopMessage(5, paid), {Position: "gap", Refusal: errors.New("deleted")}}
@@ -200,7 +203,8 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 const perTenantTransform = `body.map(tenant, {"type": "paid", "tenant_id": tenant, "data": 1})`
 
 func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		store := engineparts.Of(s.e).Capabilities.Sources
 		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
 		fixed := newTenantSourceNode(t, s, store, "", perTenantTransform)
@@ -239,7 +243,8 @@ func (r racingErasure) Refusal(ctx context.Context, name, digest string, maxAge 
 }
 
 func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		store := engineparts.Of(s.e).Capabilities.Sources
 		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`)})
 		fixed := newTenantSourceNode(t, s, racingErasure{store, s.e}, "", perTenantTransform)
@@ -252,7 +257,8 @@ func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
 }
 
 func TestErasureFindsRefusalsUnderEachNameOfATenant(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		store := engineparts.Of(s.e).Capabilities.Sources
 		for i, c := range []struct{ sourceTenant, transform, erase string }{
 			{"uid-0", brokenTransform, "app_0"},

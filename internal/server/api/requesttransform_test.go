@@ -12,6 +12,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -20,7 +21,8 @@ var orderRequest = `"request_transform":` + strconv.Quote(`{"path": ["orders", e
 const orderEvent = `{"type":"order.paid","data":{"id":"a/7","region":"north"}}`
 
 func TestATransformedRequestIsSentAndShown(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		id := s.hook(`{"url":"` + r.URL + `?key=hunter2","method":"DELETE",` + orderRequest + `}`)
 		s.admin("POST", "/v1/webhooks/"+id+"/test", orderEvent).succeeded()

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -60,7 +61,8 @@ func gated(t *testing.T) (*receivertest.Receiver, chan struct{}) {
 }
 
 func TestARetryTakesTheNextRequestInABacklog(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r, gate := gated(t)
 		hook := s.hook(`{"url":"` + r.URL + `","limits":{"concurrency":1,"timeout_ms":60000}}`)
 		ids := s.publishMany(60)
@@ -104,7 +106,8 @@ func TestARetryOnOneNodeGoesFirstOnAnother(t *testing.T) {
 }
 
 func TestARetryGoesThroughAnOpenBreaker(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const wanted = "wanted"
 		r := receivertest.New(t, func(_ int, req receivertest.Request) receivertest.Answer {
 			if req.ID() == wanted {
@@ -131,7 +134,8 @@ func TestARetryGoesThroughAnOpenBreaker(t *testing.T) {
 }
 
 func TestARetrySaysWhatDelaysIt(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `","ordering":"sequence","limits":{"waits_ms":[3600000]}}`)
 		first := s.publish(`{"type":"a.b","owner":"o","data":1}`)
@@ -150,7 +154,8 @@ func TestARetrySaysWhatDelaysIt(t *testing.T) {
 }
 
 func TestARetryWaitsForRetryAfter(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusTooManyRequests, Header: []string{"Retry-After: 600"}}
 		})
@@ -173,7 +178,8 @@ func TestARetryWaitsForRetryAfter(t *testing.T) {
 }
 
 func TestPriorityRetriesAreLimited(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r, gate := gated(t)
 		hook := s.hook(`{"url":"` + r.URL + `","limits":{"concurrency":1,"timeout_ms":60000}}`)
 		ids := s.publishMany(50)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func scheduledEvent(id, tenant string, delay time.Duration) string {
@@ -14,7 +15,8 @@ func scheduledEvent(id, tenant string, delay time.Duration) string {
 }
 
 func TestCancelingAnEvent(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.publish(scheduledEvent("one", "acme", time.Hour))
 		s.publish(scheduledEvent("one", "globex", time.Hour))
 		s.publish(scheduledEvent("past", "acme", -time.Hour))

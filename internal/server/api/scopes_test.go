@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -26,9 +27,10 @@ func (a answer) ids() []string {
 
 // A partner's key sees and manages its own endpoints and its tenants', publishes
 // for its tenants, and nothing else exists for it.
-func TestPartnerKey(t *testing.T) { onBoth(t, testPartnerKey) }
+func TestPartnerKey(t *testing.T) { enginetest.EachStore(t, testPartnerKey) }
 
-func testPartnerKey(t *testing.T, s *site) {
+func testPartnerKey(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	for _, body := range []string{`{"partner_id":"p","permissions":["admin"]}`, `{"partner_id":"p","tenant_id":"t1","permissions":["read"]}`, `{"partner_id":"a b","permissions":["read"]}`} {
 		if a := s.admin("POST", "/v1/keys", body); a.Status != http.StatusBadRequest {
 			t.Errorf("%s: %s", body, a.Raw)
@@ -118,9 +120,10 @@ func partnerPublishes(t *testing.T, s *site, p asks) {
 
 // A type that requires a permission is subscribed to and replayed with it alone,
 // whichever pattern it comes by.
-func TestRequiredPermission(t *testing.T) { onBoth(t, testRequiredPermission) }
+func TestRequiredPermission(t *testing.T) { enginetest.EachStore(t, testRequiredPermission) }
 
-func testRequiredPermission(t *testing.T, s *site) {
+func testRequiredPermission(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, nil)
 	if a := s.admin("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`); a.Status != 200 || a.field("requires") != "mail:read" {
 		t.Fatalf("%s", a.Raw)
@@ -181,9 +184,10 @@ func testRequiredPermission(t *testing.T, s *site) {
 }
 
 // The webhook of a scope that is one too many is refused, in each scope by itself.
-func TestLimitOfAScope(t *testing.T) { onBoth(t, testLimitOfAScope) }
+func TestLimitOfAScope(t *testing.T) { enginetest.EachStore(t, testLimitOfAScope) }
 
-func testLimitOfAScope(t *testing.T, s *site) {
+func testLimitOfAScope(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	for _, of := range []string{``, `,"partner_id":"p"`, `,"tenant_id":"t"`, `,"tenant_id":"p"`} {
 		body := `{"url":"http://127.0.0.1:9/x"` + of + `}`
 		var last string
@@ -225,9 +229,10 @@ func TestAliasInTheAPI(t *testing.T) {
 
 // What is pulled is had as well as what is sent: a page with such an event is refused,
 // of a webhook's inbox and of a session's, and waits for another key.
-func TestPullingNeedsTheRequiredPermission(t *testing.T) { onBoth(t, testPullRequired) }
+func TestPullingNeedsTheRequiredPermission(t *testing.T) { enginetest.EachStore(t, testPullRequired) }
 
-func testPullRequired(t *testing.T, s *site) {
+func testPullRequired(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	s.admin("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
 	hook := s.admin("POST", "/v1/webhooks", `{"target":"pull"}`).field("id").(string)
 	s.admin("PUT", "/v1/sessions/one", `{}`)

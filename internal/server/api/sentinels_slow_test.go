@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A callback has the challenge's 10 s for all of its answer, not for its head alone.
 func TestSentinelSlowAnswer(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			a, _ := echo(receivertest.Request{Body: body})
@@ -31,7 +33,8 @@ func TestSentinelSlowAnswer(t *testing.T) {
 // A change of the secret that is sent again while the first waits for the callback
 // leaves the old secret signing beside the new one, as one change does.
 func TestSentinelNewSecretTwice(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, callback(200))
 		id := s.sentinel(webhookSpec(r.URL, ``))
 		gate := make(chan struct{})

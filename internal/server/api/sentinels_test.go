@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/signing"
 )
@@ -70,9 +71,10 @@ func (s *site) publishCloud(body string) string {
 	return a.field("id").(string)
 }
 
-func TestSentinelWebhook(t *testing.T) { onBoth(t, testSentinelWebhook) }
+func TestSentinelWebhook(t *testing.T) { enginetest.EachStore(t, testSentinelWebhook) }
 
-func testSentinelWebhook(t *testing.T, s *site) {
+func testSentinelWebhook(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, callback(200))
 	id := s.sentinel(webhookSpec(r.URL, `"label":"mine","group":"g",`))
 	first := r.Wait(t, 1)[0]
@@ -219,7 +221,10 @@ func TestSentinelChallengeFails(t *testing.T) {
 
 func TestSentinelNewSecret(t *testing.T) {
 	c := &clock{start: time.Now()}
-	onBoth(t, func(t *testing.T, s *site) { testSentinelNewSecret(t, s, c) }, func(o *engine.Options) { o.Now = c.now })
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn, func(o *engine.Options) { o.Now = c.now })
+		testSentinelNewSecret(t, s, c)
+	})
 }
 
 func testSentinelNewSecret(t *testing.T, s *site, c *clock) {
@@ -313,9 +318,10 @@ func TestSentinelRefused(t *testing.T) {
 	a.refused(403, surehook.Forbidden, "")
 }
 
-func TestSentinelScopes(t *testing.T) { onBoth(t, testSentinelScopes) }
+func TestSentinelScopes(t *testing.T) { enginetest.EachStore(t, testSentinelScopes) }
 
-func testSentinelScopes(t *testing.T, s *site) {
+func testSentinelScopes(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, callback(200))
 	acme, globex := s.key("acme", surehook.PermWebhooksManage, surehook.PermRead, surehook.PermEventsWrite), s.key("globex", surehook.PermWebhooksManage, surehook.PermRead)
 	a := s.do(acme, "POST", "/sentinels", webhookSpec(r.URL, ``))
@@ -354,9 +360,10 @@ func testSentinelScopes(t *testing.T, s *site) {
 	}
 }
 
-func TestSentinelEnds(t *testing.T) { onBoth(t, testSentinelEnds) }
+func TestSentinelEnds(t *testing.T) { enginetest.EachStore(t, testSentinelEnds) }
 
-func testSentinelEnds(t *testing.T, s *site) {
+func testSentinelEnds(t *testing.T, dsn string) {
+	s := newSite(t, dsn)
 	r := receivertest.New(t, callback(200))
 	counted := s.sentinel(strings.Replace(webhookSpec(r.URL, ``), `{"kind":"never"}`, `{"kind":"count","n":2}`, 1))
 	watched := s.sentinel(strings.Replace(webhookSpec(r.URL, ``), `"github:o/r*"`, `"github:o/r#7","types":["github.check_suite.*"]`, 1))
@@ -412,7 +419,8 @@ func TestSentinelProviders(t *testing.T) {
 // A session's end orphans its sentinels: nothing matches any more, what waited is dead,
 // and new ones are refused.
 func TestSentinelOrphaned(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.admin("POST", "/sentinels", `{"subject":"a","sessionId":"s"}`).refused(409, surehook.NotAlive, "")
 		s.admin("PUT", "/v1/sessions/s", "")
 		sen := s.sentinel(`{"subject":"github:o/r#7","sessionId":"s","until":"never"}`)

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // Who reads sees the sessions of its scope, how full they are and what feeds them;
 // nobody sees another's, and what is read keeps none alive.
 func TestSessionsAreListed(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.admin("PUT", "/v1/tenants/acme", `{"partner_id":"north"}`)
 		north := s.admin("POST", "/v1/keys", `{"partner_id":"north","permissions":["read","events:pull","webhooks:manage"]}`).field("key").(string)
 		acme, globex := s.key("acme", "read", "events:pull", "webhooks:manage"), s.key("globex", "events:pull")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -25,7 +26,8 @@ func (s *site) healthEvents() (types []string) {
 }
 
 func TestFourFailuresOfOneDeliveryMakeAnEndpointFailing(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		alerts := receivertest.New(t, nil)
 		s.hook(`{"url":"` + alerts.URL + `","event_types":["surehook:endpoint.failing","surehook:endpoint.recovered"]}`)
 		r := receivertest.New(t, nil)
@@ -67,7 +69,8 @@ func TestFourFailuresOfOneDeliveryMakeAnEndpointFailing(t *testing.T) {
 }
 
 func TestATenantIsToldWhyItsEndpointWasDisabled(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		alerts := receivertest.New(t, nil)
 		s.hook(`{"url":"` + alerts.URL + `","tenant_id":"acme","event_types":["` + surehook.TypeEndpointDisabled + `"]}`)
 		hook := s.hook(`{"url":"` + receivertest.New(t, respond(410)).URL + `","tenant_id":"acme"}`)

@@ -13,7 +13,8 @@ import (
 )
 
 func TestSourceRefusals(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const path = "/v1/sources/orders/refusals"
 		long := "a" + strings.Repeat("é", source.MaxRefusalBody)
 		s.h = api.New(api.Options{Engine: s.e, Sources: enginetest.Sources(t, s.e, "", "\xff\x00", long)})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -37,7 +38,8 @@ func TestOnlyPylotaAcceptsAReplayWithUnknownIDsOrADisabledEndpoint(t *testing.T)
 }
 
 func TestPylotaAuditsAReplayThatQueuesNothing(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(fmt.Sprintf(`{"url":%q,"profile":"pylota"}`, receivertest.New(t, nil).URL))
 		if a := s.admin("POST", hook+"/replay", `{"ids":["unknown"]}`); a.Status != http.StatusAccepted || a.field("queued") != 0.0 {
 			t.Errorf("%d %s", a.Status, a.Raw)
@@ -61,13 +63,14 @@ func TestASentinelShowsADeliveredEventForADayAndADeadOneForLonger(t *testing.T) 
 	} {
 		behind := func(o *engine.Options) { o.Now = func() time.Time { return time.Now().Add(-c.age) } }
 		t.Run(fmt.Sprint(c.status, " ", c.age), func(t *testing.T) {
-			onBoth(t, func(t *testing.T, s *site) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				s := newSite(t, dsn, behind)
 				id := s.sentinel(webhookSpec(receivertest.New(t, callback(c.answer)).URL, ``))
 				s.status(s.pr("e1", "github.pull_request.closed", ``), c.status)
 				if a := s.admin("GET", "/sentinels/"+id, ""); (a.field("deliveryStatus") != nil) != c.shown {
 					t.Errorf("%s", a.Raw)
 				}
-			}, behind)
+			})
 		})
 	}
 }

@@ -11,7 +11,8 @@ import (
 )
 
 func TestUpdatesKeepOmittedFields(t *testing.T) {
-	check := func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for _, c := range []struct{ method, path, body, want, partner string }{
 			{"PATCH", "tenants/t", `{"partner_id":"p","events_days":365}`, `"name":"","partner_id":"p","events_days":365`, "p"},
 			{"PATCH", "tenants/t", `{"name":"n"}`, `"name":"n","partner_id":"p","events_days":365`, "p"},
@@ -27,12 +28,12 @@ func TestUpdatesKeepOmittedFields(t *testing.T) {
 				t.Errorf("%s %s: %s, routed to %q", c.method, c.body, a.Raw, s.e.Partner("t"))
 			}
 		}
-	}
-	onBoth(t, check)
+	})
 }
 
 func TestConcurrentTenantUpdatesAreNotLost(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		increment := func(store surehook.Store) {
 			if _, err := storage.Resolve(store).Tenants.UpdateTenant(t.Context(), "t", func(x *surehook.Tenant) { x.EventsDays++ }, nil); err != nil {
 				t.Error(err)

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestTenantSearch(t *testing.T) {
 	padded := " snake "
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.admin("PUT", "/v1/tenants/school", `{"name":"Grande école","partner_id":"p"}`).succeeded()
 		s.admin("PUT", "/v1/tenants/street", `{"name":"Straße 100%"}`).succeeded()
 		s.admin("PUT", "/v1/tenants/Snake_Case", `{}`).succeeded()
@@ -41,7 +43,8 @@ func TestTenantSearch(t *testing.T) {
 }
 
 func TestTenantContactEmails(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const five = `["a@example.com","b@example.com","c@example.com","d@example.com","e@example.com"]`
 		stored := func(want int) {
 			t.Helper()

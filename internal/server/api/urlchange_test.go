@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestEventsDuringAURLChangeAreHeldAndThenDelivered(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for i, release := range [][3]string{{"POST", "/test", ""}, {"PATCH", "", `{"enabled":true}`}} {
 			for _, profile := range []string{"standard", "sentinel", "purple-wolf"} {
 				r, tenant := receivertest.New(t, nil), fmt.Sprint(profile, i)
@@ -32,7 +34,8 @@ func TestEventsDuringAURLChangeAreHeldAndThenDelivered(t *testing.T) {
 }
 
 func TestDisablingEndsTheHoldOfAURLChange(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
 		s.admin("PATCH", hook, `{"url":"`+r.URL+`/new"}`)
@@ -45,7 +48,8 @@ func TestDisablingEndsTheHoldOfAURLChange(t *testing.T) {
 }
 
 func TestEnablingReportsSkippedEventsAndTheirReplay(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		for profile, steps := range map[string][4]string{
 			"standard": {`{"enabled":false}`, "PATCH", "", `{"enabled":true}`},
@@ -76,7 +80,8 @@ func TestEnablingReportsSkippedEventsAndTheirReplay(t *testing.T) {
 }
 
 func TestATestDeliveryCarriesTheCallersTypeAndData(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const data = `{"content": "hi", "n": 9007199254740993}`
 		r := receivertest.New(t, nil)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)

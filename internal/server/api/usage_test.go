@@ -12,10 +12,12 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestUsageReports(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		first := storage.DayOf(time.Now()) - 5
 		row := func(tenant, partner string, day storage.Day, events, bytes int64) storage.UsageRow {
 			return storage.UsageRow{TenantDay: storage.TenantDay{Tenant: tenant, Day: first + day}, Partner: partner, UsageCounts: storage.UsageCounts{Events: events, Bytes: bytes}}

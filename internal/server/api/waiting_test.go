@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -18,7 +19,8 @@ func (s *site) awaitReason(hook, event string, want any) {
 }
 
 func TestWaitingBehindTheConcurrencyLimit(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		gate := make(chan struct{})
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Gate: gate} })
 		defer close(gate)
@@ -35,7 +37,8 @@ func TestWaitingBehindTheConcurrencyLimit(t *testing.T) {
 }
 
 func TestWaitingForStoredReasons(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `","ordering":"sequence","limits":{"waits_ms":[3600000]}}`)
 		inbox := s.hook(`{"target":"pull"}`)
@@ -51,13 +54,14 @@ func TestWaitingForStoredReasons(t *testing.T) {
 }
 
 func TestWaitingWithoutADeliveringNode(t *testing.T) {
-	onBoth(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn, func(o *engine.Options) { o.APIOnly = true })
 		hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `"}`)
 		s.awaitReason(hook, s.publish(`{"type":"a.b","data":1}`), "no_node")
 		if a := s.admin("GET", "/v1/webhooks/"+hook+"/lane", ""); a.field("concurrency_limit") != 0.0 {
 			t.Errorf("lane: %s", a.Raw)
 		}
-	}, func(o *engine.Options) { o.APIOnly = true })
+	})
 }
 
 func TestFixedDefaultConcurrency(t *testing.T) {

@@ -393,12 +393,12 @@ func stories(t *testing.T, f func(*testing.T, *site)) {
 	findBrowser(t) // skips before a server is started
 	t.Parallel()
 	if testkit.Full() {
-		both(t, f)
+		enginetest.EachStore(t, func(t *testing.T, dsn string) { f(t, newSite(t, dsn)) })
 		return
 	}
 	if crc32.ChecksumIEEE([]byte(t.Name()))%2 == 0 {
 		t.Run("SQLite", func(t *testing.T) { f(t, lite(t)) })
 		return
 	}
-	t.Run("PostgreSQL", func(t *testing.T) { f(t, open(t, enginetest.Postgres(t, enginetest.Database(t)))) })
+	t.Run("PostgreSQL", func(t *testing.T) { f(t, newSite(t, enginetest.Database(t))) })
 }

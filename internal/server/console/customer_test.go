@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -132,7 +133,8 @@ func TestEndpointListShortensALongSubscription(t *testing.T) {
 }
 
 func TestEventListShowsTheOutcomeOfTests(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		b := s.portal("acme", "read")
 		for url, want := range map[string]string{receivertest.New(t, nil).URL: "test succeeded", "http://127.0.0.1:9/in": "test failed"} {
 			s.rest("POST", "/v1/webhooks/"+s.hook(`{"url":"`+url+`","tenant_id":"acme"}`)+"/test", `{}`)

@@ -49,7 +49,8 @@ func acmeSignature(given string, body []byte, secrets ...string) string {
 }
 
 func TestACustomerCreatesAndRotatesUnderADefaultCustomProfile(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.portal("acme", "read", "webhooks:manage")
 		builtInOnly := []string{`name="batch_max_events"`, `name="envelope"`, `name="signature"`}

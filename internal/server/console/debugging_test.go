@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -22,7 +23,8 @@ func (s *site) latestAttempt(hook string) string {
 }
 
 func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: 500, Header: []string{"X-Trace: <i>7"}, Body: "<i>bad header-token\u202e"}
 		})

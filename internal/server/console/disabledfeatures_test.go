@@ -4,10 +4,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestPortalLinkTurnsFeaturesOff(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme","filter":"true","basic_auth":{"username":"a","password":"b"}}`)
 		b := s.browser()
 		home := b.follow(s.portalLink(`"disabled_features":["transforms","authentication","operational_events"]`)).URL.Path

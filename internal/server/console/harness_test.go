@@ -52,13 +52,10 @@ type site struct {
 	ahead time.Duration // of the pages' clock
 }
 
-// both runs a test over each of the stores.
-func both(t *testing.T, f func(*testing.T, *site), change ...func(*console.Options)) {
-	stores(t, func(t *testing.T, store surehook.Store) { f(t, open(t, store, change...)) })
-}
-
-func stores(t *testing.T, f func(*testing.T, surehook.Store)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { f(t, enginetest.Open(t, dsn)) })
+// newSite is open on the store that dsn selects.
+func newSite(t testing.TB, dsn string, change ...func(*console.Options)) *site {
+	t.Helper()
+	return open(t, enginetest.Open(t, dsn), change...)
 }
 
 // lite is a site over SQLite, for what no store has a part in.

@@ -7,13 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // An endpoint's page tells what happened to it, in words, and who did what; a tenant
 // sees its own endpoint's, and not whose keys the others are.
 func TestHistory(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
 		id := s.hook(`{"url":"` + r.URL + `/in","tenant_id":"acme"}`)
 		b := s.signIn(adminKey)
@@ -62,7 +64,8 @@ func TestHistory(t *testing.T) {
 
 // One replay of many dead letters is one line, and what was before it a page further.
 func TestHistoryOfAReplay(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		id := s.hook(`{"url":"` + r.URL + `/in"}`)
 		path := "/v1/webhooks/" + id

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -20,7 +21,8 @@ var inTags = regexp.MustCompile(`(?i)<script>|<img src=x|onerror=alert\(2\)>[^&]
 
 // What receivers, publishers and tenants write is text, on every page.
 func TestHostileTextIsInert(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		evil := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: 500, Body: nasty, Header: []string{"Content-Type: text/html"}}
 		})
@@ -80,7 +82,8 @@ func TestHostileTextIsInert(t *testing.T) {
 // No page holds a secret but the answer that made it, and that one once.
 func TestSecretsAreShownOnce(t *testing.T) {
 	withoutBarePrefix := strings.NewReplacer("&#43;", "+", "&#34;whsec_&#34;", "") // verification code names the prefix
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/new")

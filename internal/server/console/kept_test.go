@@ -59,7 +59,8 @@ func (b *browser) again(p answer) answer {
 
 // What was typed outlives the session under which it was typed.
 func TestFormsOutliveTheirSession(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		b := s.signIn(adminKey)
 		s.leap(time.Hour)
 		p := b.post("/console/tenants", "id", "acme", "name", `"A" & <b>`)

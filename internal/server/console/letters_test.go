@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -36,7 +37,8 @@ func (b *browser) allSteps(path string, p answer, says string) (last answer, ste
 // An endpoint that is disabled takes nothing: that is said at the end, too, whichever
 // step found out, with the way to enable it.
 func TestDeadLettersOfADisabledEndpoint(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in"}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"paused":true}`)
 		s.many(1000, `{"type":"a","data":1}`)
@@ -57,7 +59,8 @@ func TestDeadLettersOfADisabledEndpoint(t *testing.T) {
 
 // What ended while it waited says so, and is no attempt in the numbers.
 func TestNeverSent(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in"}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"paused":true}`)
 		event := s.publish(`{"type":"a","data":1}`)
@@ -74,7 +77,8 @@ func TestNeverSent(t *testing.T) {
 
 // What waits when the URL changes is held until a test has passed there.
 func TestWaitingForANewURL(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in"}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"paused":true}`)
@@ -92,7 +96,8 @@ func TestWaitingForANewURL(t *testing.T) {
 // All of a filter is done step by step, and each step tells how far it is; what can't
 // be done says why, and keeps the others from nothing.
 func TestAllDeadLettersOfAFilter(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `/in"}`)
 		other := s.hook(`{"url":"` + r.URL + `/other","event_types":["b"]}`)
@@ -139,7 +144,8 @@ func TestAllDeadLettersOfAFilter(t *testing.T) {
 }
 
 func TestAnEmptyListOfFailedDeliveriesShowsThoseBeingRetried(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		down := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusBadGateway}
 		})

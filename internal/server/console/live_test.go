@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // live follows the stream of an open overview; news gives each event's lines, and is
@@ -113,7 +115,8 @@ func TestLiveNumbers(t *testing.T) {
 // A tenant that opens live pages without end takes nobody else's place, and has its
 // own again when it closes one.
 func TestLiveNumbersAreShared(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		acme, ops := s.signIn(s.key("acme", "read")), s.signIn(adminKey)
 		one, leave := context.WithCancel(t.Context())
 		rest, leaveAll := context.WithCancel(t.Context())

@@ -4,11 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestAnEndpointThatLosesEventsToItsExpressionIsFailing(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `/working","tenant_id":"acme"}`)
 		broken := s.hook(`{"url":"` + r.URL + `/broken","tenant_id":"acme","transform":"{'text': event.data.order_no}"}`)

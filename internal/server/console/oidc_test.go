@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // goOn signs in at the provider, and goes on as the page does.
@@ -36,7 +37,8 @@ func (b *browser) goOn(next string) answer {
 // Who signs in at the provider may do what the rule says, is in the audit log by
 // name, and stays as long as the rule holds and the session lasts.
 func TestOIDC(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		p := newIDP(t)
 		rules := p.login("groups=ops=admin", "email=*@EXAMPLE.com=read+mail:read@tenant:acme", "access.roles=viewer=read")
 		s.serve(rules)
@@ -81,7 +83,8 @@ func TestOIDC(t *testing.T) {
 
 // Sessions end with their rule, as links that they made do, and after their time.
 func TestOIDCSessionsEnd(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		p := newIDP(t)
 		s.serve(p.login("groups=ops=admin", "email=bob@example.com=read"))
 		ann, bob := s.browser(), s.browser()

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestAnOrderedEndpointWarnsAboutEventsWithoutAnOwner(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme","ordering":"sequence","event_types":["order.*"]}`)
 		unordered := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme"}`)

@@ -11,13 +11,15 @@ import (
 
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // Every page answers on both stores, small, inert to frames, and without anything
 // inline that its policy would have to let run.
 func TestPages(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)
 		for _, path := range w.paths("/console") {
@@ -63,7 +65,8 @@ func TestLinksKeepNames(t *testing.T) {
 // A search that finds nothing among the newest events leads on to older ones, and
 // finds them there.
 func TestSearchGoesOn(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		rare := s.publish(`{"type":"rare.one","tenant_id":"acme","subjects":["s:1"],"data":1}`)
 		for range 7 {
 			s.publish(`{"type":"order.paid","data":1}`)
@@ -103,7 +106,8 @@ func TestNoSuchEvent(t *testing.T) {
 // Why an endpoint fails is shown while its latest attempt failed, and not after a test has
 // passed at one that is disabled.
 func TestWhyItFailed(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		start := time.Now()
 		hook := s.hook(`{"url":"` + r.URL + `/in","limits":{"attempts":1}}`)
@@ -136,7 +140,8 @@ func TestWhyItFailed(t *testing.T) {
 
 // What is due and waits for a breaker says so, and when that is over.
 func TestDueBehindABreaker(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		s.hook(`{"url":"` + r.URL + `/in","limits":{"waits_ms":[1],"attempts":100}}`)
 		event := s.publish(`{"type":"order.paid","data":1}`)
@@ -149,7 +154,8 @@ func TestDueBehindABreaker(t *testing.T) {
 
 // A listing of events says what became of each, as far as its reader sees it.
 func TestWhatBecameOfEvents(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		good := receivertest.New(t, nil)
 		bad := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		s.publish(`{"type":"order.lost","data":1}`)
@@ -179,7 +185,8 @@ func TestWhatBecameOfEvents(t *testing.T) {
 
 // An endpoint's page says how much waits for it, wherever that is held, and leads there.
 func TestWhatWaits(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 503} })
 		hook := s.hook(`{"url":"` + r.URL + `/in","limits":{"waits_ms":[3600000]}}`)
 		other := s.publish(`{"type":"order.sent","tenant_id":"acme","data":1}`)
@@ -209,7 +216,8 @@ func TestWhatWaits(t *testing.T) {
 // What the overview counts, a click lists: each endpoint has one state, and those that
 // fail are found among hundreds that don't.
 func TestEndpointsByState(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)
 		links := regexp.MustCompile(`<a href="(/console/endpoints\?state=[a-z]+)">(\d+)</a>`).FindAllStringSubmatch(b.last, -1)

@@ -12,13 +12,15 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A link works once, in its time, for whoever opens it; looking at it doesn't use it
 // up.
 func TestPortalLink(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		link := func() *url.URL {
 			return mustParse(t, s.rest("POST", "/v1/portal-links", `{"tenant_id":"acme","expires_in":60}`)["url"].(string))
 		}
@@ -133,7 +135,8 @@ func (b *browser) crawl(base string) map[string]string {
 // Two tenants' portals, every page of them: neither holds anything of the other, nor of
 // the platform, and what one's pages are called leads the other nowhere.
 func TestPortalsAreApart(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.world()
 		s.tenantWorld("alpha1")
 		s.tenantWorld("beta22")

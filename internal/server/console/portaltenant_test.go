@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 var (
@@ -51,7 +53,8 @@ func TestASecondPortalTabDoesNotSwitchTheFirst(t *testing.T) {
 }
 
 func TestAFormSurvivesMoreLinksForItsTenant(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		b := s.browser()
 		home := b.openPortal("acme")
 		b.get(home + "endpoints/new")

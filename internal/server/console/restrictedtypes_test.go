@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestRestrictedSubscriptionOffersNoButtonThatFails(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.rest("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)

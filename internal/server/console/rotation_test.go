@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -68,7 +69,8 @@ func TestApplyWarnsOfASharedSecretThatItRotates(t *testing.T) {
 }
 
 func TestThePortalOffersTheNewSecretToTheSecondarySignature(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		first := repeatedSecret("A")
 		page := "/portal/endpoints/" + sharingEndpoint(s, r.URL, "", first, first)

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -39,7 +40,8 @@ func (s *site) svixApplication(name, uid string) (app, hook, message string) {
 }
 
 func TestSearchFindsSvixNames(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		app, hook, message := s.svixApplication("Hooli Inc", "cust-42")
 		otherApp, otherHook, otherMessage := s.svixApplication("Initech", "cust-43")
 		b := s.signIn(adminKey)

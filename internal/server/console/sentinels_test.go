@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func (b *browser) sees(p answer, status int, texts ...string) {
@@ -50,7 +52,8 @@ func (b *browser) watchesNothingOf(tenant string, pages map[string]string) {
 // A sentinel's page says what it watches and what became of it; it is paused, gets a
 // new secret, and is removed. Who may only read is offered none of that.
 func TestSentinels(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		id := s.watchAll("", "order:")
 		s.publish(`{"type":"order.paid","subjects":["order:1"],"data":{}}`)
 		b := s.signIn(adminKey)
@@ -90,7 +93,8 @@ func TestSentinels(t *testing.T) {
 // A session's page says what waits, and what feeds it; an inbox is made from the form,
 // and its page says how full it is and how to read it.
 func TestSessionsAndInboxes(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.watchAll("acme", "order:")
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/new")

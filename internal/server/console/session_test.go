@@ -9,11 +9,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // A session opens with a key, may do what its key may, and ends when it should.
 func TestSessions(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		out := func(b *browser, why string) {
 			t.Helper()
 			if p := b.get("/console/events?type=order.paid"); p.URL.Path != "/console/login" || p.URL.Query().Get("next") != "/console/events?type=order.paid" {
@@ -200,7 +202,8 @@ func TestPublicOrigin(t *testing.T) {
 
 // A key shows its rights: what it may not do isn't offered, and is refused.
 func TestRightsOfAKey(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.world()
 		mine := s.hook(`{"url":"http://127.0.0.1:9/mine","tenant_id":"acme"}`)
 		b := s.signIn(s.key("acme", "read"))

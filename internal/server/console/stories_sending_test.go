@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -101,9 +102,9 @@ func (g *gated) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []
 // A replay is cancelled while it runs: what it queued is delivered, and nothing else.
 func TestBrowserAReplayIsCancelled(t *testing.T) {
 	t.Parallel()
-	stores(t, func(t *testing.T, store surehook.Store) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
-		slow := &gated{Store: store, open: make(chan struct{})}
+		slow := &gated{Store: enginetest.Open(t, dsn), open: make(chan struct{})}
 		s := open(t, slow)
 		s.many(600, `{"type":"order.paid","data":1}`)
 		r := receivertest.New(t, nil)

@@ -11,11 +11,13 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestTenantsPageFindsRegisteredAndUnregisteredTenants(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.rest("PUT", "/v1/tenants/t1", `{"name":"Globex École"}`)
 		s.rest("PUT", "/v1/tenants/t2", `{"name":"Initech"}`)
 		for _, tenant := range []string{"t1", "globex-eu", "globex-eu"} {
@@ -45,7 +47,8 @@ func TestTenantsPageFindsRegisteredAndUnregisteredTenants(t *testing.T) {
 }
 
 func TestTenantPage(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.worldOf("acme")
 		b := s.signIn(adminKey)
 		for _, path := range []string{"/", "/endpoints", "/endpoints/" + w.well, "/events", "/events/" + w.event, "/dead-letters",

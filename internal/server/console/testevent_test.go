@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -32,7 +33,8 @@ func TestATestWithoutDataUsesTheTypesExample(t *testing.T) {
 }
 
 func TestATestOfATypeWithoutAnExampleMatchesItsSchema(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.rest("PUT", "/v1/event-types/order.paid", `{"schema":{"required":["order"],"properties":{"order":{"type":"string","pattern":"^A-[0-9]{2}$"}}}}`)
 		s.rest("PUT", "/v1/event-types/order.sent", `{"schema":{"type":"object"},"examples":{"b":{"n":2},"a":{"n":1}}}`)

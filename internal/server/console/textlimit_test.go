@@ -1,9 +1,14 @@
 package console_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+)
 
 func TestATenantsTextLimitIsEditedAndKept(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		b := s.signIn(adminKey)
 		wantLimit := func(after string, want any) {
 			t.Helper()

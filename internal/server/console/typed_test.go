@@ -3,12 +3,14 @@ package console_test
 import (
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // A form or a filter that is refused comes back as it was sent, with what is wrong.
 func TestWhatWasTypedStays(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
 		hook := s.hook(`{"url":"` + r.URL + `/in"}`)
 		s.publish(`{"type":"a","data":1}`)
@@ -36,7 +38,8 @@ func TestWhatWasTypedStays(t *testing.T) {
 // What JSON has no number for, and a time that is past all years in UTC, are refused or
 // taken as anything else that is typed; and no page breaks on them afterwards.
 func TestNumbersAndTimesPastTheirEnds(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `/in"}`)
 		b := s.signIn(adminKey)
@@ -58,7 +61,8 @@ func TestNumbersAndTimesPastTheirEnds(t *testing.T) {
 // What the state of an endpoint forbids is said on its page, beside the form as it was
 // sent.
 func TestARefusedReplayStays(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `/in","enabled":false}`)
 		b := s.signIn(adminKey)
 		path := "/console/endpoints/" + hook
@@ -71,7 +75,8 @@ func TestARefusedReplayStays(t *testing.T) {
 // A form of something that was deleted meanwhile says so, and so does one that deletes it
 // once more.
 func TestAFormOfADeletedThing(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/" + w.well + "/edit")
@@ -89,7 +94,8 @@ func TestAFormOfADeletedThing(t *testing.T) {
 // Whoever goes back to a form, changes it and sends it again makes another thing; the same
 // form makes one.
 func TestAFormThatWasChanged(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)
 		for _, want := range []struct {
@@ -108,7 +114,8 @@ func TestAFormThatWasChanged(t *testing.T) {
 // The overview says all of it without a script: the numbers, the chart behind a link,
 // times in UTC, and the stream for pages that have one.
 func TestOverviewWithoutScripts(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)
 		b.sees(b.get("/console/"), 200, `<dd><a href="/console/dead-letters">5</a></dd>`, "Needs attention", "HTTP 500", " UTC</time>",

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestOneButtonSendsUndeliveredEvents(t *testing.T) {
-	both(t, func(t *testing.T, s *site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme","limits":{"waits_ms":[36000000]}}`)
 		const event = `{"type":"order.paid","tenant_id":"acme","data":{}}`

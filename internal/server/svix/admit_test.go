@@ -69,7 +69,7 @@ func (s site) signIn(key, appToken string) (site, string) {
 }
 
 func TestEveryRouteChecksThePermissionBeforeTheBody(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	reader, cookies := s.signIn(`{"permissions":["read"]}`, `{"readOnly":true}`)
 	forReaders := regexp.MustCompile(`/(preview|expressions|auth/logout|redrive-dlq)$`)
 	for _, route := range s.writeRoutes() {
@@ -87,7 +87,7 @@ func TestEveryRouteChecksThePermissionBeforeTheBody(t *testing.T) {
 }
 
 func TestEveryRouteChecksTheRateBeforeTheBody(t *testing.T) {
-	s := newSite(t, func(c *config.Config) { c.KeyRate = 3 })
+	s := newSite(t, "", func(c *config.Config) { c.KeyRate = 3 })
 	user, cookies := s.signIn(`{"permissions":["read","admin","events:write","events:pull","webhooks:manage"]}`, "")
 	for _, route := range s.writeRoutes() {
 		if strings.Contains(route, "/portal/sessions/") { // this portal lacks events:pull
@@ -104,7 +104,7 @@ func TestEveryRouteChecksTheRateBeforeTheBody(t *testing.T) {
 }
 
 func TestRefusedBodiesAreNotDecoded(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	s.call(201, "POST", "app", `{"name":"n","uid":"shop"}`)
 	objects := "[" + strings.Repeat(`{"":0},`, 290_000) + "{}]"
 	texts := "[" + strings.Repeat(`"",`, 650_000) + `""]`

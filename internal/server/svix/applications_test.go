@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -24,13 +25,11 @@ const (
 	mainEndpoint  = shopEndpoints + "/main"
 )
 
-func eachShop(t *testing.T, test func(s shop)) {
-	eachStore(t, func(base site) {
-		s := shop{site: base, receiver: receivertest.New(base.T, nil)}
-		s.appID = s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`).Get("id").Str
-		s.endpointID = s.call(201, "POST", shopEndpoints, s.withURL(`"uid":"main"`)).Get("id").Str
-		test(s)
-	})
+func newShop(t *testing.T, dsn string) shop {
+	s := shop{site: newSite(t, dsn), receiver: receivertest.New(t, nil)}
+	s.appID = s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`).Get("id").Str
+	s.endpointID = s.call(201, "POST", shopEndpoints, s.withURL(`"uid":"main"`)).Get("id").Str
+	return s
 }
 
 func (s shop) withURL(fields string) string { return `{"url":"` + s.receiver.URL + `",` + fields + `}` }
@@ -43,7 +42,8 @@ func (s shop) deliver() receivertest.Request {
 }
 
 func TestApplicationLifecycle(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		s.call(409, "POST", "app", `{"name":"B","uid":"shop"}`)
 		s.has(s.call(200, "POST", "app?get_if_exists=true", `{"name":"B","uid":"shop"}`), "name", `"Shop"`, "metadata", "{}")
 		for _, bad := range []string{`{"name":null}`, `{"uid":""}`, `{"uid":"app_x"}`, `{"uid":"a b"}`, `{"rateLimit":0}`, `{"name":"\u0000"}`} {
@@ -68,7 +68,8 @@ func TestApplicationLifecycle(t *testing.T) {
 }
 
 func TestApplicationsAndEndpointsPageBothWays(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		for i := range 24 { // more than the native limit of endpoints
 			for _, path := range []string{"app", shopEndpoints} {
 				s.call(201, "POST", path, s.withURL(fmt.Sprintf(`"name":"n","uid":"%d"`, i)))
@@ -87,7 +88,8 @@ func TestApplicationsAndEndpointsPageBothWays(t *testing.T) {
 }
 
 func TestConcurrentApplicationChanges(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		race := func(method, path, fields string) string {
 			var wg sync.WaitGroup
 			statuses := make([]int, 4)

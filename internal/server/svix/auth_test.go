@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 var defaultOrg = config.Default().SvixOrg
@@ -37,7 +38,7 @@ func (s site) openPortal() (cookie string) {
 }
 
 func TestOnlyTheOrganizationsOwnJWTsAreAccepted(t *testing.T) {
-	s, key, hs256 := newSite(t, nil), []byte(jwtSecret), jwt.SigningMethodHS256
+	s, key, hs256 := newSite(t, ""), []byte(jwtSecret), jwt.SigningMethodHS256
 	org, later := jwt.MapClaims{"sub": defaultOrg}, time.Now().Add(time.Hour).Unix()
 	valid := s.asJWT(hs256, key, org)
 	valid.asAppToken("new", `{"application":{"name":"n","uid":"new"}}`).call(200, "GET", "app/new", "")
@@ -55,14 +56,15 @@ func TestOnlyTheOrganizationsOwnJWTsAreAccepted(t *testing.T) {
 		s.asJWT(hs256, key, jwt.MapClaims{"sub": "", "org": defaultOrg, "exp": later}),
 		s.asJWT(hs256, key, jwt.MapClaims{"sub": svixid.New(svixid.App), "org": defaultOrg}),
 		s.asJWT(hs256, key, jwt.MapClaims{"sub": svixid.New(svixid.App), "org": svixid.New(svixid.Organization), "exp": later}),
-		newSite(t, func(c *config.Config) { c.SvixJWTSecret = "" }).as(valid.token),
+		newSite(t, "", func(c *config.Config) { c.SvixJWTSecret = "" }).as(valid.token),
 	} {
 		invalid.call(401, "GET", "event-type", "")
 	}
 }
 
 func TestAppTokensReachOneApplicationUntilLogout(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		id := s.call(201, "POST", "app", `{"name":"mine"}`).Get("id").Str
 		s.call(201, "POST", "app", `{"name":"other","uid":"other"}`)
 		for _, user := range []site{s.asAppToken(id, ""), s.asAppJWT(id, time.Hour)} {
@@ -84,7 +86,8 @@ func TestAppTokensReachOneApplicationUntilLogout(t *testing.T) {
 }
 
 func TestAppTokensExpire(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		id := s.call(201, "POST", "app", `{"name":"n"}`).Get("id").Str
 		expect := func(status int, users ...site) {
 			s.Helper()
@@ -112,7 +115,7 @@ func TestAppTokensExpire(t *testing.T) {
 }
 
 func TestAppTokenRestrictionsAreHonoredOrRefused(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	s.call(201, "POST", "app", `{"name":"n","uid":"a"}`)
 	for _, options := range []string{`{"readOnly":true}`, `{"capabilities":["ViewBase"]}`} {
 		s.asAppToken("a", options).call(403, "POST", "app/a/endpoint", `{"url":"`+s.url+`"}`)
@@ -124,7 +127,7 @@ func TestAppTokenRestrictionsAreHonoredOrRefused(t *testing.T) {
 }
 
 func TestThePortalShowsAMessage(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	id := s.call(202, "POST", "app/a/msg", `{"eventType":"t","eventId":"order-17","tags":["tag-18"],"payload":{},"application":{"name":"n","uid":"a"}}`).Get("id").Str
 	page := s.call(200, "GET", "/portal/events/"+id, "", "Cookie", s.asAppToken("a", "").openPortal()).Raw
 	if !strings.Contains(page, "order-17") || !strings.Contains(page, "tag-18") {

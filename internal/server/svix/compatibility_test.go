@@ -10,6 +10,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestAnOrganizationMayHaveAnyName(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAnOrganizationMayHaveAnyName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newSite(t, func(c *config.Config) { c.SvixOrg = loaded.SvixOrg })
+		s := newSite(t, "", func(c *config.Config) { c.SvixOrg = loaded.SvixOrg })
 		as := func(claims jwt.MapClaims) site { return s.asJWT(jwt.SigningMethodHS256, []byte(jwtSecret), claims) }
 		app := as(jwt.MapClaims{"sub": org}).call(201, "POST", "app", `{"name":"n"}`).Get("id").Str
 		later := time.Now().Add(time.Hour).Unix()
@@ -32,7 +33,8 @@ func TestAnOrganizationMayHaveAnyName(t *testing.T) {
 }
 
 func TestMessagesThatSvixAcceptsAreNotLost(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		m.has(m.call(202, "POST", "app/a/msg", `{"eventType":"t","data":{"n": 1}}`), "payload", `{"n": 1}`)
 		if body := string(m.receiver.Wait(m.T, 1)[0].Body); body != `{"n": 1}` {
 			m.Errorf("delivered %s", body)
@@ -47,7 +49,7 @@ func TestMessagesThatSvixAcceptsAreNotLost(t *testing.T) {
 }
 
 func TestSpellingsThatSvixAccepts(t *testing.T) {
-	m := newMailer(newSite(t, nil))
+	m := newMailer(newSite(t, ""))
 	for given, want := range map[string]string{`/a b?c=d e\u0020`: "/a%20b?c=d%20e", `?q=\u00a0x\r\n`: "/?q=%C2%A0x"} {
 		base := strings.Join(strings.SplitN(m.receiver.URL, "/", 4)[:3], "/")
 		m.has(m.call(201, "POST", "app/a/endpoint", `{"url":"\n `+base+given+`"}`), "url", `"`+base+want+`"`)
@@ -66,7 +68,8 @@ func TestSpellingsThatSvixAccepts(t *testing.T) {
 }
 
 func TestListsBehaveAsInSvix(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		for _, list := range []string{"app", "app/a/endpoint", "operational-webhook/endpoint", "event-type"} {
 			for _, iterator := range []string{"BAD-$$$", "-a%20b"} {
 				m.has(m.call(422, "GET", list+"?iterator="+iterator, ""), "detail.0.loc", `["query","iterator"]`)
@@ -90,7 +93,8 @@ func TestListsBehaveAsInSvix(t *testing.T) {
 }
 
 func TestAPausedEndpointShowsItsBacklogAndResumes(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		const path = "app/a/endpoint/paused"
 		m.call(204, "DELETE", "app/a/endpoint/e", "")
 		m.addEndpoint(`"uid":"paused","surehookImport":{"id":"ep_` + strings.Repeat("1", 27) + `","paused":true}`)

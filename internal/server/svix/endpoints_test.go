@@ -7,11 +7,13 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestEndpointValidationAndUpdates(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		for _, bad := range []string{`"uid":"ep_x"`, `"uid":""`, `"filterTypes":[]`, `"filterTypes":["unknown"]`, `"filterTypes":["*"]`,
 			`"channels":[]`, `"channels":["a*"]`, `"channels":[` + strings.Repeat(`"a",`, 10) + `"b"]`, `"rateLimit":0`, `"secret":""`,
 			`"secret":"` + secretOfLength(23) + `"`, `"secret":"` + secretOfLength(76) + `"`, `"headers":{"Svix-Id":"a"}`,
@@ -42,7 +44,8 @@ func TestEndpointValidationAndUpdates(t *testing.T) {
 }
 
 func TestURLCredentialsStayWithTheirServer(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		check := func(url, want string) {
 			s.Helper()
 			read := s.call(200, "PATCH", mainEndpoint, `{"url":"`+url+`"}`).Raw
@@ -63,7 +66,8 @@ func TestURLCredentialsStayWithTheirServer(t *testing.T) {
 }
 
 func TestPutKeepsNativeSettings(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		before := s.call(201, "POST", "/v1/webhooks", s.withURL(`"tenant_id":"`+s.appID+`","event_types":["order.*"],"subjects":["a:*"],"filter":"true",
 			"limits":{"rate_per_second":0.5,"attempts":2},"basic_auth":{"username":"a","password":"b"}`))
 		id := "/" + before.Get("id").Str
@@ -75,7 +79,8 @@ func TestPutKeepsNativeSettings(t *testing.T) {
 }
 
 func TestOperationalWebhookEndpoints(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		const path = "operational-webhook/endpoint"
 		ops, seen := receivertest.New(s.T, nil), 0
 		expect := func(types ...string) (data gjson.Result) { // of the first type
@@ -123,7 +128,8 @@ func TestOperationalWebhookEndpoints(t *testing.T) {
 }
 
 func TestEndpointSettingsThatSvixAllows(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		types := `"order.paid"`
 		for i := range 1999 {
 			types += fmt.Sprintf(`,"type.%d"`, i)

@@ -3,10 +3,13 @@ package svix_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestEventTypeLifecycle(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const schemas = `{"1":{"examples":[{"n":1}]},"2":{}}`
 		const body = `{"name":"a.b","description":"d","featureFlag":"beta","unknown":1,"schemas":` + schemas + `}`
 		s.has(s.call(201, "POST", "event-type/", body), "schemas", schemas, "featureFlags", `["beta"]`, "deprecated", "false")
@@ -28,7 +31,8 @@ func TestEventTypeLifecycle(t *testing.T) {
 }
 
 func TestEachAPIKeepsTheOthersEventTypeSettings(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.call(201, "PUT", "event-type/a", `{"description":"d","groupName":"g"}`)
 		s.call(200, "PUT", "/v1/event-types/a", `{"schema":{"type":"object"},"validate":true,"requires":"mail:read"}`)
 		s.has(s.call(200, "PATCH", "event-type/a", `{"description":"e"}`), "groupName", `"g"`, "schemas.1.type", `"object"`)
@@ -38,7 +42,7 @@ func TestEachAPIKeepsTheOthersEventTypeSettings(t *testing.T) {
 }
 
 func TestEventTypesPageInBothDirections(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	for _, name := range []string{"c", "a", "d", "b"} {
 		s.call(201, "PUT", "event-type/"+name, `{"description":""}`)
 	}

@@ -29,20 +29,15 @@ type site struct {
 	url, token string
 }
 
-func newSite(t *testing.T, change func(*config.Config)) site {
+func newSite(t *testing.T, dsn string, changes ...func(*config.Config)) site {
 	cfg := config.Default()
+	cfg.Database = dsn
 	cfg.AdminKey, cfg.SvixJWTSecret, cfg.AllowNetworks, cfg.GHCommand = adminKey, jwtSecret, enginetest.Loopback(), "off"
 	cfg.MasterKey = strings.Repeat("B", 42) + "A="
-	if change != nil {
+	for _, change := range changes {
 		change(&cfg)
 	}
 	return site{t, "http://" + apptest.Start(t, cfg, app.Options{Log: io.Discard}).Addr.String(), adminKey}
-}
-
-func eachStore(t *testing.T, test func(s site)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		test(newSite(t, func(c *config.Config) { c.Database = dsn }))
-	})
 }
 
 func (s site) as(token string) site { return site{s.T, s.url, token} }

@@ -25,18 +25,16 @@ type agingApp struct {
 	hours  atomic.Int64 // ahead of the real time
 }
 
-func eachAgingApp(t *testing.T, test func(t *testing.T, a *agingApp)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &service.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
-		if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
-			t.Fatal(err)
-		}
-		core := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
-			Now: func() time.Time { return time.Now().Add(time.Duration(a.hours.Load()) * time.Hour) }})
-		defer core.Close(context.Background())
-		a.Service = usecase.New(core)
-		test(t, a)
-	})
+func newAgingApp(t *testing.T, dsn string) *agingApp {
+	a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &service.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
+	if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
+		t.Fatal(err)
+	}
+	core := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
+		Now: func() time.Time { return time.Now().Add(time.Duration(a.hours.Load()) * time.Hour) }})
+	t.Cleanup(func() { core.Close(context.Background()) })
+	a.Service = usecase.New(core)
+	return a
 }
 
 func (a *agingApp) publish(key string, in usecase.MessageInput) *surehook.Event {
@@ -49,7 +47,8 @@ func (a *agingApp) publish(key string, in usecase.MessageInput) *surehook.Event 
 }
 
 func TestMessageKeysAndPayloadsExpire(t *testing.T) {
-	eachAgingApp(t, func(t *testing.T, a *agingApp) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		a := newAgingApp(t, dsn)
 		first := a.publish("k", usecase.MessageInput{EventID: new("u"), RetentionHours: new(12)})
 		for _, hours := range []int64{11, 13} {
 			a.hours.Store(hours)
@@ -71,7 +70,8 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 }
 
 func TestMessageSearchResumesAfterItsScanLimit(t *testing.T) {
-	eachAgingApp(t, func(t *testing.T, a *agingApp) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		a := newAgingApp(t, dsn)
 		for _, tag := range "x-x----x" {
 			a.publish("", usecase.MessageInput{Tags: []string{string(tag)}})
 		}

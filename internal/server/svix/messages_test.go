@@ -12,7 +12,6 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -36,8 +35,6 @@ func newMailer(s site) mailer {
 	m.addEndpoint(`"uid":"e"`)
 	return m
 }
-
-func eachMailer(t *testing.T, test func(m mailer)) { eachStore(t, func(s site) { test(newMailer(s)) }) }
 
 func (m mailer) addEndpoint(fields string) string {
 	return m.call(201, "POST", "app/a/endpoint", `{"url":"`+m.receiver.URL+`",`+fields+`}`).Get("id").Str
@@ -69,7 +66,8 @@ func (m mailer) runTask(route, fields string) {
 }
 
 func TestPayloadsArriveByteForByte(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		sent := 0
 		check := func(body, want, contentType string) {
 			id := m.call(202, "POST", "app/a/msg", body).Get("id").Str
@@ -99,7 +97,7 @@ func TestPayloadsArriveByteForByte(t *testing.T) {
 }
 
 func TestInvalidMessagesChangeNothing(t *testing.T) {
-	m := newMailer(newSite(t, nil))
+	m := newMailer(newSite(t, ""))
 	for field, value := range map[string]string{
 		"eventType": `"a b"`, "payload": `[]`, "eventId": `"msg_1"`, "channels": `[]`, "deliverAt": `"2100-01-01T00:00:00Z"`,
 		"payloadRetentionPeriod": `4`, "payloadRetentionHours": `0`, "transformationsParams": `{"headers":{"x":"y"}}`,
@@ -117,11 +115,10 @@ func TestInvalidMessagesChangeNothing(t *testing.T) {
 
 func TestConcurrentRepeatsCreateOneMessage(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		onStore := func(c *config.Config) { c.Database = dsn }
-		m := newMailer(newSite(t, onStore))
+		m := newMailer(newSite(t, dsn))
 		nodes := []site{m.site}
 		if strings.Contains(dsn, "postgres") {
-			nodes = append(nodes, newSite(t, onStore))
+			nodes = append(nodes, newSite(t, dsn))
 		}
 		responses, statuses := make([]string, 12), make([]int, 12)
 		var wg sync.WaitGroup
@@ -144,7 +141,8 @@ func TestConcurrentRepeatsCreateOneMessage(t *testing.T) {
 }
 
 func TestMessagesAndAttemptsAreFilteredAndPaged(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		m.call(200, "PATCH", "/v1/webhooks/"+m.call(200, "GET", "app/a/endpoint/e", "").Get("id").Str, `{"limits":{"attempts":1}}`)
 		for i, fields := range []string{`"channels":["c"]`, `"tags":["2"]`, `"eventType":"u"`, `"eventType":"v"`, `"payload":{"reject":1}`} {
 			m.publish(fmt.Sprintf(`"eventId":"%d",%s`, i, fields))
@@ -180,7 +178,8 @@ func TestMessagesAndAttemptsAreFilteredAndPaged(t *testing.T) {
 }
 
 func TestResendingMakesOneManualAttempt(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		m.call(200, "PATCH", "/v1/webhooks/"+m.call(200, "GET", "app/a/endpoint/e", "").Get("id").Str, `{"limits":{"waits_ms":[3600000],"attempts":2}}`)
 		m.addEndpoint(`"uid":"filtered","channels":["other"]`)
 		m.publish(`"eventId":"bad","payload":{"reject":1}`)
@@ -208,7 +207,8 @@ func TestResendingMakesOneManualAttempt(t *testing.T) {
 }
 
 func TestOnlyAResendIgnoresTheFilterExpression(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		m.call(200, "PATCH", "/v1/webhooks/"+m.call(200, "GET", "app/a/endpoint/e", "").Get("id").Str, `{"filter":"false"}`)
 		m.publish(`"eventId":"m"`)
 		m.runTask("endpoint/e/replay-missing", "")
@@ -219,7 +219,8 @@ func TestOnlyAResendIgnoresTheFilterExpression(t *testing.T) {
 }
 
 func TestMessagesAreScopedAndExpunged(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		m.call(201, "POST", "/v1/webhooks", `{"url":"`+m.receiver.URL+`"}`)
 		id := m.publish(`"eventId":"m"`).Get("id").Str
 		m.await("/v1/events/"+id+"/attempts", "items.#", "2")
@@ -252,7 +253,8 @@ func TestMessagesAreScopedAndExpunged(t *testing.T) {
 }
 
 func TestImportedMessagesGoOnlyToTheirEndpoints(t *testing.T) {
-	eachMailer(t, func(m mailer) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		m := newMailer(newSite(t, dsn))
 		id := "msg_" + strings.Repeat("1", 27)
 		fields := `"surehookImport":{"id":"` + id + `","createdAt":"2020-01-01T00:00:00Z","endpoints":["` + m.addEndpoint(`"uid":"f"`) + `"]}`
 		m.has(m.publish(fields), "timestamp", `"2020-01-01T00:00:00Z"`)
@@ -262,7 +264,7 @@ func TestImportedMessagesGoOnlyToTheirEndpoints(t *testing.T) {
 }
 
 func TestDeliverAtSchedulesAMessage(t *testing.T) {
-	m := newMailer(newSite(t, nil))
+	m := newMailer(newSite(t, ""))
 	at := `"` + time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"`
 	m.has(m.call(202, "POST", "app/a/msg", messageWith(`"eventId":"later","deliverAt":`+at)), "deliverAt", at)
 	m.has(m.call(200, "GET", "app/a/msg/later", ""), "deliverAt", at)

@@ -6,7 +6,7 @@ import (
 )
 
 func TestNarrowPermissionsAreForPlatformKeys(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	for _, name := range []string{"portal:create", "catalog:write"} {
 		s.has(s.call(201, "POST", "/v1/keys", `{"permissions":["`+name+`"]}`), "permissions", `["`+name+`"]`)
 		s.has(s.call(200, "GET", "/v1/keys?limit=1", ""), "items.0.permissions", `["`+name+`"]`)
@@ -18,7 +18,7 @@ func TestNarrowPermissionsAreForPlatformKeys(t *testing.T) {
 }
 
 func TestPortalCreateGivesOnlyLinks(t *testing.T) {
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`)
 	key := s.asNewKey(`"permissions":["portal:create","mail:read"]`)
 	if status := s.portalStatus(key.asPortalLink("shop").openPortal()); status != 200 {
@@ -38,7 +38,7 @@ func TestPortalCreateGivesOnlyLinks(t *testing.T) {
 }
 
 func TestCatalogWriteManagesEventTypesInSvixsAPI(t *testing.T) {
-	key := newSite(t, nil).asNewKey(`"permissions":["catalog:write"]`)
+	key := newSite(t, "").asNewKey(`"permissions":["catalog:write"]`)
 	key.call(201, "POST", "event-type", `{"name":"order.paid","description":"Paid"}`)
 	key.call(200, "GET", "event-type/order.paid", "")
 	key.call(204, "DELETE", "event-type/order.paid", "")

@@ -3,13 +3,16 @@ package svix_test
 import (
 	"strconv"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const webhooksSpec = `{"openapi":"3.0.3","x-webhooks":{"pet.new":{"post":{"description":"A new pet","x-svix-group-name":"Pets","requestBody":{"content":{"application/json":
 	{"schema":{"$ref":"#/components/schemas/Pet"},"example":{"name":"Rex"}}}}}}},"components":{"schemas":{"Pet":{"type":"object","properties":{"name":{"type":"string"}}}}}}`
 
 func TestImportOpenAPI(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const path = "event-type/import/openapi"
 		planned := s.call(200, "POST", path, `{"dryRun":true,"spec":`+webhooksSpec+`}`)
 		s.has(planned, "data.modified", `["pet.new"]`, "data.to_modify.0.description", `"A new pet"`, "data.to_modify.0.groupName", `"Pets"`)

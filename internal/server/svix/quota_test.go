@@ -10,7 +10,7 @@ import (
 
 func TestMessagesOverTheDefaultQuota(t *testing.T) {
 	testkit.AvoidMidnight()
-	s := newSite(t, func(c *config.Config) { c.Quota.EventsPerDay = new(int64(1)) })
+	s := newSite(t, "", func(c *config.Config) { c.Quota.EventsPerDay = new(int64(1)) })
 	s.call(http.StatusCreated, "POST", "app", `{"name":"Shop","uid":"shop"}`)
 	const message = `{"eventType":"a","eventId":"first","payload":{}}`
 	first := s.call(http.StatusAccepted, "POST", "app/shop/msg", message, "Idempotency-Key", "k")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -42,7 +43,8 @@ func (s shop) signsWith(keys ...string) {
 }
 
 func TestTenOldSecretsKeepSigning(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		const secret, rotate = mainEndpoint + "/secret", mainEndpoint + "/secret/rotate"
 		public, private, _ := ed25519.GenerateKey(nil)
 		keys := []string{s.call(200, "GET", secret, "").Get("key").Str, "whsk_" + base64.StdEncoding.EncodeToString(private)}
@@ -62,7 +64,8 @@ func TestTenOldSecretsKeepSigning(t *testing.T) {
 }
 
 func TestOnlySvixSecretsAreReadBack(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		secret, native := mainEndpoint+"/secret", "/v1/webhooks/"+s.endpointID
 		s.as(s.call(200, "POST", "auth/app-portal-access/shop", `{"readOnly":true}`).Get("token").Str).call(403, "GET", secret, "")
 		s.call(200, "PATCH", native, `{"profile":"standard"}`)
@@ -78,7 +81,7 @@ func TestOnlySvixSecretsAreReadBack(t *testing.T) {
 }
 
 func TestEndpointURLsPassTheGuard(t *testing.T) {
-	s, url := newSite(t, func(c *config.Config) { c.AllowNetworks = nil }), receivertest.New(t, nil).URL
+	s, url := newSite(t, "", func(c *config.Config) { c.AllowNetworks = nil }), receivertest.New(t, nil).URL
 	s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`)
 	for _, start := range []string{"http://", "https://", "https://user:hunter2@", "https://user:hunter2%@"} {
 		if got := s.call(422, "POST", shopEndpoints, `{"url":"`+strings.Replace(url, "http://", start, 1)+`"}`); strings.Contains(got.Raw, "hunter2") {

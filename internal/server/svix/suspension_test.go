@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -80,7 +80,8 @@ func (s site) expect(when string, want int, groups ...map[string]func() int) {
 }
 
 func TestASuspendedTenantIsRefusedAndItsDeliveriesAreHeld(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		c := s.issueCredentials()
 		link := s.asPortalLink("shop")
 		other := s.asNewKey(`"tenant_id":"other",` + allTenantPermissions)
@@ -119,8 +120,8 @@ func TestASuspendedTenantIsRefusedAndItsDeliveriesAreHeld(t *testing.T) {
 
 func TestASuspensionReachesOtherNodesAndTheirStreams(t *testing.T) {
 	dsn := pgserver.Database(t)
-	a := newSite(t, func(c *config.Config) { c.Database = dsn })
-	b := newSite(t, func(c *config.Config) { c.Database = dsn })
+	a := newSite(t, dsn)
+	b := newSite(t, dsn)
 	key := b.asNewKey(`"tenant_id":"acme",` + allTenantPermissions)
 	inbox := "/v1/webhooks/" + key.call(201, "POST", "/v1/webhooks", `{"target":"pull"}`).Get("id").Str + "/events"
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, b.url+inbox, nil)
@@ -152,12 +153,13 @@ func TestASuspensionReachesOtherNodesAndTheirStreams(t *testing.T) {
 		t.Errorf("the stream ended with %s", text)
 	}
 	key.call(403, "GET", "/v1/webhooks", "")
-	key.url = newSite(t, func(c *config.Config) { c.Database = dsn }).url
+	key.url = newSite(t, dsn).url
 	key.call(403, "GET", "/v1/webhooks", "")
 }
 
 func TestPortalAccessEndsWithItsTenant(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		other := s.asPortalLink("other").openPortal()
 		for _, end := range []struct {
 			status             int
@@ -193,7 +195,8 @@ func TestPortalAccessEndsWithItsTenant(t *testing.T) {
 }
 
 func TestOffboardingEndsAllCredentialsAndEndpoints(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		c := s.issueCredentials()
 		earlier := s.asNewKey(`"tenant_id":"store",` + allTenantPermissions)
 		other := s.asNewKey(`"tenant_id":"other",` + allTenantPermissions)
@@ -226,7 +229,8 @@ func TestOffboardingEndsAllCredentialsAndEndpoints(t *testing.T) {
 }
 
 func TestDeletingASuspendedTenantGivesNothingBack(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		key := s.asNewKey(`"tenant_id":"acme",` + allTenantPermissions)
 		s.call(201, "POST", "/v1/webhooks", `{"tenant_id":"keyless","target":"pull"}`)
 		for _, path := range []string{"/v1/tenants/acme", "/v1/tenants/keyless"} {
@@ -241,7 +245,8 @@ func TestDeletingASuspendedTenantGivesNothingBack(t *testing.T) {
 }
 
 func TestOnlyThePlatformSetsAQuotaOrStatus(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		const path, quota = "/v1/tenants/shop", `{"events_per_day":5,"bytes_per_day":0}`
 		s.has(s.call(200, "PUT", path, `{"quota":`+quota+`}`), "quota", quota, "status", `"active"`)
 		s.has(s.call(200, "GET", "/v1/audit-log?limit=1", ""), "items.0.details.quota", quota)

@@ -4,11 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestUIDSelectsItsApplicationInV1(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		id := `"` + s.appID + `"`
 		s.has(s.call(202, "POST", "/v1/events", `{"id":"e1","type":"a.b","tenant_id":"shop","data":{"n":1}}`), "deliveries", "1")
 		s.receiver.Wait(s.T, 1)
@@ -38,7 +40,8 @@ func (s site) asKey(fields string) site {
 }
 
 func TestEventsFromBeforeAUIDAreErasedWithItsApplication(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		s.call(202, "POST", "/v1/events", `{"id":"early","type":"a.b","tenant_id":"late","data":{}}`)
 		app := s.call(201, "POST", "app", `{"name":"Late","uid":"late"}`).Get("id").Raw
 		s.call(202, "POST", "/v1/events", `{"id":"after","type":"a.b","tenant_id":"late","data":{}}`)
@@ -49,7 +52,8 @@ func TestEventsFromBeforeAUIDAreErasedWithItsApplication(t *testing.T) {
 }
 
 func TestApplicationAdoptsATenantWithEndpoints(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		receiver := receivertest.New(s.T, nil)
 		s.call(201, "POST", "/v1/webhooks", `{"url":"`+receiver.URL+`","tenant_id":"acme"}`)
 		s.call(201, "POST", "app", `{"name":"Other","uid":"other"}`)
@@ -64,7 +68,8 @@ func TestApplicationAdoptsATenantWithEndpoints(t *testing.T) {
 }
 
 func TestRemovingSettingsKeepsAnApplication(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		for _, name := range []string{s.appID, "shop"} {
 			s.call(200, "PATCH", "/v1/tenants/"+name, `{"events_days":3,"partner_id":"hub"}`)
 			s.call(204, "DELETE", "/v1/tenants/"+name, "")
@@ -79,7 +84,8 @@ func TestRemovingSettingsKeepsAnApplication(t *testing.T) {
 }
 
 func TestSharedEventIDNeedsItsTenantToBeErased(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		for _, tenant := range []string{"first", "second", "third"} {
 			s.call(202, "POST", "/v1/events", `{"id":"order-1","type":"a.b","tenant_id":"`+tenant+`","data":{}}`)
 		}
@@ -100,7 +106,8 @@ func TestSharedEventIDNeedsItsTenantToBeErased(t *testing.T) {
 }
 
 func TestNamesThatNoLongerMeanATenantAreRefused(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		const event = `{"type":"a.b","tenant_id":"shop","data":{}}`
 		older := s.asKey(`"tenant_id":"shop","permissions":["events:write"]`)
 		app := s.call(201, "POST", "app", `{"name":"Shop","uid":"shop"}`).Get("id").Str

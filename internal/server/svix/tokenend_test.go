@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func (s site) asJWTIssued(app string, fromNow time.Duration) site {
@@ -19,7 +21,8 @@ func (s site) portalStatus(cookie string) int {
 }
 
 func TestDeletingAnApplicationEndsItsTokensForGood(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		token := s.asAppToken("shop", `{}`)
 		used := s.asJWTIssued(s.appID, -time.Second)
 		unused := s.asJWTIssued(s.appID, -time.Minute)
@@ -48,7 +51,8 @@ func TestDeletingAnApplicationEndsItsTokensForGood(t *testing.T) {
 }
 
 func TestExpireAllAllowsForClockDifferences(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		ahead := s.asJWTIssued(s.appID, 30*time.Second)
 		s.call(204, "POST", "auth/app/shop/expire-all", `{}`)
 		s.call(204, "POST", "auth/app/shop/expire-all", `{"expiry":600}`)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -67,7 +68,8 @@ func (s site) shows(want bool, paths []string, headers ...string) {
 }
 
 func TestErasureRemovesEveryResponse(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		e := newEchoing(s, "")
 		repeats := func() (bodies string) {
 			test := s.call(200, "POST", "/v1/webhooks/"+e.endpoint+"/test", `{"data":{"n":1}}`, "Idempotency-Key", "test")
@@ -93,7 +95,8 @@ func TestErasureRemovesEveryResponse(t *testing.T) {
 }
 
 func TestNewPartnerDoesNotSeeEarlierEvents(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		e := newEchoing(s, "")
 		paths := append(e.responsePaths(), e.dataPaths()...)
 		s.asKey(`"partner_id":"a","permissions":["read"]`).shows(true, paths)
@@ -104,7 +107,8 @@ func TestNewPartnerDoesNotSeeEarlierEvents(t *testing.T) {
 }
 
 func TestNewPartnerCannotReplayEarlierEvents(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		e := newEchoing(s, "")
 		s.call(200, "PATCH", "/v1/tenants/shop", `{"partner_id":"b"}`)
 		b := s.asKey(`"partner_id":"b","permissions":["read","webhooks:manage"]`)
@@ -123,7 +127,8 @@ func TestNewPartnerCannotReplayEarlierEvents(t *testing.T) {
 }
 
 func TestRequiredPermissionCoversEveryRoute(t *testing.T) {
-	eachStore(t, func(s site) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
 		e := newEchoing(s, "")
 		token := s.asAppToken("shop", `{}`)
 		cookie := token.openPortal()
@@ -147,13 +152,14 @@ func TestRequiredPermissionCoversEveryRoute(t *testing.T) {
 }
 
 func TestRedirectDoesNotShowAHiddenTransform(t *testing.T) {
-	e := newEchoing(newSite(t, nil), `,"transform":"{'k': 1}"`)
+	e := newEchoing(newSite(t, ""), `,"transform":"{'k': 1}"`)
 	e.asKey(`"permissions":["read"]`).shows(false, e.responsePaths())
 	e.asKey(`"permissions":["read","webhooks:manage"]`).shows(true, e.responsePaths())
 }
 
 func TestPasswordOfAURLStaysWithItsOrigin(t *testing.T) {
-	eachShop(t, func(s shop) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newShop(t, dsn)
 		other := receivertest.New(s.T, nil)
 		native := "/v1/webhooks/" + s.endpointID
 		for _, profile := range []string{"svix", "standard"} {

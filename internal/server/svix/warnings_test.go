@@ -14,7 +14,7 @@ func TestBreakingChangesSucceedWithAWarning(t *testing.T) {
 		archived = "Archiving pet.old can break receivers (1 subscribed endpoint)."
 		document = `{"openapi":"3.1.0","webhooks":{"pet.old":{"post":{"requestBody":{"content":{"application/json":{"schema":` + changed + `}}}}}}}`
 	)
-	s := newSite(t, nil)
+	s := newSite(t, "")
 	s.call(201, "POST", "/v1/webhooks", `{"url":"http://127.0.0.1:1/","event_types":["pet.old"]}`)
 	for _, c := range []struct {
 		status                   int
