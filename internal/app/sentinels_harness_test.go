@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/githubtest"
 )
@@ -68,7 +69,7 @@ func newGitHubSite(t *testing.T, provider, host string, configure ...func(*confi
 // start starts a node, to which all later requests go.
 func (s *githubSite) start() {
 	s.t.Helper()
-	node, err := app.Start(s.t.Context(), s.cfg, app.Options{Environ: s.github.Env})
+	node, err := app.Start(s.t.Context(), s.cfg, apptest.Seeded(s.t, app.Options{Environ: s.github.Env}))
 	s.check(err)
 	s.stop = sync.OnceFunc(func() { s.check(node.Stop(context.Background())) })
 	s.t.Cleanup(s.stop)

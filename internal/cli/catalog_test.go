@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -55,7 +56,7 @@ func newCatalogServer(t *testing.T, public bool, stored ...*surehook.EventType) 
 	cfg.PublicCatalog = public
 	cfg.MasterKey = strings.Repeat("ab", 32)
 	var err error
-	s.app, err = app.Start(t.Context(), cfg, app.Options{Version: "test"})
+	s.app, err = app.Start(t.Context(), cfg, apptest.Seeded(t, app.Options{Version: "test"}))
 	s.check(err)
 	s.stop = sync.OnceFunc(func() { s.check(s.app.Stop(context.Background())) })
 	t.Cleanup(s.stop)

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 )
 
 func TestPastedValuesAndWindowsFiles(t *testing.T) {
-	a, stop, err := startServer(t.TempDir(), nil, nil)
+	a, stop, err := startServer(t.TempDir(), nil, apptest.Seeded(t, app.Options{}))
 	if err != nil {
 		t.Fatal(err)
 	}

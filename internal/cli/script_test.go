@@ -24,6 +24,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -60,11 +61,13 @@ func withServer(env *testscript.Env) error {
 	env.Defer(receiver.Close)
 	data, died := env.Getenv("WORK")+"/.data", make(chan struct{}, 16)
 	env.Values[deadKey{}] = died
-	a, stop, err := startServer(data, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, func(t engine.Try) {
+	observe := func(t engine.Try) {
 		if t.Decision == surehook.Bury {
 			died <- struct{}{}
 		}
-	})
+	}
+	options := apptest.Seeded(env.T().(testing.TB), app.Options{Observe: observe})
+	a, stop, err := startServer(data, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, options)
 	if err != nil {
 		return err
 	}
@@ -76,10 +79,11 @@ func withServer(env *testscript.Env) error {
 	return nil
 }
 
-func startServer(data string, allow []netip.Prefix, observe func(engine.Try)) (*app.App, func(), error) {
+func startServer(data string, allow []netip.Prefix, options app.Options) (*app.App, func(), error) {
 	cfg := config.Default()
 	cfg.Listen, cfg.Data, cfg.AllowNetworks = "127.0.0.1:0", data, allow
-	a, err := app.Start(context.Background(), cfg, app.Options{Version: "test", Observe: observe})
+	options.Version = "test"
+	a, err := app.Start(context.Background(), cfg, options)
 	return a, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
@@ -122,7 +126,7 @@ func scriptCmds() map[string]func(*testscript.TestScript, bool, []string) {
 		},
 		// strict: go on with another server, one that reaches nothing private.
 		"strict": func(ts *testscript.TestScript, _ bool, _ []string) {
-			a, stop, err := startServer(ts.MkAbs(".strict"), nil, nil)
+			a, stop, err := startServer(ts.MkAbs(".strict"), nil, app.Options{})
 			ts.Check(err)
 			ts.Defer(stop)
 			ts.Setenv("SUREHOOK_URL", "http://"+a.Addr.String())

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -33,7 +34,7 @@ func startNode(t *testing.T, data, dsn string, environ ...string) *node {
 		"SUREHOOK_MASTER_KEY="+strings.Repeat("07", 32), "SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8", "SUREHOOK_METRICS_AUTH=open")...)
 	cfg.Database = dsn
 	n := &node{t: t, logs: new(testkit.Buffer)}
-	a, err := app.Start(t.Context(), cfg, app.Options{Log: n.logs, EmailPoll: 20 * time.Millisecond})
+	a, err := app.Start(t.Context(), cfg, apptest.Seeded(t, app.Options{Log: n.logs, EmailPoll: 20 * time.Millisecond}))
 	check(t, err)
 	n.stop = func() { check(t, a.Stop(context.Background())) }
 	t.Cleanup(n.stop)

@@ -28,7 +28,7 @@ func must[T any](v T, err error) T {
 // newService returns a Service over a running engine and a SQLite file.
 func newService(t *testing.T, limits RequestLimits) *Service {
 	store := must(sqlite.Open(t.Context(), enginetest.MigratedFile(t, t.TempDir()), sqlite.Options{}))
-	e := must(engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
+	e := must(engine.New(engine.Options{Store: store, Entropy: enginetest.Entropy(t), MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}))
 	if err := e.Start(t.Context()); err != nil {
 		t.Fatal(err)

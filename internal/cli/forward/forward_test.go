@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/forward"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/receiver"
@@ -232,7 +233,7 @@ func TestReconnectsAfterARestart(t *testing.T) {
 		cfg.Listen = testkit.FreeAddr(t)
 		cfg.Data = t.TempDir()
 		cfg.DatabaseReserve = false
-		running, err := app.Start(t.Context(), cfg, app.Options{})
+		running, err := app.Start(t.Context(), cfg, apptest.Seeded(t, app.Options{}))
 		check(t, err)
 		t.Cleanup(func() { check(t, running.Stop(context.Background())) })
 		s := connect(t, running)
@@ -243,7 +244,7 @@ func TestReconnectsAfterARestart(t *testing.T) {
 			check(t, running.Stop(t.Context()))
 			c.await("Lost the connection", outages+1)
 			whileDown()
-			restarted, err := app.Start(t.Context(), cfg, app.Options{})
+			restarted, err := app.Start(t.Context(), cfg, apptest.Seeded(t, app.Options{}))
 			check(t, err)
 			running = restarted
 		}

@@ -71,7 +71,7 @@ func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, err
 func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *site {
 	t.Helper()
 	opt := engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
-		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Resolver: noNames{}}
+		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Resolver: noNames{}, Entropy: enginetest.Entropy(t)}
 	for _, f := range with {
 		f(&opt)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
 )
@@ -27,7 +28,7 @@ func node(t *testing.T, dsn string) http.Handler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, MaxWebhooks: -1, Resolver: noNames{}})
+	e, err := engine.New(engine.Options{Store: store, Entropy: enginetest.Entropy(t), MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)}, MaxWebhooks: -1, Resolver: noNames{}})
 	if err != nil {
 		t.Fatal(err)
 	}

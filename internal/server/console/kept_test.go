@@ -78,7 +78,8 @@ func TestFormsOutliveTheirSession(t *testing.T) {
 			"from nowhere":   b.do("POST", "/console/tenants", url.Values{"id": {"evil"}}, "Origin", ""),
 			"a secret":       b.do("POST", "/console/sentinels/sen_1/secret", url.Values{"secret": {"evil"}}),
 		} {
-			if p.Status != 403 || strings.Contains(p.Body, "evil") {
+			b.lacks(p, "evil")
+			if p.Status != 403 {
 				t.Errorf("%s: %d %s", name, p.Status, p.Body)
 			}
 		}

@@ -252,9 +252,10 @@ func TestPortalThemeAndFrames(t *testing.T) {
 	if p := b.get("/portal/theme.css"); !strings.Contains(p.Body, "--brand:#ffcc00;--on-brand:#000000") {
 		t.Errorf("%s", p.Body)
 	}
-	if p := b.get("/console/login"); !strings.Contains(p.Header.Get("Content-Security-Policy"), "frame-ancestors 'none'") || strings.Contains(p.Body, "Acme") {
+	if p := b.get("/console/login"); !strings.Contains(p.Header.Get("Content-Security-Policy"), "frame-ancestors 'none'") {
 		t.Errorf("the console: %v", p.Header)
 	}
+	b.lacks(b.get("/console/login"), "Acme")
 	b.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	u := mustParse(t, s.rest("POST", "/v1/portal-links", `{"tenant_id":"acme"}`)["url"].(string))
 	p = b.do("POST", "/portal/open", url.Values{"token": {u.Query().Get("token")}})

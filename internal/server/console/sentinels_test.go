@@ -76,12 +76,7 @@ func TestSentinels(t *testing.T) {
 		}
 		b.sees(b.post(path+"/secret", "secret", strings.Replace(watchSecret, "MDEy", "MDEx", 1)), 200, "Signing secret changed")
 		reader := s.signIn(s.key("", "read"))
-		p = reader.get(path)
-		for _, word := range []string{"Pause", "Remove", "secret", "its-own"} {
-			if strings.Contains(p.Body, word) {
-				t.Errorf("who may only read sees %q", word)
-			}
-		}
+		reader.lacks(reader.get(path), "Pause", "Remove", "secret", "its-own")
 		b.sees(reader.post(path+"/delete", "sure", "yes"), http.StatusForbidden)
 		b.get(path)
 		b.sees(b.post(path+"/delete"), 400, "Select the checkbox")

@@ -219,12 +219,7 @@ func TestRightsOfAKey(t *testing.T) {
 			"/console/replays":                             {w.replay},
 			"/console/events?tenant_id=b":                  {w.event},
 		} {
-			p := b.get(path)
-			for _, text := range absent {
-				if strings.Contains(p.Body, text) {
-					t.Errorf("%s holds %s", path, text)
-				}
-			}
+			b.lacks(b.get(path), absent...)
 		}
 		for _, path := range []string{"/console/tenants", "/console/keys", "/console/audit", "/console/system", "/console/partners"} {
 			if p := b.get(path); p.Status != http.StatusForbidden {

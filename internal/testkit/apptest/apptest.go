@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/seal"
@@ -14,7 +15,8 @@ import (
 )
 
 // Start runs a server until the test ends. It overrides cfg with a free
-// loopback port and a new data directory.
+// loopback port and a new data directory. The engine gets a source from enginetest.Entropy,
+// unless opt.Engine sets another.
 func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 	t.Helper()
 	cfg.Listen, cfg.Data = "127.0.0.1:0", filepath.Join(t.TempDir(), "data")
@@ -22,7 +24,7 @@ func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 	if cfg.Database == "" {
 		prepareData(t, cfg.Data)
 	}
-	a, err := app.Start(t.Context(), cfg, opt)
+	a, err := app.Start(t.Context(), cfg, Seeded(t, opt))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,6 +34,20 @@ func Start(t testing.TB, cfg config.Config, opt app.Options) *app.App {
 		}
 	})
 	return a
+}
+
+// Seeded returns opt with a source from enginetest.Entropy. It is for a test that calls
+// app.Start itself, for example to restart a server.
+func Seeded(t testing.TB, opt app.Options) app.Options {
+	entropy := enginetest.Entropy(t)
+	change := opt.Engine
+	opt.Engine = func(o *engine.Options) {
+		o.Entropy = entropy
+		if change != nil {
+			change(o)
+		}
+	}
+	return opt
 }
 
 // prepareData saves the server the migrations. A server that finds a store expects its key too.

@@ -18,7 +18,7 @@ func Loopback() []netip.Prefix {
 }
 
 // New returns an engine that is not started yet. By default it has a new SQLite
-// store and a master key that is the same for all engines.
+// store, a master key that is the same for all engines, and a source from Entropy.
 func New(t testing.TB, opt engine.Options) *engine.Engine {
 	t.Helper()
 	if opt.Store == nil {
@@ -26,6 +26,9 @@ func New(t testing.TB, opt engine.Options) *engine.Engine {
 	}
 	if opt.MasterKeys == nil {
 		opt.MasterKeys = [][]byte{bytes.Repeat([]byte{7}, 32)}
+	}
+	if opt.Entropy == nil {
+		opt.Entropy = Entropy(t)
 	}
 	e, err := engine.New(opt)
 	if err != nil {
