@@ -76,7 +76,7 @@ func TestAResendFollowsADelayedSuccess(t *testing.T) {
 
 func TestADeletionIncludesEventsWithDelayedSuccesses(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b, d := startDelaying(t, dsn)
+		b, _ := startDelaying(t, dsn)
 		if _, err := b.Erase(t.Context(), engine.EraseRequest{Tenant: "acme", Delete: true}, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
