@@ -55,10 +55,6 @@ func (x Shared) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGran
 // All includes the portal sessions that links opened, and unused links end at once.
 func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string, sessionIDs []string, at time.Time) error {
 	s := x.s
-	apps, err := s.caps.RequireApplications()
-	if err != nil {
-		return err
-	}
 	if len(sessionIDs) == 0 {
 		if err := s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: s.now().Add(jwtLeeway), At: at}); err != nil {
 			return err
@@ -69,7 +65,7 @@ func (x Shared) ExpireAppTokens(ctx context.Context, c *Principal, tenant string
 	}
 	a := s.audit(c, "app_token.expire", tenant, "")
 	a.Tenant = tenant
-	return apps.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
+	return s.caps.Applications.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
 }
 
 // RevokeAppToken revokes the caller's app token. Deleting its session would let a JWT be adopted again.

@@ -223,14 +223,7 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 		}
 		f.Event = ev.Key
 	}
-	if s.caps.Attempts != nil {
-		return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
-			return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
-		})
-	}
-	if f != (attemptlog.Filter{Endpoint: ep.Key}) {
-		return nil, 0, surehook.Errorf(surehook.InvalidRequest, "this store does not support attempt filters")
-	}
-	rows, err = s.store.EndpointAttempts(ctx, ep.Key, p)
-	return rows, 0, err
+	return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
+		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
+	})
 }

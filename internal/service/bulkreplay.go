@@ -139,9 +139,6 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 }
 
 func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
-	if s.caps.DeadLetters == nil {
-		return out, surehook.Errorf(surehook.InvalidRequest, "this store does not support replaying dead letters by filter")
-	}
 	list := ListDeadLettersRequest{Since: in.Since, Until: in.Until}
 	assign(&list.WebhookID, in.WebhookID)
 	assign(&list.TenantID, in.TenantID)

@@ -40,9 +40,6 @@ func (s *Service) ListEmailFailures(ctx context.Context, c *Principal, in EmailF
 		return nil, err
 	}
 	out := &EmailFailures{Enabled: s.opt.Email}
-	if s.caps.Mail == nil {
-		return out, nil
-	}
 	messages, err := s.caps.Mail.Failures(ctx, tenant, maxEmailFailures)
 	if err != nil {
 		return nil, fmt.Errorf("listing failed email: %w", err)

@@ -59,9 +59,6 @@ func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (
 	if err != nil {
 		return nil, err
 	}
-	if s.caps.Routing == nil {
-		return nil, surehook.Errorf(surehook.InvalidRequest, "listing an event's endpoints requires the SQLite or PostgreSQL store")
-	}
 	ev, err := s.findEvent(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
@@ -245,11 +242,9 @@ func (u *EventEndpoints) fates(ctx context.Context, c *Principal, events []*sure
 	if err != nil {
 		return nil, err
 	}
-	var skipped map[int64]int
-	if s.caps.Routing != nil {
-		if skipped, err = s.caps.Routing.SkippedWhileDisabled(ctx, events, c.viewer(), s.parts.Router.Subscribed); err != nil {
-			return nil, err
-		}
+	skipped, err := s.caps.Routing.SkippedWhileDisabled(ctx, events, c.viewer(), s.parts.Router.Subscribed)
+	if err != nil {
+		return nil, err
 	}
 	fates := make(map[int64]*Fate, len(events))
 	for _, ev := range events {

@@ -87,9 +87,6 @@ func (l eventLookup) byID(ctx context.Context) error {
 	if l.tenant != "" {
 		return l.add(l.s.store.Event(ctx, &l.tenant, l.id))
 	}
-	if l.s.caps.EventTenants == nil {
-		return nil
-	}
 	tenants, err := l.s.caps.EventTenants(ctx, l.id, maxSharingTenants)
 	if err != nil {
 		return err
@@ -118,9 +115,6 @@ func (l eventLookup) byAlias(ctx context.Context) error {
 
 func (l eventLookup) byUID(ctx context.Context) error {
 	log := l.s.caps.MessageLog
-	if log == nil {
-		return nil
-	}
 	if l.tenant != "" {
 		key, err := log.KeyHolder(ctx, messagelog.UIDKey(l.tenant, l.id))
 		if err != nil {

@@ -113,9 +113,6 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		For: c.viewer()}
 	switch status := surehook.ScheduleStatus(in.Status); status {
 	case surehook.Scheduled, surehook.Canceled:
-		if s.caps.Schedule == nil {
-			return nil, surehook.Invalid("status", "requires the SQLite or PostgreSQL store")
-		}
 		f.Schedule = status
 	default:
 		f.Status = surehook.DeliveryStatus(in.Status)
@@ -331,7 +328,7 @@ func (s *Service) CancelEvent(ctx context.Context, c *Principal, in ByEvent) (*C
 func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in ByEvent, ev *surehook.Event) error {
 	namesTenant := in.TenantID != "" || c.Tenant() != ""
 	unique := ev.ID != in.ID || ev.Tenant == ""
-	if namesTenant || unique || s.caps.EventTenants == nil {
+	if namesTenant || unique {
 		return nil
 	}
 	tenants, err := s.caps.EventTenants(ctx, ev.ID, maxSharingTenants)

@@ -219,7 +219,7 @@ func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) 
 		return nil, err
 	}
 	count := s.store.Waiting
-	if !c.SeesScheduled() && s.caps.Schedule != nil {
+	if !c.SeesScheduled() {
 		count = s.caps.Schedule.WaitingUnscheduled
 	}
 	w, err := count(ctx, ep.Key, MaxPendingCount+1)

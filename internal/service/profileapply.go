@@ -36,12 +36,6 @@ type profilePlan struct {
 // plan validates a list of profiles, and compares it with the stored ones.
 func (p *Profiles) plan(ctx context.Context, list []NamedProfile) (*profilePlan, error) {
 	plan := &profilePlan{drafts: profiles.Drafts{Definitions: map[string]*surehook.ProfileDefinition{}}, stored: map[string]*surehook.CustomProfile{}}
-	if p.s.caps.Profiles == nil {
-		if len(list) == 0 {
-			return plan, nil
-		}
-		return nil, surehook.Invalid("profiles", "require the SQLite or PostgreSQL store")
-	}
 	all, err := p.s.e.Profiles(ctx)
 	if err != nil {
 		return nil, err

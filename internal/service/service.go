@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -77,7 +78,16 @@ type Service struct {
 	close   context.CancelFunc
 }
 
-// New returns a Service.
+// CheckStore returns an error for a custom store. The use cases call the capabilities that
+// both built-in stores have without checking for nil.
+func CheckStore(store surehook.Store) error {
+	if storage.Resolve(store).Applications == nil { // a store has all of them, or none
+		return fmt.Errorf("the server requires the SQLite or PostgreSQL store, but got %T", store)
+	}
+	return nil
+}
+
+// New returns a Service. The engine's store must pass CheckStore.
 func New(opt Options) *Service {
 	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
 	opt.Portal = cmp.Or(opt.Portal, "/portal/open")

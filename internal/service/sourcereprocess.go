@@ -59,12 +59,8 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 	if err != nil {
 		return nil, err
 	}
-	auditLog, err := s.caps.RequireApplications()
-	if err != nil {
-		return nil, err
-	}
 	// The entry comes first, so that an interrupted call has one too.
-	if err := auditLog.Audit(ctx, s.audit(c, "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
+	if err := s.caps.Applications.Audit(ctx, s.audit(c, "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
 		return nil, err
 	}
 	r := reprocessor{s: s, actor: c.Actor(), config: &config, result: ReprocessResult{Remaining: []RemainingRefusal{}}}

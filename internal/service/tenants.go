@@ -233,9 +233,6 @@ func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in ByID) (*O
 // endPortalAccess ends the portal links, portal sessions, app tokens and JWTs of the tenant
 // with an ID or uid. Its API keys remain valid.
 func (s *Service) endPortalAccess(ctx context.Context, c *Principal, name string) error {
-	if s.caps.TenantAccess == nil {
-		return nil // a custom store cannot find a tenant's sessions
-	}
 	id, err := c.tenantID(name)
 	if err != nil {
 		return err

@@ -104,9 +104,6 @@ func (s *Service) ListUnregisteredTenants(ctx context.Context, c *Principal, in 
 		return nil, err
 	}
 	out := &List[string]{}
-	if s.caps.TenantIndex == nil {
-		return out, nil
-	}
 	search := newTenantSearch(in.Search)
 	out.Next = in.After
 	err := storage.ScanPage(in.Limit, tenantScanLimit, func(n int) (bool, error) {
@@ -151,9 +148,6 @@ func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLa
 		return nil, err
 	}
 	out := &List[TenantLabel]{}
-	if s.caps.TenantIndex == nil {
-		return out, nil
-	}
 	tenants, err := s.caps.TenantIndex.ByIDs(ctx, in.IDs)
 	if err != nil {
 		return nil, fmt.Errorf("reading tenants' names: %w", err)

@@ -39,10 +39,6 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 	if err := s.begin(c, operation.ListUsage, &in); err != nil {
 		return nil, err
 	}
-	usage, err := s.caps.RequireUsage()
-	if err != nil {
-		return nil, err
-	}
 	q, err := in.query()
 	if err != nil {
 		return nil, err
@@ -58,7 +54,7 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 	if c.Partner() != "" && q.Partner != c.Partner() {
 		return nil, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
-	rows, err := usage.List(ctx, q)
+	rows, err := s.caps.Usage.List(ctx, q)
 	if err != nil {
 		return nil, err
 	}

@@ -96,8 +96,6 @@ func (im *WebhookImporter) ImportWebhooks(ctx context.Context, c *Principal, in 
 		return nil, surehook.Invalid("endpoints", "must not be empty")
 	case len(in.Endpoints) > MaxImportedWebhooks:
 		return nil, surehook.Invalid("endpoints", fmt.Sprintf("must have at most %d entries", MaxImportedWebhooks))
-	case im.s.caps.EndpointBatches == nil:
-		return nil, surehook.Errorf(surehook.InvalidRequest, "importing endpoints requires the SQLite or PostgreSQL store")
 	}
 	// A resumed import waits for the last request of the interrupted one.
 	unlock, err := im.s.flights.enter(ctx, "import endpoints")

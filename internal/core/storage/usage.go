@@ -104,11 +104,3 @@ type UsagePosition struct {
 	Value  int64 // its day, or in a ranking its count
 	Tenant string
 }
-
-// RequireUsage returns Usage, or an error for a custom store.
-func (c *Capabilities) RequireUsage() (Usage, error) {
-	if c.Usage == nil {
-		return nil, surehook.Errorf(surehook.InvalidRequest, "usage and quotas require the SQLite or PostgreSQL store")
-	}
-	return c.Usage, nil
-}

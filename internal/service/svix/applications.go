@@ -90,11 +90,10 @@ func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, i
 
 // appEndpoint finds an endpoint of an application that the caller may see.
 func (s *Service) appEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
-	apps, err := s.caps.RequireApplications()
-	if err != nil || !c.Sees(app.ID) {
-		return nil, cmp.Or(err, error(errNoApplication))
+	if !c.Sees(app.ID) {
+		return nil, errNoApplication
 	}
-	return apps.Endpoint(ctx, app.ID, idOrUID)
+	return s.caps.Applications.Endpoint(ctx, app.ID, idOrUID)
 }
 
 func (s *Service) createApplication(ctx context.Context, c *service.Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
@@ -118,11 +117,7 @@ func (s *Service) createApplication(ctx context.Context, c *service.Principal, i
 
 // currentApplication is application without the cache.
 func (s *Service) currentApplication(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
-	apps, err := s.caps.RequireApplications()
-	if err != nil {
-		return nil, err
-	}
-	app, err := apps.Find(ctx, idOrUID)
+	app, err := s.caps.Applications.Find(ctx, idOrUID)
 	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
@@ -134,11 +129,10 @@ type IDRange = storage.IDRange
 
 // ListApplications lists the registered tenants that the caller may see.
 func (s *Service) ListApplications(ctx context.Context, c *service.Principal, in IDRange) ([]*surehook.Tenant, error) {
-	apps, err := s.caps.RequireApplications()
-	if err := cmp.Or(s.shared.Begin(c, operation.ListApplications, &in), err); err != nil {
+	if err := s.shared.Begin(c, operation.ListApplications, &in); err != nil {
 		return nil, err
 	}
-	return apps.List(ctx, c.Partner(), in)
+	return s.caps.Applications.List(ctx, c.Partner(), in)
 }
 
 // GetApplication finds a tenant by ID or uid.

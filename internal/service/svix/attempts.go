@@ -49,12 +49,12 @@ func (s *Service) viewMessageAttempt(ctx context.Context, c *service.Principal, 
 	return v
 }
 
-func (at messageScope) attemptKey(ctx context.Context, q messagelog.Search, id string) (int64, error) {
+func (s *Service) attemptKey(ctx context.Context, q messagelog.Search, id string) (int64, error) {
 	native, ok := svixid.ToULID(svixid.Attempt, id)
 	if !ok {
 		return 0, errNoAttempt
 	}
-	return at.log.AttemptKey(ctx, q, native)
+	return s.caps.MessageLog.AttemptKey(ctx, q, native)
 }
 
 // ListMessageAttempts lists the attempts of a message, of an endpoint, or of both.
@@ -65,11 +65,11 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *service.Principal,
 	}
 	q := s.messageSearch(c, at, &in)
 	if in.Iterator != "" {
-		if q.Cursor, err = at.attemptKey(ctx, q, in.Iterator); err != nil {
+		if q.Cursor, err = s.attemptKey(ctx, q, in.Iterator); err != nil {
 			return nil, iteratorError(err)
 		}
 	}
-	found, err := at.log.Attempts(ctx, q)
+	found, err := s.caps.MessageLog.Attempts(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -89,12 +89,12 @@ func (s *Service) beginAttempt(ctx context.Context, c *service.Principal, op *op
 		return at, nil, err
 	}
 	q := s.messageSearch(c, at, &MessageQuery{})
-	key, err := at.attemptKey(ctx, q, in.Attempt)
+	key, err := s.attemptKey(ctx, q, in.Attempt)
 	if err != nil {
 		return at, nil, err
 	}
 	q.Cursor = key + 1
-	found, err := at.log.Attempts(ctx, q)
+	found, err := s.caps.MessageLog.Attempts(ctx, q)
 	if err != nil || len(found.Rows) == 0 || found.Rows[0].Key != key {
 		return at, nil, cmp.Or(err, error(errNoAttempt))
 	}
@@ -118,7 +118,7 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *service.Principal, in 
 	}
 	entry := s.shared.Audit(c, "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
 	entry.Tenant = at.app.ID
-	if err := at.log.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
+	if err := s.caps.MessageLog.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
 		return err
 	}
 	return s.store.Scrub(ctx)
@@ -150,7 +150,7 @@ func (s *Service) CountAttempts(ctx context.Context, c *service.Principal, in Me
 		return sum, err
 	}
 	sum.StatsBucket = buckets[0]
-	sum.Unattempted, err = at.log.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until,
+	sum.Unattempted, err = s.caps.MessageLog.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until,
 		ScanLimit: service.MaxPendingCount, HideScheduled: !c.SeesScheduled()})
 	return sum, err
 }

@@ -97,12 +97,11 @@ type ListAppEndpointsRequest struct {
 
 // ListAppEndpoints lists an application's endpoints.
 func (s *Service) ListAppEndpoints(ctx context.Context, c *service.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
-	app, denied := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
-	apps, err := s.caps.RequireApplications()
-	if err := cmp.Or(denied, err); err != nil {
+	app, err := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
+	if err != nil {
 		return nil, err
 	}
-	endpoints, err := apps.Endpoints(ctx, app.ID, in.Range)
+	endpoints, err := s.caps.Applications.Endpoints(ctx, app.ID, in.Range)
 	for _, ep := range endpoints {
 		views = append(views, viewAppEndpoint(c, ep))
 	}

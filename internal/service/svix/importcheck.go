@@ -62,14 +62,10 @@ func (s *Service) checkUnregisteredHolder(ctx context.Context, uid string) error
 	if uid == "" {
 		return nil
 	}
-	apps, err := s.caps.RequireApplications()
-	if err != nil {
+	if _, err := s.caps.Applications.Find(ctx, uid); surehook.CodeOf(err) != surehook.NotFound {
 		return err
 	}
-	if _, err := apps.Find(ctx, uid); surehook.CodeOf(err) != surehook.NotFound {
-		return err
-	}
-	endpoints, err := apps.Endpoints(ctx, uid, IDRange{Limit: 1})
+	endpoints, err := s.caps.Applications.Endpoints(ctx, uid, IDRange{Limit: 1})
 	if err != nil {
 		return fmt.Errorf("listing a tenant's endpoints: %w", err)
 	}

@@ -29,7 +29,6 @@ type MessagePath struct{ App, Endpoint, Message, Attempt string }
 
 // messageScope holds what a MessagePath names.
 type messageScope struct {
-	log      messagelog.Store
 	app      *surehook.Tenant
 	endpoint *surehook.Endpoint
 	event    *surehook.Event
@@ -40,9 +39,7 @@ func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *o
 	if err = s.shared.Begin(c, op, in); err != nil {
 		return at, err
 	}
-	if at.log, err = s.caps.RequireMessageLog(); err == nil {
-		at.app, err = s.application(ctx, c, path.App)
-	}
+	at.app, err = s.application(ctx, c, path.App)
 	if err == nil && path.Endpoint != "" {
 		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
 	}
@@ -187,7 +184,7 @@ func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in Mes
 		}
 		q.Cursor = ev.Key
 	}
-	found, err := at.log.Messages(ctx, q)
+	found, err := s.caps.MessageLog.Messages(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -248,15 +245,11 @@ func (s *Service) ListDestinations(ctx context.Context, c *service.Principal, in
 
 // destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
 func (s *Service) destinations(ctx context.Context, c *service.Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
-	apps, err := s.caps.RequireApplications()
-	if err != nil {
-		return nil, err
-	}
 	keys := make([]int64, len(deliveries))
 	for i, d := range deliveries {
 		keys[i] = d.EndpointKey
 	}
-	endpoints, err := apps.EndpointsByKey(ctx, app.ID, keys)
+	endpoints, err := s.caps.Applications.EndpointsByKey(ctx, app.ID, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -152,11 +152,10 @@ func (s *Service) overQuota(ctx context.Context, ev *surehook.Event, refusal err
 // keyHolder returns the message that holds a key, if any. It releases the key if that
 // message is gone or was created before since.
 func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*surehook.Event, error) {
-	log, err := s.caps.RequireMessageLog()
-	if err != nil || key == "" {
-		return nil, err
+	if key == "" {
+		return nil, nil
 	}
-	holder, err := log.KeyHolder(ctx, key)
+	holder, err := s.caps.MessageLog.KeyHolder(ctx, key)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil, nil
 	} else if err != nil {
@@ -164,7 +163,7 @@ func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*
 	}
 	ev, err := s.store.EventByKey(ctx, holder)
 	if surehook.CodeOf(err) == surehook.NotFound || err == nil && ev.OccurredAt.Before(since) {
-		return nil, log.ReleaseKey(ctx, key, holder)
+		return nil, s.caps.MessageLog.ReleaseKey(ctx, key, holder)
 	}
 	return ev, err
 }

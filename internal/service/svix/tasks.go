@@ -78,10 +78,6 @@ func (s *Service) ListTasks(ctx context.Context, c *service.Principal, in TaskQu
 	if err := s.shared.Begin(c, operation.ListTasks, &in); err != nil {
 		return nil, err
 	}
-	log, err := s.caps.RequireMessageLog()
-	if err != nil {
-		return nil, err
-	}
 	q := messagelog.Search{Limit: in.Limit + 1, Ascending: in.Ascending}
 	if in.Iterator != "" {
 		task, err := s.store.GetReplay(ctx, in.Iterator)
@@ -90,7 +86,7 @@ func (s *Service) ListTasks(ctx context.Context, c *service.Principal, in TaskQu
 		}
 		q.Cursor = task.Key
 	}
-	rows, err := log.Tasks(ctx, q, in.Kind, in.States)
+	rows, err := s.caps.MessageLog.Tasks(ctx, q, in.Kind, in.States)
 	if err != nil {
 		return nil, err
 	}
