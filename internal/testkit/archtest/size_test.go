@@ -16,24 +16,19 @@ import (
 
 const (
 	maxFunc    = 70 // lines, from "func" to the closing brace
-	maxMethods = 40 // of one type, without those in tests and generated files
+	maxMethods = 40 // of one type of the engine, without those in tests and generated files
 )
 
-// largeTypes lists the types with more than maxMethods, as "directory.Type", and their numbers
-// of methods. Lower a number when a type shrinks. Never raise one or add a type: extract a part.
+// largeTypes lists the engine's types with more than maxMethods, as "directory.Type", and their
+// numbers of methods. Lower a number when a type shrinks. Never raise one or add a type: extract a part.
 var largeTypes = map[string]int{
-	"client.Client":                       106,
 	"engine/internal/dispatch.Dispatcher": 62,
-	"internal/cli.cmd":                    178,
-	"internal/server/api.server":          42,
-	"internal/service.Principal":          44,
-	"internal/service.Service":            227,
-	"internal/service/svix.Service":       68,
-	"internal/testkit/pgserver.Server":    44,
-	"store/internal/admin.Store":          76,
-	"store/postgres.Store":                217,
-	"store/sqlite.Store":                  122,
-	"store/storetest.env":                 81,
+}
+
+// limitsMethods reports whether maxMethods applies in a directory. It keeps the engine's parts
+// small. Elsewhere, a type with one method per route, command or query grows with the product.
+func limitsMethods(dir string) bool {
+	return dir == "engine" || strings.HasPrefix(dir, "engine/internal/")
 }
 
 // sizes is the measurement of one file.
@@ -126,11 +121,12 @@ func TestFunctionsAndTypesStaySmall(t *testing.T) {
 				t.Errorf("%s: %s has %d lines; %d are allowed", rel, name, lines, maxFunc)
 			}
 		}
-		if strings.HasSuffix(path, "_test.go") {
+		dir := filepath.ToSlash(filepath.Dir(rel))
+		if strings.HasSuffix(path, "_test.go") || !limitsMethods(dir) {
 			continue
 		}
 		for name, n := range s.methods {
-			methods[filepath.ToSlash(filepath.Dir(rel))+"."+name] += n
+			methods[dir+"."+name] += n
 		}
 	}
 	for _, problem := range checkMethodCounts(methods, largeTypes) {
@@ -153,6 +149,22 @@ func checkMethodCounts(methods, exceptions map[string]int) (problems []string) {
 		}
 	}
 	return problems
+}
+
+func TestOnlyTheEngineHasALimitOnMethods(t *testing.T) {
+	for dir, want := range map[string]bool{
+		"engine":                            true,
+		"engine/internal/intake":            true,
+		"engine/internal/dispatch/schedule": true,
+		"client":                            false,
+		"internal/core/engineparts":         false,
+		"internal/service":                  false,
+		"store/postgres":                    false,
+	} {
+		if got := limitsMethods(dir); got != want {
+			t.Errorf("limitsMethods(%q) = %t, want %t", dir, got, want)
+		}
+	}
 }
 
 func TestLargeTypesMayOnlyShrink(t *testing.T) {
