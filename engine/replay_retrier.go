@@ -19,8 +19,7 @@ type retrier struct {
 	priority  storage.PriorityRetries // nil for a custom store
 	attempts  attemptlog.Searcher
 	cluster   storage.Cluster // nil on SQLite
-	lanes     dispatch.Priorities
-	queued    func(endpoint, event int64) bool // in this node's lane
+	lanes     *dispatch.Dispatcher
 	waitState func(key int64, ep *surehook.Endpoint) waitState
 	wake      func(endpoint int64)
 	pollSoon  func()
@@ -80,8 +79,8 @@ func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event i
 		return engineparts.RetryWait{Reason: string(stopped)}, nil
 	}
 	// Read first, because the delivery's own request may use up the limits.
-	limit, limitEnd := r.lanes.Wait(ep.Key)
-	wasQueued := r.queued(ep.Key, event)
+	limit, limitEnd := r.lanes.PriorityWait(ep.Key)
+	wasQueued := r.lanes.Queued(ep.Key, event)
 	status, err := r.request(ctx, storage.PriorityRequest{Endpoint: ep.Key, Event: event})
 	claimedHere := status.ClaimedBy != 0 && status.ClaimedBy == state.lease.Epoch
 	switch {

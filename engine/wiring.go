@@ -205,8 +205,8 @@ func (e *Engine) wireReplay() {
 	e.replays = &replay.Jobs{Store: e.store, Recovery: e.caps.Recovery, MessageLog: e.caps.RequireMessageLog, Index: e.index, Finder: finder,
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
 		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
-	e.retrier = &retrier{priority: e.caps.Priority, attempts: e.caps.Attempts, cluster: e.caps.Cluster, lanes: dispatch.Priorities{Dispatcher: e.disp},
-		queued: e.disp.Queued, waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
+	e.retrier = &retrier{priority: e.caps.Priority, attempts: e.caps.Attempts, cluster: e.caps.Cluster, lanes: e.disp,
+		waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
 	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
 		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
 		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}

@@ -7,25 +7,22 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Priorities passes priority retries to a dispatcher's lanes.
-type Priorities struct{ Dispatcher *Dispatcher }
-
 // Prioritize makes a delivery take its endpoint's next request on this node.
-func (p Priorities) Prioritize(d storage.PriorityDelivery) {
-	if l := p.Dispatcher.lane(d.Endpoint); l != nil {
-		l.handle(schedule.Prioritized{Event: d.Event, Claimable: d.Claimable})
+func (d *Dispatcher) Prioritize(p storage.PriorityDelivery) {
+	if l := d.lane(p.Endpoint); l != nil {
+		l.handle(schedule.Prioritized{Event: p.Event, Claimable: p.Claimable})
 	}
 }
 
-// Wait returns why this node could not start a priority delivery now, and until when if that is known.
-func (p Priorities) Wait(endpoint int64) (WaitReason, time.Time) {
-	l := p.Dispatcher.inspect(endpoint)
+// PriorityWait returns why this node could not start a priority delivery now, and until when if that is known.
+func (d *Dispatcher) PriorityWait(endpoint int64) (WaitReason, time.Time) {
+	l := d.inspect(endpoint)
 	if l == nil {
 		return "", time.Time{}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := p.Dispatcher.now()
+	now := d.now()
 	reason, until := l.state.PriorityWait(now)
-	return reason, p.Dispatcher.wallTime(until, now)
+	return reason, d.wallTime(until, now)
 }
