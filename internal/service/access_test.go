@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -106,7 +105,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetEvent", event, read},
 		{"Preview", service.PreviewInput{EventID: event.ID}, read},
 		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},
-		{"EventEndpoints.List", service.EventPage{ByEvent: event}, read},
+		{"ListEventEndpoints", service.EventPage{ByEvent: event}, read},
 		{"ListEventAttempts", service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: event}}, read},
 		{"GetAttempt", service.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
 		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
@@ -199,11 +198,11 @@ func adminUseCases(f fixture) []useCase {
 		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
 		{"OffboardTenant", service.ByID{ID: "leaving"}, admin},
 		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
-		{"Profiles.Put", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
-		{"Profiles.Get", service.ByProfile{Name: "legacy"}, readPlatform},
-		{"Profiles.List", service.NoInput{}, readPlatform},
-		{"Profiles.Compare", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
-		{"Profiles.Delete", service.ByProfile{Name: "legacy"}, admin},
+		{"PutProfile", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
+		{"GetProfile", service.ByProfile{Name: "legacy"}, readPlatform},
+		{"ListProfiles", service.NoInput{}, readPlatform},
+		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
+		{"DeleteProfile", service.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
@@ -228,7 +227,7 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
 	f := fixture{url: service.FailingReceiver(t), key: c.Key.ID}
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
-	must(s.Profiles.Put(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
+	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: service.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
@@ -256,17 +255,8 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 
 // invoke calls a use case of either package by name.
 func invoke(t *testing.T, s *service.Service, c *service.Principal, method string, in any) (any, error) {
-	if name, ok := strings.CutPrefix(method, "Profiles."); ok {
-		return service.Invoke(t, s.Profiles, c, name, in)
-	}
-	if name, ok := strings.CutPrefix(method, "EventEndpoints."); ok {
-		return service.Invoke(t, s.EventEndpoints, c, name, in)
-	}
 	if reflect.ValueOf(s).MethodByName(method).IsValid() {
 		return service.Invoke(t, s, c, method, in)
-	}
-	if method == "ImportWebhooks" {
-		return service.Invoke(t, service.NewWebhookImporter(s), c, method, in)
 	}
 	return service.Invoke(t, svix.New(s), c, method, in)
 }
@@ -307,7 +297,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DestinationTypes", "EndWaits", "NewRequestID", "NodeProblems", "OpenReturnURL", "PublishFromSource", "Ready", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
+	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

@@ -95,7 +95,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 			return nil, err
 		}
 		if len(in.Body.IDs) == 1 && receipt.Queued == 1 {
-			prioritizeLetter(ctx, s, c, &letters[0], &Queued{Queued: 1})
+			s.prioritizeLetter(ctx, c, &letters[0], &Queued{Queued: 1})
 		}
 		if hidden := found - len(letters); hidden > 0 {
 			receipt.Skipped = append(receipt.Skipped, engine.SkippedLetters{Reason: skipOtherPartner, Count: hidden})

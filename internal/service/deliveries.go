@@ -408,7 +408,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 		}
 		q := queued(sum)
 		if len(letters) == 1 {
-			prioritizeLetter(ctx, s, c, letters[0], q)
+			s.prioritizeLetter(ctx, c, letters[0], q)
 		}
 		return q, nil
 	})

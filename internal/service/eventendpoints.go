@@ -36,9 +36,6 @@ type EventEndpoint struct {
 	Sendable bool `json:"-"`
 }
 
-// EventEndpoints implements the use case that says which endpoints got an event, and why the others did not.
-type EventEndpoints struct{ s *Service }
-
 // eventEndpointRow has at least one of its fields.
 type eventEndpointRow struct {
 	scoped   *storage.ScopedEndpoint
@@ -52,9 +49,9 @@ func (r eventEndpointRow) key() int64 {
 	return r.delivery.EndpointKey
 }
 
-// List lists the endpoints in an event's scope and all others that have a delivery of it, oldest first.
-func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (*List[EventEndpoint], error) {
-	s := u.s
+// ListEventEndpoints lists the endpoints in an event's scope and all others that have a delivery
+// of it, oldest first.
+func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in EventPage) (*List[EventEndpoint], error) {
 	p, err := s.beginList(c, operation.ListEventEndpoints, &in, "event-endpoints")
 	if err != nil {
 		return nil, err
@@ -73,15 +70,15 @@ func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (
 	filterCtx, cancel := context.WithTimeout(ctx, filterCheckTime)
 	defer cancel()
 	visible := s.visibleEndpoints(ctx, c)
-	read := func(p surehook.Page) ([]eventEndpointRow, error) { return u.read(ctx, c, ev, p) }
+	read := func(p surehook.Page) ([]eventEndpointRow, error) { return s.readEventEndpoints(ctx, c, ev, p) }
 	return sifted("event-endpoints", p, read, eventEndpointRow.key, func(r eventEndpointRow) (EventEndpoint, bool) {
 		switch {
 		case r.scoped == nil:
-			return u.delivered(s.e.Endpoint(r.key()), r.delivery), visible(r.key(), r.delivery.EndpointID)
+			return s.viewDelivered(s.e.Endpoint(r.key()), r.delivery), visible(r.key(), r.delivery.EndpointID)
 		case !c.seesEndpoint(r.scoped.Endpoint):
 			return EventEndpoint{}, false
 		case r.delivery != nil:
-			v := u.delivered(r.scoped.Endpoint, r.delivery)
+			v := s.viewDelivered(r.scoped.Endpoint, r.delivery)
 			v.Message = NullString(laterChange(r.scoped, r.delivery))
 			return v, true
 		}
@@ -89,20 +86,20 @@ func (u *EventEndpoints) List(ctx context.Context, c *Principal, in EventPage) (
 		if hidden {
 			why.MissingField = ""
 		}
-		return u.notSent(*r.scoped, ev, why), true
+		return s.viewNotSent(*r.scoped, ev, why), true
 	})
 }
 
-// read merges a page of the event's scope with a page of its deliveries.
-func (u *EventEndpoints) read(ctx context.Context, c *Principal, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
+// readEventEndpoints merges a page of the event's scope with a page of its deliveries.
+func (s *Service) readEventEndpoints(ctx context.Context, c *Principal, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
 	if ev.Type == surehook.TypeTest {
-		return u.readTest(ctx, ev, p)
+		return s.readTestEndpoint(ctx, ev, p)
 	}
-	scope, err := u.s.caps.Routing.Scope(ctx, ev, c.viewer(), p)
+	scope, err := s.caps.Routing.Scope(ctx, ev, c.viewer(), p)
 	if err != nil {
 		return nil, err
 	}
-	deliveries, err := u.s.store.EventDeliveries(ctx, ev.Key, p)
+	deliveries, err := s.store.EventDeliveries(ctx, ev.Key, p)
 	if err != nil {
 		return nil, err
 	}
@@ -119,9 +116,9 @@ func (u *EventEndpoints) read(ctx context.Context, c *Principal, ev *surehook.Ev
 	return rows[:min(len(rows), p.Limit)], nil
 }
 
-// readTest presents the only attempt of a test as a delivery.
-func (u *EventEndpoints) readTest(ctx context.Context, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
-	attempts, err := u.s.store.EventAttempts(ctx, ev.Key, 0, surehook.Page{Limit: 1})
+// readTestEndpoint presents the only attempt of a test as a delivery.
+func (s *Service) readTestEndpoint(ctx context.Context, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
+	attempts, err := s.store.EventAttempts(ctx, ev.Key, 0, surehook.Page{Limit: 1})
 	if err != nil || len(attempts) == 0 || attempts[0].EndpointKey <= p.Cursor {
 		return nil, err
 	}
@@ -142,11 +139,11 @@ func describeEndpoint(ep *surehook.Endpoint) EventEndpoint {
 	return EventEndpoint{WebhookID: ep.ID, TenantID: NullString(ep.Tenant), URL: url, Description: ep.Description}
 }
 
-func (u *EventEndpoints) delivered(ep *surehook.Endpoint, d *surehook.DeliveryView) EventEndpoint {
+func (s *Service) viewDelivered(ep *surehook.Endpoint, d *surehook.DeliveryView) EventEndpoint {
 	v := describeEndpoint(ep)
 	v.WebhookID = d.EndpointID
 	v.Status = string(d.Status)
-	v.Delivery = new(u.s.viewDelivery(d))
+	v.Delivery = new(s.viewDelivery(d))
 	return v
 }
 
@@ -162,14 +159,14 @@ func laterChange(ep *storage.ScopedEndpoint, d *surehook.DeliveryView) string {
 	return strings.Join(notes, " ")
 }
 
-func (u *EventEndpoints) notSent(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) EventEndpoint {
+func (s *Service) viewNotSent(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) EventEndpoint {
 	v := describeEndpoint(ep.Endpoint)
 	v.Status = StatusNotSent
 	reason, message := explainExclusion(ep, ev, why)
 	v.Reason = NullString(reason)
 	v.Message = NullString(message)
 	if slices.Contains([]string{"created_later", "disabled", "unknown"}, reason) {
-		v.Sendable = !ep.Deleted && u.s.parts.Router.Subscribed(ep.Endpoint, ev)
+		v.Sendable = !ep.Deleted && s.parts.Router.Subscribed(ep.Endpoint, ev)
 	}
 	return v
 }
@@ -236,8 +233,7 @@ func explainDisabled(ep storage.ScopedEndpoint) string {
 func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // fates counts the deliveries of listed events, by the events' keys.
-func (u *EventEndpoints) fates(ctx context.Context, c *Principal, events []*surehook.Event) (map[int64]*Fate, error) {
-	s := u.s
+func (s *Service) fates(ctx context.Context, c *Principal, events []*surehook.Event) (map[int64]*Fate, error) {
 	counts, err := s.store.Fates(ctx, mapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.viewer(), mostFates+1)
 	if err != nil {
 		return nil, err

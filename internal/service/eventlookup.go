@@ -48,7 +48,7 @@ func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsReq
 	keys := slices.SortedFunc(maps.Keys(l.found), func(a, b int64) int { return cmp.Compare(b, a) })
 	out := &FoundEvents{More: len(keys) > maxFoundEvents}
 	keys = keys[:min(len(keys), maxFoundEvents)]
-	fates, err := s.EventEndpoints.fates(ctx, c, mapSlice(keys, func(key int64) *surehook.Event { return l.found[key] }))
+	fates, err := s.fates(ctx, c, mapSlice(keys, func(key int64) *surehook.Event { return l.found[key] }))
 	if err != nil {
 		return nil, err
 	}

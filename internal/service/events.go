@@ -132,7 +132,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 		return nil, err
 	}
 	key := func(e *surehook.Event) int64 { return e.Key }
-	fates, err := s.EventEndpoints.fates(ctx, c, rows)
+	fates, err := s.fates(ctx, c, rows)
 	if err != nil {
 		return nil, err
 	}

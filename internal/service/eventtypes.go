@@ -164,7 +164,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
-	p, err := s.Profiles.Default(ctx)
+	p, err := s.DefaultProfile(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ const (
 
 // orderingWarnings reports that recent events of an ordered endpoint have no owner, and so
 // have no order. A read that fails gives no warning.
-func orderingWarnings(ctx context.Context, s *Service, c *Principal, ep *surehook.Endpoint) []string {
+func (s *Service) orderingWarnings(ctx context.Context, c *Principal, ep *surehook.Endpoint) []string {
 	if !ep.Ordered || ep.Pulled() || !c.Allowed(operation.ListEvents) {
 		return nil
 	}

@@ -64,7 +64,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	if err != nil {
 		return nil, err
 	}
-	byDefault, err := s.Profiles.Default(ctx)
+	byDefault, err := s.DefaultProfile(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -33,10 +33,10 @@ type profilePlan struct {
 	stored map[string]*surehook.CustomProfile
 }
 
-// plan validates a list of profiles, and compares it with the stored ones.
-func (p *Profiles) plan(ctx context.Context, list []NamedProfile) (*profilePlan, error) {
+// planProfiles validates a list of profiles, and compares it with the stored ones.
+func (s *Service) planProfiles(ctx context.Context, list []NamedProfile) (*profilePlan, error) {
 	plan := &profilePlan{drafts: profiles.Drafts{Definitions: map[string]*surehook.ProfileDefinition{}}, stored: map[string]*surehook.CustomProfile{}}
-	all, err := p.s.e.Profiles(ctx)
+	all, err := s.e.Profiles(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (p *Profiles) plan(ctx context.Context, list []NamedProfile) (*profilePlan,
 	}
 	var invalid accept.FieldErrors
 	for i := range list {
-		if err := invalid.Collect(fmt.Sprintf("profiles[%d]", i), p.planOne(ctx, plan, &list[i])); err != nil {
+		if err := invalid.Collect(fmt.Sprintf("profiles[%d]", i), s.planProfile(ctx, plan, &list[i])); err != nil {
 			return nil, err
 		}
 	}
@@ -61,7 +61,7 @@ func (plan *profilePlan) unlisted() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(plan.stored)), listed)
 }
 
-func (p *Profiles) planOne(ctx context.Context, plan *profilePlan, in *NamedProfile) error {
+func (s *Service) planProfile(ctx context.Context, plan *profilePlan, in *NamedProfile) error {
 	if err := profiles.CheckName(in.Name); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (p *Profiles) planOne(ctx context.Context, plan *profilePlan, in *NamedProf
 	if err != nil {
 		return err
 	}
-	if err := p.s.caps.Profiles.CheckPut(ctx, in.Name, d); err != nil {
+	if err := s.caps.Profiles.CheckPut(ctx, in.Name, d); err != nil {
 		return err
 	}
 	plan.drafts.Definitions[in.Name] = d
@@ -128,20 +128,20 @@ func (plan *profilePlan) chooseDefault(old *surehook.CustomProfile, makeDefault 
 	return nil
 }
 
-// apply stores a planned list. Storing an unchanged profile changes nothing.
-func (p *Profiles) apply(ctx context.Context, c *Principal, list []NamedProfile) error {
-	defer p.recent.forget()
+// applyProfiles stores a planned list. Storing an unchanged profile changes nothing.
+func (s *Service) applyProfiles(ctx context.Context, c *Principal, list []NamedProfile) error {
+	defer s.defaultProfile.forget()
 	for _, in := range list {
-		if _, err := p.s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {
+		if _, err := s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// export returns all profiles in the form that plan takes.
-func (p *Profiles) export(ctx context.Context) (list []NamedProfile, err error) {
-	all, err := p.s.e.Profiles(ctx)
+// exportProfiles returns all profiles in the form that planProfiles takes.
+func (s *Service) exportProfiles(ctx context.Context) (list []NamedProfile, err error) {
+	all, err := s.e.Profiles(ctx)
 	for _, stored := range all {
 		named := NamedProfile{Name: stored.Name, ProfileInput: ProfileInput{ProfileDefinition: stored.Definition}}
 		if stored.Default {

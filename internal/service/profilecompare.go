@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// ComparisonInput is the input of Profiles.Compare.
+// ComparisonInput is the input of CompareRequests.
 type ComparisonInput struct {
 	Requests      []RecordedRequest           `json:"requests" maxItems:"1000" doc:"Up to 1,000 requests that another sender made."`
 	Profile       *surehook.ProfileDefinition `json:"profile,omitempty" doc:"A draft to compare with, instead of each endpoint's own profile."`
@@ -43,7 +43,7 @@ type RecordedHeader struct {
 	Value string `json:"value" doc:"The header's value."`
 }
 
-// ComparisonList is the result of Profiles.Compare.
+// ComparisonList is the result of CompareRequests.
 type ComparisonList struct {
 	Items []Comparison `json:"items" doc:"One result for each request, in the same order."`
 }
@@ -69,21 +69,21 @@ type RequestDifference struct {
 	Expected string `json:"expected,omitempty" doc:"Surehook's value or the profile's template, unless it may be a credential."`
 }
 
-// Compare rebuilds recorded requests with their endpoints' secrets, and lists the differences.
+// CompareRequests rebuilds recorded requests with their endpoints' secrets, and lists the differences.
 // It sends nothing and stores nothing.
-func (p *Profiles) Compare(ctx context.Context, c *Principal, in ComparisonInput) (*ComparisonList, error) {
-	if err := p.s.begin(c, operation.CompareRequests, &in); err != nil {
+func (s *Service) CompareRequests(ctx context.Context, c *Principal, in ComparisonInput) (*ComparisonList, error) {
+	if err := s.begin(c, operation.CompareRequests, &in); err != nil {
 		return nil, err
 	}
 	requests, err := in.check()
 	if err != nil {
 		return nil, err
 	}
-	comparer, err := p.newComparer(ctx, &in)
+	comparer, err := s.newComparer(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := p.chosenEndpoints(ctx, c, &in)
+	chosen, err := s.chosenEndpoints(ctx, c, &in)
 	if err != nil {
 		return nil, err
 	}
@@ -134,9 +134,9 @@ func (in *ComparisonInput) check() ([]*recorded.Request, error) {
 }
 
 // chosenEndpoints returns the conditions that the caller has set for the endpoints of all requests.
-func (p *Profiles) chosenEndpoints(ctx context.Context, c *Principal, in *ComparisonInput) (endpointQuery, error) {
+func (s *Service) chosenEndpoints(ctx context.Context, c *Principal, in *ComparisonInput) (endpointQuery, error) {
 	if in.WebhookID != "" {
-		_, err := p.s.endpoint(ctx, c, in.WebhookID)
+		_, err := s.endpoint(ctx, c, in.WebhookID)
 		return endpointQuery{id: in.WebhookID}, err
 	}
 	if in.TenantID == "" {
@@ -146,7 +146,7 @@ func (p *Profiles) chosenEndpoints(ctx context.Context, c *Principal, in *Compar
 	return endpointQuery{tenant: tenant, uid: in.UID}, err
 }
 
-// comparer is the state of one Profiles.Compare.
+// comparer is the state of one CompareRequests.
 type comparer struct {
 	signers     engineparts.Signers
 	options     recorded.Options
@@ -155,8 +155,8 @@ type comparer struct {
 	identifying []*recorded.Format // those whose requests may name their tenant or endpoint
 }
 
-func (p *Profiles) newComparer(ctx context.Context, in *ComparisonInput) (*comparer, error) {
-	signers := p.s.parts.Signers
+func (s *Service) newComparer(ctx context.Context, in *ComparisonInput) (*comparer, error) {
+	signers := s.parts.Signers
 	c := &comparer{signers: signers, formats: map[*surehook.ProfileDefinition]*recorded.Format{},
 		options: recorded.Options{EventHeaders: in.EventHeaders, IgnoreHeaders: in.IgnoreHeaders, MaxEventBytes: signers.MaxEventBytes()}}
 	if in.Profile != nil {
@@ -171,7 +171,7 @@ func (p *Profiles) newComparer(ctx context.Context, in *ComparisonInput) (*compa
 		c.identifyWith(draft)
 		return c, nil
 	}
-	stored, err := p.s.e.Profiles(ctx)
+	stored, err := s.e.Profiles(ctx)
 	for _, custom := range stored {
 		c.identifyWith(&custom.Definition)
 	}

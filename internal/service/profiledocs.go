@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-// recentDefaultAge is how long a change on another node takes to reach RecentDefault.
+// recentDefaultAge is how long a change on another node takes to reach RecentDefaultProfile.
 const recentDefaultAge = 5 * time.Second
 
 // recentProfile caches the default profile.
@@ -26,19 +26,20 @@ func (r *recentProfile) forget() {
 	r.readAt = time.Time{}
 }
 
-// RecentDefault is Default from a cache, for anonymous requests, which must not each cause a query.
-func (p *Profiles) RecentDefault(ctx context.Context) (profiles.Profile, error) {
-	r := &p.recent
+// RecentDefaultProfile is DefaultProfile from a cache, for anonymous requests, which must not
+// each cause a query.
+func (s *Service) RecentDefaultProfile(ctx context.Context) (profiles.Profile, error) {
+	r := &s.defaultProfile
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := p.s.now()
+	now := s.now()
 	if age := now.Sub(r.readAt); age >= 0 && age < recentDefaultAge {
 		return r.profile, nil
 	}
 	// A reader who leaves must not fail the read that others wait for.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
-	current, err := p.Default(ctx)
+	current, err := s.DefaultProfile(ctx)
 	if err != nil {
 		return profiles.Profile{}, err
 	}
@@ -50,6 +51,6 @@ func (p *Profiles) RecentDefault(ctx context.Context) (profiles.Profile, error) 
 // ExampleRequest returns a request for documentation, and the fake secret that signed it. It
 // takes the profile, the envelope and the method from like. It needs no permission, and does
 // not use the store.
-func (p *Profiles) ExampleRequest(like *surehook.Endpoint, eventType string, data []byte) (*surehook.SentRequest, string, error) {
-	return p.s.parts.ExampleRequest(like, eventType, data)
+func (s *Service) ExampleRequest(like *surehook.Endpoint, eventType string, data []byte) (*surehook.SentRequest, string, error) {
+	return s.parts.ExampleRequest(like, eventType, data)
 }

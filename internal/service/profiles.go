@@ -8,12 +8,6 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// Profiles implements the use cases of custom profiles.
-type Profiles struct {
-	s      *Service
-	recent recentProfile
-}
-
 // ProfileInput is a custom profile to store.
 type ProfileInput struct {
 	Default *bool `json:"default,omitempty" doc:"Whether new endpoints that name no profile get this one. Unchanged if omitted. The server's --default-profile wins."`
@@ -30,7 +24,7 @@ type ProfileView struct {
 	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
 }
 
-// ProfileList is the result of Profiles.List.
+// ProfileList is the result of ListProfiles.
 type ProfileList struct {
 	Items []ProfileView `json:"items" doc:"All custom profiles, by name."`
 }
@@ -40,49 +34,49 @@ type ByProfile struct {
 	Name string `path:"name" doc:"The profile's name."`
 }
 
-// PutProfileRequest is the input of Profiles.Put.
+// PutProfileRequest is the input of PutProfile.
 type PutProfileRequest struct {
 	ByProfile
 	Body ProfileInput
 }
 
-// Put creates or replaces a custom profile.
-func (p *Profiles) Put(ctx context.Context, c *Principal, in PutProfileRequest) (*ProfileView, error) {
-	if err := p.s.begin(c, operation.PutProfile, &in); err != nil {
+// PutProfile creates or replaces a custom profile.
+func (s *Service) PutProfile(ctx context.Context, c *Principal, in PutProfileRequest) (*ProfileView, error) {
+	if err := s.begin(c, operation.PutProfile, &in); err != nil {
 		return nil, err
 	}
-	defer p.recent.forget()
-	stored, err := p.s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
+	defer s.defaultProfile.forget()
+	stored, err := s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
 	if err != nil {
 		return nil, err
 	}
-	return p.view(ctx, stored)
+	return s.viewProfile(ctx, stored)
 }
 
-// Get returns a custom profile.
-func (p *Profiles) Get(ctx context.Context, c *Principal, in ByProfile) (*ProfileView, error) {
-	if err := p.s.begin(c, operation.GetProfile, &in); err != nil {
+// GetProfile returns a custom profile.
+func (s *Service) GetProfile(ctx context.Context, c *Principal, in ByProfile) (*ProfileView, error) {
+	if err := s.begin(c, operation.GetProfile, &in); err != nil {
 		return nil, err
 	}
-	stored, err := p.s.e.Profile(ctx, in.Name)
+	stored, err := s.e.Profile(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}
-	return p.view(ctx, stored)
+	return s.viewProfile(ctx, stored)
 }
 
-// List returns all custom profiles.
-func (p *Profiles) List(ctx context.Context, c *Principal, in NoInput) (*ProfileList, error) {
-	if err := p.s.begin(c, operation.ListProfiles, &in); err != nil {
+// ListProfiles returns all custom profiles.
+func (s *Service) ListProfiles(ctx context.Context, c *Principal, in NoInput) (*ProfileList, error) {
+	if err := s.begin(c, operation.ListProfiles, &in); err != nil {
 		return nil, err
 	}
-	all, err := p.s.e.Profiles(ctx)
+	all, err := s.e.Profiles(ctx)
 	if err != nil {
 		return nil, err
 	}
 	list := &ProfileList{Items: []ProfileView{}}
 	for _, stored := range all {
-		v, err := p.view(ctx, stored)
+		v, err := s.viewProfile(ctx, stored)
 		if err != nil {
 			return nil, err
 		}
@@ -91,28 +85,28 @@ func (p *Profiles) List(ctx context.Context, c *Principal, in NoInput) (*Profile
 	return list, nil
 }
 
-// Delete deletes a custom profile that no endpoint uses.
-func (p *Profiles) Delete(ctx context.Context, c *Principal, in ByProfile) error {
-	if err := p.s.begin(c, operation.DeleteProfile, &in); err != nil {
+// DeleteProfile deletes a custom profile that no endpoint uses.
+func (s *Service) DeleteProfile(ctx context.Context, c *Principal, in ByProfile) error {
+	if err := s.begin(c, operation.DeleteProfile, &in); err != nil {
 		return err
 	}
-	defer p.recent.forget()
-	return p.s.e.DeleteProfile(ctx, in.Name, c.Actor())
+	defer s.defaultProfile.forget()
+	return s.e.DeleteProfile(ctx, in.Name, c.Actor())
 }
 
-// Default returns the profile of new endpoints that name none. It needs no permission,
+// DefaultProfile returns the profile of new endpoints that name none. It needs no permission,
 // because the catalog and the portal explain that profile to everyone.
-func (p *Profiles) Default(ctx context.Context) (profiles.Profile, error) {
-	return p.s.parts.ResolveProfile(ctx, "")
+func (s *Service) DefaultProfile(ctx context.Context) (profiles.Profile, error) {
+	return s.parts.ResolveProfile(ctx, "")
 }
 
-func (p *Profiles) view(ctx context.Context, stored *surehook.CustomProfile) (*ProfileView, error) {
+func (s *Service) viewProfile(ctx context.Context, stored *surehook.CustomProfile) (*ProfileView, error) {
 	v := &ProfileView{Name: stored.Name, Default: stored.Default, ProfileDefinition: stored.Definition,
 		CreatedAt: Timestamp(stored.CreatedAt), UpdatedAt: Timestamp(stored.UpdatedAt)}
 	if !stored.Default {
 		return v, nil
 	}
-	actual, err := p.Default(ctx)
+	actual, err := s.DefaultProfile(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -122,33 +116,33 @@ func (p *Profiles) view(ctx context.Context, stored *surehook.CustomProfile) (*P
 	return v, nil
 }
 
-// permitChoice refuses a custom profile for a new endpoint, unless the caller is the platform.
+// permitProfileChoice refuses a custom profile for a new endpoint, unless the caller is the platform.
 // Naming the default is no choice.
-func (p *Profiles) permitChoice(ctx context.Context, c *Principal, name string) error {
+func (s *Service) permitProfileChoice(ctx context.Context, c *Principal, name string) error {
 	if c.IsPlatform() || !profiles.IsCustom(name) {
 		return nil
 	}
-	byDefault, err := p.Default(ctx)
+	byDefault, err := s.DefaultProfile(ctx)
 	if err != nil || byDefault.Name == name {
 		return err
 	}
-	return p.refuse(ctx, name)
+	return s.refuseProfile(ctx, name)
 }
 
-// permitChange refuses a move to or from a custom profile, unless the caller is the platform.
-func (p *Profiles) permitChange(ctx context.Context, c *Principal, ep *surehook.Endpoint, name *string) error {
+// permitProfileChange refuses a move to or from a custom profile, unless the caller is the platform.
+func (s *Service) permitProfileChange(ctx context.Context, c *Principal, ep *surehook.Endpoint, name *string) error {
 	if c.IsPlatform() || name == nil || *name == ep.Profile {
 		return nil
 	}
 	if profiles.IsCustom(ep.Profile) || profiles.IsCustom(*name) {
-		return p.refuse(ctx, *name)
+		return s.refuseProfile(ctx, *name)
 	}
 	return nil
 }
 
-// refuse reports a profile that does not exist as a mistake, and any other as forbidden.
-func (p *Profiles) refuse(ctx context.Context, name string) error {
-	if _, err := p.s.parts.ResolveProfile(ctx, name); err != nil {
+// refuseProfile reports a profile that does not exist as a mistake, and any other as forbidden.
+func (s *Service) refuseProfile(ctx context.Context, name string) error {
+	if _, err := s.parts.ResolveProfile(ctx, name); err != nil {
 		return err
 	}
 	return surehook.Errorf(surehook.Forbidden, "profile: only a platform key can choose or leave a custom profile")

@@ -11,8 +11,8 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	s := newService(t, RequestLimits{})
 	platform := newPrincipal(t, s, principals[0])
 	must(s.PutTenant(ctx, platform, PutTenantRequest{ByID{ID: "acme"}, TenantInput{PartnerID: "north"}}))
-	must(s.Profiles.Put(ctx, platform, PutProfileRequest{ByProfile{"chosen"}, ProfileInput{}}))
-	must(s.Profiles.Put(ctx, platform, PutProfileRequest{ByProfile{"usual"}, ProfileInput{Default: new(true)}}))
+	must(s.PutProfile(ctx, platform, PutProfileRequest{ByProfile{"chosen"}, ProfileInput{}}))
+	must(s.PutProfile(ctx, platform, PutProfileRequest{ByProfile{"usual"}, ProfileInput{Default: new(true)}}))
 	url := failingReceiver(t)
 	create := func(c *Principal, profile string) (*WebhookCreated, error) {
 		in := WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}

@@ -106,7 +106,7 @@ func (r singleRetry) prioritize(ctx context.Context, q *Queued) {
 }
 
 // prioritizeLetter is singleRetry.prioritize for the replay of one dead letter.
-func prioritizeLetter(ctx context.Context, s *Service, c *Principal, letter *surehook.DeadLetter, q *Queued) {
+func (s *Service) prioritizeLetter(ctx context.Context, c *Principal, letter *surehook.DeadLetter, q *Queued) {
 	if ep := s.e.Endpoint(letter.EndpointKey); ep != nil {
 		singleRetry{s, c, ep, letter.EventKey}.prioritize(ctx, q)
 	}

@@ -12,7 +12,7 @@ import (
 const oldSecondaryWarning = "the secondary signature still uses the old signing secret, which stays valid for it until you set secondary_signature.secret"
 
 // rotateSecret replaces the secret of an endpoint that the caller may change.
-func rotateSecret(ctx context.Context, s *Service, c *Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
+func (s *Service) rotateSecret(ctx context.Context, c *Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
 	before, err := s.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
@@ -33,11 +33,7 @@ func rotateSecret(ctx context.Context, s *Service, c *Principal, id, given strin
 	return out, nil
 }
 
-// SecondaryOffers lets a page offer to give a secondary signature the secret from a rotation.
-// An offer is that secret in encrypted form, so only a caller who had the secret can use it.
-type SecondaryOffers struct{ Service *Service }
-
-// AcceptOfferRequest is the input of SecondaryOffers.Accept.
+// AcceptOfferRequest is the input of AcceptSecondarySecret.
 type AcceptOfferRequest struct {
 	ByWebhook
 	Offer string
@@ -45,19 +41,20 @@ type AcceptOfferRequest struct {
 
 func offerName(id string) string { return "secondary secret of " + id }
 
-// Create returns an offer of an endpoint's new secret.
-func (o SecondaryOffers) Create(id, secret string) (string, error) {
-	sealed, err := o.Service.e.SealAnswer(offerName(id), []byte(secret))
+// OfferSecondarySecret lets a page offer to give a secondary signature the secret from a rotation.
+// An offer is that secret in encrypted form, so only a caller who had the secret can use it.
+func (s *Service) OfferSecondarySecret(id, secret string) (string, error) {
+	sealed, err := s.e.SealAnswer(offerName(id), []byte(secret))
 	return base64.RawURLEncoding.EncodeToString(sealed), err
 }
 
-// Accept updates the secondary signature's secret, with the permissions of UpdateWebhook.
-func (o SecondaryOffers) Accept(ctx context.Context, c *Principal, in AcceptOfferRequest) (*WebhookView, error) {
-	ep, err := o.Service.endpoint(ctx, c, in.ID)
+// AcceptSecondarySecret updates the secondary signature's secret, with the permissions of UpdateWebhook.
+func (s *Service) AcceptSecondarySecret(ctx context.Context, c *Principal, in AcceptOfferRequest) (*WebhookView, error) {
+	ep, err := s.endpoint(ctx, c, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	secret, ok := o.open(ep, in.Offer)
+	secret, ok := s.openOffer(ep, in.Offer)
 	if !ok {
 		return nil, surehook.Errorf(surehook.Conflict, "the endpoint has changed since the rotation; set the secondary signature's secret under Authentication")
 	}
@@ -65,11 +62,11 @@ func (o SecondaryOffers) Accept(ctx context.Context, c *Principal, in AcceptOffe
 	signature.Secret = secret
 	update := UpdateWebhookRequest{ByWebhook: in.ByWebhook}
 	update.Body.SecondarySignature = Optional[SecondarySignatureInput]{Set: true, Value: signature}
-	return o.Service.UpdateWebhook(ctx, c, update)
+	return s.UpdateWebhook(ctx, c, update)
 }
 
-// open returns an offer's secret if it is still the endpoint's, and there is a secondary signature to take it.
-func (o SecondaryOffers) open(ep *surehook.Endpoint, offer string) (secret string, ok bool) {
+// openOffer returns an offer's secret if it is still the endpoint's, and there is a secondary signature to take it.
+func (s *Service) openOffer(ep *surehook.Endpoint, offer string) (secret string, ok bool) {
 	if ep.Credentials.SecondarySignature == nil {
 		return "", false
 	}
@@ -77,10 +74,10 @@ func (o SecondaryOffers) open(ep *surehook.Endpoint, offer string) (secret strin
 	if err != nil {
 		return "", false
 	}
-	plain, err := o.Service.e.OpenAnswer(offerName(ep.ID), sealed)
+	plain, err := s.e.OpenAnswer(offerName(ep.ID), sealed)
 	if err != nil {
 		return "", false
 	}
-	current, err := o.Service.e.IsCurrentSecret(ep, string(plain))
+	current, err := s.e.IsCurrentSecret(ep, string(plain))
 	return string(plain), err == nil && current
 }

@@ -53,9 +53,6 @@ type Options struct {
 // Service implements the use cases. It holds caches and rate limits, so all
 // transports of a node share one.
 type Service struct {
-	Profiles       *Profiles
-	EventEndpoints *EventEndpoints
-
 	e         *engine.Engine
 	store     surehook.Store
 	caps      *storage.Capabilities
@@ -73,6 +70,8 @@ type Service struct {
 	limits    *limiters
 	budgets   budgets
 	svixKey   *surehook.APIKey // nil without a JWT secret
+
+	defaultProfile recentProfile
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
@@ -102,8 +101,6 @@ func New(opt Options) *Service {
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.caps = s.parts.Capabilities
-	s.Profiles = &Profiles{s: s}
-	s.EventEndpoints = &EventEndpoints{s: s}
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
 		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log})

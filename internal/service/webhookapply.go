@@ -94,7 +94,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 		return nil, err
 	}
 	defer unlock()
-	planned, err := s.Profiles.plan(ctx, in.Profiles)
+	planned, err := s.planProfiles(ctx, in.Profiles)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebho
 		if err := in.refuseOldSecrets(changes); err != nil {
 			return nil, err
 		}
-		if err := s.Profiles.apply(ctx, c, in.Profiles); err != nil {
+		if err := s.applyProfiles(ctx, c, in.Profiles); err != nil {
 			return nil, err
 		}
 	}
@@ -376,7 +376,7 @@ func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpo
 	if change.secret == "" {
 		return nil
 	}
-	rotated, err := rotateSecret(ctx, s, c, change.ID, change.secret, change.overlap)
+	rotated, err := s.rotateSecret(ctx, c, change.ID, change.secret, change.overlap)
 	if err != nil {
 		return err
 	}

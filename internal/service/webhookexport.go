@@ -53,7 +53,7 @@ func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) 
 		return nil, err
 	}
 	slices.Reverse(out.Endpoints)
-	if out.Profiles, err = s.Profiles.export(ctx); err != nil {
+	if out.Profiles, err = s.exportProfiles(ctx); err != nil {
 		return nil, err
 	}
 	return out, nil

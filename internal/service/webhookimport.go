@@ -62,12 +62,6 @@ type importEngine interface {
 	Save(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error
 }
 
-// WebhookImporter implements the use case that imports another sender's endpoints.
-type WebhookImporter struct{ s *Service }
-
-// NewWebhookImporter returns a WebhookImporter.
-func NewWebhookImporter(s *Service) *WebhookImporter { return &WebhookImporter{s} }
-
 // importBatch is one call of ImportWebhooks.
 type importBatch struct {
 	s      *Service
@@ -87,8 +81,8 @@ type importRow struct {
 
 // ImportWebhooks creates the endpoints that do not exist, and may update the others. An
 // invalid endpoint does not stop the rest.
-func (im *WebhookImporter) ImportWebhooks(ctx context.Context, c *Principal, in ImportWebhooksInput) (*WebhookImportReport, error) {
-	if err := im.s.begin(c, operation.ImportWebhooks, &NoInput{}); err != nil {
+func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWebhooksInput) (*WebhookImportReport, error) {
+	if err := s.begin(c, operation.ImportWebhooks, &NoInput{}); err != nil {
 		return nil, err
 	}
 	switch {
@@ -98,13 +92,13 @@ func (im *WebhookImporter) ImportWebhooks(ctx context.Context, c *Principal, in 
 		return nil, surehook.Invalid("endpoints", fmt.Sprintf("must have at most %d entries", MaxImportedWebhooks))
 	}
 	// A resumed import waits for the last request of the interrupted one.
-	unlock, err := im.s.flights.enter(ctx, "import endpoints")
+	unlock, err := s.flights.enter(ctx, "import endpoints")
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	batch := importBatch{s: im.s, engine: engineparts.Of(im.s.e).NewImporter()}
-	rows, err := batch.plan(ctx, withCachedTenants(c), &in)
+	batch := importBatch{s: s, engine: engineparts.Of(s.e).NewImporter()}
+	rows, err := batch.plan(ctx, c.withCachedTenants(), &in)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +115,7 @@ func (t cachedTenants) TenantID(ctx context.Context, name string) (string, error
 	return t.CachedTenantID(ctx, name)
 }
 
-func withCachedTenants(c *Principal) *Principal {
+func (c *Principal) withCachedTenants() *Principal {
 	cached := *c
 	cached.tenants = cachedTenants{c.tenants}
 	return &cached

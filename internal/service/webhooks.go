@@ -261,7 +261,7 @@ func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput)
 	if err := cmp.Or(c.checkFeatures(b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 		return nil, err
 	}
-	if err := s.Profiles.permitChoice(ctx, c, b.Profile); err != nil {
+	if err := s.permitProfileChoice(ctx, c, b.Profile); err != nil {
 		return nil, err
 	}
 	if b.EventTypes.Set && !b.EventTypes.Null {
@@ -291,7 +291,7 @@ func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*
 	if err != nil {
 		return nil, err
 	}
-	out.Warnings = orderingWarnings(ctx, s, c, ep)
+	out.Warnings = s.orderingWarnings(ctx, c, ep)
 	return out, nil
 }
 
@@ -311,7 +311,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	if err := c.restrictPatch(ep, b); err != nil {
 		return nil, err
 	}
-	if err := s.Profiles.permitChange(ctx, c, ep, b.Profile); err != nil {
+	if err := s.permitProfileChange(ctx, c, ep, b.Profile); err != nil {
 		return nil, err
 	}
 	p := b.domain()
@@ -338,7 +338,7 @@ func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebh
 	if updated.Enabled && !ep.Enabled {
 		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
-	out.Warnings = append(s.SubscriptionWarnings(ctx, c, b.EventTypes.Value), orderingWarnings(ctx, s, c, updated)...)
+	out.Warnings = append(s.SubscriptionWarnings(ctx, c, b.EventTypes.Value), s.orderingWarnings(ctx, c, updated)...)
 	if b.Envelope != nil {
 		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)
 	}
@@ -392,7 +392,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		return rotateSecret(ctx, s, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
+		return s.rotateSecret(ctx, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
 	})
 }
 

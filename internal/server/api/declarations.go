@@ -29,7 +29,7 @@ func (s *server) declarations() {
 	raw(s, op{method: "POST", path: "/v1/webhooks/import", spec: operation.ImportWebhooks, tag: "Webhooks", status: http.StatusOK, summary: "Import endpoints",
 		about:   "Creates up to 500 endpoints with their existing secrets, and reports each one's result. It finds endpoints by owner and uid, so it is safe to repeat. It does not resolve host names, and returns no secrets. The body may have 4 MiB.",
 		example: `{"endpoints":[{"uid":"1042","tenant_id":"acme","url":"https://hooks.example.com/in"}],"dry_run":true}`},
-		service.ImportWebhooksInput{}, service.WebhookImportReport{}, importWebhooks(s))
+		service.ImportWebhooksInput{}, service.WebhookImportReport{}, s.importWebhooks)
 	route(s, op{method: "GET", path: "/v1/webhooks/export", spec: operation.ExportWebhooks, tag: "Webhooks", summary: "Export the operator's endpoints",
 		about: "Returns the platform's endpoints and the managed ones, in the form that the apply route takes."}, s.svc.ExportWebhooks)
 }
@@ -61,31 +61,28 @@ func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *ser
 }
 
 // importWebhooks bypasses huma, which would refuse the whole list for one invalid endpoint.
-func importWebhooks(s *server) rawHandler {
-	importer := service.NewWebhookImporter(s.svc)
-	return func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
-		if err := checkImportRequest(r); err != nil {
-			return nil, err
-		}
-		bodies := s.otherBodies
-		bodies.limit = maxLargeBody
-		body, done, err := bodies.read(w, r, c, false)
-		if err != nil {
-			return nil, err
-		}
-		defer done()
-		var in service.ImportWebhooksInput
-		if err := decodeStrictly(body, &in); err != nil {
-			return nil, err
-		}
-		report, err := importer.ImportWebhooks(r.Context(), c, in)
-		if err != nil {
-			return nil, err
-		}
-		var out bytes.Buffer
-		err = format.Marshal(&out, report)
-		return out.Bytes(), err
+func (s *server) importWebhooks(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+	if err := checkImportRequest(r); err != nil {
+		return nil, err
 	}
+	bodies := s.otherBodies
+	bodies.limit = maxLargeBody
+	body, done, err := bodies.read(w, r, c, false)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	var in service.ImportWebhooksInput
+	if err := decodeStrictly(body, &in); err != nil {
+		return nil, err
+	}
+	report, err := s.svc.ImportWebhooks(r.Context(), c, in)
+	if err != nil {
+		return nil, err
+	}
+	var out bytes.Buffer
+	err = format.Marshal(&out, report)
+	return out.Bytes(), err
 }
 
 func checkImportRequest(r *http.Request) error {

@@ -33,7 +33,7 @@ func (s *server) events() {
 	route(s, op{method: "GET", path: "/v1/events/{id}/endpoints", spec: operation.ListEventEndpoints, tag: "Events",
 		summary: "List an event's result at each endpoint",
 		about: "Lists every endpoint in the event's scope that the API key may see, with its delivery or the reason why it has none. " +
-			"If several tenants use the event's ID, `tenant_id` is required, and the error lists them."}, s.svc.EventEndpoints.List)
+			"If several tenants use the event's ID, `tenant_id` is required, and the error lists them."}, s.svc.ListEventEndpoints)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", spec: operation.ListEventAttempts, tag: "Events",
 		summary:         "List an event's attempts",
 		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListEventAttempts)

@@ -113,7 +113,7 @@ func New(opt Options) *Handler {
 	s.admin()
 	s.declarations()
 	s.partners()
-	profileRoutes(s)
+	s.profiles()
 	s.erasures()
 	s.sentinels()
 	s.pulls()

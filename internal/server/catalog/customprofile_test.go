@@ -25,7 +25,7 @@ func (s *site) putDefault(definition string) {
 	in := service.PutProfileRequest{ByProfile: service.ByProfile{Name: "acme"}}
 	s.check(json.Unmarshal([]byte(definition), &in.Body))
 	in.Body.Default = new(true)
-	_, err := s.svc.Profiles.Put(s.Context(), s.admin, in)
+	_, err := s.svc.PutProfile(s.Context(), s.admin, in)
 	s.check(err)
 }
 

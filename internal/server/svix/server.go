@@ -170,18 +170,18 @@ func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h 
 	}
 	defer done()
 	r.body = body
-	defer r.warn(w, s.opt.Logger)
+	defer s.warn(w, r)
 	return h.run(r)
 }
 
 // warn reports a request's warnings. Svix's responses have no field for them, and its SDKs
 // do not show headers, so they are logged too.
-func (r *request) warn(w http.ResponseWriter, log *slog.Logger) {
+func (s *server) warn(w http.ResponseWriter, r *request) {
 	for _, value := range httperror.WarningValues(r.warnings) {
 		w.Header().Add(httperror.WarningHeader, value)
 	}
 	for _, warning := range r.warnings {
-		log.Warn("request accepted with a warning", "request_id", requestID(w), "warning", warning)
+		s.opt.Logger.Warn("request accepted with a warning", "request_id", requestID(w), "warning", warning)
 	}
 }
 

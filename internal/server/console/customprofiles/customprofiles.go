@@ -29,11 +29,11 @@ type listPage struct {
 }
 
 func list(v *session.Visit) error {
-	stored, err := session.Call(v, v.Service.Profiles.List, service.NoInput{})
+	stored, err := session.Call(v, v.Service.ListProfiles, service.NoInput{})
 	if err != nil {
 		return err
 	}
-	byDefault, err := v.Service.Profiles.Default(v.R.Context())
+	byDefault, err := v.Service.DefaultProfile(v.R.Context())
 	if err != nil {
 		return err
 	}
@@ -52,11 +52,11 @@ type profilePage struct {
 }
 
 func show(v *session.Visit) error {
-	view, err := session.Call(v, v.Service.Profiles.Get, service.ByProfile{Name: v.R.PathValue("name")})
+	view, err := session.Call(v, v.Service.GetProfile, service.ByProfile{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}
-	byDefault, err := v.Service.Profiles.Default(v.R.Context())
+	byDefault, err := v.Service.DefaultProfile(v.R.Context())
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func rotate(v *session.Visit) error {
 	}
 	page := Page{Rotated: true}
 	if out.SecondaryUsesOldSecret {
-		page.SecondaryOffer, err = service.SecondaryOffers{Service: v.Service}.Create(in.ID, out.Secret)
+		page.SecondaryOffer, err = v.Service.OfferSecondarySecret(in.ID, out.Secret)
 		if err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func rotate(v *session.Visit) error {
 // replaceSecondary accepts the offer that rotate made.
 func replaceSecondary(v *session.Visit) error {
 	in := service.AcceptOfferRequest{ByWebhook: v.ByWebhook(), Offer: v.R.PostForm.Get("offer")}
-	if _, err := session.Call(v, service.SecondaryOffers{Service: v.Service}.Accept, in); err != nil {
+	if _, err := session.Call(v, v.Service.AcceptSecondarySecret, in); err != nil {
 		return ShowRefused(v, err)
 	}
 	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=secondary")

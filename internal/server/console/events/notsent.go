@@ -32,7 +32,7 @@ func (p *page) explainNotSent(v *session.Visit) error {
 		p.NotSent = "no attempt is recorded for this test event."
 		return nil
 	}
-	l, err := session.Call(v, v.Service.EventEndpoints.List, service.EventPage{ByEvent: byEvent(v), Listing: v.Listing(scopeRows)})
+	l, err := session.Call(v, v.Service.ListEventEndpoints, service.EventPage{ByEvent: byEvent(v), Listing: v.Listing(scopeRows)})
 	if err != nil {
 		return err
 	}
