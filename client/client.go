@@ -30,10 +30,7 @@ import (
 )
 
 // Client speaks to one server with one key. It is safe for concurrent use.
-type Client struct{ transport }
-
-// transport makes the HTTP requests of a Client.
-type transport struct {
+type Client struct {
 	base  *url.URL
 	key   string
 	http  *http.Client
@@ -54,7 +51,7 @@ func New(base, key string) (*Client, error) {
 	if strings.ContainsFunc(key, func(r rune) bool { return r != ' ' && r != '\t' && !unicode.IsGraphic(r) }) {
 		return nil, errors.New("the API key contains a line break or an invisible character; copy it again")
 	}
-	return &Client{transport{base: u, key: key, http: &http.Client{Timeout: 2 * time.Minute}, agent: "surehook-client"}}, nil
+	return &Client{base: u, key: key, http: &http.Client{Timeout: 2 * time.Minute}, agent: "surehook-client"}, nil
 }
 
 // FieldError names an input that the server refused.
@@ -161,7 +158,7 @@ func (r request) retryable(p *Problem) bool {
 }
 
 // do makes a call and reads its answer into out, if there is one.
-func (c *transport) do(ctx context.Context, r request, out any) error {
+func (c *Client) do(ctx context.Context, r request, out any) error {
 	for try := 1; ; try++ {
 		err := c.once(ctx, r, out)
 		p, answered := errors.AsType[*Problem](err)
@@ -178,7 +175,7 @@ func (c *transport) do(ctx context.Context, r request, out any) error {
 	}
 }
 
-func (c *transport) once(ctx context.Context, r request, out any) error {
+func (c *Client) once(ctx context.Context, r request, out any) error {
 	u := *c.base
 	u.RawQuery = r.query.Encode()
 	target := strings.TrimSuffix(u.String(), "?"+u.RawQuery) + r.path

@@ -110,7 +110,7 @@ func (c *Client) publishLines(ctx context.Context, batch []queued) ([]Line, erro
 			events = append(events, q.event)
 		}
 	}
-	results, err := publishAll(ctx, c, events)
+	results, err := c.publishAll(ctx, events)
 	out := make([]Line, 0, len(batch))
 	for _, q := range batch {
 		switch {
@@ -131,7 +131,7 @@ func (c *Client) publishLines(ctx context.Context, batch []queued) ([]Line, erro
 
 // publishAll is PublishBatch for events of which one may spoil the request: a
 // request that is refused as a whole is halved until that one is alone.
-func publishAll(ctx context.Context, c *Client, events []Event) ([]BatchResult, error) {
+func (c *Client) publishAll(ctx context.Context, events []Event) ([]BatchResult, error) {
 	if len(events) == 0 {
 		return nil, nil
 	}
@@ -151,11 +151,11 @@ func publishAll(ctx context.Context, c *Client, events []Event) ([]BatchResult, 
 		return []BatchResult{{Error: &BatchError{Code: p.Code, Message: p.Detail, Errors: p.Errors}}}, nil
 	}
 	half := len(events) / 2
-	first, err := publishAll(ctx, c, events[:half])
+	first, err := c.publishAll(ctx, events[:half])
 	if err != nil {
 		return first, err
 	}
-	second, err := publishAll(ctx, c, events[half:])
+	second, err := c.publishAll(ctx, events[half:])
 	return append(first, second...), err
 }
 

@@ -221,7 +221,7 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
-				return showEventDeliveries(ctx, c, api, tenant, event, limit)
+				return c.showEventDeliveries(ctx, api, tenant, event, limit)
 			case hook != "":
 				return list(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
 			}

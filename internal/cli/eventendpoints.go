@@ -10,7 +10,7 @@ import (
 const noEndpoints = "no deliveries: there is no endpoint in this event's scope"
 
 // showEventEndpoints lists an event's result at each endpoint in its scope, and then why some got nothing.
-func showEventEndpoints(ctx context.Context, c *cmd, api *client.Client, tenant, id string) error {
+func (c *cmd) showEventEndpoints(ctx context.Context, api *client.Client, tenant, id string) error {
 	var explained []client.EventEndpoint
 	err := list(c, api.EventEndpoints(ctx, tenant, id), listing[client.EventEndpoint]{none: noEndpoints,
 		head: []string{"ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "REASON", "URL"}, row: func(e client.EventEndpoint) []cell {
@@ -35,7 +35,7 @@ func showEventEndpoints(ctx context.Context, c *cmd, api *client.Client, tenant,
 }
 
 // showEventDeliveries lists an event's deliveries, and tells people which endpoints have none.
-func showEventDeliveries(ctx context.Context, c *cmd, api *client.Client, tenant, id string, limit int) error {
+func (c *cmd) showEventDeliveries(ctx context.Context, api *client.Client, tenant, id string, limit int) error {
 	if err := refuseSharedID(ctx, api, tenant, id); err != nil {
 		return err
 	}

@@ -170,7 +170,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 		Use: "get ID", Short: "Show an event, and which endpoints got it", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if showDeliveries {
-				return showEventDeliveries(ctx, c, api, tenant, args[0], 0)
+				return c.showEventDeliveries(ctx, api, tenant, args[0], 0)
 			}
 			if showAttempts || showEndpoints || !c.json { // the event's JSON lists the other tenants itself
 				if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
@@ -179,7 +179,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 			}
 			switch {
 			case showEndpoints:
-				return showEventEndpoints(ctx, c, api, tenant, args[0])
+				return c.showEventEndpoints(ctx, api, tenant, args[0])
 			case showAttempts:
 				return list(c, api.TenantEventAttempts(ctx, tenant, args[0]), attempts(0, "no attempts for this event yet; see --deliveries"))
 			}
@@ -199,7 +199,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				return err
 			}
 			c.out.line("")
-			return showEventEndpoints(ctx, c, api, tenant, args[0])
+			return c.showEventEndpoints(ctx, api, tenant, args[0])
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")

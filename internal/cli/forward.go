@@ -77,7 +77,7 @@ redirects are not followed.`,
 			opt := forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Profile: f.profile, Like: f.like, Timeout: f.timeout,
 				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.say("%s", oneLine(message)) }}
 			if isProfileFile(f.profile) {
-				if opt.Draft, err = readDefinition(ctx, c, f.profile); err != nil {
+				if opt.Draft, err = c.readDefinition(ctx, f.profile); err != nil {
 					return err
 				}
 			}

@@ -175,7 +175,7 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		return usage("--sign-again requires --replay and --forward")
 	}
 	if fl.record != "" {
-		f, err := openRecording(l.c, fl.record, format != nil && format.Profile().SendsSecret())
+		f, err := l.c.openRecording(fl.record, format != nil && format.Profile().SendsSecret())
 		if err != nil {
 			return err
 		}

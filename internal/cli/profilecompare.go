@@ -22,7 +22,7 @@ const (
 	maxComparedBatch = 3 << 20  // bytes of JSON; the API allows 4 MiB
 )
 
-func profileCompareCmd(c *cmd) *cobra.Command {
+func (c *cmd) profileCompareCmd() *cobra.Command {
 	var in client.ComparisonInput
 	var draft string
 	cc := &cobra.Command{
@@ -40,11 +40,11 @@ Exits with 0 only if the file has requests and all of them match.`,
 		Args:    exactly("FILE"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			if draft != "" {
-				if in.Profile, err = readDefinition(ctx, c, draft); err != nil {
+				if in.Profile, err = c.readDefinition(ctx, draft); err != nil {
 					return err
 				}
 			}
-			file, err := openCompared(c, args[0])
+			file, err := c.openCompared(args[0])
 			if err != nil {
 				return err
 			}
@@ -68,7 +68,7 @@ Exits with 0 only if the file has requests and all of them match.`,
 	return cc
 }
 
-func openCompared(c *cmd, path string) (io.ReadCloser, error) {
+func (c *cmd) openCompared(path string) (io.ReadCloser, error) {
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {

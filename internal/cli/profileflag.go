@@ -27,14 +27,14 @@ func isProfileFile(value string) bool {
 }
 
 // readDefinition returns the normalized definition in a file, or that of a stored custom profile.
-func readDefinition(ctx context.Context, c *cmd, fileOrName string) (*surehook.ProfileDefinition, error) {
+func (c *cmd) readDefinition(ctx context.Context, fileOrName string) (*surehook.ProfileDefinition, error) {
 	if fileOrName == "-" {
 		return nil, usage("--profile cannot read standard input; name a file")
 	}
 	if !isProfileFile(fileOrName) {
-		return fetchDefinition(ctx, c, fileOrName)
+		return c.fetchDefinition(ctx, fileOrName)
 	}
-	in, err := readProfileFile(c, fileOrName)
+	in, err := c.readProfileFile(fileOrName)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func readDefinition(ctx context.Context, c *cmd, fileOrName string) (*surehook.P
 	return d, nil
 }
 
-func fetchDefinition(ctx context.Context, c *cmd, name string) (*surehook.ProfileDefinition, error) {
+func (c *cmd) fetchDefinition(ctx context.Context, name string) (*surehook.ProfileDefinition, error) {
 	if c.env.getenv("SUREHOOK_KEY") == "" {
 		return nil, usage("--profile: there is no file %s; to read a stored profile, set SUREHOOK_KEY to a platform key", name)
 	}
@@ -78,7 +78,7 @@ func (f *profileFlags) add(cc *cobra.Command) {
 // load returns the format of a custom profile, or nil. A built-in profile selects its scheme instead.
 func (f *profileFlags) load(ctx context.Context, c *cmd, scheme *string) (*recorded.Format, error) {
 	if profiles.IsCustom(f.profile) {
-		d, err := readDefinition(ctx, c, f.profile)
+		d, err := c.readDefinition(ctx, f.profile)
 		if err != nil {
 			return nil, err
 		}

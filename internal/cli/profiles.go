@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-func profilesCmd(c *cmd) *cobra.Command {
+func (c *cmd) profilesCmd() *cobra.Command {
 	cc := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: group}
 	get := &cobra.Command{
 		Use: "get NAME", Short: "Show a custom profile, as a file that put accepts", Args: exactly("NAME"),
@@ -21,7 +21,7 @@ func profilesCmd(c *cmd) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return printProfile(c, p)
+			return c.printProfile(p)
 		}),
 	}
 	all := &cobra.Command{
@@ -51,7 +51,7 @@ func profilesCmd(c *cmd) *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	cc.AddCommand(profilePutCmd(c), get, all, remove, profileCompareCmd(c))
+	cc.AddCommand(c.profilePutCmd(), get, all, remove, c.profileCompareCmd())
 	return cc
 }
 
@@ -75,7 +75,7 @@ func profileRow(p client.Profile) []cell {
 	return []cell{text(p.Name), optional(isDefault), text(string(p.Envelope)), optional(strings.Join(headers, ", ")), stamp(&p.UpdatedAt)}
 }
 
-func printProfile(c *cmd, p client.Profile) error {
+func (c *cmd) printProfile(p client.Profile) error {
 	c.warnAll(p.Warnings)
 	if c.json {
 		return c.out.value(p)
@@ -84,7 +84,7 @@ func printProfile(c *cmd, p client.Profile) error {
 	return applyfile.WriteYAML(c.env.Stdout, p)
 }
 
-func profilePutCmd(c *cmd) *cobra.Command {
+func (c *cmd) profilePutCmd() *cobra.Command {
 	var path string
 	var makeDefault bool
 	put := &cobra.Command{
@@ -102,7 +102,7 @@ cannot change. Its other settings apply to them at once.`,
 	f.BoolVar(&makeDefault, "default", false, "make it the profile of new endpoints; --default=false ends that (default: as in the file, or unchanged)")
 	_ = put.MarkFlagRequired("file") // it is declared above
 	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		in, err := readProfileFile(c, path)
+		in, err := c.readProfileFile(path)
 		if err != nil {
 			return err
 		}
@@ -113,14 +113,14 @@ cannot change. Its other settings apply to them at once.`,
 		if err != nil {
 			return err
 		}
-		return printProfile(c, p)
+		return c.printProfile(p)
 	})
 	return put
 }
 
 // readProfileFile reads a profile from a YAML or JSON file, or from standard input if path is "-".
-func readProfileFile(c *cmd, path string) (client.ProfileInput, error) {
-	text, err := readProfileText(c, path)
+func (c *cmd) readProfileFile(path string) (client.ProfileInput, error) {
+	text, err := c.readProfileText(path)
 	if err != nil {
 		return client.ProfileInput{}, fail(exitUsage, "", "%s %w", path, err)
 	}
@@ -131,7 +131,7 @@ func readProfileFile(c *cmd, path string) (client.ProfileInput, error) {
 	return in, nil
 }
 
-func readProfileText(c *cmd, path string) ([]byte, error) {
+func (c *cmd) readProfileText(path string) ([]byte, error) {
 	if path != "-" {
 		return yamlfile.ReadFile(path, applyfile.MaxProfileBytes)
 	}

@@ -19,7 +19,7 @@ import (
 
 // openRecording opens the file of listen --record. Requests can carry credentials, so a new file
 // is private. An existing one that is not gets a warning, or is refused if hasSecrets is set.
-func openRecording(c *cmd, path string, hasSecrets bool) (*os.File, error) {
+func (c *cmd) openRecording(path string, hasSecrets bool) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fail(exitUsage, "", "--record: %w", err)

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 )
 
-func tenantCopyCmd(c *cmd) *cobra.Command {
+func (c *cmd) tenantCopyCmd() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "copy ID",
 		Short: "Copy a tenant's endpoints with their secrets to another installation",
@@ -48,7 +48,7 @@ On SQLite, stop the server first.`,
 		result, err := app.CopyTenant(cc.Context(), from, to, args[0])
 		switch code := surehook.CodeOf(err); {
 		case err == nil:
-			return printTenantCopy(c, result)
+			return c.printTenantCopy(result)
 		case code == surehook.NotFound:
 			return fail(exitNotFound, "", "%w", err)
 		case code == surehook.Unavailable:
@@ -67,7 +67,7 @@ func sameDatabase(a, b config.Config) bool {
 	return a.Database == b.Database && a.DatabaseSchema == b.DatabaseSchema
 }
 
-func printTenantCopy(c *cmd, result app.TenantCopy) error {
+func (c *cmd) printTenantCopy(result app.TenantCopy) error {
 	if c.json {
 		return c.out.value(result)
 	}

@@ -43,7 +43,7 @@ type webhookImport struct {
 	planned   map[[2]string]int // in a dry run, the new endpoints of each tenant or partner
 }
 
-func hookImportCmd(c *cmd) *cobra.Command {
+func (c *cmd) hookImportCmd() *cobra.Command {
 	var im webhookImport
 	cc := &cobra.Command{
 		Use:   "import FILE",

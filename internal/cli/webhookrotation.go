@@ -28,7 +28,7 @@ func defaultOverlap(ctx context.Context, api *client.Client, id string) time.Dur
 }
 
 // explainRotation tells the user what a rotation leaves to do.
-func explainRotation(ctx context.Context, c *cmd, api *client.Client, id string, r client.Rotated) {
+func (c *cmd) explainRotation(ctx context.Context, api *client.Client, id string, r client.Rotated) {
 	if r.PreviousSecretUntil == nil {
 		c.hint("There is no overlap: the old secret stops signing now, so give the receiver the new one.")
 	}

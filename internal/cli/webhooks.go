@@ -19,7 +19,7 @@ func (c *cmd) webhooksCmd() *cobra.Command {
 	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
 		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
-		c.hookDestinationSetupCmd(), hookImportCmd(c))
+		c.hookDestinationSetupCmd(), c.hookImportCmd())
 	return hooks
 }
 
@@ -391,7 +391,7 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 				return err
 			}
 			c.shownOnce(r.Secret)
-			explainRotation(ctx, c, api, args[0], r)
+			c.explainRotation(ctx, api, args[0], r)
 			return nil
 		}),
 	}
