@@ -36,7 +36,7 @@ func excludeErasures(batch *pgx.Batch, schema string, outcomes []surehook.Outcom
 }
 
 // dropErasedResponses removes from a round's attempts what an erasure would have removed.
-func dropErasedResponses(ctx context.Context, s *Store, tx pgx.Tx, r *round) error {
+func (s *Store) dropErasedResponses(ctx context.Context, tx pgx.Tx, r *round) error {
 	var events []int64
 	for _, a := range r.attempts {
 		if a.EventKey <= r.erasedUpTo && hasResponse(a) {

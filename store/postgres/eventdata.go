@@ -79,7 +79,7 @@ func encodeEvents(items []surehook.Append, compress bool) (encoded []encodedEven
 
 // startCompressing adopts the format of compressed events, unless an older node is registered.
 // It must be repeated in each incarnation, because a failover can lose the adoption.
-func startCompressing(ctx context.Context, s *Store) error {
+func (s *Store) startCompressing(ctx context.Context) error {
 	in := s.incarnation.Load()
 	if in.compresses.Load() {
 		return nil
@@ -100,7 +100,7 @@ func startCompressing(ctx context.Context, s *Store) error {
 }
 
 // updateEventStorage gives eventStorage to the current and future partitions that an older release has created.
-func updateEventStorage(ctx context.Context, s *Store) {
+func (s *Store) updateEventStorage(ctx context.Context) {
 	err := withConnection(ctx, namedSession(s.connConfig(), "surehook partitions"), func(conn *pgx.Conn) error {
 		today := partition{"events", millis(s.clock.now()) / dayMs}
 		names, err := collect(ctx, conn, pgx.RowTo[string], s.q(`SELECT c.oid::regclass::text FROM pg_catalog.pg_inherits i

@@ -121,7 +121,7 @@ func TestCompressionStartsWhenTheLastOlderNodeHasStopped(t *testing.T) {
 	stop := withOlderNode(t, dsn)
 	var log testkit.Buffer
 	s := reopenable(t, dsn, Options{Logger: loggingTo(&log)})()
-	must(t, startCompressing(t.Context(), s)) // as each renewal does
+	must(t, s.startCompressing(t.Context())) // as each renewal does
 	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
 	early := appendData(t, s, "early", data)
 	if isCompressed(t, s, early) {
@@ -163,7 +163,7 @@ func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
 	today := partition{"events", time.Now().UnixMilli() / dayMs}
 	exec(t, dsn, `ALTER TABLE surehook.`+today.name()+` RESET (toast_tuple_target)`) // as an older release creates it
 	s := reopenable(t, dsn, Options{})()
-	updateEventStorage(t.Context(), s)
+	s.updateEventStorage(t.Context())
 	r := rand.New(rand.NewPCG(1, 2))
 	const events = 200
 	original := 0

@@ -25,6 +25,19 @@ func (s *Store) usesFormat(ctx context.Context, tx pgx.Tx, format int) (inUse bo
 	return inUse, err
 }
 
+// checkNodeFormat fails if newer nodes adopted a format while this one had no lease.
+// It will never get another.
+func (s *Store) checkNodeFormat(ctx context.Context) error {
+	format, err := find(ctx, s, "data format", pgx.RowTo[int], `SELECT value FROM surehook.counters WHERE name = 'format'`)
+	if err != nil {
+		return err
+	}
+	if format > nodeFormat {
+		return unavailable("this release cannot read the data that newer nodes have written; upgrade this node", nil)
+	}
+	return nil
+}
+
 // adoptFormat starts using a format unless an older node is still registered, and
 // reports whether the format is in use. Older nodes cannot register afterwards.
 func (s *Store) adoptFormat(ctx context.Context, format int) (inUse bool, err error) {

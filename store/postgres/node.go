@@ -194,7 +194,7 @@ func (s *Store) renewLoop() {
 			err = s.reap(s.ctx)
 		}
 		if err == nil {
-			err = startCompressing(s.ctx, s)
+			err = s.startCompressing(s.ctx)
 		}
 		if err == nil && time.Since(looked) > orphansEvery {
 			looked = time.Now()

@@ -26,7 +26,7 @@ func (s *Store) partitionLoop(publications []string) {
 	tick := time.NewTicker(partitionEvery)
 	defer tick.Stop()
 	for {
-		updateEventStorage(s.ctx, s)
+		s.updateEventStorage(s.ctx)
 		select {
 		case <-s.ctx.Done():
 			return

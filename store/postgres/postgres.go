@@ -280,7 +280,7 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.reap(ctx); err != nil {
 		return err
 	}
-	if err := startCompressing(ctx, s); err != nil {
+	if err := s.startCompressing(ctx); err != nil {
 		return err
 	}
 	s.reserve.start()

@@ -189,7 +189,7 @@ func (s *Store) kept(ctx context.Context, day, keepFrom int64) (map[string]bool,
 		}
 		var kept bool
 		if there {
-			kept, err = checkSlowly(ctx, s, fmt.Sprintf(`SELECT EXISTS (SELECT 1 FROM surehook.tenants t CROSS JOIN LATERAL (`+what+`) x WHERE t.events_days > 0)`,
+			kept, err = s.checkSlowly(ctx, fmt.Sprintf(`SELECT EXISTS (SELECT 1 FROM surehook.tenants t CROSS JOIN LATERAL (`+what+`) x WHERE t.events_days > 0)`,
 				partition{table, day}.name()), keyAt((day+1)*dayMs))
 		}
 		if err != nil {
@@ -214,12 +214,12 @@ func (s *Store) hasScheduled(ctx context.Context, day, keepFrom int64) (bool, er
 	if !there {
 		return false, nil
 	}
-	return checkSlowly(ctx, s, fmt.Sprintf(`SELECT coalesce(max(deliver_at), 0) >= $1 FROM surehook.%s WHERE deliver_at > 0`,
+	return s.checkSlowly(ctx, fmt.Sprintf(`SELECT coalesce(max(deliver_at), 0) >= $1 FROM surehook.%s WHERE deliver_at > 0`,
 		partition{"events", day}.name()), keepFrom)
 }
 
 // checkSlowly evaluates a condition without a time limit, because it may read a whole day.
-func checkSlowly(ctx context.Context, s *Store, sql string, args ...any) (holds bool, err error) {
+func (s *Store) checkSlowly(ctx context.Context, sql string, args ...any) (holds bool, err error) {
 	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: beginEach}, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, s.q(sql), args...).Scan(&holds)
 	})

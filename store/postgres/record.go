@@ -144,7 +144,7 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.O
 		if err := s.plan(ctx, tx, r); err != nil {
 			return out, err
 		}
-		if err := dropErasedResponses(ctx, s, tx, r); err != nil {
+		if err := s.dropErasedResponses(ctx, tx, r); err != nil {
 			return out, err
 		}
 		if r.only && r.quiet() {
