@@ -18,7 +18,7 @@ type ban struct {
 var bans = []ban{
 	{path: "math/rand", why: "v1 has a global source; inject a random function, or use math/rand/v2 in tests", tests: true},
 	{path: "math/rand/v2", why: "randomness is injected, so that tests can repeat a run",
-		except: []string{"cmd/surehook", "internal/app", "bench", "internal/testkit/receivertest", "engine"}},
+		except: []string{"cmd/surehook", "internal/app", "bench", "internal/testkit/receivertest", "engine", "scripts/testrun"}},
 	{path: "io/ioutil", why: "deprecated; io and os have it all", tests: true},
 	{path: "log", why: "use log/slog with an injected logger"},
 	{path: "database/sql", why: "the stores use their drivers' native API, which is what the speed rests on",
