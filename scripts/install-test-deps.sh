@@ -8,17 +8,18 @@
 set -eu
 
 usage() {
-	echo "usage: $0 [--check] [test | test-all | test-install]
+	echo "usage: $0 [--check] [test | test-all | test-install | lint-new]
   test          what make test needs: PostgreSQL (the default)
   test-all      what make test-all needs
   test-install  what make test-install needs
+  lint-new      what make lint-new needs: Python and npm
   --check       only name what is missing"
 }
 
 suite=test check=false
 for arg; do
 	case $arg in
-	test | test-all | test-install) suite=$arg ;;
+	test | test-all | test-install | lint-new) suite=$arg ;;
 	--check) check=true ;;
 	-h | --help) usage && exit 0 ;;
 	*) echo "unknown argument: $arg" >&2 && usage >&2 && exit 2 ;;
@@ -81,9 +82,19 @@ need_postgres() {
 	[ "$suite" != test ] || [ -z "${SUREHOOK_TEST_POSTGRES:-}" ]
 }
 
+find_missing_interpreters() {
+	have node || apt="$apt nodejs"
+	have npm || apt="$apt npm"
+	python3 -c 'import venv, ensurepip' 2>/dev/null || apt="$apt python3 python3-venv"
+}
+
 # find_missing sets one list of package names for each way of installing.
 find_missing() {
 	apt='' brew='' unpack='' conda='' too_old=''
+	if [ "$suite" = lint-new ]; then
+		find_missing_interpreters
+		return
+	fi
 	if need_postgres && ! have_postgres; then
 		if ! have apt-get && have brew; then brew=" $formula"; else apt=' postgresql'; fi
 	fi
@@ -104,9 +115,7 @@ find_missing() {
 		have mvn || apt="$apt maven"
 		have curl || apt="$apt curl"
 		have openssl || apt="$apt openssl"
-		have node || apt="$apt nodejs"
-		have npm || apt="$apt npm"
-		python3 -c 'import venv, ensurepip' 2>/dev/null || apt="$apt python3 python3-venv"
+		find_missing_interpreters
 		echo '#include <stdlib.h>' | cc -E - >/dev/null 2>&1 || apt="$apt gcc libc6-dev"
 		have promtool || unpack=' promtool'
 		have traefik || conda="$conda traefik"

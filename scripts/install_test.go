@@ -138,6 +138,13 @@ func TestInstallsOnlyWhatIsMissing(t *testing.T) {
 	}
 }
 
+func TestLintNeedsNoServers(t *testing.T) {
+	out, err := install(t, programs{"postgres": "", "nginx": ""}, "--check", "lint-new")
+	if err == nil || !strings.Contains(out, "Missing Debian packages: nodejs\n") {
+		t.Errorf("want only nodejs to be missing, got %v\n%s", err, out)
+	}
+}
+
 func TestNamesWhatItCannotInstall(t *testing.T) {
 	for _, c := range []struct {
 		changes              programs

@@ -7,6 +7,7 @@ ruff=0.17.8 mypy=2.5.0 eslint=9.9.1
 requirements=$(git hash-object examples/bridge/requirements.txt)
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/surehook-tests/ruff-$ruff-mypy-$mypy-eslint-$eslint-${requirements:0:12}
 
+scripts/install-test-deps.sh lint-new
 if [ ! -e "$tools/.complete" ]; then
   python3 -m venv "$tools"
   "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff" "mypy==$mypy" --requirement examples/bridge/requirements.txt
