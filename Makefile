@@ -53,11 +53,13 @@ test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (insta
 	@echo "Compiling and running the tests. Each package prints a line when it ends."
 	@TEST_TIER=standard $(TESTRUN) -record $(RESULTS)/test.json -- $(TESTFLAGS) $(EVERY_PACKAGE)
 
-# .ci/run sets STATIC to vet and lint.
+# .ci/run sets STAGES.
+STAGES = test race test-rest
+
 .PHONY: test-all
 test-all: ## make test, then the race run, then the tests that neither ran in full (installs their programs)
 	@rm -rf $(RESULTS)
-	@MAKE="$(MAKE)" RACE_RESULTS=$(RESULTS)/race.json scripts/stages.sh $(STATIC) test race test-rest
+	@MAKE="$(MAKE)" RACE_RESULTS=$(if $(filter race,$(STAGES)),$(RESULTS)/race.json) scripts/stages.sh $(STAGES)
 
 .PHONY: test-deps
 test-deps: ## install the programs that make test-all needs, as root or through sudo
@@ -88,7 +90,7 @@ BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base 
 check: ## vet, lint and go test for the packages changed since BASE, and their importers
 	@packages=$$($(GO) run ./scripts/affected '$(BASE)') || exit; \
 	if [ -z "$$packages" ]; then echo "No changes since $(BASE). To check the last commit, run: make check BASE=HEAD~1"; exit; fi; \
-	MAKE="$(MAKE)" PACKAGES="$$(echo $$packages)" scripts/stages.sh vet lint-new check-tests
+	MAKE="$(MAKE)" PACKAGES="$$(echo $$packages)" scripts/stages.sh vet vet-changed-platforms lint-new check-tests
 
 check-tests:
 	@$(TESTRUN) -- -vet=off -p 4 $(PACKAGES)
@@ -108,7 +110,7 @@ stress: ## repeat the tests changed since BASE for STRESS_TIME (5m), while their
 # The analyzers spend much of their time collecting garbage.
 vet vet-platforms lint lint-new: export GOGC = 300
 
-.PHONY: vet vet-platforms
+.PHONY: vet vet-platforms vet-changed-platforms
 vet:
 	$(GO) vet $(PACKAGES)
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
@@ -117,6 +119,14 @@ vet:
 vet-platforms: ## vet for macOS and Windows
 	GOOS=darwin GOARCH=arm64 $(GO) vet -gcflags='all=-N -l' $(PACKAGES)
 	GOOS=windows GOARCH=amd64 $(GO) vet -gcflags='all=-N -l' $(PACKAGES)
+
+# A BASE that this clone lacks, as after a forced push, counts as a change.
+vet-changed-platforms:
+	@if changed=$$($(GO) run ./scripts/affected -platforms '$(BASE)') && [ -z "$$changed" ]; then \
+	  echo "No platform code changed since $(BASE)."; \
+	else \
+	  $(MAKE) --no-print-directory vet-platforms; \
+	fi
 
 .PHONY: cost
 cost: ## print the CPU time of each of PACKAGES (all) in make test, or in TEST_TIER (needs Linux)

@@ -4,6 +4,7 @@
 //	go run ./scripts/affected COMMIT
 //
 // With -tests, it prints the packages whose tests have changed, each with the names of those tests.
+// With -platforms, it prints the changed files that depend on the operating system.
 package main
 
 import (
@@ -22,14 +23,18 @@ import (
 
 func main() {
 	tests := flag.Bool("tests", false, "list the changed tests")
+	platformFiles := flag.Bool("platforms", false, "list the changed files that depend on the operating system")
 	flag.Parse()
 	if flag.NArg() != 1 {
-		fmt.Fprintln(os.Stderr, "usage: affected [-tests] COMMIT")
+		fmt.Fprintln(os.Stderr, "usage: affected [-tests | -platforms] COMMIT")
 		os.Exit(2)
 	}
 	list := run
-	if *tests {
+	switch {
+	case *tests:
 		list = changedTests
+	case *platformFiles:
+		list = changedPlatformFiles
 	}
 	lines, err := list(context.Background(), ".", flag.Arg(0))
 	if err != nil {
