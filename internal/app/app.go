@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/engine/awsprovider"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/inbound"
 	"github.com/surehook/surehook/internal/service"
@@ -51,8 +52,9 @@ type Options struct {
 // App is a running server.
 type App struct {
 	Addr        net.Addr
-	ConsoleAddr net.Addr // nil: there is no console
-	AdminKey    string   // the first admin key if it was made just now
+	ConsoleAddr net.Addr       // nil: there is no console
+	AdminKey    string         // the first admin key if it was made just now
+	Engine      *engine.Engine // for tests that run a job or wait for the recorder
 
 	log    *slog.Logger
 	stack  stack
@@ -239,6 +241,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	if err != nil {
 		return nil, err
 	}
+	a.Engine = e
 	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
 	a.stack.push("the engine", e.Stop)
 	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {
@@ -249,6 +252,11 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		return nil, err
 	}
 	return e, nil
+}
+
+// trigger lets tests run a job of the server by name, like the engine's jobs.
+func (a *App) trigger(job string) background.Trigger {
+	return engineparts.Of(a.Engine).Background.Runner.Trigger(job)
 }
 
 // engineOptions turns settings into the engine's.

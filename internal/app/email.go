@@ -62,6 +62,7 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engin
 		Logger:   a.log,
 		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },
 		Poll:     poll,
+		Trigger:  a.trigger("email"),
 	})
 	a.emailFailure = worker.Failure
 	a.stack.push("email", worker.Stop)

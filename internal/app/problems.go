@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -33,25 +34,28 @@ func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Servi
 		stop()
 		return nil
 	})
-	go a.watchProblems(ctx, svc)
+	go a.watchProblems(ctx, svc, a.trigger("problem log"))
 }
 
 // watchProblems runs until ctx ends.
-func (a *App) watchProblems(ctx context.Context, svc *service.Service) {
+func (a *App) watchProblems(ctx context.Context, svc *service.Service, trigger background.Trigger) {
 	log := problemLog{log: a.log, logged: make(map[string]time.Time)}
 	tick := time.NewTicker(problemCheck)
 	defer tick.Stop()
 	for {
+		var request background.Request
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+		case request = <-trigger:
 		}
 		problems := svc.NodeProblems()
 		log.update(time.Now(), problems)
 		if service.HasProblem(problems, service.ProblemDiskFull) {
 			_ = svc.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
 		}
+		request.Finish(nil)
 	}
 }
 

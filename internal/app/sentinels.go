@@ -35,7 +35,7 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 			return svc.Reported(ctx, id, broken, message)
 		}})
 	pushed := github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served, Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)}
-	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log, GitHubHost: host,
+	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log, GitHubHost: host, Trigger: a.trigger("watch cancellation"),
 		Providers: sentinel.NewRegistry(pushed, local, sentinel.AgentPush{})})
 	local.Start() //nolint:contextcheck // it looks until the app stops
 	a.stack.push("the local-gh poller", local.Stop)

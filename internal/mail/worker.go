@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 const (
@@ -56,6 +57,7 @@ type Options struct {
 	Logger   *slog.Logger
 	Observe  func(result string) // called after each attempt, concurrently
 	Poll     time.Duration       // 5 s
+	Trigger  background.Trigger  // optional; lets a test request a run
 }
 
 // Worker composes and sends messages in the background. Every node may run one.
@@ -121,8 +123,10 @@ func (w *Worker) activate(ctx context.Context) error {
 func (w *Worker) run(ctx context.Context) {
 	defer close(w.done)
 	polls := 1
+	var request background.Request
 	for {
-		if err := w.compose(ctx); err != nil {
+		err := w.compose(ctx)
+		if err != nil {
 			w.warn(ctx, "cannot compose email; retrying", err)
 		}
 		if w.sendDue(ctx) {
@@ -130,7 +134,10 @@ func (w *Worker) run(ctx context.Context) {
 		} else {
 			polls = min(2*polls, maxBackoffPolls)
 		}
+		request.Finish(err)
+		request = nil
 		select {
+		case request = <-w.opt.Trigger:
 		case <-ctx.Done():
 			return
 		case <-time.After(time.Duration(polls) * w.opt.Poll):

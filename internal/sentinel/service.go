@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // Options of a service. Engine is required.
@@ -19,7 +20,8 @@ type Options struct {
 	Engine    *engine.Engine
 	Providers *Registry // nil: webhook alone, without set-up
 	Logger    *slog.Logger
-	Abandon   time.Duration // after which a watch is cancelled whose sentinel wasn't stored; 5 min
+	Abandon   time.Duration      // after which a watch is cancelled whose sentinel wasn't stored; 5 min
+	Trigger   background.Trigger // optional; lets a test request the cancellation of ended watches
 
 	GitHubHost string // from GH_HOST; empty means github.com
 }

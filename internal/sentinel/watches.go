@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 const (
@@ -47,13 +48,18 @@ func (s *Service) ring() {
 func (s *Service) loop(ctx context.Context) {
 	tick := time.NewTicker(cancelEvery)
 	defer tick.Stop()
+	var request background.Request
 	for {
-		if n, err := s.cancelWatches(ctx); err != nil && ctx.Err() == nil {
+		n, err := s.cancelWatches(ctx)
+		if err != nil && ctx.Err() == nil {
 			s.log.Warn("cannot cancel ended watches; retrying", "error", err)
 		} else if n == cancelStep {
 			continue
 		}
+		request.Finish(err)
+		request = nil
 		select {
+		case request = <-s.opt.Trigger:
 		case <-ctx.Done():
 			return
 		case <-s.over:

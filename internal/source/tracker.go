@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
@@ -33,6 +34,7 @@ type TrackerOptions struct {
 	Retain  time.Duration // of events, which refusals do not outlast; 0 is forever
 	Clock   *clock.Guard  // nothing expires while it is in doubt; nil trusts the clock
 	Logger  *slog.Logger
+	Trigger background.Trigger // optional; lets a test request a run
 }
 
 // Tracker shares the status of this node's sources through the store, and reads that of all nodes.
@@ -121,6 +123,7 @@ func (t *Tracker) run(ctx context.Context) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	var heartbeat, expiry schedule
+	var request background.Request
 	for failing := false; ; {
 		beat := heartbeat.due(heartbeatInterval)
 		err := t.flush(ctx, beat)
@@ -134,7 +137,10 @@ func (t *Tracker) run(ctx context.Context) {
 			t.opt.Logger.Warn("cannot store the status of sources; retrying", "error", err)
 		}
 		failing = err != nil
+		request.Finish(err)
+		request = nil
 		select {
+		case request = <-t.opt.Trigger:
 		case <-tick.C:
 		case <-ctx.Done():
 			return

@@ -32,7 +32,9 @@ type worker struct {
 }
 
 func (d *Dispatcher) startTurn(l *lane, t *schedule.Turn, route *request.Route) {
+	turn := d.Turns.begin()
 	d.run(func() {
+		defer turn.Done()
 		w := worker{Dispatcher: d, lane: l, turn: t, route: route}
 		if t.Batch == nil {
 			w.deliver()

@@ -92,6 +92,8 @@ const recordGrace = 3 * time.Second
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
+	Turns *Turns
+
 	opt    Options
 	store  store
 	sender *request.Sender
@@ -144,6 +146,7 @@ func New(opt Options) *Dispatcher {
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)
 	d.recorder = newRecorder(d)
+	d.Turns = newTurns(d.recorder)
 	return d
 }
 

@@ -168,6 +168,11 @@ func (r *recorder) flush(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordLate)
 	defer cancel()
+	_ = r.recordQueued(ctx) // callers tolerate deliveries in flight
+}
+
+// recordQueued ends any delay, and waits until the outcomes handed over so far are recorded.
+func (r *recorder) recordQueued(ctx context.Context) error {
 	marker := result{at: r.d.now(), urgent: true, flushed: make(chan struct{})}
 	r.urgent.Add(1)
 	select {
@@ -180,7 +185,9 @@ func (r *recorder) flush(ctx context.Context) {
 	case <-marker.flushed:
 	case <-r.done:
 	case <-ctx.Done():
+		return ctx.Err()
 	}
+	return nil
 }
 
 func (r *recorder) backlog() int { return len(r.in) }

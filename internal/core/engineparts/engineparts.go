@@ -26,6 +26,8 @@ type Common struct {
 	Capabilities *storage.Capabilities
 	// Background is the state of the engine's periodic jobs and its clock.
 	Background background.Status
+	// WaitRecorded lets a test wait until the outcomes of the attempts made so far are in the store.
+	WaitRecorded func(ctx context.Context) error
 
 	// ResolveProfile is profiles.Resolver.Resolve with the engine's default.
 	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)

@@ -46,14 +46,19 @@ type Runner struct {
 	log   *slog.Logger
 	leads func() bool
 	jobs  []*Handle
+
+	mu       sync.Mutex
+	triggers map[string]chan<- Request // by the name of the job
 }
 
 // NewRunner returns a runner without jobs. leads reports whether this node is the leader.
-func NewRunner(log *slog.Logger, leads func() bool) *Runner { return &Runner{log: log, leads: leads} }
+func NewRunner(log *slog.Logger, leads func() bool) *Runner {
+	return &Runner{log: log, leads: leads, triggers: map[string]chan<- Request{}}
+}
 
 // Add registers a job. It must not be called after Start.
 func (r *Runner) Add(job Job) *Handle {
-	h := &Handle{job: job, woken: make(chan struct{}, 1)}
+	h := &Handle{job: job, woken: make(chan struct{}, 1), trigger: r.Trigger(job.Name)}
 	r.jobs = append(r.jobs, h)
 	return h
 }
@@ -82,8 +87,7 @@ func (r *Runner) loop(ctx context.Context, h *Handle) {
 	for ctx.Err() == nil {
 		wait := time.Until(h.nextRun())
 		if wait <= 0 {
-			h.begin()
-			h.schedule(r.call(ctx, h))
+			r.run(ctx, h, h.pendingRequest())
 			continue
 		}
 		timer.Reset(wait)
@@ -91,51 +95,72 @@ func (r *Runner) loop(ctx context.Context, h *Handle) {
 		case <-ctx.Done():
 		case <-h.woken:
 		case <-timer.C:
+		case request := <-h.trigger:
+			r.run(ctx, h, request)
 		}
 	}
 }
 
-// call runs a job if it may run, and returns the wait until the next call.
-func (r *Runner) call(ctx context.Context, h *Handle) time.Duration {
+// run calls a job until it has no more work or fails, and schedules the next call.
+func (r *Runner) run(ctx context.Context, h *Handle, request Request) {
+	for ctx.Err() == nil {
+		h.begin()
+		wait, err := r.call(ctx, h)
+		h.schedule(wait)
+		if err != nil || wait > 0 {
+			request.Finish(err)
+			return
+		}
+	}
+	request.Finish(ctx.Err())
+}
+
+// call runs a job if it may run, and returns the wait until the next call. An error
+// of the job is already counted and logged.
+func (r *Runner) call(ctx context.Context, h *Handle) (time.Duration, error) {
 	job := &h.job
 	recheck := min(job.Every, recheckEvery)
-	if !r.mayRun(job) {
+	if err := r.checkMayRun(job); err != nil {
 		h.reset()
-		return recheck
+		return recheck, err
 	}
 	more, err := job.Run(ctx)
 	if ctx.Err() != nil {
-		return job.Every
+		return job.Every, ctx.Err()
 	}
 	if err != nil {
 		if count, report := h.failed(err); report {
 			r.log.Warn("a background job failed; retrying", "job", job.Name, "failures", count, "error", err)
 		}
 		if job.Retry > 0 {
-			return job.Retry
+			return job.Retry, err
 		}
-		return recheck
+		return recheck, err
 	}
 	if count := h.reset(); count >= failingAfter {
 		r.log.Info("a background job works again", "job", job.Name, "failures", count)
 	}
 	if more {
-		return 0
+		return 0, nil
 	}
-	return job.Every
+	return job.Every, nil
 }
 
-func (r *Runner) mayRun(job *Job) bool {
+func (r *Runner) checkMayRun(job *Job) error {
 	if job.LeaderOnly && !r.leads() {
-		return false
+		return ErrNotLeader
 	}
-	return job.Ready == nil || job.Ready()
+	if job.Ready != nil && !job.Ready() {
+		return ErrNotReady
+	}
+	return nil
 }
 
 // Handle wakes a job. Its methods never block, and may be called before Runner.Start.
 type Handle struct {
-	job   Job
-	woken chan struct{}
+	job     Job
+	woken   chan struct{}
+	trigger Trigger
 
 	mu        sync.Mutex
 	next      time.Time // zero before the first call
@@ -176,6 +201,16 @@ func (h *Handle) schedule(d time.Duration) bool {
 	h.next = at
 	h.scheduled = true
 	return true
+}
+
+// pendingRequest lets RunNow reach a job that is woken so often that its loop never waits.
+func (h *Handle) pendingRequest() Request {
+	select {
+	case request := <-h.trigger:
+		return request
+	default:
+		return nil
+	}
 }
 
 func (h *Handle) nextRun() time.Time {

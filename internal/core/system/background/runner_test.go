@@ -108,3 +108,77 @@ func TestRepeatedFailureIsReportedUntilTheJobSucceeds(t *testing.T) {
 		}
 	})
 }
+
+func TestRunNowStartsAfterTheCurrentCallAndFinishesTheWork(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		var running atomic.Bool
+		f := start(t, background.Job{Every: time.Hour}, func(call int32) (bool, error) {
+			if running.Swap(true) {
+				t.Errorf("call %d overlaps another, want one at a time", call)
+			}
+			defer running.Store(false)
+			<-time.After(time.Second)
+			return call == 2, nil
+		})
+		f.expectAfter(0, 1)
+		if err := f.runner.RunNow(t.Context(), "sweep"); err != nil {
+			t.Fatalf("got %v, want no error", err)
+		}
+		if running.Load() {
+			t.Error("RunNow returned during a call, want it to wait")
+		}
+		f.expectAfter(0, 3)
+		f.expectAfter(time.Minute, 3)
+		f.expectAfter(time.Hour, 4)
+	})
+}
+
+func TestRunNowReachesAJobThatIsAlwaysDue(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		runner := background.NewRunner(slog.New(slog.DiscardHandler), func() bool { return true })
+		var handle *background.Handle
+		handle = runner.Add(background.Job{Name: "sweep", Every: time.Hour, Run: background.Once(func(ctx context.Context) error {
+			handle.Wake()
+			select {
+			case <-time.After(time.Second):
+			case <-ctx.Done():
+			}
+			return nil
+		})})
+		runner.Start(t.Context(), new(sync.WaitGroup))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := runner.RunNow(ctx, "sweep"); err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+	})
+}
+
+func TestRunNowReportsWhyAJobDidNotSucceed(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		denied := errors.New("permission denied")
+		var ready atomic.Bool
+		f := start(t, background.Job{Every: time.Hour, LeaderOnly: true, Ready: ready.Load}, func(int32) (bool, error) { return true, denied })
+		f.runner.Trigger("stopped")
+		expect := func(name string, want error) string {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			err := f.runner.RunNow(ctx, name)
+			if !errors.Is(err, want) {
+				t.Fatalf("%s: got %v, want %v", name, err, want)
+			}
+			return err.Error()
+		}
+		expect("sweep", background.ErrNotReady)
+		ready.Store(true)
+		expect("sweep", denied)
+		f.follow.Store(true)
+		expect("sweep", background.ErrNotLeader)
+		expect("stopped", context.DeadlineExceeded)
+		const names = `["stopped" "sweep"]`
+		if text := expect("swept", background.ErrUnknownJob); !strings.Contains(text, names) {
+			t.Errorf("got %q, want the names %s", text, names)
+		}
+	})
+}
