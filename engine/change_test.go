@@ -62,7 +62,7 @@ func TestR03_RetryUsesCurrentSettings(t *testing.T) {
 	ep, _ := b.hook(old, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour, time.Hour} })
 	b.publish("a", "1")
 	old.Wait(t, 1)
-	b.until("the retry is written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 1 })
+	b.requireWaiting(1)
 	fresh := receivertest.New(t, nil)
 	url := fresh.URL + "/new?k=1"
 	got, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{URL: &url}, engine.Actor{})
@@ -91,7 +91,7 @@ func testANewURLHoldsWhatWaits(t *testing.T, dsn string) {
 		b.publish("a", "1")
 	}
 	old.Wait(t, 3)
-	b.until("the retries are written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 3 })
+	b.requireWaiting(3)
 	fresh := receivertest.New(t, fails(1, 500))
 	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{URL: &fresh.URL}, engine.Actor{}); err != nil {
 		t.Fatal(err)
@@ -123,7 +123,7 @@ func TestR02_NothingIsSentToADeletedEndpoint(t *testing.T) {
 		b.publish("a", "1")
 	}
 	r.Wait(t, 5)
-	b.until("the retries are written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 5 })
+	b.requireWaiting(5)
 	if err := b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestF12_EnabledAgainInTime(t *testing.T) {
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour} })
 	b.publish("a", "1")
 	r.Wait(t, 1)
-	b.until("the retry is written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 1 })
+	b.requireWaiting(1)
 	for _, on := range []bool{false, true} {
 		if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: &on}, engine.Actor{}); err != nil {
 			t.Fatal(err)

@@ -76,7 +76,7 @@ func testPaused(t *testing.T, dsn string) {
 	declare(w)
 	publish()
 	r.Wait(t, 1) // it failed, and waits for an hour
-	b.until("the failure is recorded", func() bool { return len(b.seen()) == 1 })
+	enginetest.WaitRecorded(t, b.Engine)
 	declare(paused)
 	publish()
 	b.restart()

@@ -68,10 +68,10 @@ func (x *ailing) is(enabled bool, reason string, failures int) {
 // told is how many events tell of a disabling, of which none waits any more.
 func (x *ailing) told() int {
 	x.t.Helper()
-	x.until("nothing waits for its fan-out", func() bool {
-		c, err := x.store.Counts(x.t.Context())
-		return err == nil && c.Undispatched.IsZero()
-	})
+	x.runJobs("outbox")
+	if c, err := x.store.Counts(x.t.Context()); err != nil || !c.Undispatched.IsZero() {
+		x.t.Fatalf("the counts are %+v, %v; want no event that waits for its fan-out", c, err)
+	}
 	es, err := x.store.ListEvents(x.t.Context(), surehook.EventFilter{Type: surehook.TypeDisabled}, surehook.Page{Limit: 100})
 	if err != nil {
 		x.t.Fatal(err)

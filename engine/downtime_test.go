@@ -27,7 +27,29 @@ func (b *bed) downtime(d time.Duration) {
 	b.open()
 }
 
-// pruneUntil runs retention until a condition holds.
+// prune runs each job of retention once.
+func (b *bed) prune() {
+	b.t.Helper()
+	b.runJobs("clock checkpoint", "retention", "tenant retention")
+}
+
+func (b *bed) requireDeleted(events ...string) {
+	b.t.Helper()
+	for _, id := range events {
+		if b.there(id) {
+			b.t.Fatalf("the event %s is still there, want it deleted\n%s", id, b.logs)
+		}
+	}
+}
+
+func (b *bed) requireExpired(ep *surehook.Endpoint, want int64) {
+	b.t.Helper()
+	if got := b.endpoint(ep.ID).Health.ExpiredDeliveries; got != want {
+		b.t.Fatalf("the endpoint counts %d expired deliveries, want %d\n%s", got, want, b.logs)
+	}
+}
+
+// pruneUntil wakes retention until a condition holds. Unlike prune, it does not wait for the jobs.
 func (b *bed) pruneUntil(what string, ok func() bool) {
 	b.t.Helper()
 	b.until(what, func() bool {
@@ -81,9 +103,14 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	// Retention gets its turn while no node delivers.
 	b.downtime(40 * day)
 	b.leap(clock.Settle)
-	b.pruneUntil("the paused delivery to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
-	b.awaitLog(`expired" webhook_id=` + inbox.ID)
-	b.until("the metric", func() bool { return engineparts.Of(b.Engine).Background.Expired() == 2 })
+	b.prune()
+	b.requireExpired(paused, 1)
+	if want := `expired" webhook_id=` + inbox.ID; !strings.Contains(b.logs.String(), want) {
+		t.Errorf("the log should contain %s:\n%s", want, b.logs)
+	}
+	if n := engineparts.Of(b.Engine).Background.Expired(); n != 2 {
+		t.Errorf("the metric counts %d expired deliveries, want 2", n)
+	}
 	if got := b.endpoint(inbox.ID).Health; got.ExpiredDeliveries != 1 || got.LastExpiredAt.IsZero() {
 		t.Errorf("the inbox's health is %+v", got)
 	}
@@ -93,7 +120,8 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	r.Wait(t, backlog)
 	b.idle()
 	b.leap(clock.Settle)
-	b.pruneUntil("the events to be deleted", func() bool { return !b.there(last) && !b.there(unsent) })
+	b.prune()
+	b.requireDeleted(last, unsent)
 	if n := b.endpoint(slow.ID).Health.ExpiredDeliveries; n != 0 {
 		t.Errorf("%d deliveries of the backlog expired", n)
 	}
@@ -107,16 +135,19 @@ func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn, keep30Days)
 		r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
-		failing, _ := b.hook(r, onlyType("retried"), func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour, 20 * time.Hour} })
+		b.hook(r, onlyType("retried"), func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour, 20 * time.Hour} })
 		paused, _ := b.hook(r, onlyType("unsent"), func(w *engine.Webhook) { w.Limits.Paused = true })
 		retried := b.publishFor("", "retried")
 		b.publishFor("", "unsent")
-		b.until("the first attempt", func() bool { return len(b.attempts(failing)) == 1 })
+		r.Wait(t, 1)
+		enginetest.WaitRecorded(t, b.Engine)
 
 		b.downtime(40 * day)
-		b.until("the second attempt", func() bool { return len(b.attempts(failing)) == 2 })
+		r.Wait(t, 2)
+		enginetest.WaitRecorded(t, b.Engine)
 		b.leap(2 * clock.Settle)
-		b.pruneUntil("the later event to expire", func() bool { return b.endpoint(paused.ID).Health.ExpiredDeliveries == 1 })
+		b.prune()
+		b.requireExpired(paused, 1)
 		if got := b.deliveries(retried); len(got) != 1 || got[0].Status != surehook.Pending {
 			t.Errorf("the delivery with a retry left is %+v", got)
 		}
@@ -196,10 +227,9 @@ func steppingBed(t *testing.T, change ...func(*engine.Options)) (b *bed, step fu
 func (b *bed) openWithCheckpoint() {
 	b.t.Helper()
 	b.open()
-	b.until("the first checkpoint", func() bool {
-		_, err := b.store.Setting(b.t.Context(), "clock_checkpoint")
-		return err == nil
-	})
+	b.runJobs("clock checkpoint")
+	_, err := b.store.Setting(b.t.Context(), "clock_checkpoint")
+	b.require(err)
 }
 
 func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
@@ -213,15 +243,15 @@ func TestEventsAcceptedByAWrongClockKeepTheirRealRetention(t *testing.T) {
 			next := b.publish("a", `2`).ID
 
 			b.leap(clock.Settle)
-			b.pruneUntil("the time to be corrected", func() bool {
-				ev, err := b.store.Event(t.Context(), nil, misdated)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return b.now().Sub(ev.CreatedAt).Abs() < time.Hour
-			})
+			b.prune()
+			ev, err := b.store.Event(t.Context(), nil, misdated)
+			b.require(err)
+			if b.now().Sub(ev.CreatedAt).Abs() >= time.Hour {
+				t.Fatalf("the event's time is %s, want it corrected to about %s", ev.CreatedAt, b.now())
+			}
 			b.leap(30 * day)
-			b.pruneUntil("both events to be deleted", func() bool { return !b.there(misdated) && !b.there(next) })
+			b.prune()
+			b.requireDeleted(misdated, next)
 		})
 	}
 }
@@ -273,10 +303,10 @@ func TestRangeReplayAfterAStepBackFindsEventsBeforeTheLastCheckpoint(t *testing.
 	since := b.now().Add(-time.Minute)
 	want := []string{b.publishFor("", "a.b"), b.publishFor("", "a.b")}
 	b.leap(6 * time.Minute)
-	b.pruneUntil("a checkpoint after the events", func() bool {
-		text, err := b.store.Setting(t.Context(), "clock_checkpoint")
-		return err == nil && !strings.Contains(string(text), `"event":0`)
-	})
+	b.runJobs("clock checkpoint")
+	if text, err := b.store.Setting(t.Context(), "clock_checkpoint"); err != nil || strings.Contains(string(text), `"event":0`) {
+		t.Fatalf("the checkpoint is %s, %v; want one after the events", text, err)
+	}
 	step(-5 * time.Hour)
 	b.publishFor("", "not.subscribed")
 	step(5 * time.Hour)
@@ -312,7 +342,8 @@ func TestShorterRetentionFreesAFullDiskWhileTheClockIsInDoubt(t *testing.T) {
 	if _, err := b.Publish(t.Context(), surehook.Event{Type: "a", Data: []byte(`3`)}); !storage.IsDiskFull(err) {
 		t.Fatal(err)
 	}
-	b.pruneUntil("the old event to be deleted", func() bool { return !b.there(old) })
+	b.prune()
+	b.requireDeleted(old)
 	if !b.there(young) {
 		t.Error("the wrong clock deleted an event")
 	}

@@ -86,10 +86,7 @@ func TestB01_FreshTimestampAndSameIDOnRetry(t *testing.T) {
 	_, secret := b.hook(r, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{6 * time.Hour} })
 	b.publish("a", "1")
 	r.Wait(t, 1)
-	b.until("the retry is written", func() bool {
-		n, _ := b.store.PendingCount(t.Context())
-		return n.Waiting == 1
-	})
+	b.requireWaiting(1)
 	b.leap(8 * time.Hour)
 	b.restart() // B-03: the retry is built from stored rows only
 	got := r.Wait(t, 2)
@@ -205,7 +202,7 @@ func TestG03_ReplayTakesTheScheduledRetryOver(t *testing.T) {
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{time.Hour} })
 	receipt := b.publish("a", "1")
 	r.Wait(t, 1)
-	b.until("the retry is written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 1 })
+	b.requireWaiting(1)
 	if _, err := b.Replay(t.Context(), ep.ID, engine.ReplayRequest{IDs: []string{receipt.ID}}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func testBytesAreFixed(t *testing.T, dsn string) {
 		return receivertest.Answer{}
 	})
 	slow := func(w *engine.Webhook) { w.Profile, w.Limits.Waits = "pylota", []time.Duration{time.Hour} }
-	ep, _ := b.hook(r, slow)
+	b.hook(r, slow)
 	at := time.Now().Truncate(time.Hour).Add(-24*time.Hour + 123_456_789).In(time.FixedZone("", 2*3600))
 	ev := surehook.Event{ID: "evt_fixed", Type: "message.received", Tenant: "acme", Identity: "ident_1", Owner: "mailbox", OccurredAt: at,
 		Data: []byte(`{ "n": 12345678901234567890, "b":1, "a":0.10 }`)}
@@ -43,7 +43,7 @@ func testBytesAreFixed(t *testing.T, dsn string) {
 		t.Fatal(err)
 	}
 	r.Wait(t, 1)
-	b.until("the failure is recorded", func() bool { return len(b.attempts(ep)) == 1 })
+	b.requireWaiting(1)
 	b.opt.APIVersion = "2027-01-01"
 	b.restart()
 	b.leap(2 * time.Hour)

@@ -194,6 +194,23 @@ func (b *bed) awaitLog(text string) {
 	b.until("the log contains "+text, func() bool { return strings.Contains(b.logs.String(), text) })
 }
 
+// runJobs runs background jobs now, one after another.
+func (b *bed) runJobs(names ...string) {
+	b.t.Helper()
+	enginetest.RunJob(b.t, b.Engine, names...)
+}
+
+// requireWaiting checks how many deliveries wait for a retry after the attempts made so far.
+func (b *bed) requireWaiting(want int64) {
+	b.t.Helper()
+	enginetest.WaitRecorded(b.t, b.Engine)
+	n, err := b.store.PendingCount(b.t.Context())
+	b.require(err)
+	if n.Waiting != want {
+		b.t.Fatalf("the pending deliveries are %+v, want %d waiting", n, want)
+	}
+}
+
 // idle waits until nothing is pending.
 func (b *bed) idle() {
 	b.t.Helper()

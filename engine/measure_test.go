@@ -61,7 +61,7 @@ func endWaiting(t *testing.T, b *bed, ended <-chan int) {
 		b.publish("a", "1")
 	}
 	r.Wait(t, 10)
-	b.until("the retries are written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 5 })
+	b.requireWaiting(5)
 	off := false
 	if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: &off}, engine.Actor{}); err != nil {
 		t.Fatal(err)

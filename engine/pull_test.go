@@ -229,13 +229,10 @@ func TestPullBound(t *testing.T) {
 		for i := range 10 {
 			b.publish("a", fmt.Sprint(i))
 		}
-		b.until("the bound holds", func() bool {
-			st, err := b.InboxState(t.Context(), ep.ID)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return st.Events == 6 && st.Dropped == 4
-		})
+		b.runJobs("inbox limits")
+		if st, err := b.InboxState(t.Context(), ep.ID); err != nil || st.Events != 6 || st.Dropped != 4 {
+			t.Fatalf("the inbox's state is %+v, %v; want 6 events and 4 dropped", st, err)
+		}
 		_, err := b.Pull(t.Context(), ep.ID, engine.PullRequest{Cursor: p.Next})
 		gap, ok := errors.AsType[*engine.CursorError](err)
 		if !ok || gap.Dropped != 4 {
@@ -414,19 +411,11 @@ func TestPullSession(t *testing.T) {
 		if _, err := pull(engine.PullRequest{}); surehook.CodeOf(err) != surehook.NotAlive {
 			t.Error(err)
 		}
-		b.endIdleSessions()
-		b.until("it is ended", func() bool {
-			s, err := b.store.PullSession(t.Context(), "acme", "", "agent-1")
-			return err == nil && s.EndReason == surehook.PullSessionIdle
-		})
+		b.runJobs("idle sessions")
+		if s, err := b.store.PullSession(t.Context(), "acme", "", "agent-1"); err != nil || s.EndReason != surehook.PullSessionIdle {
+			t.Errorf("the session is %+v, %v; want it ended as idle", s, err)
+		}
 	})
-}
-
-// endIdleSessions restarts the engine with an idle period so short that it checks sessions every second.
-func (b *bed) endIdleSessions() {
-	b.t.Helper()
-	b.opt.SessionIdle = time.Millisecond
-	b.restart()
 }
 
 // Whoever waits at a session's inbox is told of its end, and doesn't wait on.

@@ -155,7 +155,7 @@ func TestB02_EachAttemptIsSignedAnew(t *testing.T) {
 	_, secret := b.hook(r, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{10 * time.Minute} })
 	b.publish("a", "1")
 	r.Wait(t, 1)
-	b.until("it waits", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 1 })
+	b.requireWaiting(1)
 	b.leap(13 * time.Minute)
 	b.restart()
 	got := r.Wait(t, 2)

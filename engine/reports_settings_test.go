@@ -52,7 +52,7 @@ func pendingTen(t *testing.T, b *bed, r *receivertest.Receiver) (*surehook.Endpo
 		b.publish("a", "1")
 	}
 	r.Wait(t, 10)
-	b.until("the retries are written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 10 })
+	b.requireWaiting(10)
 	return ep, secret
 }
 
@@ -73,7 +73,7 @@ func TestL07_RetriesAreSignedByTheSecretsOfTheirTime(t *testing.T) {
 			t.Errorf("in the overlap: %q, want %q", got.Get("webhook-signature"), want)
 		}
 	}
-	b.until("the next retries are written", func() bool { n, _ := b.store.PendingCount(t.Context()); return n.Waiting == 10 })
+	b.requireWaiting(10)
 	r.Use(nil)
 	b.leap(25 * time.Hour)
 	b.restart()

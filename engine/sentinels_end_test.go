@@ -71,7 +71,7 @@ func TestSentinelQueue(t *testing.T) {
 			ids[i] = fmt.Sprintf("e%02d", i)
 			b.see(ids[i])
 		}
-		b.sentinel(r, until(surehook.Until{Kind: surehook.UntilAt, At: b.now().Add(time.Hour)})) // has the sentinels looked at now
+		b.runJobs("sentinel queues")
 		letters := func() []surehook.DeadLetter {
 			all, err := b.store.ListDeadLetters(t.Context(), surehook.DeadLetterFilter{Endpoint: ep.Key}, surehook.Page{Limit: 100})
 			if err != nil {
@@ -79,7 +79,6 @@ func TestSentinelQueue(t *testing.T) {
 			}
 			return all
 		}
-		b.until("oldest deliveries became dead letters", func() bool { return len(letters()) >= len(ids)-5 })
 		for _, l := range letters() {
 			if l.Code != surehook.SentinelFull || l.EventID >= ids[len(ids)-5] {
 				t.Errorf("%s: %s", l.EventID, l.Code)
@@ -104,19 +103,18 @@ func TestSentinelsAreReaped(t *testing.T) {
 		}
 		b.see("e1")
 		b.idle()
-		b.until("another one may be made", func() bool {
-			_, err := b.CreateSentinel(t.Context(), spec, engine.Actor{})
-			return err == nil
-		})
+		b.runJobs("sentinels")
+		if _, err := b.CreateSentinel(t.Context(), spec, engine.Actor{}); err != nil {
+			t.Fatalf("an ended sentinel should leave room for another: %v", err)
+		}
 		if got := b.endpoint(ep.ID).Sentinel; got.Status != surehook.SentinelExpired {
 			t.Errorf("%+v", got)
 		}
 		b.leap(7 * 24 * time.Hour)
-		b.restart()
-		b.until("it is removed", func() bool {
-			_, err := b.store.Endpoint(t.Context(), ep.ID)
-			return surehook.CodeOf(err) == surehook.NotFound
-		})
+		b.runJobs("ended sentinels")
+		if _, err := b.store.Endpoint(t.Context(), ep.ID); surehook.CodeOf(err) != surehook.NotFound {
+			t.Errorf("reading the ended sentinel gave %v, want %s", err, surehook.NotFound)
+		}
 		if all, err := b.store.ListEndpoints(t.Context(), surehook.EndpointFilter{}, surehook.Page{Limit: 9}); err != nil || len(all) != 1 {
 			t.Errorf("%v, %v", all, err)
 		}
@@ -139,9 +137,15 @@ func TestSentinelOfAnIdleSession(t *testing.T) {
 		if surehook.CodeOf(err) != surehook.NotAlive {
 			t.Errorf("%v", err)
 		}
-		b.endIdleSessions()
-		b.until("it is orphaned", func() bool { return b.endpoint(ep.ID).SentinelStatus() == surehook.SentinelOrphaned })
-		b.until("what waited is dead", func() bool { return b.letter(ep) == surehook.SessionEnded })
-		b.until("it is counted so", func() bool { return b.SentinelCounts()[surehook.SentinelOrphaned] == 1 })
+		b.runJobs("idle sessions", "configuration")
+		if got := b.endpoint(ep.ID).SentinelStatus(); got != surehook.SentinelOrphaned {
+			t.Errorf("the sentinel is %s, want %s", got, surehook.SentinelOrphaned)
+		}
+		if got := b.letter(ep); got != surehook.SessionEnded {
+			t.Errorf("the dead letter's code is %q, want %q", got, surehook.SessionEnded)
+		}
+		if n := b.SentinelCounts()[surehook.SentinelOrphaned]; n != 1 {
+			t.Errorf("%d sentinels count as orphaned, want 1", n)
+		}
 	})
 }

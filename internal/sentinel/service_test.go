@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -108,7 +109,8 @@ func (w *world) start() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.Service = New(Options{Engine: w.e, Providers: NewRegistry(Pushed{}, w.p), Abandon: w.after})
+	w.Service = New(Options{Engine: w.e, Providers: NewRegistry(Pushed{}, w.p), Abandon: w.after,
+		Trigger: engineparts.Of(w.e).Background.Runner.Trigger("watch cancellation")})
 	if err := w.Start(context.Background()); err != nil {
 		w.t.Fatal(err)
 	}
@@ -135,9 +137,7 @@ var caller = Caller{Principal: "key_1", Manages: true, Sees: func(*surehook.Endp
 // look cancels what is due, not only each 5 s, and counts the watches that are left.
 func (w *world) look() int {
 	w.t.Helper()
-	if _, err := w.cancelWatches(w.t.Context()); err != nil {
-		w.t.Error(err)
-	}
+	enginetest.RunJob(w.t, w.e, "watch cancellation")
 	return len(w.p.live())
 }
 

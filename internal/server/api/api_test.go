@@ -270,6 +270,7 @@ func testL10SecretsAreShownOnce(t *testing.T, dsn string) {
 	}
 	ev := s.admin("POST", "/v1/events", `{"type":"a","data":1}`).field("id").(string)
 	r.Wait(t, 1)
+	enginetest.WaitRecorded(t, s.e)
 	key := s.key("", "read", "admin")
 	reader := s.key("", "read")
 	for _, path := range []string{"/v1/webhooks", "/v1/webhooks/" + hook, "/v1/webhooks/" + hook + "/attempts", "/v1/events/" + ev, "/v1/events/" + ev + "/attempts",

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -202,10 +203,10 @@ func TestG05_EveryWayOfReplayingIsARequest(t *testing.T) {
 		if got := r.Wait(t, i+2); got[i+1].ID() != event {
 			t.Errorf("%s: id %q", c[0], got[i+1].ID())
 		}
-		s.until("dead again", func() bool {
-			a := s.admin("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, "")
-			return a.field("status") == "dead" && a.field("attempts") == float64(i+2)
-		})
+		enginetest.WaitRecorded(t, s.e)
+		if a := s.admin("GET", "/v1/webhooks/"+hook+"/deliveries/"+event, ""); a.field("status") != "dead" || a.field("attempts") != float64(i+2) {
+			t.Fatalf("%s: got %s, want a dead delivery with %d attempts", c[0], a.Raw, i+2)
+		}
 	}
 }
 
@@ -279,7 +280,10 @@ func TestG09_ReplayLeavesHistory(t *testing.T) {
 	for i := range 2 {
 		s.admin("POST", "/v1/webhooks/"+hook+"/replay", `{"ids":["`+event+`"]}`)
 		r.Wait(t, i+2)
-		s.until("recorded", func() bool { return len(read()) == i+2 })
+		enginetest.WaitRecorded(t, s.e)
+		if n := len(read()); n != i+2 {
+			t.Fatalf("got %d attempts, want %d", n, i+2)
+		}
 	}
 	items := read()
 	if !slices.ContainsFunc(items, func(raw json.RawMessage) bool { return string(raw) == first }) {

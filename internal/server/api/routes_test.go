@@ -173,10 +173,11 @@ func TestTheSameIDInTwoTenants(t *testing.T) {
 		s.publish(`{"type":"a","id":"one","tenant_id":"` + tenant + `","data":"` + tenant + `"}`)
 	}
 	r.Wait(t, 2)
+	enginetest.WaitRecorded(t, s.e)
 	for i, tenant := range []string{"acme", "other"} {
-		s.until("delivered", func() bool {
-			return s.admin("GET", "/v1/webhooks/"+hook+"/deliveries/one?tenant_id="+tenant, "").field("status") == "succeeded"
-		})
+		if a := s.admin("GET", "/v1/webhooks/"+hook+"/deliveries/one?tenant_id="+tenant, ""); a.field("status") != "succeeded" {
+			t.Errorf("got %s, want a delivery that has succeeded", a.Raw)
+		}
 		if a := s.admin("GET", "/v1/events/one?tenant_id="+tenant, ""); a.field("data") != tenant {
 			t.Errorf("%s", a.Raw)
 		}

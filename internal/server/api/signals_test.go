@@ -14,10 +14,7 @@ import (
 func (s *site) healthEvents() (types []string) {
 	s.t.Helper()
 	var list struct{ Items []struct{ Type string } }
-	s.until("the outbox is empty", func() bool {
-		rows, err := s.store.Outbox(s.t.Context(), 1)
-		return err == nil && len(rows) == 0
-	})
+	enginetest.RunJob(s.t, s.e, "outbox")
 	s.admin("GET", "/v1/events?type=surehook:endpoint.*", "").into(&list)
 	for _, ev := range slices.Backward(list.Items) {
 		types = append(types, strings.TrimPrefix(ev.Type, "surehook:endpoint."))
@@ -100,7 +97,7 @@ func TestPlatformAndPartnerEndpointsAreToldTheTenant(t *testing.T) {
 		if got := r.Wait(t, 1)[0].Get("Surehook-Tenant"); got != want {
 			t.Errorf("%s: %q", settings, got)
 		}
-		s.until("recorded", func() bool { return s.admin("GET", "/v1/webhooks/"+hook, "").field("last_success_at") != nil })
+		enginetest.WaitRecorded(t, s.e)
 		if shown := s.admin("GET", s.latestAttempt(hook), "").Raw; strings.Contains(string(shown), "Surehook-Tenant") != (want != "") {
 			t.Errorf("%s: %s", settings, shown)
 		}

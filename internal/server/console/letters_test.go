@@ -88,7 +88,7 @@ func TestWaitingForANewURL(t *testing.T) {
 		b.sees(b.get("/console/events/"+event), 200, "Waiting for a successful test of the endpoint’s new URL")
 		b.post("/console/endpoints/" + hook + "/test")
 		r.Wait(t, 2)
-		s.until("it is there", func() bool { return s.rest("GET", "/v1/overview", "")["pending"] == 0.0 })
+		enginetest.WaitRecorded(t, s.e)
 		b.sees(b.get("/console/events/"+event), 200, "<b>Attempt 1</b>: 200 in")
 	})
 }

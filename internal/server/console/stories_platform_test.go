@@ -6,6 +6,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -142,7 +143,7 @@ func TestBrowserASuspendedPartner(t *testing.T) {
 		b.menu("Partners")
 		b.pressAt("north", "Resume")
 		r.Wait(t, 1)
-		s.until("its outcome is there", func() bool { return s.rest("GET", "/v1/overview", "")["pending"] == 0.0 })
+		enginetest.WaitRecorded(t, s.e)
 		b.menu("Events")
 		b.press("order.paid")
 		b.see("Attempt 1: 200")
