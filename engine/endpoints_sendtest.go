@@ -112,8 +112,8 @@ func (ts *tester) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	}
 	a := ts.ids.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
 	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
-	_, err := ts.store.Record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,
-		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}}, nil)
+	err := storage.Guard(ts.store).RecordPulled(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,
+		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}})
 	return a, err
 }
 

@@ -317,7 +317,7 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 // remove records the outcomes of some items. Several readers can reject the same item, so only
 // the one that removes it corrects the usage.
 func (ir *inboxReader) remove(ctx context.Context, outcomes []surehook.Outcome, items []surehook.Item) error {
-	if _, err := ir.store.Record(ctx, outcomes, nil); err != nil {
+	if err := storage.Guard(ir.store).RecordPulled(ctx, outcomes); err != nil {
 		return err
 	}
 	skipped := map[int64]bool{}
@@ -444,7 +444,7 @@ func (ir *inboxReader) finishPulled(ctx context.Context, rows []surehook.Deliver
 	for i, d := range rows {
 		out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: ir.ids.pullAttempt(d)}
 	}
-	if _, err := ir.store.Record(ctx, out, nil); err != nil {
+	if err := storage.Guard(ir.store).RecordPulled(ctx, out); err != nil {
 		return err
 	}
 	ir.acked.Add(int64(len(rows)))

@@ -304,7 +304,7 @@ func (rp *replayer) CancelReplay(ctx context.Context, id string, by Actor) error
 	if ep := rp.index.Endpoint(r.EndpointKey); ep != nil {
 		tenant = ep.Tenant
 	}
-	return rp.replays.End(ctx, r, surehook.ReplayCancelled, "", rp.audit(by, "replay.cancel", id, tenant, `{"webhook":"`+r.EndpointID+`"}`))
+	return rp.replays.Abort(ctx, r, surehook.ReplayCancelled, "", rp.audit(by, "replay.cancel", id, tenant, `{"webhook":"`+r.EndpointID+`"}`))
 }
 
 func (rp *replayer) StartTask(ctx context.Context, r surehook.Replay, by Actor) (*surehook.Replay, error) {

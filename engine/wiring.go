@@ -118,7 +118,7 @@ func (e *Engine) wireConfig() {
 
 func (e *Engine) wireRetention() {
 	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
-	e.retention = retention.New(retention.Options{Store: e.store, Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
+	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
 		Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
 		DiskFull: func() bool { return storage.IsDiskFull(e.watched.failure()) }})
 }

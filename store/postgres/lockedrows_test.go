@@ -70,8 +70,8 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			return s.AdvanceReplay(ctx, job, events)
 		},
 		"by retention": func(ctx context.Context, s *Store, _ int64, _ []int64) error {
-			ctx = storage.WithExpiry(ctx, storage.Expiry{Spare: func(int64, time.Time) bool { return true }})
-			_, _, err := s.PruneTenant(ctx, "acme", time.Now().Add(time.Hour), 10)
+			expiry := storage.Expiry{Spare: func(int64, time.Time) bool { return true }}
+			_, _, err := storage.Guard(s).PruneTenant(ctx, "acme", time.Now().Add(time.Hour), 10, expiry)
 			return err
 		},
 	} {

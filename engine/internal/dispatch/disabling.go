@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"maps"
 	"sync"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // stops remembers the endpoints that have been paused or held. Its lock is the last one to be taken.
@@ -67,12 +65,12 @@ func (d *Dispatcher) noteDormantLocked() {
 	}
 }
 
-// limitDisabling returns the context and the rules for recording a batch. Of the time since an
+// limitDisabling returns the rules and the limits for recording a batch. Of the time since an
 // endpoint's last failure, only the part in which this node could have sent to it counts as failing.
 //
 // Time without traffic does count, or an endpoint with few events would never be disabled. But
 // one gap between failures counts as half of the period at most, unless retries can be that far apart.
-func (d *Dispatcher) limitDisabling(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (context.Context, map[int64]surehook.HealthRule) {
+func (d *Dispatcher) limitDisabling(outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (map[int64]surehook.HealthRule, map[int64]time.Duration) {
 	var limits map[int64]time.Duration
 	for i := range outcomes {
 		a := outcomes[i].Attempt
@@ -85,7 +83,7 @@ func (d *Dispatcher) limitDisabling(ctx context.Context, outcomes []surehook.Out
 		limits[a.EndpointKey] = max(rules[a.EndpointKey].Over/2, retry.LongestDelay)
 	}
 	if limits == nil {
-		return ctx, rules
+		return rules, nil
 	}
 	reading := d.opt.Clock.Read()
 	if !reading.Trusted() {
@@ -95,7 +93,7 @@ func (d *Dispatcher) limitDisabling(ctx context.Context, outcomes []surehook.Out
 	for endpoint, longestGap := range limits {
 		limits[endpoint] = d.stops.since(endpoint, min(longestGap, reading.Uptime), now)
 	}
-	return storage.WithFailureLimits(ctx, limits), rules
+	return rules, limits
 }
 
 // withoutAge returns rules that disable no endpoint for the length of its failure. A 410 still does.

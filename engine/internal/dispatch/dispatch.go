@@ -26,6 +26,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
@@ -96,6 +97,7 @@ type Dispatcher struct {
 
 	opt    Options
 	store  store
+	queue  storage.GuardedQueue // of store
 	sender *request.Sender
 	log    *slog.Logger
 	now    func() time.Time // for durations and timers; unlike Options.Now, it is always monotonic
@@ -134,7 +136,7 @@ type Dispatcher struct {
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
-	d := &Dispatcher{opt: opt, store: opt.Store, log: opt.Logger, now: time.Now, cut: make(chan struct{}),
+	d := &Dispatcher{opt: opt, store: opt.Store, queue: storage.GuardQueue(opt.Store), log: opt.Logger, now: time.Now, cut: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: time.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}

@@ -1,8 +1,6 @@
 package dispatch
 
 import (
-	"context"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -30,30 +28,19 @@ func (d *Dispatcher) died(byType map[string]int) {
 }
 
 // ended tells of dead letters that no attempt made.
-func (d *Dispatcher) ended(why surehook.Code, n int) {
-	if d.opt.Ended != nil && n > 0 {
-		d.spare("of ended deliveries", func() { d.opt.Ended(why, n) })
+func (d *Dispatcher) ended(why surehook.Code, ended storage.Ended) {
+	d.died(ended.ByType)
+	if d.opt.Ended != nil && ended.Total > 0 {
+		d.spare("of ended deliveries", func() { d.opt.Ended(why, ended.Total) })
 	}
 }
 
-// observeEnding returns the context for a store call that ends an endpoint's deliveries
-// without an attempt, and the function that reports the call's result.
-func (d *Dispatcher) observeEnding(ctx context.Context, e *surehook.Endpoint) (context.Context, func(surehook.Code, int)) {
-	if d.opt.Died == nil || !request.Profile(e).CountUnsentAsDead {
-		return ctx, d.ended
+// counting returns how to count an endpoint's deliveries that end without an attempt.
+func (d *Dispatcher) counting(e *surehook.Endpoint) storage.Counting {
+	if d.opt.Died != nil && request.Profile(e).CountUnsentAsDead {
+		return storage.CountByType
 	}
-	byType := map[string]int{}
-	return storage.WithDeadTypes(ctx, byType), func(why surehook.Code, n int) {
-		untyped := n // all of them with a custom store
-		for _, typed := range byType {
-			untyped -= typed
-		}
-		if untyped > 0 {
-			byType[""] = untyped
-		}
-		d.died(byType)
-		d.ended(why, n)
-	}
+	return storage.CountTotal
 }
 
 // observe tells the observer.

@@ -105,6 +105,6 @@ func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, ru
 			}
 		}
 	}
-	ctx, rules = d.limitDisabling(ctx, outcomes, rules)
-	return d.store.Record(ctx, outcomes, rules)
+	rules, limits := d.limitDisabling(outcomes, rules)
+	return d.queue.Record(ctx, outcomes, rules, limits)
 }

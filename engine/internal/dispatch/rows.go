@@ -37,15 +37,14 @@ func (d *Dispatcher) recordWithoutAttempt(l *lane, row surehook.Delivery, decisi
 
 // endRows performs schedule.Actions.EndRows.
 func (d *Dispatcher) endRows(l *lane, e *schedule.Ending) {
-	ctx, report := d.observeEnding(d.ctx, l.policy().Endpoint)
-	n, err := d.store.End(ctx, l.key, e.Code, e.DueOnly, e.DeadLetters, endStep)
+	ended, err := d.queue.End(d.ctx, l.key, e.Code, e.DueOnly, e.DeadLetters, endStep, d.counting(l.policy().Endpoint))
 	if e.DeadLetters {
-		report(e.Code, n)
+		d.ended(e.Code, ended)
 	}
 	if err != nil {
 		d.log.Warn("cannot move a disabled endpoint's deliveries to the dead letters; retrying", "endpoint", l.policy().ID, "error", err)
 	}
-	l.handle(schedule.RowsEnded{More: n >= endStep, Failed: err != nil})
+	l.handle(schedule.RowsEnded{More: ended.Total >= endStep, Failed: err != nil})
 	if err == nil && !e.DueOnly { // only then are none of the rows left
 		d.dropIf(l, l.state.Finished)
 	}
@@ -100,14 +99,13 @@ func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error
 	if !reliable {
 		return surehook.Place{}, nil
 	}
-	ctx, report := d.observeEnding(d.open, policy.Endpoint)
-	n, next, err := d.store.Expire(ctx, l.key, window, from, expireStep)
+	ended, next, err := d.queue.Expire(d.open, l.key, window, from, expireStep, d.counting(policy.Endpoint))
 	if err != nil {
 		return from, err
 	}
-	if n > 0 {
-		report(surehook.EventUnavailable, n)
-		d.opt.Expired(l.key, n)
+	if ended.Total > 0 {
+		d.ended(surehook.EventUnavailable, ended)
+		d.opt.Expired(l.key, ended.Total)
 	}
 	return next, nil
 }

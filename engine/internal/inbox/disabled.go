@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A disabled pull endpoint keeps its inbox, but a scheduled event that becomes due meanwhile
@@ -71,7 +72,7 @@ func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until
 		for i, d := range rows {
 			outcomes[i] = t.Removal(ep, surehook.Item{Delivery: d, Event: &surehook.Event{}}, DisabledPlan)
 		}
-		if _, err := t.Store.Record(ctx, outcomes, nil); err != nil {
+		if err := storage.Guard(t.Store).RecordPulled(ctx, outcomes); err != nil {
 			return err
 		}
 		t.Ended(surehook.EndpointDisabled, len(rows))

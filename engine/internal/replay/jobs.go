@@ -178,18 +178,32 @@ func (j *Jobs) account(r *surehook.Replay) budget.Account {
 // fail ends a job because of an error. If that fails too, the job is resumed later.
 func (j *Jobs) fail(ctx context.Context, r *surehook.Replay, cause error) {
 	j.Log.Error("a replay failed", "replay_id", r.ID, "error", cause)
-	if err := j.End(ctx, r, surehook.ReplayFailed, string(surehook.CodeOf(cause)), nil); err != nil {
+	if err := j.Abort(ctx, r, surehook.ReplayFailed, string(surehook.CodeOf(cause)), nil); err != nil {
 		j.Log.Error("cannot record the failure of a replay", "replay_id", r.ID, "error", err)
 	}
 }
 
-// End ends a job. The store ends the job's hold in the same transaction.
-func (j *Jobs) End(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, audit *surehook.AuditEntry) error {
-	if err := j.Store.EndReplay(ctx, r.ID, state, reason, audit); err != nil {
+// Abort ends a job wherever its cursor is.
+func (j *Jobs) Abort(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, audit *surehook.AuditEntry) error {
+	if err := storage.Guard(j.Store).AbortReplay(ctx, r.ID, state, reason, audit); err != nil {
 		return err
 	}
+	j.ended(r)
+	return nil
+}
+
+// end ends a job as the result of a step, if the job is still at that step's origin.
+func (j *Jobs) end(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, from storage.StepOrigin) error {
+	if err := storage.Guard(j.Store).EndReplay(ctx, r.ID, state, reason, from); err != nil {
+		return err
+	}
+	j.ended(r)
+	return nil
+}
+
+// ended reports the end of a job's hold, which the store ends in the same transaction as the job.
+func (j *Jobs) ended(r *surehook.Replay) {
 	if r.Status == storage.ReplayUndeliveredThenResume {
 		j.Released()
 	}
-	return nil
 }

@@ -36,7 +36,7 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 		return false, err
 	}
 	if ep == nil && r.Status != surehook.TaskPurge {
-		return true, j.End(storage.WithOrigin(ctx, from), r, surehook.ReplayFailed, "the endpoint was disabled or deleted", nil)
+		return true, j.end(ctx, r, surehook.ReplayFailed, "the endpoint was disabled or deleted", from)
 	}
 	step, err := j.nextStep(ctx, r, ep)
 	if err != nil {
@@ -46,7 +46,7 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 	r.Scanned += int64(step.scanned)
 	r.Queued += int64(len(step.events))
 	r.UpdatedAt = j.Now()
-	if err := j.Store.AdvanceReplay(storage.WithOrigin(ctx, from), r, step.events); err != nil {
+	if err := storage.Guard(j.Store).AdvanceReplay(ctx, r, step.events, from); err != nil {
 		return false, err
 	}
 	if len(step.events) > 0 {
@@ -56,7 +56,7 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 		return true, nil
 	}
 	from.Cursor = step.cursor
-	return true, j.End(storage.WithOrigin(ctx, from), r, surehook.ReplayDone, "", nil)
+	return true, j.end(ctx, r, surehook.ReplayDone, "", from)
 }
 
 // releaseEnded ends the hold of a job that a node of 1.0.0 has canceled or failed.
@@ -64,7 +64,7 @@ func (j *Jobs) releaseEnded(ctx context.Context, r *surehook.Replay) error {
 	if r.Status != storage.ReplayUndeliveredThenResume || r.State == surehook.ReplayDone {
 		return nil
 	}
-	return j.End(ctx, r, r.State, r.Error, nil)
+	return j.Abort(ctx, r, r.State, r.Error, nil)
 }
 
 // replayEndpoint returns a job's endpoint, or nil if it has none that queues events. It asks

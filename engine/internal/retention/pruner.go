@@ -29,7 +29,7 @@ const (
 
 // Options are the dependencies of a Pruner.
 type Options struct {
-	Store       surehook.Retention
+	Store       storage.Guarded
 	Tenants     storage.ConfigFeed
 	Usage       storage.Usage // nil for a custom store
 	Retain      time.Duration // 0 keeps events forever
@@ -84,7 +84,7 @@ func (p *Pruner) Events(ctx context.Context) error {
 			expiry.KeepFrom = misdated.From
 			expiry.KeepTo = misdated.To
 		}
-		return p.opt.Store.Prune(storage.WithExpiry(ctx, expiry), cutoff, stepEvents)
+		return p.opt.Store.Prune(ctx, cutoff, stepEvents, expiry)
 	})
 }
 
@@ -100,7 +100,7 @@ func (p *Pruner) TenantEvents(ctx context.Context) error {
 			if misdated.kept(cutoff) && misdated.From.Before(cutoff) {
 				cutoff = misdated.From
 			}
-			return p.opt.Store.PruneTenant(storage.WithExpiry(ctx, expiry), tenant, cutoff, stepEvents)
+			return p.opt.Store.PruneTenant(ctx, tenant, cutoff, stepEvents, expiry)
 		})
 	})
 }

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Expiry says what a call of Prune or PruneTenant does with pending deliveries. It travels
-// in the call's context, so that it passes through a wrapper around a built-in store.
+// Expiry says what a call of Prune or PruneTenant does with pending deliveries.
 // The zero Expiry spares nothing and reports nothing.
 type Expiry struct {
 	// Spare reports whether a delivery keeps its event for now. due is zero for a delivery
@@ -21,19 +20,6 @@ type Expiry struct {
 	ClockStepped func() bool
 	// KeepFrom and KeepTo, if set, make Prune on PostgreSQL leave out the days between them.
 	KeepFrom, KeepTo time.Time
-}
-
-type expiryKey struct{}
-
-// WithExpiry returns a context for Prune and PruneTenant.
-func WithExpiry(ctx context.Context, e Expiry) context.Context {
-	return context.WithValue(ctx, expiryKey{}, e)
-}
-
-// ExpiryOf returns the Expiry of a context.
-func ExpiryOf(ctx context.Context) Expiry {
-	e, _ := ctx.Value(expiryKey{}).(Expiry)
-	return e
 }
 
 // Spares is Spare, or false if Spare is nil.

@@ -33,7 +33,7 @@ const (
 // are keys. See docs/adr/0040-recovery.md.
 //
 // In a store with this capability, CreateReplay takes a zero Until to mean the last event
-// that has been accepted, and AdvanceReplay and EndReplay honor WithOrigin.
+// that has been accepted, and AdvanceReplay and EndReplay honor AtOrigin.
 type Recovery interface {
 	// DisabledPeriods lists an endpoint's periods that had not ended before since, newest first.
 	DisabledPeriods(ctx context.Context, endpoint int64, since time.Time) ([]Period, error)
@@ -78,21 +78,6 @@ func (e ReplayEnd) Until(job *surehook.Replay) time.Time {
 type StepOrigin struct {
 	Cursor     int64
 	Generation int64 // see surehook.Lease
-}
-
-type originKey struct{}
-
-// WithOrigin makes AdvanceReplay and EndReplay do nothing unless the job is still at its
-// origin. It travels in the context because those methods cannot gain a parameter, and a
-// program's wrapper around the store must still see the calls.
-func WithOrigin(ctx context.Context, origin StepOrigin) context.Context {
-	return context.WithValue(ctx, originKey{}, origin)
-}
-
-// AtOrigin reports whether ctx has no origin, or the given one.
-func AtOrigin(ctx context.Context, current StepOrigin) bool {
-	origin, conditional := ctx.Value(originKey{}).(StepOrigin)
-	return !conditional || origin == current
 }
 
 // RecoveryScope selects the deliveries of one job.

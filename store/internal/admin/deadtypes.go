@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// CountDeadTypes implements storage.WithDeadTypes for one endpoint's deliveries that a committed
+// CountDeadTypes fills in storage.DeadTypes for one endpoint's deliveries that a committed
 // transaction has ended. A failed read counts none, and does not fail the operation.
 func CountDeadTypes(ctx context.Context, db DB, ended []surehook.Delivery) {
 	byType := storage.DeadTypes(ctx)

@@ -58,7 +58,7 @@ func (v *Verdict) Apply(tx Tx, out *surehook.Recorded) error {
 // Judge applies the health rules to one call of Record.
 type Judge struct {
 	rules  map[int64]surehook.HealthRule
-	limits map[int64]time.Duration // see storage.WithFailureLimits
+	limits map[int64]time.Duration // see storage.GuardedQueue.Record
 	now    time.Time
 }
 
