@@ -274,8 +274,7 @@ func (e *dnsError) Error() string { return e.text }
 // resolve returns the addresses that t may be reached at, all of them judged.
 func (c *Client) resolve(ctx context.Context, t *Target, now time.Time, deadline time.Time) (*answer, error) {
 	if t.addr.IsValid() {
-		a := &answer{addrs: []netip.Addr{t.addr}}
-		return a, c.judgeAll(a.addrs, t.lifted)
+		return t.literal, c.judgeAll(t.literal.addrs, t.lifted)
 	}
 	if isLocalhost(t.host) {
 		return c.localhost()

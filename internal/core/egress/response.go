@@ -47,19 +47,20 @@ type responseHead struct {
 	unframed  bool // the end of the body cannot be determined
 }
 
-// set records one field. The name is in lower case.
+// set records one field. The name is in lower case. It copies each value that would
+// escape to the heap, so that the short values of other fields need no allocation.
 func (h *responseHead) set(name, value string) {
 	h.keep(name, value)
 	switch name {
 	case "content-type":
-		h.contentType = or(h.contentType, value)
+		h.contentType = or(h.contentType, strings.Clone(value))
 	case "content-encoding":
-		h.codings = or(h.codings, value)
+		h.codings = or(h.codings, strings.Clone(value))
 	case "location":
-		h.location = or(h.location, value)
+		h.location = or(h.location, strings.Clone(value))
 	case "retry-after":
 		if len(h.retryAfter) < maxRetryAfter {
-			h.retryAfter = append(h.retryAfter, printable(value, 64))
+			h.retryAfter = append(h.retryAfter, printable(strings.Clone(value), 64))
 		}
 	case "content-length":
 		n, err := strconv.ParseUint(value, 10, 63)
@@ -73,7 +74,7 @@ func (h *responseHead) set(name, value string) {
 		h.close = h.close || hasToken(value, "close")
 		h.keepAlive = h.keepAlive || hasToken(value, "keep-alive")
 	case "keep-alive":
-		h.idleFor = or(h.idleFor, keepAlive(value))
+		h.idleFor = or(h.idleFor, keepAlive(strings.Clone(value)))
 	}
 }
 
@@ -234,7 +235,9 @@ func (h *responseHead) readFields(br *bufio.Reader) error {
 		if err != nil || len(line) == 0 {
 			return err
 		}
-		name, value, ok := strings.Cut(string(line), ":")
+		rawName, rawValue, ok := bytes.Cut(line, []byte(":"))
+		name := string(rawName)
+		value := string(rawValue)
 		if !ok || !ValidHeader(name, value) {
 			h.malformed = true
 			continue

@@ -28,15 +28,16 @@ func refuse(reason, message string) error { return &URLError{reason, message} }
 // Target is a URL that passed the rules, in canonical form. Parse once per
 // endpoint version and reuse: it's immutable.
 type Target struct {
-	scheme string
-	host   string     // lower case, A-labels, no trailing dot, no brackets
-	addr   netip.Addr // the IP literal, if host is one
-	port   uint16
-	auth   string // what goes into Host: host, and the port unless it's the default
-	path   string // path and query, byte for byte
-	key    string // of the connection pool
-	head   string // the first lines of an HTTP/1.1 request
-	lifted bool   // accepted only because of the allowed networks
+	scheme  string
+	host    string     // lower case, A-labels, no trailing dot, no brackets
+	addr    netip.Addr // the IP literal, if host is one
+	literal *answer    // the answer that addr resolves to, if it is valid
+	port    uint16
+	auth    string // what goes into Host: host, and the port unless it's the default
+	path    string // path and query, byte for byte
+	key     string // of the connection pool
+	head    string // the first lines of an HTTP/1.1 request
+	lifted  bool   // accepted only because of the allowed networks
 }
 
 // Host returns the host name, which is all that logs may show.
@@ -241,6 +242,7 @@ func (g *Guard) literal(t *Target, addr netip.Addr) error {
 		return refuse("ip_literal", "the host is an IP address outside the allowed networks (--allow-networks)")
 	}
 	t.addr, t.host, t.auth, t.lifted = addr, addr.String(), addr.String(), true
+	t.literal = &answer{addrs: []netip.Addr{addr}}
 	if addr.Is6() {
 		t.auth = "[" + t.auth + "]"
 	}
