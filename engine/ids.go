@@ -30,9 +30,13 @@ func newIDSource(entropy io.Reader, now func() time.Time) *idSource {
 	return &idSource{now: now, src: ulid.Monotonic(rand.NewChaCha8(seed), 0)}
 }
 
-func (l *idSource) newID(prefix string) string {
+func (l *idSource) newID(prefix string) string { return l.newIDAt(prefix, l.now()) }
+
+func (l *idSource) newAttemptID(t time.Time) string { return l.newIDAt("dlv", t) }
+
+func (l *idSource) newIDAt(prefix string, t time.Time) string {
 	var text [ulid.EncodedSize]byte
-	_ = l.next(l.now()).MarshalTextTo(text[:]) // fails only for a buffer of another size
+	_ = l.next(t).MarshalTextTo(text[:]) // fails only for a buffer of another size
 	return prefix + "_" + string(text[:])
 }
 
@@ -41,7 +45,7 @@ func (l *idSource) newULID(t time.Time) string { return l.next(t).String() }
 // pullAttempt returns the successful attempt that reading a delivery from an inbox counts as.
 func (l *idSource) pullAttempt(d surehook.Delivery) *surehook.Attempt {
 	now := l.now()
-	return &surehook.Attempt{ID: "dlv_" + l.newULID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
+	return &surehook.Attempt{ID: l.newAttemptID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
 		Status: surehook.AttemptSucceeded, CreatedAt: now}
 }
 

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -26,23 +27,24 @@ var noWait = func() context.Context {
 // worker makes the request of one turn, and passes its outcomes to the recorder.
 type worker struct {
 	*Dispatcher
-	lane  *lane
-	turn  *schedule.Turn
-	route *request.Route
+	lane    *lane
+	turn    *schedule.Turn
+	route   *request.Route
+	tracked *sync.WaitGroup // from Turns.begin
 }
 
 func (d *Dispatcher) startTurn(l *lane, t *schedule.Turn, route *request.Route) {
-	turn := d.Turns.begin()
-	d.run(func() {
-		defer turn.Done()
-		w := worker{Dispatcher: d, lane: l, turn: t, route: route}
-		if t.Batch == nil {
-			w.deliver()
-		} else {
-			deliverBatch(w)
-		}
-		*t = schedule.Turn{} // an idle goroutine may still refer to t
-	})
+	d.run(task{worker: worker{Dispatcher: d, lane: l, turn: t, route: route, tracked: d.Turns.begin()}})
+}
+
+func (w *worker) takeTurn() {
+	defer w.tracked.Done()
+	if w.turn.Batch == nil {
+		w.deliver()
+	} else {
+		deliverBatch(*w)
+	}
+	*w.turn = schedule.Turn{} // an idle goroutine may still refer to the turn
 }
 
 // deliver is the turn of a single delivery.

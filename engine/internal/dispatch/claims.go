@@ -23,7 +23,7 @@ func (c *claims) push(l *lane, queued schedule.QueuedClaim) {
 	needsWorker := c.queues[queued.Kind].Push(l, queued)
 	c.mu.Unlock()
 	if needsWorker {
-		c.d.run(func() { c.serve(queued.Kind) })
+		c.d.run(task{f: func() { c.serve(queued.Kind) }})
 	}
 }
 

@@ -44,7 +44,7 @@ type Options struct {
 	Now         func() time.Time         // the node's wall clock, for the timestamps of attempts
 	StoreNow    func() time.Time         // the store's clock, which decides what is due
 	Random      func() float64           // in [0,1)
-	NewID       func(time.Time) string   // a ULID
+	NewID       func(time.Time) string   // returns an attempt's ID
 	Observe     func(Try)                // called after each attempt, from many goroutines
 	Arrived     func(Arrival)            // called with each delivery's first success, by the one who records; nil: nobody
 	Died        func(map[string]int)     // called with the number of new dead letters by their events' types; nil: nobody

@@ -9,36 +9,50 @@ const maxIdleWorkers = 256
 // channel. The most recent one goes first, because its memory is still in the CPU's cache.
 type idleWorkers struct {
 	mu    sync.Mutex
-	stack []chan func()
+	stack []chan task
+}
+
+// task is a function, or else a worker's turn. A closure for each turn would be an allocation.
+type task struct {
+	f      func()
+	worker worker
+}
+
+func (t task) do() {
+	if t.f != nil {
+		t.f()
+		return
+	}
+	t.worker.takeTurn()
 }
 
 // run starts a task that a drain waits for. It reuses an idle goroutine if there
 // is one, because a new one must grow its stack several times during a request.
-func (d *Dispatcher) run(task func()) {
+func (d *Dispatcher) run(t task) {
 	if tasks := d.idle.pop(); tasks != nil {
-		tasks <- task
+		tasks <- t
 		return
 	}
-	d.work.Go(func() { d.runTasks(task) })
+	d.work.Go(func() { d.runTasks(t) })
 }
 
 // runTasks runs its first task at once. Workers are created when many attempts begin
 // together, and a healthy endpoint's attempt must not queue behind their handshakes.
-func (d *Dispatcher) runTasks(first func()) {
-	first()
-	tasks := make(chan func(), 1)
+func (d *Dispatcher) runTasks(first task) {
+	first.do()
+	tasks := make(chan task, 1)
 	for d.keepWorker(tasks) {
-		task, ok := <-tasks
+		next, ok := <-tasks
 		if !ok {
 			return
 		}
-		task()
+		next.do()
 	}
 }
 
 // keepWorker adds a worker to the idle ones, unless it should exit. The check for
 // a drain is made under the lock, so that stopIdleWorkers cannot miss a worker.
-func (d *Dispatcher) keepWorker(tasks chan func()) bool {
+func (d *Dispatcher) keepWorker(tasks chan task) bool {
 	d.idle.mu.Lock()
 	defer d.idle.mu.Unlock()
 	if d.draining.Load() || len(d.idle.stack) >= maxIdleWorkers {
@@ -49,7 +63,7 @@ func (d *Dispatcher) keepWorker(tasks chan func()) bool {
 }
 
 // pop returns the channel of an idle worker, or nil.
-func (w *idleWorkers) pop() chan func() {
+func (w *idleWorkers) pop() chan task {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.stack) == 0 {

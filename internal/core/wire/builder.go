@@ -92,7 +92,7 @@ func (b *Builder) removeStatic(name string) {
 // each header that has a signature or the secret is credential.Hidden. The value of an
 // Authorization header for OAuth 2.0 or basic authentication is always left for the caller.
 func (b *Builder) Build(r *Request, keys *Keys) ([]egress.Field, Signatures) {
-	v := values{Request: r, builder: b, keys: keys, timestamp: strconv.FormatInt(r.Time.Unix(), 10)}
+	v := values{Request: *r, builder: b, keys: keys, timestamp: strconv.FormatInt(r.Time.Unix(), 10)}
 	if keys != nil && keys.signer != nil {
 		v.signed.builtIn = keys.signer.Sign(r.ID, r.Time.Unix(), r.Body)
 	}
@@ -138,7 +138,7 @@ func set(fields []egress.Field, name, value string) {
 
 // values resolves the placeholders of one request.
 type values struct {
-	*Request
+	Request   // a copy, so that the caller's can stay on its stack
 	builder   *Builder
 	keys      *Keys
 	timestamp string

@@ -95,7 +95,7 @@ var unrecorded = []profiles.Placeholder{profiles.Timestamp, profiles.TimestampMS
 // Recipe returns the recipe of a request. It includes the headers with the request's ID, because
 // a part of a batch is repeated under another ID.
 func (b *Builder) Recipe(r *Request) *Recipe {
-	v := values{Request: r, builder: b}
+	v := values{Request: *r, builder: b}
 	recipe := &Recipe{}
 	if d := b.profile.Definition; d != nil {
 		recipe.bodyTimestamp = d.BodyTimestamp

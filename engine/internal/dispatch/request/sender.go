@@ -41,7 +41,7 @@ type Options struct {
 	AWS        *auth.AWS
 	Logger     *slog.Logger
 	Now        func() time.Time
-	NewID      func(time.Time) string // returns a ULID
+	NewID      func(time.Time) string // returns an attempt's ID
 	UserAgent  string                 // replaces the profile's, unless it is empty
 	Version    string                 // of Surehook, for the profile's user agent
 	CarryTrace bool                   // forward the publisher's traceparent
@@ -76,7 +76,7 @@ type Params struct {
 // NewAttempt returns the record of an attempt that starts now.
 func (s *Sender) NewAttempt(r *Route, p *Parcel, number int) *surehook.Attempt {
 	now := s.opt.Now()
-	return &surehook.Attempt{ID: "dlv_" + s.opt.NewID(now), EventKey: p.event.Key, EndpointKey: r.Key, EventID: p.event.ID,
+	return &surehook.Attempt{ID: s.opt.NewID(now), EventKey: p.event.Key, EndpointKey: r.Key, EventID: p.event.ID,
 		EventType: p.event.Type, EventTenant: p.event.Tenant, EndpointID: r.ID, Number: number, CreatedAt: now}
 }
 
