@@ -62,7 +62,8 @@ func (k *keyCache) find(ctx context.Context, token string) (*surehook.APIKey, er
 	if token == "" || len(token) > maxKeyText {
 		return nil, errKey
 	}
-	return k.findHash(ctx, sha256.Sum256([]byte(token)))
+	var text [maxKeyText]byte // converting a token of the usual length would allocate
+	return k.findHash(ctx, sha256.Sum256(append(text[:0], token...)))
 }
 
 // findHash gives a key by its hash.

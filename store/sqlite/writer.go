@@ -177,7 +177,9 @@ func (w *writer) gather() (batch []*job, bare *job) {
 	other.fill(w.jobs)
 	// Appends run first, so that claims see their rows and a configuration change
 	// in the same transaction does not invalidate them.
-	return slices.Concat(light.jobs, heavy.jobs, other.jobs), other.bare
+	batch = light.jobs
+	batch = append(batch, heavy.jobs...)
+	return append(batch, other.jobs...), other.bare
 }
 
 // share is the part of a transaction that comes from one queue.

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -66,6 +67,15 @@ func decodeEvent(r *http.Request, as form, body []byte, prefix string, ev *sureh
 	return eventjson.DecodeStructured(body, prefix, ev)
 }
 
+// fieldPrefixes returns the start of the field paths in errors, for each position in a batch.
+var fieldPrefixes = sync.OnceValue(func() []string {
+	prefixes := make([]string, service.MaxBatch)
+	for i := range prefixes {
+		prefixes[i] = fmt.Sprintf("events[%d].", i)
+	}
+	return prefixes
+})
+
 // publishMany answers POST /v1/events/batch.
 func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
 	name := r.Header.Get("Idempotency-Key")
@@ -94,11 +104,12 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 	}
 	in := service.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
 	trace, traceState := eventjson.TraceContext(r.Header)
+	prefixes := fieldPrefixes()
 	for i := range raw {
 		ev := &in.Events[i]
 		ev.Trace = trace
 		ev.TraceState = traceState
-		if err := decodeEvent(r, as, raw[i], fmt.Sprintf("events[%d].", i), ev); err != nil {
+		if err := decodeEvent(r, as, raw[i], prefixes[i], ev); err != nil {
 			if in.Malformed == nil {
 				in.Malformed = map[int]error{}
 			}

@@ -93,7 +93,7 @@ func (s *scanner) members(f func(name string, value []byte) error) error {
 		if err != nil {
 			return err
 		}
-		name, ok := unquote(raw)
+		name, ok := memberName(raw)
 		if !ok || s.next() != ':' {
 			return s.fail()
 		}
@@ -115,6 +115,23 @@ func (s *scanner) members(f func(name string, value []byte) error) error {
 			return s.fail()
 		}
 	}
+}
+
+// quotedFields has the name of each field of an event, by its usual spelling in JSON.
+var quotedFields = func() map[string]string {
+	names := make(map[string]string, len(eventFields))
+	for name := range eventFields {
+		names[`"`+name+`"`] = name
+	}
+	return names
+}()
+
+// memberName is unquote, without an allocation for the names that every event repeats.
+func memberName(raw []byte) (string, bool) {
+	if name, known := quotedFields[string(raw)]; known {
+		return name, true
+	}
+	return unquote(raw)
 }
 
 // items walks an array.
