@@ -155,6 +155,9 @@ func (t *historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, er
 	out := make(map[int64][]byte, n)
 	l.Events = events[:n]
 	l.Columns = `e.key, ` + eventData
-	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() { out[key] = data })
+	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() {
+		out[key] = data
+		data = nil // the query does not assign NULL, which is the data of an erased event
+	})
 	return out, err
 }
