@@ -92,6 +92,12 @@ func says(t *testing.T, m message, subject string, phrases ...string) {
 	}
 }
 
+func TestEmailJobRunsOnRequest(t *testing.T) {
+	cfg := load(t, "SUREHOOK_SMTP_URL=smtp://"+login+"@"+testkit.FreeAddr(t)) // no message is due, so nothing connects
+	server := apptest.Start(t, cfg, app.Options{Log: io.Discard})
+	enginetest.RunJob(t, server.Engine, "email", "email")
+}
+
 func TestOwnersAreToldOfFailureDisablingAndRecovery(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		server := startSMTP(t, "starttls")
