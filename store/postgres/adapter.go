@@ -129,6 +129,8 @@ func (t *adminTx) queryOn(db rowsQuerier, sql string, args, dest []any, visit fu
 		for i, raw := range rows.RawValues() {
 			if raw != nil {
 				present[i] = all[i]
+			} else if err := scanNull(dest[i]); err != nil {
+				return err
 			}
 		}
 		if err := rows.Scan(present...); err != nil {

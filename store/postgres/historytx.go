@@ -155,9 +155,6 @@ func (t *historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, er
 	out := make(map[int64][]byte, n)
 	l.Events = events[:n]
 	l.Columns = `e.key, ` + eventData
-	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() {
-		out[key] = data
-		data = nil // the query does not assign NULL, which is the data of an erased event
-	})
+	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() { out[key] = data })
 	return out, err
 }

@@ -44,7 +44,20 @@ func (i intoHeaders) ScanText(v pgtype.Text) (err error) {
 // intoEncoded reads text in a field's own format.
 type intoEncoded admin.Encoded
 
-func (i intoEncoded) ScanText(v pgtype.Text) error { return i.Decode(v.String) }
+func (i intoEncoded) ScanText(v pgtype.Text) error { return i.Decode(v.String, !v.Valid) }
+
+// scanNull is admin.ScanNull with the further destinations that this store's own queries use.
+func scanNull(dest any) error {
+	switch d := dest.(type) {
+	case *[]int64:
+		*d = nil
+		return nil
+	case pgtype.BytesScanner:
+		return d.ScanBytes(nil)
+	default:
+		return admin.ScanNull(dest)
+	}
+}
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, coalesce(e.about, ''), e.partner, e.alias, e.api_version,

@@ -104,7 +104,7 @@ func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
 
 func scanColumn(st *sqlite3.Stmt, i int, dest any) (err error) {
 	if st.ColumnType(i) == sqlite3.NULL {
-		return nil
+		return admin.ScanNull(dest)
 	}
 	switch d := dest.(type) {
 	case *string:
@@ -122,7 +122,7 @@ func scanColumn(st *sqlite3.Stmt, i int, dest any) (err error) {
 	case *time.Time:
 		*d = at(st.ColumnInt64(i))
 	case admin.Encoded:
-		err = d.Decode(st.ColumnText(i))
+		err = d.Decode(st.ColumnText(i), false)
 	default:
 		err = fmt.Errorf("sqlite: cannot scan into a %T", dest)
 	}

@@ -51,7 +51,8 @@ type DB interface {
 type Tx interface {
 	// Exec runs a statement and returns the number of rows that it changed.
 	Exec(sql string, args ...any) (int64, error)
-	// Query scans each row into dest and then calls visit. It skips NULL columns.
+	// Query scans each row into dest and then calls visit. A NULL column sets its
+	// destination to the zero value. If there is no row, dest is left unchanged.
 	Query(sql string, args, dest []any, visit func()) error
 	// Now returns the store's time in whole milliseconds. The first call fixes it.
 	Now() (time.Time, error)

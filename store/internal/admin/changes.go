@@ -61,9 +61,9 @@ func (p endpointPager) changedSince(ctx context.Context, since int64) (int64, er
 func (p endpointPager) nextChanges(ctx context.Context, since int64) (page []*surehook.Endpoint, through, current int64, err error) {
 	err = p.db.Read(ctx, func(tx Tx) error {
 		page = nil
-		excess := int64(math.MaxInt64) // the version of the first row that does not fit
-		err := tx.Query(`SELECT (`+configVersionSQL+`), (SELECT changed FROM surehook.endpoints WHERE changed > $1 ORDER BY changed LIMIT 1 OFFSET $2)`,
-			[]any{since, FeedPage}, []any{&current, &excess}, func() {})
+		var excess int64 // the version of the first row that does not fit
+		err := tx.Query(`SELECT (`+configVersionSQL+`), coalesce((SELECT changed FROM surehook.endpoints WHERE changed > $1 ORDER BY changed LIMIT 1 OFFSET $2), $3)`,
+			[]any{since, FeedPage, int64(math.MaxInt64)}, []any{&current, &excess}, func() {})
 		if err != nil {
 			return err
 		}

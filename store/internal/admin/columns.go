@@ -2,9 +2,11 @@ package admin
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -19,14 +21,49 @@ type columns []struct {
 // Encoded is a field that is stored as text in a format of its own.
 type Encoded struct {
 	Encode func() (string, error)
-	Decode func(string) error
+	// Decode reads a column. If the column is NULL, it sets the field to its zero value.
+	Decode func(text string, null bool) error
+}
+
+// ScanNull sets a scan destination (see Tx) to its zero value.
+func ScanNull(dest any) error {
+	switch d := dest.(type) {
+	case *string:
+		*d = ""
+	case *int:
+		*d = 0
+	case *int64:
+		*d = 0
+	case *bool:
+		*d = false
+	case *[]byte:
+		*d = nil
+	case *[]string:
+		*d = nil
+	case *time.Time:
+		*d = time.Time{}
+	case Encoded:
+		return d.Decode("", true)
+	default:
+		return fmt.Errorf("cannot scan NULL into a %T", dest)
+	}
+	return nil
+}
+
+func setZero[T any](field *T) {
+	var zero T
+	*field = zero
 }
 
 // encoded stores *field with a format function and its inverse.
 func encoded[T any](field *T, format func(T) string, parse func(string) (T, error)) Encoded {
 	return Encoded{
 		Encode: func() (string, error) { return format(*field), nil },
-		Decode: func(text string) (err error) {
+		Decode: func(text string, null bool) (err error) {
+			if null {
+				setZero(field)
+				return nil
+			}
 			*field, err = parse(text)
 			return err
 		},
@@ -43,7 +80,11 @@ func asJSON[T any](field *T) Encoded {
 			}
 			return "", nil
 		},
-		Decode: func(text string) error {
+		Decode: func(text string, null bool) error {
+			if null {
+				setZero(field)
+				return nil
+			}
 			if text == "" {
 				return nil
 			}

@@ -73,7 +73,14 @@ func fixedEndpointColumns(e *surehook.Endpoint) columns {
 func encodedLimits(e *surehook.Endpoint) Encoded {
 	return Encoded{
 		Encode: func() (string, error) { return row.EndpointLimits(e) },
-		Decode: func(text string) error { return row.ParseEndpointLimits(text, e) },
+		Decode: func(text string, null bool) error {
+			if null {
+				e.Limits = surehook.Limits{}
+				e.Recovering = false
+				return nil
+			}
+			return row.ParseEndpointLimits(text, e)
+		},
 	}
 }
 
@@ -92,7 +99,9 @@ func encodedStatuses(e *surehook.Endpoint) Encoded {
 			}
 			return text, err
 		},
-		Decode: func(text string) error { return plain.Decode(strings.TrimPrefix(text, customProfileMarker)) },
+		Decode: func(text string, null bool) error {
+			return plain.Decode(strings.TrimPrefix(text, customProfileMarker), null)
+		},
 	}
 }
 

@@ -33,7 +33,8 @@ func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T
 		if s.finish != nil {
 			s.finish(tx, &v)
 		}
-		scanned, out = blank, append(out, &v)
+		scanned = blank // asJSON would otherwise decode into the maps and slices of v
+		out = append(out, &v)
 	})
 	if err == nil && s.join != nil {
 		err = s.join(tx, out)

@@ -23,7 +23,7 @@ func tenantStatus(t *surehook.Tenant) Encoded {
 			}
 			return "", nil
 		},
-		Decode: func(text string) error {
+		Decode: func(text string, _ bool) error {
 			t.Suspended = nil
 			if text == suspended {
 				t.Suspended = new(true)

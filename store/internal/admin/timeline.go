@@ -37,9 +37,13 @@ func (t timeline) reach(tx HistoryTx, n int) (key int64, total int, err error) {
 		last = `max(key)`
 	}
 	err = t.walk(tx, func(q Query, order string) (bool, error) {
-		count := 0
+		var count int
+		var partKey int64
 		sql := `SELECT count(*), ` + last + ` FROM (SELECT key FROM surehook.` + t.table + q.Where() + order + ` LIMIT ` + q.Arg(n-total) + `) part`
-		err := tx.Query(sql, q.Args, []any{&count, &key}, func() {})
+		err := tx.Query(sql, q.Args, []any{&count, &partKey}, func() {})
+		if count > 0 {
+			key = partKey
+		}
 		total += count
 		return total == n, err
 	})
