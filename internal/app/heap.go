@@ -11,19 +11,30 @@ import (
 // By default Go collects when the heap has doubled. That is too often for a small
 // heap, and wastes memory when the heap holds large bodies or many connections.
 const (
-	heapHeadroom = 36 << 20
-	minGCPercent = 40
-	maxGCPercent = 800
+	heapHeadroom     = 36 << 20
+	minGCPercent     = 40
+	defaultGCPercent = 100
+	maxGCPercent     = 800
 )
 
 var startGCTuning sync.Once
 
 // RaiseHeapFloor lets the heap grow by 36 MiB or 40% between collections,
-// whichever is more. It does nothing if GOGC is set.
+// whichever is more. It does nothing if GOGC is set, or if the program has chosen
+// another target, as a test binary does.
 func RaiseHeapFloor() {
-	if os.Getenv("GOGC") == "" {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	if currentGCPercent() == defaultGCPercent {
 		startGCTuning.Do(tuneGC)
 	}
+}
+
+func currentGCPercent() uint64 {
+	sample := []runtimemetrics.Sample{{Name: "/gc/gogc:percent"}}
+	runtimemetrics.Read(sample)
+	return sample[0].Value.Uint64()
 }
 
 // tuneGC sets the collector's target, and runs again after the next collection.

@@ -2,7 +2,7 @@ package app
 
 import (
 	"runtime"
-	runtimemetrics "runtime/metrics"
+	"runtime/debug"
 	"testing"
 )
 
@@ -16,15 +16,15 @@ func TestGCPercentKeepsTheHeadroomWithinBounds(t *testing.T) {
 
 func TestGCTargetFollowsTheLiveHeap(t *testing.T) {
 	t.Setenv("GOGC", "")
+	debug.SetGCPercent(defaultGCPercent)
 	RaiseHeapFloor()
 	large := make([]byte, 3*heapHeadroom)
 	defer runtime.KeepAlive(large)
-	sample := []runtimemetrics.Sample{{Name: "/gc/gogc:percent"}}
 	for range 1000 {
 		runtime.GC()
-		if runtimemetrics.Read(sample); sample[0].Value.Uint64() == minGCPercent {
+		if currentGCPercent() == minGCPercent {
 			return
 		}
 	}
-	t.Errorf("the target stayed at %d%%", sample[0].Value.Uint64())
+	t.Errorf("the target stayed at %d%%", currentGCPercent())
 }
