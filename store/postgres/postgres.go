@@ -66,6 +66,7 @@ type Options struct {
 
 	dial        pgconn.DialFunc // of tests
 	listenCheck time.Duration   // tests have less time for it
+	migrated    bool            // a test has copied a current schema; checking it takes three connections
 }
 
 // BatchStats describes one transaction that writes events or outcomes.
@@ -186,8 +187,10 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
-	if err := migrate(ctx, s.connConfig, opt.Schema, s.log); err != nil {
-		return nil, fmt.Errorf("postgres: %w", err)
+	if !opt.migrated {
+		if err := migrate(ctx, s.connConfig, opt.Schema, s.log); err != nil {
+			return nil, fmt.Errorf("postgres: %w", err)
+		}
 	}
 	if s.pool, err = pgxpool.NewWithConfig(ctx, cfg); err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)

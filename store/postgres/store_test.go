@@ -38,7 +38,7 @@ func TestStore(t *testing.T) {
 	}
 	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
 		dsn := timed(t, clock)
-		s := reopenable(t, dsn, Options{})
+		s := reopenable(t, dsn, Options{migrated: true})
 		return s(), func() surehook.Store { return s() }
 	})
 }
