@@ -19,7 +19,10 @@ import (
 	"github.com/surehook/surehook/store/postgres"
 )
 
-func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
+func TestMain(m *testing.M) {
+	enginetest.RaceOnlyPostgres()
+	os.Exit(pgserver.Main(m))
+}
 
 // node is the API of one of several nodes on a database.
 func node(t *testing.T, dsn string) http.Handler {

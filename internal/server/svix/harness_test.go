@@ -16,7 +16,10 @@ import (
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
-func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
+func TestMain(m *testing.M) {
+	enginetest.RaceOnlyPostgres()
+	os.Exit(pgserver.Main(m))
+}
 
 const (
 	adminKey  = "shk_admin_key_of_the_svix_tests"

@@ -20,9 +20,21 @@ import (
 // EachStore runs test with an empty DSN, meaning SQLite, and then with that of
 // a new PostgreSQL database.
 func EachStore(t *testing.T, test func(t *testing.T, dsn string)) {
-	t.Run("SQLite", func(t *testing.T) { test(t, "") })
+	t.Run("SQLite", func(t *testing.T) {
+		if raceOnlyPostgres {
+			testkit.SkipUnderRace(t, "the PostgreSQL variant covers the same handlers")
+		}
+		test(t, "")
+	})
 	t.Run("PostgreSQL", func(t *testing.T) { test(t, Database(t)) })
 }
+
+var raceOnlyPostgres bool
+
+// RaceOnlyPostgres makes EachStore skip SQLite under the race detector. Call it from the
+// TestMain of an HTTP interface, whose shared memory is the same on either store.
+// The tests of the engine and the service run on both.
+func RaceOnlyPostgres() { raceOnlyPostgres = true }
 
 // Database returns the DSN of a new PostgreSQL database with the current schema.
 func Database(t testing.TB) string {
