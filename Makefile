@@ -40,9 +40,12 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 PACKAGES ?= ./...
 TESTRUN = $(GO) run ./scripts/testrun $(if $(PAUSES),-pauses)
 TESTFLAGS = -vet=off -count=1 -timeout 30m
+# The compiler spends much of its time collecting garbage. The tests' own processes keep their setting.
+TOOLFLAGS = -toolexec 'env GOGC=400'
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
-SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/operations ./internal/cli ./internal/app ./internal/server/api
+SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/operations ./internal/cli ./internal/app ./internal/server/api \
+  ./internal/testkit/upgradetest ./internal/testkit/modeltest ./store/sqlite
 EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
 RESULTS = bin/test/results
 
@@ -51,7 +54,7 @@ test test-rest race check-tests stress cost proof: export TMPDIR := $(shell scri
 test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (installs it if it is missing)
 	@scripts/install-test-deps.sh test
 	@echo "Compiling and running the tests. Each package prints a line when it ends."
-	@TEST_TIER=standard $(TESTRUN) -record $(RESULTS)/test.json -- $(TESTFLAGS) $(EVERY_PACKAGE)
+	@TEST_TIER=standard $(TESTRUN) -record $(RESULTS)/test.json -- $(TESTFLAGS) $(TOOLFLAGS) $(EVERY_PACKAGE)
 
 # .ci/run sets STAGES.
 STAGES = test race test-rest
@@ -73,15 +76,18 @@ ALONE = -alone $$($(GO) list ./e2e)
 test-rest: test-deps
 	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -raced '$(RACE_RESULTS)' $(ALONE) -- $(TESTFLAGS)
 
-# Every package of the product. The others start the binary, or test the tools.
-RACED = $(shell $(GO) list $(PACKAGES) | grep -vE '/(bench|deploy|e2e|examples|scripts|testkit)(/|$$)')
-# SQLite itself is generated code that is very slow with the detector's checks. Its driver keeps them.
-UNCHECKED = -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-race=false'
+# The packages of the product. The others start the binary, or test the tools. The tests of
+# core/text and core/schema start no goroutines, so the detector could find nothing in them.
+NOT_RACED = /(bench|deploy|e2e|examples|scripts|testkit|core/text|core/schema)(/|$$)
+RACED = $(shell $(GO) list $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES) | grep -vE '$(NOT_RACED)')
+# Race reports need no debugging information. SQLite itself is generated code that is very slow
+# with the detector's checks. Its driver keeps them.
+RACEFLAGS = -race -gcflags='all=-dwarf=false' -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-dwarf=false -race=false'
 
 # Some tests run their own binary as a command, and each exit would wait a second.
 race: export GORACE = atexit_sleep_ms=0
 race: test-deps ## the tests of PACKAGES (all) under the race detector, on both stores
-	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json -- $(TESTFLAGS) -p 3 -race $(UNCHECKED) $(RACED)
+	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json -- $(TESTFLAGS) $(TOOLFLAGS) -p 3 $(RACEFLAGS) $(RACED)
 
 # The changes since the upstream branch, or since main if there is none.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)
@@ -157,7 +163,7 @@ LINT = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/golangci-lint
 .PHONY: lint-new lint-install
 lint-install:
 	@"$(LINT)" version 2>/dev/null | grep -qF "version $(LINT_V:v%=%) " || \
-	  GOBIN="$$(dirname "$(LINT)")" $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_V)
+	  GOBIN="$$(dirname "$(LINT)")" $(GO) install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_V)
 
 lint: lint-install ## lint all code (installs the pinned golangci-lint)
 	"$(LINT)" run ./...
