@@ -24,7 +24,7 @@ func TestAChangeSelectsTheTestsThatUseIt(t *testing.T) {
 			func TestStop() { testkit.Start().Stop() }`,
 		"a/a.go":           `package a; const product = 1`,
 		"a/testdata/input": "input",
-		"b/b_test.go":      `package b; func helper() {}; func TestOther() { helper() }
+		"b/b_test.go": `package b; func helper() {}; func TestOther() { helper() }
 			type fake struct{}
 			func (*fake) String() string { return "fake" }
 			func TestFake() { println(new(fake)) }`,
