@@ -15,6 +15,7 @@ import (
 var storeRunners = []string{
 	"internal/testkit/enginetest.EachStore",
 	"engine.eachCorrection",           // repeats a test for four clock corrections
+	"engine.withAndWithoutShortcuts",  // repeats a test behind a wrapper
 	"internal/server/console.stories", // chooses one store, except in a full run
 }
 
