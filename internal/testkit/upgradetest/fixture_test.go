@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/svix"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -135,13 +136,15 @@ func eachUpgrade(t *testing.T, release string, opt engine.Options, test func(*te
 		name, responses string
 		prepare         func(*testing.T, string) string
 		open            func(context.Context, string) (surehook.Store, error)
+		tier            testkit.Tier
 	}{
-		{"SQLite", "sqlite.json", oldSQLite, openSQLite},
-		{"backup", "sqlite.json", restoredSQLite, openSQLite},
-		{"PostgreSQL", "postgres.json", oldPostgres, openPostgres},
-		{"migrate-store", "sqlite.json", movedToPostgres, openPostgres},
+		{"SQLite", "sqlite.json", oldSQLite, openSQLite, testkit.Basic},
+		{"backup", "sqlite.json", restoredSQLite, openSQLite, testkit.All},
+		{"PostgreSQL", "postgres.json", oldPostgres, openPostgres, testkit.Basic},
+		{"migrate-store", "sqlite.json", movedToPostgres, openPostgres, testkit.All},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			testkit.Require(t, c.tier, "slow")
 			store, err := c.open(t.Context(), c.prepare(t, release))
 			check(t, err)
 			t.Cleanup(func() { check(t, store.Close()) })
