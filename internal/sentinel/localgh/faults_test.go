@@ -62,7 +62,7 @@ func TestFaults(t *testing.T) {
 		{"JSON of another kind", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n[1]"}},
 		{"another pull request", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":2,"head":{"sha":"` + second + `"},"base":{"repo":{}}}`}},
 		{"no commit", "unexpected format", false, &played{Stdout: "HTTP/2.0 200 OK\n\r\n" + `{"id":1,"number":1347,"head":{"sha":"../../x"},"base":{"repo":{}}}`}},
-		{"a flood", "more than 16 MiB", false, &played{Flood: true}},
+		{"a flood", "more than 16 MiB", false, &played{Flood: maxOutput + 1<<17}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(t)

@@ -4,10 +4,10 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -15,50 +15,28 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
-// The test's binary is the gh that it puts on its PATH: what it is asked for it
-// gets from the test's own GitHub, and prints as gh 2.23 does.
-func TestMain(m *testing.M) {
-	if filepath.Base(os.Args[0]) == "gh" {
-		os.Exit(playGH(os.Args[1:]))
-	}
-	os.Exit(m.Run())
-}
-
-func playGH(args []string) int {
-	body, err := json.Marshal(map[string]any{"args": args, "env": os.Environ()})
-	if err != nil {
-		panic(err)
-	}
-	res, err := http.Post(os.Getenv("FAKE_GITHUB")+"/run", "application/json", strings.NewReader(string(body)))
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "error connecting to api.github.com")
-		return 1
-	}
-	defer res.Body.Close()
-	var out played
-	if err := json.NewDecoder(res.Body).Decode(&out); err != nil {
-		panic(err)
-	}
-	_, _ = os.Stdout.WriteString(out.Stdout)
-	_, _ = os.Stderr.WriteString(out.Stderr)
-	if out.Flood {
-		line := strings.Repeat("x", 1<<16)
-		for range maxOutput>>16 + 2 {
-			if _, err := io.WriteString(os.Stdout, line); err != nil {
-				return 1
-			}
+// fakeGH returns the path of the program in testdata/gh. It gets its output from the test's
+// world, in the format of gh 2.23.
+func fakeGH(t *testing.T) string {
+	const source = "testdata/gh/main.go"
+	dir := testkit.Cached(t, "fake-gh", []string{source}, func(dir string) {
+		build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", filepath.Join(dir, "gh"), source)
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("building %s: %v\n%s", source, err, out)
 		}
-	}
-	return out.Code
+	})
+	return filepath.Join(dir, "gh")
 }
 
 // played is what a run of gh prints.
 type played struct {
 	Stdout, Stderr string
 	Code           int
-	Flood          bool
+	Flood          int           // bytes of further output
 	hang           chan struct{} // closed: it goes on
 }
 
@@ -89,11 +67,7 @@ func newWorld(t *testing.T) *world {
 	srv := httptest.NewServer(http.HandlerFunc(w.run))
 	t.Cleanup(srv.Close)
 	w.url = srv.URL
-	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(exe, filepath.Join(w.dir, "gh")); err != nil {
+	if err := os.Symlink(fakeGH(t), filepath.Join(w.dir, "gh")); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -106,7 +80,7 @@ func (w *world) command() string { return filepath.Join(w.dir, "gh") }
 func (w *world) env() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return []string{"FAKE_GITHUB=" + w.url, "GORACE=atexit_sleep_ms=0", "HOME=" + w.dir, "GH_DEBUG=api", "GH_HOST=example.com", "GH_TOKEN=gho_secret"}
+	return []string{"FAKE_GITHUB=" + w.url, "HOME=" + w.dir, "GH_DEBUG=api", "GH_HOST=example.com", "GH_TOKEN=gho_secret"}
 }
 
 // do changes the world, a minute later.
