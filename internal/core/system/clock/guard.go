@@ -21,6 +21,10 @@ const (
 	// driftWindow is the longest period over which small differences add up to a step.
 	// Some systems correct drift only in the wall clock.
 	driftWindow = time.Hour
+
+	// A reading of both clocks that takes longer than maxReadingTime is repeated, up to maxReadings in all.
+	maxReadingTime = time.Second
+	maxReadings    = 3
 )
 
 // Database is a clock that several nodes share.
@@ -97,8 +101,18 @@ func NewGuard(opt Options) *Guard {
 	return g
 }
 
+// now reads the clocks again if the process was suspended between the two, because the
+// pause would look like a step.
 func (g *Guard) now() instant {
-	return instant{wall: g.opt.Wall().Round(0), monotonic: g.opt.Monotonic()}
+	var now instant
+	for range maxReadings {
+		before := g.opt.Monotonic()
+		now = instant{wall: g.opt.Wall().Round(0), monotonic: g.opt.Monotonic()}
+		if now.monotonic.Sub(before) <= maxReadingTime {
+			break
+		}
+	}
+	return now
 }
 
 // Start gives the guard the last trusted time of an earlier process, or zero for a new

@@ -64,6 +64,22 @@ func TestStepIsDoubtedUntilTheClockHasSettled(t *testing.T) {
 	}
 }
 
+func TestPauseBetweenReadingTheTwoClocksIsNoStep(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		var pause time.Duration
+		guard := clock.NewGuard(clock.Options{Wall: func() time.Time {
+			wall := time.Now()
+			<-time.After(pause)
+			pause = 0
+			return wall
+		}})
+		pause = time.Hour
+		if r := guard.Read(); !r.Trusted() || r.Steps != 0 {
+			t.Errorf("got the doubt %q after %d steps, want a trusted clock", r.Doubt, r.Steps)
+		}
+	})
+}
+
 func TestSmallStepsAddUpButSlowDriftDoesNot(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		m := newMachine(false)
