@@ -81,7 +81,12 @@ func (t *adminTx) translate(sql string, args []any) (string, []any) {
 		args = append(slices.Clip(args), t.s.now())
 		sql = strings.ReplaceAll(sql, clock, "$"+strconv.Itoa(len(args)))
 	}
-	return dialect.Replace(sql), args
+	translated, ok := t.c.translations[sql]
+	if !ok {
+		translated = dialect.Replace(sql)
+		t.c.translations[sql] = translated
+	}
+	return translated, args
 }
 
 func (t *adminTx) Exec(sql string, args ...any) (int64, error) {

@@ -29,6 +29,8 @@ type conn struct {
 	stmts map[string]*sqlite3.Stmt
 	hots  map[string]*hot
 
+	translations map[string]string // the statements of package admin, in SQLite's dialect
+
 	requestKeys *keyBuffer // the writer loads it on first use
 
 	staged []pendingRow // see insertStaged
@@ -62,7 +64,7 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 			PRAGMA secure_delete = ON; -- so that what is erased is in no free page, wherever it was before
 			PRAGMA journal_size_limit = %d;`, pageSize, sync, walKeep)
 	}
-	out := &conn{Conn: c, stmts: make(map[string]*sqlite3.Stmt), hots: make(map[string]*hot)}
+	out := &conn{Conn: c, stmts: make(map[string]*sqlite3.Stmt), hots: make(map[string]*hot), translations: make(map[string]string)}
 	if err := c.Exec(pragmas); err != nil {
 		return nil, fmt.Errorf("preparing the connection: %w", closing(out, err))
 	}
