@@ -33,6 +33,19 @@ func RunJob(t testing.TB, e *engine.Engine, names ...string) {
 // background.ErrNotReady if the job may not run now. An unknown name still fails the test.
 func TryJob(t testing.TB, e *engine.Engine, name string) error {
 	t.Helper()
+	err := runNow(t, e, name)
+	if !errors.Is(err, background.ErrNotReady) {
+		return err
+	}
+	// The jobs that delete wait for this one after a start, and after a step of the clock.
+	if err := runNow(t, e, "clock checkpoint"); err != nil {
+		return err
+	}
+	return runNow(t, e, name)
+}
+
+func runNow(t testing.TB, e *engine.Engine, name string) error {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	err := engineparts.Of(e).Background.Runner.RunNow(ctx, name)

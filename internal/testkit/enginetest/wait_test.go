@@ -42,6 +42,15 @@ func TestWaitRecordedCoversEveryRequestThatAReceiverHasSeen(t *testing.T) {
 	})
 }
 
+func TestRetentionCanRunRightAfterTheStart(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn)})
+		if err := enginetest.TryJob(t, e, "retention"); err != nil {
+			t.Errorf("got %v, want the job to run", err)
+		}
+	})
+}
+
 var errUnreadable = errors.New("the outbox is unreadable")
 
 type failingOutbox struct {
