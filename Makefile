@@ -38,7 +38,7 @@ dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (
 # The test targets add no compiler flags, so they share the build cache with a plain go run or
 # go test. TEST_TIER alone selects the tests: see internal/testkit/tier.go.
 PACKAGES ?= ./...
-TESTRUN = $(GO) run ./scripts/testrun $(if $(PAUSES),-pauses)
+TESTRUN = $(GO) run ./scripts/testrun $(if $(filter-out 0,$(PAUSES)),-pauses)
 TESTFLAGS = -vet=off -count=1 -timeout 30m
 # The compiler spends much of its time collecting garbage. The tests' own processes keep their setting.
 TOOLFLAGS = -toolexec 'env GOGC=400'
@@ -110,8 +110,8 @@ stress: ## repeat the tests changed since BASE for STRESS_TIME (5m), while their
 	@$(GO) run ./scripts/affected -tests '$(BASE)' >$(RESULTS)/changed.txt
 	@if [ ! -s $(RESULTS)/changed.txt ]; then echo "No test changed since $(BASE). For the last commit, run: make stress BASE=HEAD~1"; exit; fi; \
 	awk '{ print $$1 ": " NF - 1 " changed" }' $(RESULTS)/changed.txt; \
-	scripts/install-test-deps.sh test-all && \
-	TEST_TIER=all $(TESTRUN) -repeat $(RESULTS)/changed.txt -for $(STRESS_TIME) $(ALONE) -- $(TESTFLAGS)
+	scripts/install-test-deps.sh test && \
+	TEST_TIER=all $(TESTRUN) -repeat $(RESULTS)/changed.txt -for '$(STRESS_TIME)' $(ALONE) -- $(TESTFLAGS)
 
 # The analyzers spend much of their time collecting garbage.
 vet vet-platforms lint lint-new: export GOGC = 300

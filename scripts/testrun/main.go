@@ -44,7 +44,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	restOf := flags.String("rest", "", "run the tests that were left out in this `file`")
 	raced := flags.String("raced", "", "with -rest, omit the tests that ran at their normal size in this `file`")
 	repeat := flags.String("repeat", "", "repeat the tests that this `file` lists")
-	limit := flags.Duration("for", 5*time.Minute, "with -repeat, the time to use")
+	limit := flags.Duration("for", 5*time.Minute, "with -repeat, the time to use, such as 30s or 5m (STRESS_TIME in make stress)")
 	alone := flags.String("alone", "", "with -rest or -repeat, run this `package` last, with nothing beside it")
 	pauses := flags.Bool("pauses", false, "suspend the tests' processes at random")
 	if err := flags.Parse(args); err != nil {

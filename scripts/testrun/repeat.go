@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -16,10 +17,13 @@ import (
 const maxRuns = 1000
 
 // repeat runs the tests that a file lists at least once, and then in growing rounds that
-// fit in the given time. It stops after the first round with a failure.
+// fit in the given time, which excludes compiling. It stops after the first round with a failure.
 func (r runner) repeat(ctx context.Context, list string, limit time.Duration) (*testlog.Log, error) {
 	selections, err := readSelections(list)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.compile(ctx, selections); err != nil {
 		return nil, err
 	}
 	log := new(testlog.Log)
@@ -34,12 +38,28 @@ func (r runner) repeat(ctx context.Context, list string, limit time.Duration) (*
 			return nil, err
 		}
 		if log.Failed {
-			break
+			return log, nil
 		}
 		runs += count
 		count = min(nextCount(count, time.Since(started), time.Until(deadline)), maxRuns-runs)
 	}
+	fmt.Fprintf(r.out, "Runs of each test: %d\n", runs)
+	if runs == 1 {
+		fmt.Fprintf(r.out, "No repetition fitted in %v. Raise STRESS_TIME, or choose a later BASE.\n", limit)
+	}
 	return log, nil
+}
+
+// compile fills the build cache, so that the first round shows how long a run takes.
+// That round also reports any compile errors.
+func (r runner) compile(ctx context.Context, selections []selection) error {
+	fmt.Fprintln(r.out, "== compiling")
+	args := slices.Concat(r.flags, []string{"-count=0"})
+	for _, s := range selections {
+		args = append(args, s.pkg)
+	}
+	_, err := goTest(ctx, args, io.Discard)
+	return err
 }
 
 // nextCount returns the number of runs in the next round, from the last round's count and

@@ -104,6 +104,20 @@ func TestRepeatStopsAfterAFailure(t *testing.T) {
 	wantOutput(t, out, "the second run in one process", "4 passed, 1 failed")
 }
 
+func TestRepeatSaysWhenNoRepetitionFits(t *testing.T) {
+	testkit.Slow(t)
+	testkit.DependOnSources(t)
+	list := filepath.Join(t.TempDir(), "list")
+	if err := os.WriteFile(list, []byte("./testdata/fixture TestFlaky\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err := runFixture(t, testkit.All, "-repeat", list, "-for", "0s", "--", "-vet=off")
+	if err != nil {
+		t.Errorf("got the error %v, want the only run to pass", err)
+	}
+	wantOutput(t, out, "Runs of each test: 1\n", "No repetition fitted")
+}
+
 func TestRoundsFitInTheRemainingTime(t *testing.T) {
 	for left, want := range map[time.Duration]int{time.Hour: 16, 90 * time.Second: 6, 10 * time.Second: 0, -time.Hour: 0} {
 		if got := nextCount(4, time.Minute, left); got != want {
