@@ -11,6 +11,15 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
+// make would take the name of a directory for a target that is up to date.
+func TestCIRefusesAnUnknownStage(t *testing.T) {
+	testkit.Program(t, "bash")
+	out, err := exec.CommandContext(t.Context(), filepath.Join(testkit.Root(t), ".ci/run"), "engine").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "unknown stage 'engine'") {
+		t.Errorf("got %v, want an error that names the stage:\n%s", err, out)
+	}
+}
+
 func TestEveryFailedStageIsReported(t *testing.T) {
 	testkit.Program(t, "make")
 	dir := t.TempDir()
