@@ -38,8 +38,10 @@ func wrapFlags(cc *cobra.Command) {
 		// pflag chooses the defaults to omit from the help by the value's Go type.
 		if f.DefValue == "[]" || f.DefValue == "0s" {
 			f.DefValue = ""
-		} else if d, err := parse.Duration(f.DefValue); err == nil && f.Value.Type() == "duration" {
-			f.DefValue = parse.FormatDuration(d)
+		} else if f.Value.Type() == "duration" {
+			if d, err := parse.Duration(f.DefValue); err == nil {
+				f.DefValue = parse.FormatDuration(d)
+			}
 		}
 		f.Value = &flagValue{Value: f.Value, flag: f}
 	}
