@@ -76,10 +76,12 @@ ALONE = -alone $$($(GO) list ./e2e)
 test-rest: test-deps
 	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -raced '$(RACE_RESULTS)' $(ALONE) -- $(TESTFLAGS)
 
-# The packages of the product. The others start the binary, or test the tools. The tests of
-# core/text and core/schema start no goroutines, so the detector could find nothing in them.
-NOT_RACED = /(bench|deploy|e2e|examples|scripts|testkit|core/text|core/schema)(/|$$)
-RACED = $(shell $(GO) list $(if $(filter ./...,$(PACKAGES)),$(SLOWEST)) $(PACKAGES) | grep -vE '$(NOT_RACED)')
+# Packages that PACKAGES names are never left out.
+ifeq ($(PACKAGES),./...)
+RACED = $(or $(shell GO="$(GO)" scripts/raced.sh $(SLOWEST) ./...),$(error scripts/raced.sh listed no packages))
+else
+RACED = $(PACKAGES)
+endif
 # Race reports need no debugging information. SQLite itself is generated code that is very slow
 # with the detector's checks. Its driver keeps them.
 RACEFLAGS = -race -gcflags='all=-dwarf=false' -gcflags='github.com/ncruces/go-sqlite3-wasm/...=-dwarf=false -race=false'
