@@ -29,8 +29,29 @@ type operation struct {
 	}
 }
 
-// document is /openapi.json, ready to judge answers.
+// document checks one site's responses against /openapi.json.
 type document struct {
+	*parsedDocument
+	worked sync.Map // the operations that have succeeded on this site
+}
+
+// Encoding and parsing the document costs more than most tests, and every site serves the same one.
+var (
+	parsing sync.Mutex
+	parsed  *parsedDocument
+)
+
+func readDocument(t testing.TB, h http.Handler) *document {
+	t.Helper()
+	parsing.Lock()
+	defer parsing.Unlock()
+	if parsed == nil {
+		parsed = parseDocument(t, h)
+	}
+	return &document{parsedDocument: parsed}
+}
+
+type parsedDocument struct {
 	OpenAPI string
 	Paths   map[string]map[string]operation
 
@@ -40,14 +61,13 @@ type document struct {
 	mu      sync.Mutex
 	c       *jsonschema.Compiler
 	schemas map[string]*jsonschema.Schema
-	worked  map[string]bool // operations that were seen to succeed
 }
 
-func readDocument(t testing.TB, h http.Handler) *document {
+func parseDocument(t testing.TB, h http.Handler) *parsedDocument {
 	t.Helper()
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/openapi.json", nil))
-	d := &document{mux: http.NewServeMux(), c: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}, worked: map[string]bool{}}
+	d := &parsedDocument{mux: http.NewServeMux(), c: jsonschema.NewCompiler(), schemas: map[string]*jsonschema.Schema{}}
 	if err := json.Unmarshal(w.Body.Bytes(), d); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +94,7 @@ func pointer(tokens ...string) string {
 	return b.String()
 }
 
-func (d *document) schema(t testing.TB, at string) *jsonschema.Schema {
+func (d *parsedDocument) schema(t testing.TB, at string) *jsonschema.Schema {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -103,9 +123,7 @@ func (d *document) check(t testing.TB, r *http.Request, w *httptest.ResponseReco
 	key := "default"
 	if w.Code < 300 {
 		key = map[int]string{200: "200", 201: "201", 202: "202", 204: "204"}[w.Code]
-		d.mu.Lock()
-		d.worked[pattern] = true
-		d.mu.Unlock()
+		d.worked.Store(pattern, true)
 	}
 	op := d.Paths[path][strings.ToLower(method)]
 	answer, ok := op.Responses[key]

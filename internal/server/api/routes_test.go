@@ -96,7 +96,8 @@ func TestEveryRouteSucceeds(t *testing.T) {
 	s.admin("DELETE", h, "")
 	for path, ops := range s.doc.Paths {
 		for method := range ops {
-			if p := strings.ToUpper(method) + " " + path; strings.HasPrefix(path, "/v1") && !s.doc.worked[p] {
+			p := strings.ToUpper(method) + " " + path
+			if _, worked := s.doc.worked.Load(p); strings.HasPrefix(path, "/v1") && !worked {
 				t.Errorf("%s was never seen to succeed", p)
 			}
 		}
