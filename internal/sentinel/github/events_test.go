@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestNewWatchesGetEveryType(t *testing.T) {
@@ -17,6 +18,7 @@ func TestNewWatchesGetEveryType(t *testing.T) {
 }
 
 func TestEventsAreBoundedWhateverTheText(t *testing.T) {
+	testkit.SkipUnderRace(t, "it is sequential")
 	const (
 		common = `"repository":{"id":1,"full_name":"o/r","html_url":TEXT},"sender":{"login":TEXT},` +
 			`"pull_request":{"number":7,"title":TEXT,"html_url":TEXT,"head":{"sha":TEXT,"ref":TEXT}}`

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestATypesPage(t *testing.T) {
@@ -49,6 +51,7 @@ func TestGroupsAndSearch(t *testing.T) {
 
 // Each page keeps to the console's size limit, and links make up for what it leaves out.
 func TestEverythingInALargeCatalogCanBeReached(t *testing.T) {
+	testkit.SkipUnderRace(t, "it reads one page at a time")
 	s := publicSite(t)
 	var want, definitions, wide, values []string
 	for i := range 12 {

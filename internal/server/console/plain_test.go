@@ -135,8 +135,9 @@ func TestPortalKeepsThePlatformOut(t *testing.T) {
 	for _, of := range []*browser{b, empty} {
 		for path, body := range of.crawl("/portal") {
 			_, main, _ := strings.Cut(body, "<main")
+			text := tags.ReplaceAllString(main, " ")
 			for _, word := range []string{"SUREHOOK_", "curl", "Lane", "breaker", "ses_", "--", "admin key", "server", "node", "purple-wolf"} {
-				if text := tags.ReplaceAllString(main, " "); strings.Contains(text, word) {
+				if strings.Contains(text, word) {
 					t.Errorf("%s has %q: %.900s", path, word, text)
 				}
 			}
