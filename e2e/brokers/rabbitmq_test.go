@@ -123,7 +123,8 @@ func (s *rabbitServer) start(t *testing.T) {
 	s.cmd.Stdout = &s.log
 	s.cmd.Stderr = &s.log
 	check(t, s.cmd.Start())
-	if !testkit.Eventually(patience, func() bool {
+	const startTimeout = 10 * time.Minute // Erlang can take minutes to boot while other tests use every core
+	if !testkit.Eventually(startTimeout, func() bool {
 		<-time.After(100 * time.Millisecond)
 		conn, err := amqp.Dial(rabbitURL("amqp", s.addr, rabbitPassword))
 		if err != nil {
