@@ -37,6 +37,7 @@ func (s *Store) readIn(ctx context.Context, begin string, f func(ctx context.Con
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
+	begin += s.incarnation.Load().sameStore
 	return wrap(s.again(ctx, func() error {
 		return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return f(ctx, tx) })
 	}))
@@ -208,6 +209,8 @@ func wrap(err error) error {
 	switch {
 	case state == readOnlyState:
 		return unavailable(readOnlyMessage, err)
+	case failedOn(err, storeFenceSetting):
+		return errOtherStore
 	case fenced(err):
 		return unavailable("the database was restarted or restored; try again", err)
 	case state == "42P01" || state == "3F000" || state == "3D000": // undefined table, schema or database

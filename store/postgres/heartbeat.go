@@ -24,6 +24,7 @@ type heartbeat struct {
 	conn    *pgx.Conn
 	sockets *socketGroup
 	address string
+	query   string // see pingQuery
 }
 
 // connConfig returns the configuration for one task's connections. It stops
@@ -38,7 +39,7 @@ func (s *Store) openHeartbeat(ctx context.Context) *heartbeat {
 		sockets.close()
 		return nil
 	}
-	h := &heartbeat{conn: conn, sockets: sockets, address: socketOf(conn.PgConn()).address}
+	h := &heartbeat{conn: conn, sockets: sockets, address: socketOf(conn.PgConn()).address, query: pingQuery(s.opt.Schema)}
 	if !acceptsWrites(conn) {
 		h.close()
 		return nil
@@ -48,7 +49,7 @@ func (s *Store) openHeartbeat(ctx context.Context) *heartbeat {
 
 // ping also fails if the server has become read-only, which breaks no connection.
 func (h *heartbeat) ping(ctx context.Context) error {
-	results, err := h.conn.PgConn().Exec(ctx, `SHOW transaction_read_only`).ReadAll()
+	results, err := h.conn.PgConn().Exec(ctx, h.query).ReadAll()
 	if err != nil {
 		return err
 	}

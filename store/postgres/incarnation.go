@@ -26,6 +26,8 @@ type incarnation struct {
 	beginWrite    string
 	terseSettings string // limits and byIndex
 
+	sameStore string // see identify; it follows the statements that begin a read
+
 	compresses      atomic.Bool // see startCompressing
 	awaitsOlderNode atomic.Bool // startCompressing has logged that it must wait
 
@@ -59,9 +61,12 @@ var errRestoring = unavailable("the database's schema is incomplete; a restore m
 var unfenced = &incarnation{beginWrite: beginWrite, terseSettings: limits + `, ` + indexSettings}
 
 // fenced reports whether a transaction failed because the incarnation has ended.
-func fenced(err error) bool {
+func fenced(err error) bool { return failedOn(err, fenceSetting) }
+
+// failedOn reports whether a statement failed because it read a setting that does not exist.
+func failedOn(err error, setting string) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && strings.Contains(e.Message, fenceSetting)
+	return ok && strings.Contains(e.Message, setting)
 }
 
 // accepts reports whether an outcome belongs to a delivery of this incarnation. An outcome
@@ -76,7 +81,7 @@ func (in *incarnation) accepts(o *surehook.Outcome) bool {
 	return held && version == o.Version
 }
 
-// KeyByHash implements surehook.Keys. During a restore the table of keys can be empty,
+// KeyByHash implements surehook.Keys. During a restore, or in another store, a key can be missing,
 // and a publisher that is told that its key is unknown would not retry.
 func (s *Store) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
 	key, err := s.sharedMethods.KeyByHash(ctx, hash)
@@ -169,6 +174,9 @@ func (j *joining) run(ctx context.Context, tx pgx.Tx) error {
 	}
 	if !complete {
 		return errRestoring
+	}
+	if j.next.sameStore, err = s.identify(ctx, tx); err != nil {
+		return err
 	}
 	if err := s.checkCopy(ctx, tx); err != nil {
 		return err

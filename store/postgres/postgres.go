@@ -183,6 +183,9 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("postgres: %w", wrap(err))
 	}
 	err = adaptToServer(ctx, first, s.base, s.log)
+	if err == nil && !opt.migrated {
+		err = s.checkNotDropped(ctx, first)
+	}
 	_ = first.Close(context.WithoutCancel(ctx)) // nothing was written
 	if err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
