@@ -24,6 +24,7 @@ type Job struct {
 	Name       string
 	Every      time.Duration // from the end of one call to the start of the next
 	Retry      time.Duration // the same after a failure; zero means Every, and at most 5 s
+	Limit      time.Duration // a call that takes longer counts as failing; zero means 10 minutes
 	LeaderOnly bool          // only one node of a cluster runs it
 	Ready      func() bool   // if set, the job waits while it returns false
 	// Run does a bounded amount of work. With more, it is called again at once.
@@ -35,7 +36,7 @@ func Once(f func(context.Context) error) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) { return false, f(ctx) }
 }
 
-// Failure describes a job that keeps failing.
+// Failure describes a job that keeps failing, or that does not finish.
 type Failure struct {
 	Job string
 	Err error // of the latest call
@@ -120,11 +121,13 @@ func (r *Runner) run(ctx context.Context, h *Handle, request Request) {
 func (r *Runner) call(ctx context.Context, h *Handle) (time.Duration, error) {
 	job := &h.job
 	recheck := min(job.Every, recheckEvery)
-	if err := r.checkMayRun(job); err != nil {
+	refusal := r.checkMayRun(job)
+	h.noteTurn(refusal)
+	if refusal != nil {
 		h.reset()
-		return recheck, err
+		return recheck, refusal
 	}
-	more, err := job.Run(ctx)
+	more, err := h.watch(ctx)
 	if ctx.Err() != nil {
 		return job.Every, ctx.Err()
 	}
@@ -166,6 +169,8 @@ type Handle struct {
 	next      time.Time // zero before the first call
 	scheduled bool      // false from the start of a call until next is set again
 	failures  failures
+	running   time.Time // the start of the current call; zero between calls
+	succeeded time.Time // see Progress.Age; zero while the job is not this node's to run
 }
 
 // failures is a job's current run of consecutive failures.
@@ -256,6 +261,9 @@ func (h *Handle) reset() int {
 func (h *Handle) failure() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if err := h.hung(); err != nil {
+		return err
+	}
 	f := &h.failures
 	if f.count < failingAfter || f.latest.Sub(f.first) < failingFor {
 		return nil

@@ -182,3 +182,47 @@ func TestRunNowReportsWhyAJobDidNotSucceed(t *testing.T) {
 		}
 	})
 }
+
+func TestJobThatHangsIsFailingAndItsAgeGrows(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		release := make(chan struct{})
+		f := start(t, background.Job{Every: time.Minute, Limit: time.Hour}, func(call int32) (bool, error) {
+			if call == 2 {
+				<-release
+			}
+			return false, nil
+		})
+		f.expectAfter(time.Hour, 2)
+		if got := f.runner.Failures(); len(got) != 0 {
+			t.Errorf("within its limit, the job is reported as %v", got)
+		}
+		f.expectAfter(time.Hour, 2)
+		if got := f.runner.Failures(); len(got) != 1 || !strings.Contains(got[0].Err.Error(), "running for 1h59m") {
+			t.Errorf("got the failures %v, want the job's running time", got)
+		}
+		f.expectAge(2 * time.Hour)
+		close(release)
+		f.expectAfter(time.Second, 2)
+		f.expectAge(time.Second)
+	})
+}
+
+func TestOnlyTheLeaderReportsAJobsAgeEvenIfItNeverRuns(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		f := start(t, background.Job{Every: time.Minute, LeaderOnly: true, Ready: func() bool { return false }}, nil)
+		f.expectAfter(time.Hour, 0)
+		f.expectAge(time.Hour)
+		f.follow.Store(true)
+		f.expectAfter(time.Minute, 0)
+		if got := f.runner.Progress(); len(got) != 0 {
+			t.Errorf("a follower reports %v, want nothing", got)
+		}
+	})
+}
+
+func (f *fixture) expectAge(want time.Duration) {
+	f.t.Helper()
+	if got := f.runner.Progress(); len(got) != 1 || got[0].Age != want {
+		f.t.Errorf("got the progress %v, want the age %s", got, want)
+	}
+}
