@@ -16,7 +16,9 @@ import (
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/progress"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -50,6 +52,7 @@ type Engine struct {
 	expressions *expr.Evaluator
 	clock       *clock.Guard
 	gate        *lifecycle.Gate
+	member      *membership.Member
 	meter       *meter.Meter
 	disp        *dispatch.Dispatcher
 	jobs        jobs
@@ -86,6 +89,7 @@ type Engine struct {
 	retention   *retention.Pruner
 	eraser      *eraser
 
+	stalls    *progress.Watcher
 	replayer  *replayer
 	retrier   *retrier
 	replays   *replay.Jobs
@@ -110,7 +114,7 @@ func (e *Engine) Start(ctx context.Context) error {
 
 func (e *Engine) start(ctx context.Context) error {
 	var err error
-	if err := e.keys.Check(ctx, e.store, e.opt.KeyLost); err != nil {
+	if err := e.member.Join(ctx); err != nil {
 		return err
 	}
 	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {

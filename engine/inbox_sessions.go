@@ -34,7 +34,7 @@ type sessions struct {
 	trimmer             *inbox.Trimmer
 	gate                *lifecycle.Gate
 	clock               *clock.Guard
-	idle                time.Duration // after which a session times out
+	idle                func() time.Duration // after which a session times out
 	audit               auditFunc
 	storeNow, monotonic func() time.Time
 	ended               func() // called after a session, and so each of its sentinels, has ended
@@ -63,13 +63,13 @@ func (ss *sessions) OpenSession(ctx context.Context, of SessionScope, id string,
 	if err != nil {
 		return nil, err
 	}
-	ss.recent.saw(of, *s, ss.monotonic(), min(pullSessionSeen, ss.idle/10))
+	ss.recent.saw(of, *s, ss.monotonic(), min(pullSessionSeen, ss.idle()/10))
 	return s, nil
 }
 
 // open opens a session in the store. Downtime and a wrong clock do not make it idle.
 func (ss *sessions) open(ctx context.Context, s *surehook.PullSession, anew bool, a *surehook.AuditEntry) error {
-	refusal := ss.store.OpenPullSession(ctx, s, ss.idle, anew, a)
+	refusal := ss.store.OpenPullSession(ctx, s, ss.idle(), anew, a)
 	if surehook.CodeOf(refusal) != surehook.NotAlive {
 		return refusal
 	}
@@ -93,7 +93,7 @@ func (ss *sessions) liveInbox(ctx context.Context, of SessionScope, id string) (
 		return 0, err
 	case !s.EndedAt.IsZero():
 		return 0, errNotAlive
-	case ss.storeNow().Sub(s.SeenAt) >= ss.idle:
+	case ss.storeNow().Sub(s.SeenAt) >= ss.idle():
 		if apply, err := ss.timeoutsApply(ctx); err != nil || apply {
 			return 0, cmp.Or(err, error(errNotAlive))
 		}
@@ -123,7 +123,7 @@ func (ss *sessions) close(ctx context.Context, s *surehook.PullSession, by Actor
 }
 
 func (ss *sessions) closeIdle(ctx context.Context, s *surehook.PullSession) error {
-	return ss.end(ctx, s, surehook.PullSessionIdle, ss.idle, ss.audit(Actor{}, "session.idle", s.ID, s.Tenant, ""))
+	return ss.end(ctx, s, surehook.PullSessionIdle, ss.idle(), ss.audit(Actor{}, "session.idle", s.ID, s.Tenant, ""))
 }
 
 // closeAll ends a tenant's sessions.
@@ -183,7 +183,7 @@ func (ss *sessions) timeoutsApply(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return r.Trusted() && r.Uptime >= ss.idle, nil
+	return r.Trusted() && r.Uptime >= ss.idle(), nil
 }
 
 // timeOut ends idle sessions, and forgets those that ended long ago.
@@ -191,7 +191,7 @@ func (ss *sessions) timeOut(ctx context.Context) error {
 	if apply, err := ss.timeoutsApply(ctx); !apply {
 		return err
 	}
-	idle, err := ss.store.IdlePullSessions(ctx, ss.idle, pullSessionStep)
+	idle, err := ss.store.IdlePullSessions(ctx, ss.idle(), pullSessionStep)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func TestClosingASessionNotifiesItsDependentsOnce(t *testing.T) {
 	config := &directWriter{}
 	ended := 0
 	ss := &sessions{store: store, config: config, signals: &inbox.Signals{}, trimmer: &inbox.Trimmer{Store: store, Index: fanout.New()},
-		gate: lifecycle.NewGate(), idle: time.Hour, audit: newAuditFunc(time.Now), storeNow: time.Now, monotonic: time.Now, ended: func() { ended++ }}
+		gate: lifecycle.NewGate(), idle: func() time.Duration { return time.Hour }, audit: newAuditFunc(time.Now), storeNow: time.Now, monotonic: time.Now, ended: func() { ended++ }}
 	scope := SessionScope{Tenant: "acme"}
 	session, err := ss.OpenSession(ctx, scope, "agent", false, Actor{})
 	if err != nil {

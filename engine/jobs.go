@@ -6,6 +6,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/clockwatch"
+	"github.com/surehook/surehook/engine/internal/membership"
+	"github.com/surehook/surehook/engine/internal/progress"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
@@ -15,8 +17,8 @@ import (
 type jobs struct {
 	runner *background.Runner
 
-	config, outbox, sentinels, priority *background.Handle
-	checkpoint, events, tenants, usages *background.Handle
+	config, outbox, sentinels, priority        *background.Handle
+	checkpoint, events, tenants, usages, audit *background.Handle
 }
 
 func (j *jobs) wakeOutbox() { j.outbox.Wake() }
@@ -45,17 +47,22 @@ func (e *Engine) addJobs() {
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(trust.Check)})
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
-	add(background.Job{Name: "due times at startup", Every: time.Hour, Run: once(dueTimes.CheckAtStartup)})
+	add(background.Job{Name: "due times at startup", Every: time.Hour, Limit: retention.Overdue, Run: once(dueTimes.CheckAtStartup)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
+	if e.caps.Nodes != nil {
+		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.member.Refresh)})
+	}
+	add(background.Job{Name: "stalled deliveries", Every: progress.Every, Run: once(e.stalls.Check)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})
 
-	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Run: once(e.advanceCheckpoint)})
+	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Limit: retention.Overdue, Run: once(e.advanceCheckpoint)})
 	ready := e.retention.Ready
-	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Run: once(e.retention.Events)})
-	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.TenantEvents)})
-	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: once(e.retention.Usage)})
+	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Events)})
+	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.TenantEvents)})
+	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Usage)})
+	j.audit = add(background.Job{Name: "audit retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Audit)})
 	add(background.Job{Name: "idempotency keys", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: e.eraser.expireResponses})
 	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: ready, Run: once(e.expireHeld)})
 
@@ -81,6 +88,7 @@ func (e *Engine) advanceCheckpoint(ctx context.Context) error {
 		e.jobs.events.Wake()
 		e.jobs.tenants.Wake()
 		e.jobs.usages.Wake()
+		e.jobs.audit.Wake()
 	}
 	return err
 }

@@ -90,6 +90,11 @@ type Options struct {
 	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: forever. A tenant may have EventsDays of its own
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 
+	// AuditRetain is how long audit entries are kept; 0: forever. If engines share a store, the
+	// largest of their values applies. The same holds for Retain, KeepSentinels, SessionIdle,
+	// SentinelQueue and the inbox limits.
+	AuditRetain time.Duration
+
 	// RecordDelay is how long successful first attempts may wait to share a commit when they
 	// are frequent. A crash repeats those deliveries. Zero
 	// means 100 ms, and a negative value records them at once. Keep it below 2 s, after
@@ -181,11 +186,6 @@ func setDefaults(o *Options) {
 	}
 }
 
-// window returns how long events may be delivered again.
-func (o *Options) window() surehook.Window {
-	return surehook.Window{Most: max(o.ReplayWindow, 0), Kept: o.Retain}
-}
-
 func (o *Options) check(caps *storage.Capabilities) error {
 	if o.DefaultConcurrency < 0 || o.DefaultConcurrency > 256 {
 		return errors.New("DefaultConcurrency must be 1 to 256, or 0 for adaptive concurrency")
@@ -195,6 +195,9 @@ func (o *Options) check(caps *storage.Capabilities) error {
 	}
 	if o.DefaultQuota != (surehook.Quota{}) && caps.Usage == nil {
 		return errors.New("DefaultQuota requires the SQLite or PostgreSQL store")
+	}
+	if o.AuditRetain > 0 && caps.AuditLog == nil {
+		return errors.New("AuditRetain requires the SQLite or PostgreSQL store")
 	}
 	return o.DefaultQuota.Validate()
 }

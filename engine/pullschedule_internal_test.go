@@ -39,7 +39,7 @@ func TestTrimBuriesAMissedArrival(t *testing.T) {
 	_, err = e.UpdateWebhook(ctx, ep.ID, Patch{Enabled: new(false)}, Actor{})
 	check(err)
 	ahead.Store(int64(time.Hour + time.Second))
-	check(e.trimmer.Trim(ctx, ep.Inbox, &e.trimmer.Bound, surehook.InboxFull))
+	check(e.trimmer.Trim(ctx, ep.Inbox, new(e.trimmer.Bound()), surehook.InboxFull))
 	testkit.WaitFor(t, time.Minute, "a dead letter", func() bool {
 		letters, err := store.ListDeadLetters(ctx, surehook.DeadLetterFilter{Endpoint: ep.Key}, surehook.Page{Limit: 10})
 		check(err)

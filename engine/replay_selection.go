@@ -151,7 +151,7 @@ func (rp *replayer) replayRefusal(ctx context.Context, ep *surehook.Endpoint, ev
 			return refusal{}, err
 		}
 	}
-	window := dispatch.Window(rp.finder.Window, ep)
+	window := dispatch.Window(rp.finder.Window(), ep)
 	if length := window.Of(days); length > 0 && window.Start(ev).Before(rp.storeNow().Add(-length)) {
 		return refusal{SkipExpired, fmt.Sprintf("is event_unavailable: it occurred more than %d days ago", int(length.Hours()/24))}, nil
 	}

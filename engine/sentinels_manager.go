@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/configcache"
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
@@ -51,9 +52,9 @@ type sentinels struct {
 	rotate      func(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error)
 
 	// See Options.
-	maxSentinels, sentinelQueue int
-	keepSentinels               time.Duration
-	ended                       func(surehook.Code, int)
+	maxSentinels int
+	limits       func() membership.Limits
+	ended        func(surehook.Code, int)
 }
 
 func (sn *sentinels) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (*surehook.Endpoint, error) {
@@ -178,13 +179,14 @@ func (sn *sentinels) endExpired(ctx context.Context) (more bool, err error) {
 
 // reap deletes one batch of the sentinels that ended long ago.
 func (sn *sentinels) reap(ctx context.Context) (more bool, err error) {
-	if sn.keepSentinels < 0 {
+	keep := sn.limits().KeepSentinels
+	if keep == 0 {
 		return false, nil
 	}
 	if r, err := sn.clock.Verify(ctx); err != nil || !r.Trusted() {
 		return false, err
 	}
-	n, more, err := sn.store.ReapSentinels(ctx, sn.keepSentinels, reapStep, sn.audit(Actor{}, "sentinel.reap", "", "", ""))
+	n, more, err := sn.store.ReapSentinels(ctx, keep, reapStep, sn.audit(Actor{}, "sentinel.reap", "", "", ""))
 	if n > 0 {
 		sn.log.Info("removed ended sentinels", "sentinels", n)
 		sn.config.Refresh()
@@ -194,7 +196,8 @@ func (sn *sentinels) reap(ctx context.Context) (more bool, err error) {
 
 // trimQueues enforces Options.SentinelQueue.
 func (sn *sentinels) trimQueues(ctx context.Context) error {
-	if sn.sentinelQueue <= 0 {
+	queue := int(sn.limits().SentinelQueue)
+	if queue == 0 {
 		return nil
 	}
 	if !sn.index.HasSentinels() {
@@ -208,7 +211,7 @@ func (sn *sentinels) trimQueues(ctx context.Context) error {
 		}
 		for more := true; more && err == nil; {
 			var n int
-			if n, more, err = sn.store.TrimSentinel(ctx, ep.Key, sn.sentinelQueue, sentinelStep); n > 0 {
+			if n, more, err = sn.store.TrimSentinel(ctx, ep.Key, queue, sentinelStep); n > 0 {
 				sn.log.Warn("a sentinel's queue is full; its oldest deliveries became dead letters", "webhook_id", ep.ID, "events", n)
 				sn.ended(surehook.SentinelFull, n)
 			}

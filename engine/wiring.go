@@ -15,7 +15,9 @@ import (
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/engine/internal/progress"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -87,6 +89,8 @@ func (e *Engine) wire() error {
 	e.wireReplay()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
+	e.stalls = &progress.Watcher{Store: e.store, Endpoint: e.sendingEndpoint, Lanes: e.disp, Reason: e.EndpointWaitingReason,
+		StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
 	e.wireServerParts()
 	return nil
@@ -103,6 +107,8 @@ func (e *Engine) wireResources() {
 	e.expressions = expr.NewEvaluator()
 	e.clock = clock.NewGuard(clock.Options{Wall: e.now, Monotonic: e.opt.monotonic, Database: e.caps.Cluster})
 	e.gate = lifecycle.NewGate()
+	e.member = membership.New(membership.Options{Store: e.store, Registry: e.caps.Nodes, Keys: e.keys, KeyLost: e.opt.KeyLost, Clock: e.clock,
+		Limits: e.opt.limits(), Settings: e.opt.sharedSettings(), Publisher: e.opt.APIOnly})
 	e.index = fanout.New()
 	e.signals = &inbox.Signals{}
 	e.meter = meter.New(meter.Options{Store: e.caps.Usage, Writer: rand.Text(), Default: e.opt.DefaultQuota,
@@ -118,8 +124,8 @@ func (e *Engine) wireConfig() {
 
 func (e *Engine) wireRetention() {
 	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
-	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, Retain: e.opt.Retain,
-		Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
+	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, AuditLog: e.caps.AuditLog,
+		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
 		DiskFull: func() bool { return storage.IsDiskFull(e.watched.failure()) }})
 }
 
@@ -131,17 +137,16 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
 		DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled, Gone: e.config.Tombstone, Held: e.suspensions.Held, Refresh: e.config.Reload,
-		Window: opt.window(), Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
+		Window: e.window, Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
 		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay, Verdict: e.meter.Verdict})
 	e.config.Init(e.disp)
 }
 
 func (e *Engine) wireInboxes() {
 	e.trimmer = &inbox.Trimmer{Store: e.store, Schedule: e.caps.Schedule, Index: e.index, Signals: e.signals, Log: e.log,
-		Bound:    surehook.InboxBound{Events: int64(max(e.opt.InboxEvents, 0)), Bytes: max(e.opt.InboxBytes, 0)},
-		StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
+		Bound: e.inboxBound, StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
-		idle: e.opt.SessionIdle, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
+		idle: func() time.Duration { return e.member.Limits().SessionIdle }, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
 	e.reader = &inboxReader{store: e.store, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
 		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint,
 		meter: e.meter}
@@ -182,10 +187,12 @@ func (e *Engine) wireEndpoints() {
 
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
-	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired}
+	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
+		Differences: e.member.Differences, Stalls: e.stalls.Describe}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
-		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded}
+		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
+		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 
@@ -195,13 +202,12 @@ func (e *Engine) wireSentinels() {
 	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.editor.writer, secrets: e.editor.secrets,
 		build: e.editor.build, checkPulled: e.editor.checkPulled, rotate: e.rotator.rotate,
 		challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
-		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, sentinelQueue: e.opt.SentinelQueue,
-		keepSentinels: e.opt.KeepSentinels, ended: e.opt.Ended}
+		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, limits: e.member.Limits, ended: e.opt.Ended}
 }
 
 func (e *Engine) wireReplay() {
 	finder := &replay.Finder{Store: e.store, Recovery: e.caps.Recovery, Attempts: e.caps.Attempts, Expressions: e.expressions,
-		Clock: e.clock, Checkpoints: e.checkpoints, Window: e.opt.window(), Now: e.now, StoreNow: e.storeNow}
+		Clock: e.clock, Checkpoints: e.checkpoints, Window: e.window, Now: e.now, StoreNow: e.storeNow}
 	e.replays = &replay.Jobs{Store: e.store, Recovery: e.caps.Recovery, MessageLog: e.caps.RequireMessageLog, Index: e.index, Finder: finder,
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
 		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
@@ -263,6 +269,16 @@ func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) 
 	// The hold of a replay ends by itself, so the backlog behind it still gets its attempts.
 	state := endpointstate.OfSuspended(ep, e.suspensions.Held(ep))
 	return ep, state.Queues && (state.Sends() || state.Reason() == endpointstate.Recovering)
+}
+
+// window returns how long events may be delivered again.
+func (e *Engine) window() surehook.Window {
+	return surehook.Window{Most: max(e.opt.ReplayWindow, 0), Kept: e.member.Limits().Retain}
+}
+
+func (e *Engine) inboxBound() surehook.InboxBound {
+	limits := e.member.Limits()
+	return surehook.InboxBound{Events: limits.InboxEvents, Bytes: limits.InboxBytes}
 }
 
 // storeNow returns the time by the clock that decides what is due. On PostgreSQL, that is the database's.

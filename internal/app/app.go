@@ -7,6 +7,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -17,6 +18,8 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook/engine"
@@ -60,6 +63,11 @@ type App struct {
 	stack  stack
 	failed chan error
 
+	// workers fetch their own work. They stop first, while the API still accepts events.
+	workers       stack
+	acceptsEvents bool // the API or an inbound webhook can be publishing
+	stopping      atomic.Bool
+
 	prefix   string // the path of the public URL
 	listener *net.TCPListener
 	tls      *tls.Config // nil: plain HTTP
@@ -100,7 +108,7 @@ func Start(ctx context.Context, cfg config.Config, opt Options) (_ *App, err err
 			// The clean-up has its own bound: ctx may be what ended the start.
 			done, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 			defer cancel()
-			err = errors.Join(err, a.stack.unwind(done))
+			err = errors.Join(err, a.workers.unwind(done), a.stack.unwind(done))
 		}
 	}()
 	RaiseHeapFloor()
@@ -148,7 +156,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if err := watches.Start(ctx); err != nil {
 		return err
 	}
-	a.stack.push("watch cancellation", watches.Stop)
+	a.workers.push("watch cancellation", watches.Stop)
 	login, rules, err := a.oidcLogin(cfg)
 	if err != nil {
 		return err
@@ -161,7 +169,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	sources := a.trackSources(ctx, cfg, e, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
 		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil,
-		EmailFailure: a.emailFailure, Sources: sources, DecodeWebhook: inbound.Decode})
+		EmailFailure: a.emailFailure, Stopping: a.stopping.Load, Sources: sources, DecodeWebhook: inbound.Decode})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
@@ -174,6 +182,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if err != nil {
 		return err
 	}
+	a.acceptsEvents = true
 	if !cfg.API {
 		a.serve(listener, webhooks.Before(api.PagesAlone(h)), nil)
 		return nil
@@ -242,6 +251,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		return nil, err
 	}
 	a.Engine = e
+	engineparts.Of(e).Serve(a.Addr.String(), sharedSettings(cfg))
 	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
 	a.stack.push("the engine", e.Stop)
 	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {
@@ -265,8 +275,18 @@ func engineOptions(cfg config.Config, addr string) engine.Options {
 		MaxInFlight: cfg.MaxInFlight, MaxMemory: int(cfg.Memory), MaxEventBytes: int(cfg.MaxEventBytes), MaxWebhooks: cfg.MaxWebhooks, MaxSentinels: cfg.MaxSentinels, KeepSentinels: cfg.KeepSentinels, SentinelQueue: cfg.SentinelQueue,
 		DefaultQuota: cfg.Quota, InboxEvents: cfg.InboxEvents, InboxBytes: cfg.InboxBytes, SessionIdle: cfg.SessionIdle, DefaultConcurrency: cfg.DefaultConcurrency,
 		DefaultProfile: cfg.DefaultProfile, UserAgent: cfg.UserAgent, APIVersion: cfg.APIVersion, TextFields: cfg.TextFields, MaxTextBytes: int(cfg.TextBytes),
-		APIOnly: !cfg.Deliver, CarryTrace: cfg.CarryTraceparent, Retain: cfg.Retain, KeyLost: cfg.KeyLost,
+		APIOnly: !cfg.Deliver, CarryTrace: cfg.CarryTraceparent, Retain: cfg.Retain, AuditRetain: cfg.AuditRetain, KeyLost: cfg.KeyLost,
 		AWS: awsprovider.New(), TenantDestinations: cfg.TenantDestinations}
+}
+
+// sharedSettings returns the settings that should be the same on all nodes, beyond those that the engine compares.
+func sharedSettings(cfg config.Config) map[string]string {
+	smtp := "not set"
+	if cfg.SMTP != nil {
+		smtp = "set"
+	}
+	hosts := strings.Join(slices.Sorted(slices.Values(cfg.OwnHosts)), ",")
+	return map[string]string{"own-hosts": cmp.Or(hosts, "not set"), "smtp-url": smtp}
 }
 
 // firstKey makes the first admin key, or takes the given one.
@@ -286,10 +306,6 @@ func (a *App) firstKey(ctx context.Context, e *engine.Engine, cfg config.Config,
 
 // Failed tells, with an error, that the server can't go on.
 func (a *App) Failed() <-chan error { return a.failed }
-
-// Stop drains and stops everything. What is still running when ctx ends is
-// cancelled; its outcome is recorded.
-func (a *App) Stop(ctx context.Context) error { return a.stack.unwind(ctx) }
 
 // serve answers requests until the app stops. closing ends what would go on for
 // ever; nil: nothing does.

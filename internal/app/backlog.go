@@ -10,16 +10,20 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // watch adds what is asked of the engine and its store at each scrape.
 func (m *metrics) watch(e *engine.Engine) {
-	m.registry.MustRegister(&backlog{store: e.Store(), stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
-	m.registry.MustRegister(clockOffsetGauge(engineparts.Of(e).Capabilities.Cluster))
+	parts := engineparts.Of(e)
+	m.registry.MustRegister(&backlog{store: e.Store(), unsent: parts.Capabilities.Backlog, jobs: parts.Background.Runner.Progress,
+		stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
+	m.registry.MustRegister(clockOffsetGauge(parts.Capabilities.Cluster))
 	m.registry.MustRegister(storeUpGauge(e))
 	expired := prometheus.CounterOpts{Name: "surehook_expired_deliveries_total",
 		Help: "Pending deliveries and unread inbox events that this node ended because their event passed its retention period or replay window."}
-	m.registry.MustRegister(prometheus.NewCounterFunc(expired, func() float64 { return float64(engineparts.Of(e).Background.Expired()) }))
+	m.registry.MustRegister(prometheus.NewCounterFunc(expired, func() float64 { return float64(parts.Background.Expired()) }))
 }
 
 const (
@@ -31,6 +35,8 @@ var (
 	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested, or tenant or partner suspended) or waiting (scheduled for later).", []string{"state"}, nil)
 	ageDesc     = prometheus.NewDesc("outbox_undispatched_age_seconds", "Age of the oldest event in the outbox, including rejected events that await a retry; 0 if it is empty.", nil, nil)
 	dueDesc     = prometheus.NewDesc("surehook_oldest_due_seconds", "How long the oldest delivery in the state due has been overdue; 0 if there is none.", nil, nil)
+	unsentDesc  = prometheus.NewDesc("surehook_oldest_unsent_seconds", "How long the oldest delivery without an attempt has been waiting, including at ordered endpoints; 0 if there is none. It excludes held and scheduled deliveries, and inboxes.", nil, nil)
+	jobAgeDesc  = prometheus.NewDesc("surehook_job_last_success_age_seconds", "Time since a background job last succeeded on this node, or since the node took it on. Only the leader reports the jobs that run on one node.", []string{"name"}, nil)
 	lanesDesc   = prometheus.NewDesc("surehook_lanes", "Endpoints with a delivery queue on this node.", nil, nil)
 	queuedDesc  = prometheus.NewDesc("surehook_lane_rows", "Deliveries queued in memory.", nil, nil)
 	bytesDesc   = prometheus.NewDesc("surehook_lane_bytes", "Event data queued in memory.", nil, nil)
@@ -50,6 +56,8 @@ var (
 // seconds, whoever scrapes however often: counting a million rows isn't free.
 type backlog struct {
 	store     surehook.Store
+	unsent    storage.Backlog
+	jobs      func() []background.Progress
 	stats     func() engine.Stats
 	pulls     func() engine.PullStats
 	sentinels func() map[surehook.SentinelStatus]int
@@ -66,13 +74,14 @@ type sample struct {
 	surehook.PendingCount
 	surehook.Counts
 	undispatched, due time.Duration       // of the oldest of each
+	unsent            *time.Duration      // nil if the store did not say in time
 	inbox             surehook.InboxState // of all together
 	oldest            time.Duration       // of what waits there
 }
 
 // Describe implements prometheus.Collector.
 func (b *backlog) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{pendingDesc, ageDesc, dueDesc, failingDesc, leasesDesc, inboxDesc, inboxBytes, inboxAge, readersDesc, pulledDesc, lanesDesc, queuedDesc, bytesDesc, flightDesc, watchesDesc, breakerDesc} {
+	for _, d := range []*prometheus.Desc{pendingDesc, ageDesc, dueDesc, unsentDesc, jobAgeDesc, failingDesc, leasesDesc, inboxDesc, inboxBytes, inboxAge, readersDesc, pulledDesc, lanesDesc, queuedDesc, bytesDesc, flightDesc, watchesDesc, breakerDesc} {
 		ch <- d
 	}
 }
@@ -89,12 +98,18 @@ func (b *backlog) Collect(ch chan<- prometheus.Metric) {
 		gauge(pendingDesc, float64(seen.Held), "held")
 		gauge(ageDesc, seen.undispatched.Seconds())
 		gauge(dueDesc, seen.due.Seconds())
+		if seen.unsent != nil {
+			gauge(unsentDesc, seen.unsent.Seconds())
+		}
 		gauge(failingDesc, float64(seen.Failing))
 		gauge(leasesDesc, float64(seen.Leases), "live")
 		gauge(leasesDesc, float64(seen.ExpiredLeases), "expired")
 		gauge(inboxDesc, float64(seen.inbox.Events))
 		gauge(inboxBytes, float64(seen.inbox.Bytes))
 		gauge(inboxAge, seen.oldest.Seconds())
+	}
+	for _, job := range b.jobs() {
+		gauge(jobAgeDesc, job.Age.Seconds(), job.Job)
 	}
 	standing := b.sentinels()
 	for _, status := range surehook.SentinelStatuses {
@@ -128,9 +143,24 @@ func (b *backlog) sample() (sample, bool) {
 	seen, err := b.look(ctx, now)
 	b.at, b.known = now, err == nil
 	if err == nil {
+		seen.unsent = b.unsentAge(now)
 		b.seen = seen
 	}
 	return b.seen, b.known
+}
+
+// unsentAge has its own timeout, so that a huge backlog does not hide the other figures.
+func (b *backlog) unsentAge(now time.Time) *time.Duration {
+	ctx, cancel := context.WithTimeout(context.Background(), backlogTimeout)
+	defer cancel()
+	oldest, err := b.unsent.OldestUnsent(ctx)
+	if err != nil {
+		return nil
+	}
+	if oldest.IsZero() {
+		return new(time.Duration)
+	}
+	return new(max(now.Sub(oldest), 0))
 }
 
 func (b *backlog) look(ctx context.Context, now time.Time) (s sample, err error) {

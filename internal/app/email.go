@@ -65,6 +65,6 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engin
 		Trigger:  a.trigger("email"),
 	})
 	a.emailFailure = worker.Failure
-	a.stack.push("email", worker.Stop)
+	a.workers.push("email", worker.Stop)
 	return nil
 }

@@ -3,6 +3,8 @@ package app
 import (
 	"encoding/base64"
 	"errors"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -50,12 +53,16 @@ func (c *rotatingCluster) stop(node int) {
 }
 
 func (c *rotatingCluster) restart(node int, keyNames string) {
+	must(c.t, c.tryRestart(node, keyNames))
+}
+
+func (c *rotatingCluster) tryRestart(node int, keyNames string) error {
 	c.stop(node)
 	keys, err := seal.ParseKeys(namedKeys.Replace(keyNames))
 	must(c.t, err)
 	c.nodes[node], err = engine.New(engine.Options{Store: mustOpen(c.t, c.cfg), MasterKeys: keys, AllowNetworks: enginetest.Loopback()})
 	must(c.t, err)
-	must(c.t, c.nodes[node].Start(c.t.Context()))
+	return c.nodes[node].Start(c.t.Context())
 }
 
 // deliverEverywhere has each node create an endpoint, and then send to all endpoints.
@@ -77,6 +84,24 @@ func (c *rotatingCluster) deliverEverywhere(step string) {
 	}
 }
 
+func newRotatingCluster(t *testing.T) *rotatingCluster {
+	t.Helper()
+	c := &rotatingCluster{t: t, cfg: config.Default(), receiver: receivertest.New(t, nil)}
+	c.cfg.Data = t.TempDir()
+	c.cfg.Database = enginetest.Database(t)
+	c.cfg.DatabaseReserve = false
+	for node := range c.nodes {
+		c.restart(node, "old")
+	}
+	return c
+}
+
+func (c *rotatingCluster) stopAll() {
+	for node := range c.nodes {
+		c.stop(node)
+	}
+}
+
 func TestTheManualsOnlineRotationFailsNoAttempt(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/operations.md")
 	must(t, err)
@@ -84,13 +109,8 @@ func TestTheManualsOnlineRotationFailsNoAttempt(t *testing.T) {
 	if len(steps) == 0 || steps[len(steps)-1][2] != "new" {
 		t.Fatalf("the procedure does not end with the new key alone: %q", steps)
 	}
-	c := &rotatingCluster{t: t, cfg: config.Default(), receiver: receivertest.New(t, nil)}
-	c.cfg.Data = t.TempDir()
-	c.cfg.Database = enginetest.Database(t)
-	for node := range c.nodes {
-		defer c.stop(node)
-		c.restart(node, "old")
-	}
+	c := newRotatingCluster(t)
+	defer c.stopAll()
 	for _, step := range steps {
 		if step[1] == "Run" {
 			c.rotate(step[2])
@@ -116,5 +136,72 @@ func (c *rotatingCluster) rotate(keyNames string) {
 	}
 	if _, err := RotateMaster(c.t.Context(), c.cfg, true, nil, nil); !errors.Is(err, errOneKey) {
 		c.t.Errorf("with one key left in the file: %v", err)
+	}
+}
+
+// tryStep restarts a node with some keys, or runs the command with them if node is -1. A node
+// that is refused starts again with its previous keys.
+func (c *rotatingCluster) tryStep(current *[2]string, node int, keyNames string) error {
+	if node < 0 {
+		cfg := c.cfg
+		cfg.MasterKey = namedKeys.Replace(keyNames)
+		_, err := RotateMaster(c.t.Context(), cfg, true, nil, nil)
+		return err
+	}
+	err := c.tryRestart(node, keyNames)
+	if err != nil {
+		c.restart(node, current[node])
+		return err
+	}
+	current[node] = keyNames
+	return nil
+}
+
+func TestRotationStepsOutOfOrderAreRefused(t *testing.T) {
+	testkit.SkipUnderRace(t, "the test of the manual's order covers the same code there")
+	c := newRotatingCluster(t)
+	defer c.stopAll()
+	c.deliverEverywhere("the start")
+	current := [2]string{"old", "old"}
+	const command = -1
+	for i, step := range []struct {
+		node          int
+		keys, refusal string
+	}{
+		{command, "new, old", "does not encrypt with the first"},
+		{0, "new, old", "lacks this node's first master key"},
+		{0, "old, new", ""},
+		{1, "old, new", ""},
+		{0, "new, old", ""},
+		{command, "new, old", "does not encrypt with the first"},
+		{1, "new, old", ""},
+		{0, "new", "rotation is not finished"},
+		{command, "new, old", ""},
+		{0, "new", ""},
+	} {
+		err := c.tryStep(&current, step.node, step.keys)
+		if (err == nil) != (step.refusal == "") || !strings.Contains(fmt.Sprint(err), step.refusal) {
+			t.Fatalf("step %d returned %v, want the refusal %q", i, err, step.refusal)
+		}
+	}
+	c.deliverEverywhere("the end")
+}
+
+func TestNoOrderOfRotationStepsFailsAnAttempt(t *testing.T) {
+	testkit.SkipUnderRace(t, "the test of the manual's order covers the same code there")
+	rings := []string{"old", "old, new", "new, old", "new"}
+	for seed := range testkit.Size[uint64](1, 20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			c := newRotatingCluster(t)
+			defer c.stopAll()
+			current := [2]string{"old", "old"}
+			for range testkit.Size(8, 40) {
+				node := random.IntN(3) - 1
+				keys := rings[random.IntN(len(rings))]
+				err := c.tryStep(&current, node, keys)
+				c.deliverEverywhere(fmt.Sprintf("node %d with %s: %v", node, keys, err))
+			}
+		})
 	}
 }

@@ -21,7 +21,7 @@ const (
 func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Service) {
 	for _, code := range service.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
-			Help: "1 while this node sees a problem, by code: disk_full, store_failing, no_delivering_node, email_failing, job_failing or clock_untrusted."}
+			Help: "1 while this node sees a problem, by code: disk_full, store_failing, no_delivering_node, email_failing, job_failing, clock_untrusted, settings_differ or deliveries_stalled."}
 		m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
 			if service.HasProblem(svc.NodeProblems(), code) {
 				return 1

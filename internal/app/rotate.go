@@ -75,8 +75,10 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	nodesRun := online && caps.Cluster != nil
-	if nodesRun && !out.FromEnv && len(keys) == 1 {
-		return out, errOneKey
+	if nodesRun {
+		if err := checkOnlineKeys(ctx, caps.Nodes, keys, out.FromEnv); err != nil {
+			return out, err
+		}
 	}
 	r := &rotation{store: store, progress: progress}
 	if err := r.load(ctx, keys); err != nil {
@@ -112,6 +114,29 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	return out, sealCredentials(ctx, store, caps.Credentials, r.ring) // last: from here on, the store returns decrypted credentials
+}
+
+// checkOnlineKeys fails unless every running node already encrypts with the first key.
+// Nodes of earlier releases register no keys, and cannot be checked.
+func checkOnlineKeys(ctx context.Context, registry storage.NodeRegistry, keys [][]byte, fromEnv bool) error {
+	if !fromEnv && len(keys) == 1 {
+		return errOneKey
+	}
+	ring, err := seal.NewKeyring(rand.Reader, keys...)
+	if err != nil {
+		return err
+	}
+	nodes, err := registry.ReadNodes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, node := range nodes.Running() {
+		if node.EncryptionKey() != ring.Current() {
+			return surehook.Errorf(surehook.Conflict, "the running node %s does not encrypt with the first of these keys; "+
+				"restart every node with the keys in the order old, new, then with new, old, and run this command with new, old", node.Name)
+		}
+	}
+	return nil
 }
 
 func currentKeys(cfg config.Config, path string) ([][]byte, error) {
@@ -156,14 +181,8 @@ func (r *rotation) load(ctx context.Context, keys [][]byte) (err error) {
 			case stale:
 				r.old++
 			}
-			secrets := []string{ep.Secrets.Current, ep.Secrets.Previous}
-			for _, old := range ep.RetiredSecrets {
-				secrets = append(secrets, old.Sealed)
-			}
-			for _, s := range slices.Concat(credential.Ciphertexts(ep), credential.Secrets(ep.Credentials), secrets) {
-				if id, err := seal.KeyID(s); err == nil {
-					r.used[id] = true
-				}
+			for _, id := range credential.KeyIDs(ep) {
+				r.used[id] = true
 			}
 		}
 		if len(eps) < page.Limit {

@@ -38,7 +38,7 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log, GitHubHost: host, Trigger: a.trigger("watch cancellation"),
 		Providers: sentinel.NewRegistry(pushed, local, sentinel.AgentPush{})})
 	local.Start() //nolint:contextcheck // it looks until the app stops
-	a.stack.push("the local-gh poller", local.Stop)
+	a.workers.push("the local-gh poller", local.Stop)
 	return svc
 }
 

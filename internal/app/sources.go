@@ -26,7 +26,7 @@ func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.
 				Logger: a.log, MaxBytes: int(cfg.MaxEventBytes) + eventjson.Overhead}))
 		}
 	}
-	a.stack.push("the broker sources", func(ctx context.Context) error {
+	a.workers.push("the broker sources", func(ctx context.Context) error {
 		var stops errgroup.Group
 		for _, in := range intakes {
 			stops.Go(func() error { return in.Stop(ctx) })

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 var noon = time.Date(2026, 1, 14, 12, 0, 0, 0, time.UTC)
@@ -112,7 +113,8 @@ func TestMetrics(t *testing.T) {
 	asked := 0
 	store := counting{asked: &asked}
 	now := noon
-	m.registry.MustRegister(&backlog{store: store, now: func() time.Time { return now },
+	m.registry.MustRegister(&backlog{store: store, unsent: store, now: func() time.Time { return now },
+		jobs:  func() []background.Progress { return []background.Progress{{Job: "retention", Age: time.Minute}} },
 		stats: func() engine.Stats { return engine.Stats{Lanes: 3, Queued: 4, InFlight: 2, Closed: 2, Open: 1} },
 		sentinels: func() map[surehook.SentinelStatus]int {
 			return map[surehook.SentinelStatus]int{surehook.SentinelActive: 4}
@@ -143,6 +145,7 @@ func TestMetrics(t *testing.T) {
 		`surehook_pending{state="waiting"} 9`, `surehook_pending{state="held"} 7`, "surehook_webhooks_failing 6", `surehook_node_leases{state="live"} 3`,
 		`surehook_node_leases{state="expired"} 1`, "surehook_lanes 3", "surehook_inbox_events 5", "surehook_inbox_bytes 30",
 		"surehook_inbox_oldest_age_seconds 40", "surehook_pull_readers 2", `surehook_pulled_total{step="given"} 8`, `surehook_pulled_total{step="acknowledged"} 6`, `surehook_breakers{state="open"} 1`, `surehook_sentinels{status="active"} 4`, `surehook_sentinels{status="orphaned"} 0`, "store_batch_jobs_sum 3",
+		"surehook_oldest_unsent_seconds 3600", `surehook_job_last_success_age_seconds{name="retention"} 60`,
 		"store_batch_seconds_count 1", "store_batch_errors_total 1"} {
 		if !strings.Contains(body, "\n"+want+"\n") {
 			t.Errorf("misses %s", want)
@@ -174,6 +177,8 @@ func (c counting) PendingCount(context.Context) (surehook.PendingCount, error) {
 	*c.asked++
 	return surehook.PendingCount{Owned: 2, Due: 5, Waiting: 9, Held: 7, OldestDue: noon.Add(-time.Minute)}, nil
 }
+
+func (counting) OldestUnsent(context.Context) (time.Time, error) { return noon.Add(-time.Hour), nil }
 
 func (c counting) Counts(context.Context) (surehook.Counts, error) {
 	return surehook.Counts{Failing: 6, Leases: 3, ExpiredLeases: 1, Undispatched: noon.Add(-90 * time.Second)}, nil

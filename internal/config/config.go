@@ -101,8 +101,9 @@ type Config struct {
 
 	ExpensiveRequests int // at once, for all callers
 
-	Sync   string        // full or normal
-	Retain time.Duration // 0: for ever
+	Sync        string        // full or normal
+	Retain      time.Duration // 0: for ever
+	AuditRetain time.Duration // 0: forever
 
 	LogLevel  string
 	LogFormat string // json, text, or empty: text on a terminal

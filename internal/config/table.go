@@ -192,8 +192,10 @@ var options = []Option{
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
-	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters; PostgreSQL deletes whole days; 0: forever",
+	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
+	{Name: "audit-retain", Default: "0", Value: "duration", Help: "retention of the audit log, from 1d to 36500d; 0: forever",
+		set: func(c *Config, v string) (err error) { c.AuditRetain, err = auditRetention(v); return err }},
 
 	{Name: "log-level", Default: "info", Value: "level", Help: "minimum log level: debug, info, warn or error",
 		set: func(c *Config, v string) (err error) {
@@ -477,6 +479,16 @@ func retention(v string) (time.Duration, error) {
 	d, err := duration(v, 0, 100*365*24*time.Hour)
 	if _, outside := errors.AsType[rangeError](err); outside || d != 0 && d < 48*time.Hour {
 		return 0, errors.New("must be from 48h (retries take up to 28 hours) to 36500d, such as 30d, or 0 to keep events forever")
+	}
+	return d, err
+}
+
+func auditRetention(v string) (time.Duration, error) {
+	d, err := duration(v, 0, 100*365*24*time.Hour)
+	_, outside := errors.AsType[rangeError](err)
+	tooShort := d != 0 && d < 24*time.Hour
+	if outside || tooShort {
+		return 0, errors.New("must be from 1d to 36500d, such as 400d, or 0 to keep the audit log forever")
 	}
 	return d, err
 }

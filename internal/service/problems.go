@@ -18,14 +18,16 @@ import (
 
 // The codes of problems.
 const (
-	ProblemDiskFull         = "disk_full"
-	ProblemStoreFailing     = "store_failing"
-	ProblemNoDeliveringNode = "no_delivering_node"
-	ProblemEmailFailing     = "email_failing"
-	ProblemSourceFailing    = "source_failing"
-	ProblemRefusalsAtRisk   = "refusals_at_risk"
-	ProblemJobFailing       = "job_failing"
-	ProblemClockUntrusted   = "clock_untrusted"
+	ProblemDiskFull          = "disk_full"
+	ProblemStoreFailing      = "store_failing"
+	ProblemNoDeliveringNode  = "no_delivering_node"
+	ProblemEmailFailing      = "email_failing"
+	ProblemSourceFailing     = "source_failing"
+	ProblemRefusalsAtRisk    = "refusals_at_risk"
+	ProblemJobFailing        = "job_failing"
+	ProblemClockUntrusted    = "clock_untrusted"
+	ProblemSettingsDiffer    = "settings_differ"
+	ProblemDeliveriesStalled = "deliveries_stalled"
 )
 
 const (
@@ -35,11 +37,12 @@ const (
 )
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
-var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted}
+var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
+	ProblemSettingsDiffer, ProblemDeliveriesStalled}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing and clock_untrusted. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, settings_differ and deliveries_stalled. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing and refusals_at_risk."`
 }
@@ -110,6 +113,9 @@ func (s *Service) NodeProblems() []ServerProblem {
 	if s.nobodyDelivers() {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,
 			Message: "No delivering node is running: events are accepted, but wait until a node starts with --deliver"})
+	} else if endpoints := s.parts.Background.Stalls(); endpoints != "" {
+		problems = append(problems, ServerProblem{Code: ProblemDeliveriesStalled,
+			Message: "Due deliveries have had no attempt for minutes, although their receivers were working: " + endpoints})
 	}
 	problems = append(problems, backgroundProblems(s.parts.Background)...)
 	if s.opt.EmailFailure == nil {
@@ -127,6 +133,10 @@ func backgroundProblems(status background.Status) []ServerProblem {
 	if failures := status.Runner.Failures(); len(failures) > 0 {
 		jobs := mapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err)) })
 		problems = append(problems, ServerProblem{Code: ProblemJobFailing, Message: "Background jobs keep failing: " + strings.Join(jobs, "; ")})
+	}
+	if differences := status.Differences(); differences != "" {
+		problems = append(problems, ServerProblem{Code: ProblemSettingsDiffer,
+			Message: "The nodes have different settings: " + differences + ". Where a setting deletes data, the value that keeps the most applies"})
 	}
 	if r := status.Clock.Read(); !r.Trusted() {
 		problems = append(problems, ServerProblem{Code: ProblemClockUntrusted, Message: fmt.Sprintf(

@@ -38,6 +38,8 @@ type Options struct {
 	Portal string
 	// EmailFailure returns why the SMTP server is unusable, or "". It may be nil.
 	EmailFailure func() string
+	// Stopping reports whether the server has begun to shut down. It may be nil.
+	Stopping func() bool
 
 	Limits  RequestLimits
 	SvixJWT SvixJWT
@@ -134,6 +136,9 @@ type readiness struct {
 
 // Ready returns an error unless the store is writable and the engine is running.
 func (s *Service) Ready(ctx context.Context) error {
+	if s.opt.Stopping != nil && s.opt.Stopping() {
+		return surehook.Errorf(surehook.Stopping, "the server is shutting down")
+	}
 	s.ready.mu.Lock()
 	defer s.ready.mu.Unlock()
 	if now := s.now(); now.Sub(s.ready.at) > time.Second || now.Before(s.ready.at) {

@@ -66,7 +66,7 @@ func (t *Tracker) Budgets(ctx context.Context, sources []storage.SourceID) ([]Bu
 	}
 	budgets := make([]Budget, len(sources))
 	for i, id := range sources {
-		budgets[i] = newBudget(id.Type, usage[id.Name], t.refusalAge)
+		budgets[i] = newBudget(id.Type, usage[id.Name], t.refusalAge())
 	}
 	return budgets, nil
 }

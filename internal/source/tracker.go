@@ -30,20 +30,19 @@ const (
 type TrackerOptions struct {
 	Sources []Config
 	Store   storage.Sources
-	Shared  bool          // whether other nodes can use the store
-	Retain  time.Duration // of events, which refusals do not outlast; 0 is forever
-	Clock   *clock.Guard  // nothing expires while it is in doubt; nil trusts the clock
+	Shared  bool                 // whether other nodes can use the store
+	Retain  func() time.Duration // of events, which refusals do not outlast; 0 or a nil function is forever
+	Clock   *clock.Guard         // nothing expires while it is in doubt; nil trusts the clock
 	Logger  *slog.Logger
 	Trigger background.Trigger // optional; lets a test request a run
 }
 
 // Tracker shares the status of this node's sources through the store, and reads that of all nodes.
 type Tracker struct {
-	opt        TrackerOptions
-	node       string
-	refusalAge time.Duration
-	statuses   map[string]*Status
-	stored     map[string]storage.SourceReport // the last successful reports
+	opt      TrackerOptions
+	node     string
+	statuses map[string]*Status
+	stored   map[string]storage.SourceReport // the last successful reports
 
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -52,11 +51,10 @@ type Tracker struct {
 // NewTracker returns a tracker that writes no status before Start.
 func NewTracker(opt TrackerOptions) *Tracker {
 	t := &Tracker{
-		opt:        opt,
-		node:       rand.Text(),
-		refusalAge: min(MaxRefusalAge, cmp.Or(opt.Retain, MaxRefusalAge)),
-		statuses:   make(map[string]*Status, len(opt.Sources)),
-		stored:     map[string]storage.SourceReport{},
+		opt:      opt,
+		node:     rand.Text(),
+		statuses: make(map[string]*Status, len(opt.Sources)),
+		stored:   map[string]storage.SourceReport{},
 	}
 	host, _ := os.Hostname() // the name is only displayed
 	for _, c := range opt.Sources {
@@ -110,7 +108,7 @@ func (t *Tracker) expire(ctx context.Context) error {
 			return err
 		}
 	}
-	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge})
+	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge()})
 }
 
 func (t *Tracker) run(ctx context.Context) {
@@ -183,7 +181,7 @@ func (t *Tracker) flush(ctx context.Context, all bool) error {
 
 // Refusals returns a page of a source's refusals, newest first.
 func (t *Tracker) Refusals(ctx context.Context, name string, p surehook.Page) ([]storage.SourceRefusal, error) {
-	refusals, err := t.opt.Store.Refusals(ctx, name, t.refusalAge, p)
+	refusals, err := t.opt.Store.Refusals(ctx, name, t.refusalAge(), p)
 	if err != nil {
 		return nil, fmt.Errorf("reading refused messages: %w", err)
 	}
@@ -192,7 +190,7 @@ func (t *Tracker) Refusals(ctx context.Context, name string, p surehook.Page) ([
 
 // RefusalIDs returns the digests of all of a source's refusals, oldest first.
 func (t *Tracker) RefusalIDs(ctx context.Context, name string) ([]string, error) {
-	digests, err := t.opt.Store.RefusalDigests(ctx, name, t.refusalAge)
+	digests, err := t.opt.Store.RefusalDigests(ctx, name, t.refusalAge())
 	if err != nil {
 		return nil, fmt.Errorf("reading refused messages: %w", err)
 	}
@@ -201,7 +199,7 @@ func (t *Tracker) RefusalIDs(ctx context.Context, name string) ([]string, error)
 
 // Refusal returns all that is kept of a refusal. The error has the code NotFound if it is not listed.
 func (t *Tracker) Refusal(ctx context.Context, name, digest string) (*storage.SourceRefusal, error) {
-	r, err := t.opt.Store.Refusal(ctx, name, digest, t.refusalAge)
+	r, err := t.opt.Store.Refusal(ctx, name, digest, t.refusalAge())
 	if err != nil {
 		return nil, fmt.Errorf("reading a refused message: %w", err)
 	}
@@ -233,4 +231,12 @@ func (t *Tracker) Config(name string) (Config, bool) {
 		}
 	}
 	return Config{}, false
+}
+
+// refusalAge returns how long refused messages are kept.
+func (t *Tracker) refusalAge() time.Duration {
+	if t.opt.Retain == nil {
+		return MaxRefusalAge
+	}
+	return min(MaxRefusalAge, cmp.Or(t.opt.Retain(), MaxRefusalAge))
 }

@@ -22,6 +22,7 @@ func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, e
 
 func (s *Store) capabilities() storage.BuiltIn {
 	c := admin.Capabilities(adminDB{s})
+	c.Backlog = admin.Backlog{DB: adminDB{s}, Held: heldSQL}
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}
@@ -29,6 +30,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.EventTenants = s.eventTenants
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s, s.flusher}
+	c.Nodes = nodeRegistry{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

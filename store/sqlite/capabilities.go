@@ -19,6 +19,7 @@ func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, e
 
 func (s *Store) capabilities() storage.BuiltIn {
 	c := admin.Capabilities(adminDB{s})
+	c.Backlog = admin.Backlog{DB: adminDB{s}, Held: heldSQL}
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}

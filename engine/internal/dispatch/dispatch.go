@@ -69,7 +69,7 @@ type Options struct {
 	// Held tells endpoints that nothing is sent to for a while, although they are
 	// enabled; nil: none. When it changes its mind, Regate is called.
 	Held   func(*surehook.Endpoint) bool
-	Window surehook.Window // what is held may be sent for so long
+	Window func() surehook.Window // what is held may be sent for so long
 	// Clock says whether deliveries may end, and endpoints be disabled, for their age.
 	Clock *clock.Guard
 	// Backdating, if set, returns how much too old an event can appear if it was accepted after a time.
@@ -87,9 +87,6 @@ type store interface {
 	surehook.Queue
 	ErasedAmong(ctx context.Context, events []int64) ([]int64, error)
 }
-
-// recordGrace is the time for outcomes to be written when a drain is over.
-const recordGrace = 3 * time.Second
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
@@ -130,13 +127,15 @@ type Dispatcher struct {
 	rows        chan struct{} // rung when rows may have come that no lane knows of
 	work        sync.WaitGroup
 	sweep       sync.WaitGroup
+	drain       sync.Once
+	drained     chan struct{} // closed when the work that was running at the drain has ended
 	stop        sync.Once
 	stopErr     error
 }
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
-	d := &Dispatcher{opt: opt, store: opt.Store, queue: storage.GuardQueue(opt.Store), log: opt.Logger, now: time.Now, cut: make(chan struct{}),
+	d := &Dispatcher{opt: opt, store: opt.Store, queue: storage.GuardQueue(opt.Store), log: opt.Logger, now: time.Now, cut: make(chan struct{}), drained: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: time.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}
@@ -331,6 +330,9 @@ func (d *Dispatcher) Wake(endpoint int64) {
 
 // Test makes one attempt at an endpoint, disabled or not, and records it.
 func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehook.Event) (*surehook.Attempt, error) {
+	if d.draining.Load() {
+		return nil, errStopping
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
@@ -344,7 +346,7 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	a, res := d.sender.Send(ctx, r, &newParcel(ev).Parcel, request.Params{Number: 1})
 	if res.Cancelled {
 		if d.ctx.Err() != nil {
-			return nil, surehook.Errorf(surehook.Stopping, "the engine is stopping")
+			return nil, errStopping
 		}
 		return nil, context.Cause(ctx)
 	}
@@ -363,51 +365,3 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 func (d *Dispatcher) Sender() *request.Sender {
 	return d.sender
 }
-
-// Stop drains: no new attempts start, queued rows are freed, attempts in flight
-// end by themselves until ctx ends, and are cancelled then; what they came to is
-// recorded. A store that doesn't answer can't hold it up for ever: that is an
-// error, and the deliveries concerned will be made again. It may be called twice.
-func (d *Dispatcher) Stop(ctx context.Context) error {
-	d.stop.Do(func() { d.stopErr = d.drain(ctx) })
-	return d.stopErr
-}
-
-func (d *Dispatcher) drain(ctx context.Context) error {
-	d.draining.Store(true)
-	d.halt()
-	d.stopIdleWorkers()
-	defer d.cancel()
-	if !d.started.Load() {
-		return nil
-	}
-	// Whoever began to start work before draining was set holds its lane's lock:
-	// when each lane was locked once, no more work can come.
-	for _, l := range d.all() {
-		l.mu.Lock()
-		l.stopLocked(schedule.Drain{})
-		l.mu.Unlock()
-	}
-	go func() {
-		d.sweep.Wait()
-		d.work.Wait()
-		close(d.recorder.stop) // every outcome was handed over
-	}()
-	select {
-	case <-d.recorder.stop:
-	case <-ctx.Done():
-	}
-	d.cancel()
-	grace := time.AfterFunc(recordGrace, func() { close(d.cut) })
-	defer grace.Stop()
-	stuck := time.NewTimer(recordGrace + time.Second)
-	defer stuck.Stop()
-	select {
-	case <-d.recorder.done:
-		return nil
-	case <-stuck.C:
-		return errStuck
-	}
-}
-
-var errStuck = surehook.Errorf(surehook.Unavailable, "the store did not respond before the shutdown deadline; deliveries in flight will be sent again")

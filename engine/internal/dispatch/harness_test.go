@@ -376,6 +376,7 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 		},
 		DisabledEvent: func(*surehook.Endpoint, string, *surehook.Attempt) *surehook.Event { return nil },
 		OnDisabled:    func([]*surehook.Endpoint) {},
+		Window:        func() surehook.Window { return surehook.Window{} },
 		Clock:         clock.NewGuard(clock.Options{Wall: time.Now}),
 		Expired:       func(int64, int) {},
 		RecordDelay:   -1, // a test that waits for quiet waits for timers too

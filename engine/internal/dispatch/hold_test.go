@@ -16,7 +16,7 @@ import (
 func holding(on *atomic.Bool) func(*Options) {
 	return func(o *Options) {
 		o.Held = func(e *surehook.Endpoint) bool { return e.Key == 1 && on.Load() }
-		o.Window = surehook.Window{Most: 30 * 24 * time.Hour}
+		o.Window = windowOf(30 * 24 * time.Hour)
 	}
 }
 
@@ -110,7 +110,7 @@ func TestHeldRowsExpire(t *testing.T) {
 		after(2 * time.Second)
 		want(t, "rows", k.left(), 0)
 		want(t, "sent", k.w.count(host(1)), 0)
-	}, holding(&on), func(o *Options) { o.Window.Most = 30 * day })
+	}, holding(&on), func(o *Options) { o.Window = windowOf(30 * day) })
 }
 
 // Opened, held and opened again while the rows are looked at, a lane is opened by a
@@ -163,4 +163,8 @@ func TestADisabledEndpointIsEndedWhileHeld(t *testing.T) {
 		want(t, "rows", k.left(), 0)
 		want(t, "ends", min(k.m.count("end"), 1), 1)
 	}, holding(&on))
+}
+
+func windowOf(most time.Duration) func() surehook.Window {
+	return func() surehook.Window { return surehook.Window{Most: most} }
 }

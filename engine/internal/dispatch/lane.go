@@ -129,7 +129,8 @@ func (l *lane) sweep() {
 func (l *lane) reserve(e *surehook.Endpoint, size int) surehook.Target {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	target := surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered, Remote: !l.state.Sends(l.d.now())}
+	target := surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered}
+	target.Remote = l.d.draining.Load() || !l.state.Sends(l.d.now())
 	if !target.Remote && !e.Ordered {
 		target.Owned = l.stepLocked(schedule.Reserve{Size: size}).Reserved
 	}

@@ -91,7 +91,7 @@ func (d *Dispatcher) ExpireHeld() (failure error) {
 // the end.
 func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error) {
 	policy := l.policy()
-	window := policy.HoldWindow(Window(d.opt.Window, policy.Endpoint))
+	window := policy.HoldWindow(Window(d.opt.Window(), policy.Endpoint))
 	reliable, err := d.agesReliable(cmp.Or(window.Most, window.Kept))
 	if err != nil {
 		return from, err

@@ -24,7 +24,7 @@ type Trimmer struct {
 	Schedule storage.Schedule // nil for a custom store
 	Index    *fanout.Index
 	Signals  *Signals
-	Bound    surehook.InboxBound
+	Bound    func() surehook.InboxBound
 	Log      *slog.Logger
 	StoreNow func() time.Time
 	// NewAttempt returns a successful attempt of a delivery, with a new ID.
@@ -42,7 +42,7 @@ func (t *Trimmer) Dropped() int64 { return t.dropped.Load() }
 func (t *Trimmer) TrimChanged(ctx context.Context) error {
 	keys := t.Signals.takeChanged()
 	for i, key := range keys {
-		if err := t.Trim(ctx, key, &t.Bound, surehook.InboxFull); err != nil {
+		if err := t.Trim(ctx, key, new(t.Bound()), surehook.InboxFull); err != nil {
 			for _, left := range keys[i:] {
 				t.Signals.Notify(left)
 			}
@@ -55,7 +55,7 @@ func (t *Trimmer) TrimChanged(ctx context.Context) error {
 // TrimAll enforces Bound in all inboxes, including those that a failed node filled.
 func (t *Trimmer) TrimAll(ctx context.Context) error {
 	states, err := t.Store.InboxStates(ctx)
-	b := &t.Bound
+	b := new(t.Bound())
 	for _, st := range states {
 		if (b.Events > 0 && st.Events > b.Events) || (b.Bytes > 0 && st.Bytes > b.Bytes) {
 			err = cmp.Or(t.Trim(ctx, st.Inbox, b, surehook.InboxFull), err)

@@ -48,7 +48,7 @@ func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
 		}
 	}
 	ended := map[surehook.Code]int{}
-	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Bound: surehook.InboxBound{Events: 2},
+	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Bound: func() surehook.InboxBound { return surehook.InboxBound{Events: 2} },
 		Log: slog.New(slog.DiscardHandler), Ended: func(why surehook.Code, n int) { ended[why] += n }}
 	for _, want := range []int{0, 3} {
 		if err := trimmer.TrimChanged(ctx); err != nil {

@@ -54,7 +54,7 @@ type Finder struct {
 	Expressions   *expr.Evaluator
 	Clock         *clock.Guard
 	Checkpoints   *retention.Checkpoints
-	Window        surehook.Window
+	Window        func() surehook.Window
 	Now, StoreNow func() time.Time
 }
 
@@ -110,7 +110,7 @@ func (fd *Finder) Select(ctx context.Context, ep *surehook.Endpoint, req Range, 
 // that other tenants' events count toward none of a replay's limits and totals.
 func (fd *Finder) filter(ep *surehook.Endpoint, req Range) surehook.ReplayFilter {
 	return surehook.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
-		Window: dispatch.Window(fd.Window, ep), Horizon: fd.horizonAt(fd.StoreNow())}
+		Window: dispatch.Window(fd.Window(), ep), Horizon: fd.horizonAt(fd.StoreNow())}
 }
 
 // keys returns the keys of the events that a replay queues.
@@ -235,7 +235,7 @@ func (fd *Finder) certainlyPast(t time.Time) time.Time {
 
 // horizonAt returns the start of the replay window, or zero if it has no limit.
 func (fd *Finder) horizonAt(now time.Time) time.Time {
-	if most := fd.Window.Most; most > 0 {
+	if most := fd.Window().Most; most > 0 {
 		return now.Add(-most)
 	}
 	return time.Time{}

@@ -41,7 +41,8 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 			want = append(want, ev.Key)
 		}
 	}
-	finder := &replay.Finder{Store: store, Expressions: expr.NewEvaluator(), StoreNow: time.Now}
+	finder := &replay.Finder{Store: store, Expressions: expr.NewEvaluator(), StoreNow: time.Now,
+		Window: func() surehook.Window { return surehook.Window{} }}
 	lastHour := replay.Range{Since: time.Now().Add(-time.Hour)}
 	if keys, err := finder.Select(ctx, ep, lastHour, len(want)); err != nil || !slices.Equal(keys, want) {
 		t.Errorf("got %v, %v; want %v", keys, err, want)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
@@ -16,6 +17,8 @@ import (
 const (
 	// Every is the interval of Events.
 	Every = time.Minute
+	// Overdue is how long a pass may take. A longer one is stuck, or slower than new events arrive.
+	Overdue = 6 * time.Hour
 
 	stepEvents = 500 // in one transaction, at most
 
@@ -31,8 +34,9 @@ const (
 type Options struct {
 	Store       storage.Guarded
 	Tenants     storage.ConfigFeed
-	Usage       storage.Usage // nil for a custom store
-	Retain      time.Duration // 0 keeps events forever
+	Usage       storage.Usage    // nil for a custom store
+	AuditLog    storage.AuditLog // nil for a custom store
+	Limits      func() membership.Limits
 	Clock       *clock.Guard
 	Checkpoints *Checkpoints
 	Logger      *slog.Logger
@@ -71,7 +75,7 @@ func (p *Pruner) now() (now time.Time, ok bool) {
 
 // Events deletes the events of all tenants that have no retention period of their own.
 func (p *Pruner) Events(ctx context.Context) error {
-	if p.opt.Retain == 0 {
+	if p.opt.Limits().Retain == 0 {
 		return nil
 	}
 	misdated, err := p.opt.Checkpoints.uncorrected(ctx)
@@ -79,7 +83,11 @@ func (p *Pruner) Events(ctx context.Context) error {
 		return err
 	}
 	return p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
-		cutoff := now.Add(-p.opt.Retain)
+		retain := p.opt.Limits().Retain // a node that joins during the pass can raise it
+		if retain == 0 {
+			return 0, false, nil
+		}
+		cutoff := now.Add(-retain)
 		if misdated.kept(cutoff) {
 			expiry.KeepFrom = misdated.From
 			expiry.KeepTo = misdated.To
@@ -112,8 +120,21 @@ func (p *Pruner) Usage(ctx context.Context) error {
 	}
 	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (int64, bool, error) {
 		// AddDate moves February 31 to March 3, so three more days keep the full period.
-		more, err := p.opt.Usage.Prune(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Retain)
+		more, err := p.opt.Usage.Prune(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Limits().Retain)
 		return 0, more, err
+	})
+}
+
+// Audit deletes old audit entries.
+func (p *Pruner) Audit(ctx context.Context) error {
+	var after int64
+	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (_ int64, more bool, err error) {
+		retain := p.opt.Limits().AuditRetain
+		if retain == 0 {
+			return 0, false, nil
+		}
+		after, err = p.opt.AuditLog.Prune(ctx, now.Add(-retain), after, stepEvents)
+		return 0, after != 0, err
 	})
 }
 

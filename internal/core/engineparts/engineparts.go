@@ -4,6 +4,7 @@ package engineparts
 
 import (
 	"context"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
@@ -28,6 +29,15 @@ type Common struct {
 	Background background.Status
 	// WaitRecorded lets a test wait until the outcomes of the attempts made so far are in the store.
 	WaitRecorded func(ctx context.Context) error
+
+	// Serve tells the other nodes that this one is a server at an address, with further settings
+	// that should be the same on all. Call it before Engine.Start.
+	Serve func(address string, settings map[string]string)
+	// Retain returns the retention period that applies, which is the longest in the cluster.
+	Retain func() time.Duration
+	// Drain stops new attempts while the engine still accepts events. The channel is closed when
+	// those in flight have ended. Engine.Stop must follow.
+	Drain func() <-chan struct{}
 
 	// ResolveProfile is profiles.Resolver.Resolve with the engine's default.
 	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)

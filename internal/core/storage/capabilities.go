@@ -22,6 +22,8 @@ type Capabilities struct {
 	Applications Applications
 	MessageLog   messagelog.Store
 	Attempts     attemptlog.Searcher
+	AuditLog     AuditLog
+	Backlog      Backlog
 	DeadLetters  DeadLetterScanner
 	Deletion     Deletion
 	DueTimes     DueTimes
@@ -43,9 +45,10 @@ type Capabilities struct {
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 
-	Cluster    Cluster    // PostgreSQL only
-	Monitor    Monitor    // SQLite only
-	Timestamps Timestamps // SQLite only
+	Cluster    Cluster      // PostgreSQL only
+	Nodes      NodeRegistry // PostgreSQL only
+	Monitor    Monitor      // SQLite only
+	Timestamps Timestamps   // SQLite only
 }
 
 // Shortcuts are better versions of methods of surehook.Store, and are never nil. A wrapper

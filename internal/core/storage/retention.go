@@ -60,3 +60,11 @@ type Timestamps interface {
 	// to be in order. A search by time examines every later event.
 	LimitBisection(orderedUpTo func() int64)
 }
+
+// AuditLog deletes old audit entries.
+type AuditLog interface {
+	// Prune examines up to limit entries whose keys follow after, and deletes those from before
+	// the cutoff. It keeps the entries that an existing endpoint depends on. next is where to
+	// continue, or 0 if none of the examined entries was old enough.
+	Prune(ctx context.Context, cutoff time.Time, after int64, limit int) (next int64, err error)
+}

@@ -23,7 +23,7 @@ var engineParts = []struct {
 	{"erasure", []string{"retention", "clockwatch"}, nil},
 	{"intake", []string{"intake"}, nil},
 	{"inbox", []string{"inbox"}, []string{"config"}},
-	{"status", nil, nil},
+	{"status", []string{"progress"}, nil},
 	{"profiles", nil, []string{"config"}},
 	{"endpoints", []string{"endpoint"}, []string{"config", "intake", "inbox", "profiles"}},
 	{"sentinels", nil, []string{"config", "endpoints"}},
@@ -35,11 +35,11 @@ var engineParts = []struct {
 // wiring files may use all parts.
 var (
 	engineBase   = []string{"audit.go", "ids.go"}
-	engineWiring = []string{"doc.go", "engine.go", "options.go", "wiring.go", "jobs.go", "filelimit.go", "filelimit_unix.go", "filelimit_other.go"}
+	engineWiring = []string{"doc.go", "engine.go", "options.go", "options_shared.go", "wiring.go", "jobs.go", "filelimit.go", "filelimit_unix.go", "filelimit_other.go"}
 )
 
 // engineBasePackages are the packages under engine/internal that all parts may use.
-var engineBasePackages = []string{"auth", "dispatch", "fanout", "lifecycle", "meter"}
+var engineBasePackages = []string{"auth", "dispatch", "fanout", "lifecycle", "membership", "meter"}
 
 const (
 	basePart   = "base"

@@ -14,6 +14,7 @@ func Capabilities(db DB) storage.Capabilities {
 		Applications:  Applications{DB: db},
 		MessageLog:    messageLog{db},
 		Attempts:      Store{db},
+		AuditLog:      auditPruner{db},
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
 		Priority:      priorityRetries{db},

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// replacedField is the member of an audit entry's details that lists the fingerprints of the
+// ReplacedField is the member of an audit entry's details that lists the fingerprints of the
 // signing secrets that the change took away. The API leaves it out.
-const replacedField = "replaced_secrets"
+const ReplacedField = "replaced_secrets"
 
 // splitDetails returns the members of an audit entry's details, which may be empty.
 func splitDetails(details string) map[string]json.RawMessage {
@@ -24,16 +24,16 @@ func joinDetails(members map[string]json.RawMessage) string {
 // WithReplaced returns an audit entry's details with a list of fingerprints.
 func WithReplaced(details string, fingerprints []string) string {
 	members := splitDetails(details)
-	members[replacedField], _ = json.Marshal(append([]string{}, fingerprints...)) // strings always encode
+	members[ReplacedField], _ = json.Marshal(append([]string{}, fingerprints...)) // strings always encode
 	return joinDetails(members)
 }
 
 // Replaced returns the fingerprints in an audit entry's details, and whether it has such a list.
 func Replaced(details string) (fingerprints []string, recorded bool) {
-	if !strings.Contains(details, replacedField) {
+	if !strings.Contains(details, ReplacedField) {
 		return nil, false
 	}
-	err := json.Unmarshal(splitDetails(details)[replacedField], &fingerprints)
+	err := json.Unmarshal(splitDetails(details)[ReplacedField], &fingerprints)
 	return fingerprints, err == nil
 }
 
@@ -41,7 +41,7 @@ func Replaced(details string) (fingerprints []string, recorded bool) {
 func WithoutReplaced(details string) json.RawMessage {
 	if _, recorded := Replaced(details); recorded {
 		members := splitDetails(details)
-		delete(members, replacedField)
+		delete(members, ReplacedField)
 		if len(members) == 0 {
 			return nil
 		}

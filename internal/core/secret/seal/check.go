@@ -33,8 +33,13 @@ func (r *Keyring) Check(ctx context.Context, s surehook.Settings, lost bool) err
 	if err != nil && !lost {
 		return ErrOtherKey
 	}
-	if moved || err != nil {
-		_, err = s.PutSetting(ctx, CheckSetting, []byte(mark), true)
+	outdated := moved || err != nil
+	if err := r.recordKeys(ctx, s); err != nil {
+		return err
 	}
+	if !outdated {
+		return nil
+	}
+	_, err = s.PutSetting(ctx, CheckSetting, []byte(mark), true)
 	return err
 }

@@ -8,4 +8,8 @@ type Status struct {
 	Clock  *clock.Guard
 	// Expired returns the number of deliveries that this process has ended because of their age.
 	Expired func() int64
+	// Differences describes the settings in which another node differs from this one, or returns "".
+	Differences func() string
+	// Stalls describes the endpoints whose due deliveries no node is sending, or returns "".
+	Stalls func() string
 }

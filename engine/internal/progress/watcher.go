@@ -1,0 +1,167 @@
+// Package progress finds endpoints whose due deliveries no node is sending. It judges by the
+// attempts in the store, so it sees a stall of any node, whether or not that reports an error.
+package progress
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch"
+)
+
+const (
+	// Every is the interval of Check.
+	Every = 30 * time.Second
+	// stalledAfter exceeds the longest wait of a batch plus the longest request, and a crashed node's default lease.
+	stalledAfter = 150 * time.Second
+
+	maxChecked = 200 // endpoints whose attempts one Check reads
+	maxNamed   = 3   // endpoints in the description
+)
+
+type store interface {
+	Due(ctx context.Context) ([]surehook.EndpointDue, error)
+	LatestAttempts(ctx context.Context, endpoints []int64) (map[int64]surehook.Attempt, error)
+}
+
+// Watcher reports an endpoint as stalled if it has had due deliveries and no attempt for
+// stalledAfter. A slow receiver still gets attempts. A failing one may get none for a long
+// time, so an endpoint whose latest attempt failed is never stalled.
+type Watcher struct {
+	Store store
+	Lanes interface {
+		Lanes(limit int) []dispatch.LaneStats
+	}
+	// Endpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are sent or can be pulled.
+	Endpoint func(key int64) (ep *surehook.Endpoint, sends bool)
+	// Reason returns why this node is not sending to an endpoint, or "".
+	Reason    func(*surehook.Endpoint) string
+	StoreNow  func() time.Time
+	Monotonic func() time.Time
+
+	waiting     map[int64]*waiting // by endpoint; only Check uses it
+	description atomic.Pointer[string]
+}
+
+// waiting is an endpoint that had due deliveries at consecutive checks.
+type waiting struct {
+	endpoint *surehook.Endpoint
+	since    time.Time // the first of those checks, or the last that found progress
+}
+
+// Describe names the endpoints that were stalled at the last Check, or returns "".
+func (w *Watcher) Describe() string {
+	if text := w.description.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+// Check updates Describe. Calls must not overlap.
+func (w *Watcher) Check(ctx context.Context) error {
+	if err := w.findWaiting(ctx); err != nil {
+		// Nothing can be sent without the store, which is reported as such.
+		w.waiting = nil
+		w.description.Store(nil)
+		return err
+	}
+	stalled, err := w.findStalled(ctx)
+	if err != nil {
+		return err
+	}
+	w.description.Store(new(w.describe(stalled)))
+	return nil
+}
+
+// findWaiting notes the endpoints with due deliveries in the store or in this node's queues.
+func (w *Watcher) findWaiting(ctx context.Context) error {
+	due, err := w.Store.Due(ctx)
+	if err != nil {
+		return err
+	}
+	found := map[int64]*waiting{}
+	add := func(key int64) {
+		ep, sends := w.Endpoint(key)
+		if !sends || ep.Pulled() || hasLowRate(ep) {
+			return
+		}
+		found[key] = cmp.Or(w.waiting[key], &waiting{since: w.Monotonic()})
+		found[key].endpoint = ep
+	}
+	now := w.StoreNow()
+	for _, d := range due {
+		if !d.Due.After(now) {
+			add(d.EndpointKey)
+		}
+	}
+	for _, lane := range w.Lanes.Lanes(math.MaxInt) {
+		if lane.Queued > 0 {
+			add(lane.Endpoint.Key)
+		}
+	}
+	w.waiting = found
+	return nil
+}
+
+// hasLowRate reports whether an endpoint's own rate limit could pass for a stall.
+func hasLowRate(ep *surehook.Endpoint) bool {
+	const requests = 16 // the rate is divided between the nodes
+	return ep.Limits.Rate > 0 && ep.Limits.Rate*stalledAfter.Seconds() < requests
+}
+
+// findStalled checks the endpoints that have waited longest.
+func (w *Watcher) findStalled(ctx context.Context) ([]*waiting, error) {
+	now := w.Monotonic()
+	suspects := slices.DeleteFunc(slices.Collect(maps.Values(w.waiting)), func(s *waiting) bool { return now.Sub(s.since) < stalledAfter })
+	if len(suspects) == 0 {
+		return nil, nil
+	}
+	slices.SortFunc(suspects, func(a, b *waiting) int {
+		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.endpoint.Key, b.endpoint.Key))
+	})
+	suspects = suspects[:min(len(suspects), maxChecked)]
+	keys := make([]int64, len(suspects))
+	for i, s := range suspects {
+		keys[i] = s.endpoint.Key
+	}
+	latest, err := w.Store.LatestAttempts(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	var stalled []*waiting
+	for _, s := range suspects {
+		if attempt, found := latest[s.endpoint.Key]; found && w.explains(&attempt) {
+			s.since = now
+		} else {
+			stalled = append(stalled, s)
+		}
+	}
+	return stalled, nil
+}
+
+// explains reports whether an endpoint's latest attempt shows progress, or a failing receiver.
+func (w *Watcher) explains(latest *surehook.Attempt) bool {
+	if latest.Status != surehook.AttemptSucceeded {
+		return true
+	}
+	return w.StoreNow().Sub(latest.CreatedAt.Add(latest.Duration)) < stalledAfter
+}
+
+func (w *Watcher) describe(stalled []*waiting) string {
+	var named []string
+	for _, s := range stalled[:min(len(stalled), maxNamed)] {
+		named = append(named, fmt.Sprintf("%s (waiting reason on this node: %s)", s.endpoint.ID, cmp.Or(w.Reason(s.endpoint), "none")))
+	}
+	if len(stalled) > maxNamed {
+		named = append(named, "and others")
+	}
+	return strings.Join(named, ", ")
+}

@@ -1,0 +1,69 @@
+package engine_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/store/postgres"
+)
+
+// join starts another node on a bed's database, with the same clock.
+func (b *bed) join(change ...func(*engine.Options)) *bed {
+	b.t.Helper()
+	other := prepare(b.t, change...)
+	other.dsn = b.dsn
+	other.clock = b.clock
+	other.open()
+	return other
+}
+
+func (b *bed) differences() string {
+	b.t.Helper()
+	b.runJobs("node registry")
+	return engineparts.Of(b.Engine).Background.Differences()
+}
+
+func TestTheLongestRetentionOfAnyNodeApplies(t *testing.T) {
+	long := startOn(t, enginetest.Database(t), func(o *engine.Options) { o.Retain = 90 * day })
+	event := long.publishFor("acme", "a")
+	long.leap(45 * day)
+	long.restart()
+	short := long.join(keep30Days)
+	// An application that only publishes has chosen no period.
+	store, err := postgres.Open(t.Context(), long.dsn, postgres.Options{APIOnly: true})
+	long.require(err)
+	t.Cleanup(func() { long.require(store.Close()) })
+	enginetest.Start(t, engine.Options{Store: store, APIOnly: true})
+	if got, want := long.differences(), "--retain is 90d here and 30d on node"; !strings.HasPrefix(got, want) || strings.Contains(got, ";") {
+		t.Errorf("the differences are %q, want only %q", got, want)
+	}
+
+	long.close()
+	short.restart()
+	short.prune()
+	if !short.there(event) {
+		t.Fatal("the event was deleted while the node with the longer period was absent")
+	}
+
+	long.opt.Retain = 30 * day
+	long.open()
+	if got := short.differences(); got != "" {
+		t.Errorf("after both nodes got the same period, the differences are %q", got)
+	}
+	short.prune()
+	short.requireDeleted(event)
+}
+
+func TestALostKeyCanBeReplacedOneNodeAtATime(t *testing.T) {
+	newKey := func(o *engine.Options) { o.MasterKeys = [][]byte{bytes.Repeat([]byte{9}, 32)} }
+	old := startOn(t, enginetest.Database(t))
+	old.join(newKey, func(o *engine.Options) { o.KeyLost = true })
+	old.join(newKey)
+	if got := old.differences(); !strings.Contains(got, "a master key that this node lacks") {
+		t.Errorf("the differences are %q, want the master key", got)
+	}
+}

@@ -1,0 +1,115 @@
+package engine_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+func (b *bed) unsentAge() time.Duration {
+	b.t.Helper()
+	oldest, err := engineparts.Of(b.Engine).Capabilities.Backlog.OldestUnsent(b.t.Context())
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	if oldest.IsZero() {
+		return 0
+	}
+	return b.now().Sub(oldest)
+}
+
+func (b *bed) stalls() string {
+	b.t.Helper()
+	b.runJobs("stalled deliveries")
+	return engineparts.Of(b.Engine).Background.Stalls()
+}
+
+func TestOrderedBacklogKeepsItsAgeButIsNoStall(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		r := receivertest.New(t, always(receivertest.Answer{Status: 500}))
+		b.hook(r, onlyType("held"), func(w *engine.Webhook) { w.Limits.Paused = true })
+		b.publishFor("acme", "held")
+		if age := b.unsentAge(); age != 0 {
+			t.Errorf("a held delivery has the age %s, want none", age)
+		}
+		b.hook(r, onlyType("ordered"), func(w *engine.Webhook) {
+			w.Ordered = true
+			w.Limits.Waits = []time.Duration{5 * time.Hour}
+		})
+		for range 3 {
+			b.publishFor("acme", "ordered")
+		}
+		r.Wait(t, 1)
+		enginetest.WaitRecorded(t, b.Engine)
+		b.stalls()
+		b.leap(time.Hour)
+		if age := b.unsentAge(); age < time.Hour {
+			t.Errorf("the deliveries behind a retry have the age %s, want an hour", age)
+		}
+		if got := b.stalls(); got != "" {
+			t.Errorf("a paused and a failing endpoint are reported as stalled: %s", got)
+		}
+	})
+}
+
+// blindStore finds no deliveries of one endpoint, and reports no error.
+type blindStore struct {
+	surehook.Store
+	endpoint *atomic.Int64
+}
+
+func (s blindStore) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
+	if endpoint == s.endpoint.Load() {
+		return surehook.Claim{}, nil
+	}
+	return s.Store.Claim(ctx, endpoint, limit, maxBytes)
+}
+
+func TestSilentStallOfOneEndpointIsReported(t *testing.T) {
+	var blind atomic.Int64
+	b := prepare(t)
+	b.wrap = func(s surehook.Store) surehook.Store { return blindStore{s, &blind} }
+	b.open()
+	ordered := func(w *engine.Webhook) { w.Ordered = true } // so that every delivery needs a claim
+	stalledReceiver := receivertest.New(t, nil)
+	stalled, _ := b.hook(stalledReceiver, onlyType("stalled"), ordered)
+	blind.Store(stalled.Key)
+	gate := make(chan struct{})
+	defer close(gate)
+	slowReceiver := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
+	slow, _ := b.hook(slowReceiver, onlyType("slow"), func(w *engine.Webhook) { w.Limits.Concurrency = 1 })
+	b.publishFor("acme", "stalled")
+	for range 5 {
+		b.publishFor("acme", "slow")
+	}
+	slowReceiver.Wait(t, 1)
+	if got := b.stalls(); got != "" {
+		t.Errorf("a new backlog is reported as stalled: %s", got)
+	}
+
+	b.leap(3 * time.Minute)
+	for request := 2; request <= 3; request++ {
+		gate <- struct{}{}
+		slowReceiver.Wait(t, request)
+	}
+	b.until("the slow endpoint's attempts to be recorded", func() bool {
+		attempts, err := b.store.EndpointAttempts(t.Context(), slow.Key, surehook.Page{Limit: 2})
+		return err == nil && len(attempts) == 2
+	})
+	if got := b.stalls(); !strings.Contains(got, stalled.ID) || strings.Contains(got, slow.ID) {
+		t.Errorf("the stalled endpoints are %q, want only %s", got, stalled.ID)
+	}
+
+	blind.Store(0)
+	b.publishFor("acme", "stalled")
+	b.until("the stall to end", func() bool { return b.stalls() == "" })
+}
