@@ -46,15 +46,37 @@ groups:
           description: "Only nodes with --deliver=false are up. Start a delivering node, or read its log."
 
       - alert: SurehookBacklogStalled
-        expr: |
-          max(surehook_oldest_due_seconds) > 300
-          unless sum(increase(webhook_attempts_total[5m])) > 0
-          unless sum(surehook_breakers{state!="closed"}) > 0
+        expr: max(surehook_problem{code="deliveries_stalled"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Due deliveries get no attempts, although their receivers were working"
+          description: "GET /v1/problems names the endpoints. Read the other problems and the log of each delivering node."
+
+      # One slow receiver can cause this alert, so it does not page.
+      - alert: SurehookBacklogOld
+        expr: max(surehook_oldest_unsent_seconds) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A delivery is overdue by {{ $value | humanizeDuration }}, and no node makes attempts"
-          description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
+          summary: "A delivery has waited {{ $value | humanizeDuration }} for its first attempt"
+          description: "An endpoint gets events faster than it takes them, or an ordered endpoint is retrying an earlier event. The waiting_reason of the pending deliveries gives the cause."
+
+      - alert: SurehookRetentionOverdue
+        expr: max by (name) (surehook_job_last_success_age_seconds{name=~".*retention"}) > 6 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}"
+          description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
+
+      - alert: SurehookSettingsDiffer
+        expr: max(surehook_problem{code="settings_differ"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes have different settings"
+          description: "GET /v1/problems names the settings and the nodes. The longest retention applies meanwhile."
 
       - alert: SurehookJobFailing
         expr: surehook_problem{code="job_failing"} == 1 unless on (instance) surehook_store_up == 0
@@ -126,11 +148,12 @@ groups:
           summary: "An event has waited {{ $value | humanizeDuration }} in the outbox"
           description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
 
+      # One slow receiver with a twentieth of the traffic can cause this alert, so it does not page.
       - alert: SurehookSlowDelivery
         expr: |
           histogram_quantile(0.95, sum by (le, event_class) (rate(surehook_queue_delay_seconds_bucket[15m]))) > 30
         for: 5m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "p95 of the wait for a first attempt in class {{ $labels.event_class }} is {{ $value | printf \"%.0f\" }} s"
           description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."

@@ -21,6 +21,8 @@ tests:
       - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="30"}', values: '0+96x180'}
       - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="60"}', values: '0+100x180'}
       - {series: 'surehook_queue_delay_seconds_bucket{instance="a",event_class="other",le="+Inf"}', values: '0+100x180'}
+      - {series: 'surehook_oldest_unsent_seconds{instance="a"}', values: '0 400 0 20x170'}
+      - {series: 'surehook_job_last_success_age_seconds{instance="a",name="tenant retention"}', values: '3500x180'}
       # A publisher backdates occurred_at.
       - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="30"}', values: '0x180'}
       - {series: 'webhook_delivery_latency_seconds_bucket{instance="a",event_class="other",first_attempt="succeeded",le="+Inf"}', values: '0+100x180'}
@@ -39,6 +41,9 @@ tests:
       - {eval_time: 2h, alertname: SurehookPublishFailing}
       - {eval_time: 2h, alertname: SurehookNoDeliveringNode}
       - {eval_time: 2h, alertname: SurehookBacklogStalled}
+      - {eval_time: 2h, alertname: SurehookBacklogOld}
+      - {eval_time: 2h, alertname: SurehookRetentionOverdue}
+      - {eval_time: 2h, alertname: SurehookSettingsDiffer}
       - {eval_time: 2h, alertname: SurehookEmailFailing}
       - {eval_time: 2h, alertname: SurehookSourceFailing}
 
@@ -129,7 +134,7 @@ tests:
       - eval_time: 30m
         alertname: SurehookSlowDelivery
         exp_alerts:
-          - exp_labels: {severity: critical, event_class: inbound}
+          - exp_labels: {severity: warning, event_class: inbound}
             exp_annotations:
               summary: "p95 of the wait for a first attempt in class inbound is 90 s"
               description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
@@ -314,21 +319,65 @@ tests:
               summary: "No delivering node is running: accepted events are waiting"
               description: "Only nodes with --deliver=false are up. Start a delivering node, or read its log."
 
-  - name: deliveries are overdue, and attempts stop
+  - name: one endpoint is stalled while others get attempts
     interval: 1m
     input_series:
-      - {series: 'surehook_oldest_due_seconds{instance="a"}', values: '600x30'}
-      - {series: 'webhook_attempts_total{instance="a",result="succeeded"}', values: '0+5x10 50x20'}
-      - {series: 'surehook_breakers{instance="a",state="open"}', values: '0x30'}
+      - {series: 'surehook_problem{instance="a",code="deliveries_stalled"}', values: '0x10 1x20'}
+      - {series: 'webhook_attempts_total{instance="a",result="succeeded"}', values: '0+5x30'}
     alert_rule_test:
       - {eval_time: 12m, alertname: SurehookBacklogStalled}
-      - eval_time: 25m
+      - eval_time: 14m
         alertname: SurehookBacklogStalled
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "Due deliveries get no attempts, although their receivers were working"
+              description: "GET /v1/problems names the endpoints. Read the other problems and the log of each delivering node."
+
+  - name: an ordered endpoint falls behind by 40 s each minute
+    interval: 1m
+    input_series:
+      - {series: 'surehook_oldest_unsent_seconds{instance="a"}', values: '0+40x30'}
+      - {series: 'webhook_attempts_total{instance="a",result="succeeded"}', values: '0+60x30'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: SurehookBacklogOld}
+      - {eval_time: 30m, alertname: SurehookBacklogStalled}
+      - eval_time: 15m
+        alertname: SurehookBacklogOld
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "A delivery is overdue by 10m 0s, and no node makes attempts"
-              description: "Check that a delivering node runs. Otherwise the waiting_reason of the pending deliveries gives the cause."
+              summary: "A delivery has waited 10m 0s for its first attempt"
+              description: "An endpoint gets events faster than it takes them, or an ordered endpoint is retrying an earlier event. The waiting_reason of the pending deliveries gives the cause."
+
+  - name: retention stops succeeding
+    interval: 1m
+    input_series:
+      - {series: 'surehook_job_last_success_age_seconds{instance="a",name="retention"}', values: '0+60x420'}
+      - {series: 'surehook_job_last_success_age_seconds{instance="a",name="outbox"}', values: '0x420'}
+    alert_rule_test:
+      - {eval_time: 6h, alertname: SurehookRetentionOverdue}
+      - eval_time: 7h
+        alertname: SurehookRetentionOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, name: retention}
+            exp_annotations:
+              summary: "The job retention has not succeeded for 7h 0m 0s"
+              description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
+
+  - name: settings differ during a rolling restart, and later for good
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="settings_differ"}', values: '1x10 0x10 1x30'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: SurehookSettingsDiffer}
+      - eval_time: 45m
+        alertname: SurehookSettingsDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "The nodes have different settings"
+              description: "GET /v1/problems names the settings and the nodes. The longest retention applies meanwhile."
 
   - name: a job fails on a node that reaches its store, and on one that does not
     interval: 1m
