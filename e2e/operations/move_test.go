@@ -115,7 +115,10 @@ func TestMovingToAnotherCluster(t *testing.T) {
 		t.Parallel()
 		m := startClusterMove(t)
 		m.deliverAndStop()
-		m.run(manualBlocks(t, "operations.md", "Backup and restore", "sh")[1])
+		b := newBackups(t)
+		b.run(m.from.dsn, b.dump)
+		column(t, m.to.admin, createSchema)
+		b.run(m.to.dsn, b.restore)
 		m.finish()
 	})
 	t.Run("logical replication", func(t *testing.T) {

@@ -34,18 +34,24 @@ type rewinder struct {
 	settled  string // a node logs this after its last interruption
 }
 
-// laggingStandby fails over to a standby that stopped replicating at the mark.
-func laggingStandby(t *testing.T) rewinder {
+// withStandby starts two servers, and returns a rewinder with their addresses.
+func withStandby(t *testing.T, settings map[string]string) (primary, standby *pgserver.Server, r rewinder) {
 	t.Helper()
-	primary := ownServer(t)
-	standby, err := primary.Standby(t.Context(), pgserver.Config{})
+	primary = ownServer(t)
+	standby, err := primary.Standby(t.Context(), pgserver.Config{Settings: settings})
 	check(t, err)
 	t.Cleanup(func() { check(t, standby.Close()) })
 	both, err := url.Parse(primary.DSN("postgres"))
 	check(t, err)
 	both.Host += fmt.Sprintf(",127.0.0.1:%d", standby.Port())
 	both.RawQuery += "&target_session_attrs=read-write"
-	r := rewinder{nodeDSN: both.String(), finalDSN: standby.DSN("postgres"), settled: "reconnecting"}
+	return primary, standby, rewinder{nodeDSN: both.String(), finalDSN: standby.DSN("postgres"), settled: "reconnecting"}
+}
+
+// laggingStandby fails over to a standby that stopped replicating at the mark.
+func laggingStandby(t *testing.T) rewinder {
+	t.Helper()
+	primary, standby, r := withStandby(t, nil)
 	r.mark = func() {
 		position := column(t, primary.DSN("postgres"), `SELECT pg_current_wal_flush_lsn()::text`)[0]
 		testkit.WaitFor(t, patience, "the standby to catch up", func() bool {
@@ -57,6 +63,22 @@ func laggingStandby(t *testing.T) rewinder {
 		})
 	}
 	r.rewind = func() {
+		check(t, primary.Kill())
+		check(t, standby.Promote(t.Context()))
+	}
+	return r
+}
+
+// recoveredToAPoint replaces the primary with a server that has replayed its log only up to the mark.
+func recoveredToAPoint(t *testing.T) rewinder {
+	t.Helper()
+	testkit.Require(t, testkit.Proof, "it differs from the failover only in how the second server stops")
+	primary, standby, r := withStandby(t, map[string]string{"recovery_target_name": "mark", "recovery_target_action": "pause"})
+	r.mark = func() { column(t, primary.DSN("postgres"), `SELECT pg_create_restore_point('mark')::text`) }
+	r.rewind = func() {
+		testkit.WaitFor(t, patience, "the recovery to reach its target", func() bool {
+			return column(t, r.finalDSN, `SELECT pg_get_wal_replay_pause_state()`)[0] == "paused"
+		})
 		check(t, primary.Kill())
 		check(t, standby.Promote(t.Context()))
 	}
@@ -89,7 +111,7 @@ func restoredDump(t *testing.T) rewinder {
 }
 
 func TestNodesFollowAStoreThatGoesBack(t *testing.T) {
-	for name, newRewinder := range map[string]func(*testing.T) rewinder{"failover": laggingStandby, "restore": restoredDump} {
+	for name, newRewinder := range map[string]func(*testing.T) rewinder{"failover": laggingStandby, "restore": restoredDump, "point in time": recoveredToAPoint} {
 		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 			t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {
 				t.Parallel()

@@ -93,9 +93,21 @@ func (n *Node) command(args []string) *exec.Cmd {
 // Start returns when the server responds.
 func (n *Node) Start() {
 	n.t.Helper()
+	n.Launch()
+	n.WaitStarted()
+}
+
+// Launch starts the process, and returns at once.
+func (n *Node) Launch() {
+	n.t.Helper()
 	cmd := n.command(n.Args)
 	n.check(cmd.Start())
 	n.cmd = cmd
+}
+
+// WaitStarted returns when the server responds.
+func (n *Node) WaitStarted() {
+	n.t.Helper()
 	testkit.WaitFor(n.t, startTimeout, "the node to start", func() bool {
 		if strings.Contains(n.Log.String(), "invalid configuration") {
 			n.t.Fatal("the node refused its configuration")
