@@ -88,7 +88,7 @@ type Request struct {
 	Header         []Field // reserved names are left out; see ReservedHeader
 	Body           []byte
 	Timeout        time.Duration // of the whole attempt; 0: 15 s
-	ConnectTimeout time.Duration // of resolving, and of connecting; 0: 5 s
+	ConnectTimeout time.Duration // of resolving, and of connecting; 0: all of Timeout
 
 	TLS           *TLSCredentials // nil: the client's settings
 	LargeResponse bool            // read up to MaxLargeResponse bytes of the body
@@ -102,6 +102,9 @@ type Request struct {
 	// last idle connections to other requests, which would otherwise have to dial.
 	MayHang bool
 }
+
+// ShortConnectTimeout is the ConnectTimeout of requests that no profile describes.
+const ShortConnectTimeout = 5 * time.Second
 
 // MaxLargeResponse is the body limit of a request that sets LargeResponse.
 const MaxLargeResponse = 64 << 10
@@ -150,6 +153,9 @@ type Result struct {
 	HeaderTruncated bool // some headers did not fit
 
 	ContentEncoding string // the header's value, even if it did not fit in Header
+
+	// Suspect is set if the request may have failed because of the operator's resolver or proxy.
+	Suspect *Dependency
 }
 
 // Client sends attempts. It's safe for concurrent use.
@@ -161,9 +167,13 @@ type Client struct {
 	pool      *pool
 	tls       atomic.Pointer[tls.Config]
 	http2     originSet // origins that refused HTTP/1.1
+	failed    failedAddresses
 	maxBody   int64
 	maxHeader int64
 	now       func() time.Time
+
+	resolverCheck *Dependency
+	proxyCheck    *Dependency // nil without a proxy
 }
 
 // SetTLS sets the trusted authorities and client certificates of new connections. It
@@ -190,21 +200,25 @@ func New(cfg Config) (*Client, error) {
 	now := func() time.Time { return c.now() }
 	c.Guard.http = cfg.AllowHTTP
 	c.dial.guard, c.dial.via = c.Guard, cfg.Dial
+	c.dial.proxyNames = systemResolver()
 	c.SetTLS(cfg.RootCAs, cfg.ClientCertificates)
 	grace := time.Duration(0)
 	if cfg.Proxy != nil && cfg.Proxy.Scheme == "socks5" {
 		var err error
-		if c.dial.via, err = socksDialer(cfg.Proxy); err != nil {
+		if c.dial.via, err = socksDialer(cfg.Proxy, c.dial.dialProxy); err != nil {
 			return nil, err
 		}
+		c.proxyCheck = NewDependency(Proxy, socksCheck(cfg.Proxy, c.dial.dialProxy))
 	} else if cfg.Proxy != nil {
-		p, err := newProxyDialer(&cfg, &c.tls)
+		p, err := newProxyDialer(&cfg, &c.tls, c.dial.dialProxy)
 		if err != nil {
 			return nil, err
 		}
 		c.proxy, grace = p, unresolvedGrace
+		c.proxyCheck = NewDependency(Proxy, p.check)
 	}
 	c.dns = newLookups(c.Guard, cfg.Resolver, cfg.DNSCache, grace, now)
+	c.resolverCheck = NewDependency(NameServers, c.dns.check)
 	c.pool = newPool(limits{
 		total:       cfg.MaxConns,
 		perHost:     or(cfg.MaxConnsPerHost, 256),
@@ -255,10 +269,12 @@ type attempt struct {
 	phase    string // what it was doing, for error texts
 	now      func() time.Time
 
+	avoid      *originFailures // nil unless one of the host's addresses has failed
 	offerHTTP2 bool
 	// These describe the latest send.
-	noALPN bool // the TLS handshake selected no protocol
-	silent bool // no byte of a response arrived
+	peer   netip.Addr // invalid if there was no connection
+	noALPN bool       // the TLS handshake selected no protocol
+	silent bool       // no byte of a response arrived
 }
 
 // lap returns the time since *at and moves *at to now.
@@ -297,11 +313,18 @@ func (c *Client) do(ctx context.Context, a *attempt) {
 	ans, err := c.resolve(ctx, a.req.Target, a.start, a.until(a.start))
 	a.res.Phases.Resolve = a.lap(&at)
 	if err != nil && !c.leaveToProxy(ctx, a, err) {
-		c.failResolve(ctx, a, err)
+		c.fail(ctx, a, err)
 		return
+	}
+	hasChoice := c.proxy == nil && len(ans.addrs) > 1
+	if hasChoice {
+		a.avoid = c.failed.of(a.req.Target.key, a.start)
 	}
 	if err := c.negotiate(ctx, a, ans); err != nil {
 		c.fail(ctx, a, err)
+	}
+	if hasChoice {
+		c.failed.learn(a, ans)
 	}
 }
 
@@ -320,8 +343,8 @@ func (a *attempt) poolKey() string {
 
 // until bounds one step by the connect timeout.
 func (a *attempt) until(from time.Time) time.Time {
-	d := from.Add(or(a.req.ConnectTimeout, 5*time.Second))
-	if a.deadline.Before(d) {
+	d := from.Add(a.req.ConnectTimeout)
+	if a.req.ConnectTimeout == 0 || a.deadline.Before(d) {
 		return a.deadline
 	}
 	return d
@@ -362,12 +385,13 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	if c.proxy != nil {
 		d = c.proxy.dial(dialing)
 	} else {
-		d = c.dial.any(dialing, ans.addrs, c.pool.firstOf(h), t.port, t.lifted)
+		d = c.dial.any(dialing, a.avoid.dialOrder(ans, c.pool.firstOf(h)), t.port, t.lifted)
 	}
 	a.res.Phases.Connect = a.lap(&at)
 	if d.err != nil {
 		return nil, d.err
 	}
+	a.peer = d.at.Addr()
 	d.nc = socket.Wrap(d.nc)
 	_ = d.nc.SetDeadline(a.deadline)
 	stop := context.AfterFunc(ctx, func() { _ = d.nc.SetDeadline(longAgo) })

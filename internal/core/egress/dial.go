@@ -31,6 +31,8 @@ type dialer struct {
 	// has been judged.
 	route func(netip.AddrPort) netip.AddrPort
 	via   func(context.Context, netip.AddrPort) (net.Conn, error) // Config.Dial, or a SOCKS5 proxy
+
+	proxyNames Resolver // see dialProxy
 }
 
 // one dials exactly ap. The control hook sees what the kernel is about to
@@ -70,27 +72,20 @@ type dialed struct {
 }
 
 // any tries the addresses in order, the next one beside a slow one, and keeps
-// the first connection. first is tried before all others if it's among them.
-func (d *dialer) any(ctx context.Context, addrs []netip.Addr, first netip.Addr, port uint16, lifted bool) dialed {
+// the first connection.
+func (d *dialer) any(ctx context.Context, addrs []netip.Addr, port uint16, lifted bool) dialed {
 	order := make([]netip.AddrPort, 0, maxDials)
 	for _, a := range addrs {
-		if a == first {
-			order = append(order, netip.AddrPortFrom(a, port))
-		}
-	}
-	for _, a := range addrs {
-		if a != first && len(order) < maxDials {
-			order = append(order, netip.AddrPortFrom(a, port))
-		}
+		order = append(order, netip.AddrPortFrom(a, port))
 	}
 	if len(order) == 1 {
 		nc, err := d.one(ctx, order[0], lifted)
 		return dialed{nc, order[0], err}
 	}
-	return d.race(ctx, order, lifted)
+	return d.race(ctx, order, func(ctx context.Context, ap netip.AddrPort) (net.Conn, error) { return d.one(ctx, ap, lifted) })
 }
 
-func (d *dialer) race(ctx context.Context, order []netip.AddrPort, lifted bool) dialed {
+func (d *dialer) race(ctx context.Context, order []netip.AddrPort, dial func(context.Context, netip.AddrPort) (net.Conn, error)) dialed {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan dialed, len(order))
@@ -100,7 +95,7 @@ func (d *dialer) race(ctx context.Context, order []netip.AddrPort, lifted bool) 
 		next++
 		running++
 		go func() {
-			nc, err := d.one(ctx, ap, lifted)
+			nc, err := dial(ctx, ap)
 			results <- dialed{nc, ap, err}
 		}()
 	}
@@ -142,6 +137,7 @@ func (d *dialer) race(ctx context.Context, order []netip.AddrPort, lifted bool) 
 // proxyDialer reaches targets through an HTTP proxy, by CONNECT.
 type proxyDialer struct {
 	addr   string
+	open   dialFunc
 	useTLS func() *tls.Config
 	auth   string
 	log    *slog.Logger
@@ -149,10 +145,10 @@ type proxyDialer struct {
 
 const maxProxyReason = 300 // bytes
 
-func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config]) (*proxyDialer, error) {
+func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config], open dialFunc) (*proxyDialer, error) {
 	u := settings.Proxy
 	certificate := settings.ProxyCertificate
-	p := &proxyDialer{log: or(settings.Log, slog.New(slog.DiscardHandler))}
+	p := &proxyDialer{open: open, log: or(settings.Log, slog.New(slog.DiscardHandler))}
 	port := u.Port()
 	switch u.Scheme {
 	case "http":
@@ -189,7 +185,7 @@ func newProxyDialer(settings *Config, roots *atomic.Pointer[tls.Config]) (*proxy
 // dial connects to the proxy itself. Its address is the operator's choice and
 // isn't judged.
 func (p *proxyDialer) dial(ctx context.Context) dialed {
-	nc, err := (&net.Dialer{}).DialContext(ctx, "tcp", p.addr)
+	nc, err := p.open(ctx, p.addr)
 	if err != nil {
 		return dialed{err: &phaseError{"proxy", err}}
 	}
@@ -224,7 +220,7 @@ func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.
 	if resp.StatusCode != http.StatusOK {
 		p.warn("the egress proxy refused a tunnel", cmp.Or(resp.Header.Get("X-Smokescreen-Error"), resp.Header.Get("X-Squid-Error")),
 			"target", to, "status", resp.StatusCode)
-		return nil, &phaseError{fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode), nil}
+		return nil, &proxyRefusal{phaseError{text: fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode)}}
 	}
 	if br.Buffered() > 0 {
 		return nil, &phaseError{"the proxy sent data before the tunnel was used", nil}
@@ -247,6 +243,11 @@ func (p *proxyDialer) failure(phase string, err error) error {
 func (p *proxyDialer) warn(message, reason string, args ...any) {
 	p.log.Warn(message, append(args, "reason", printable(reason, maxProxyReason))...)
 }
+
+// proxyRefusal is a proxy's response that it will not or cannot connect to a target.
+type proxyRefusal struct{ phaseError }
+
+func (e *proxyRefusal) Unwrap() error { return &e.phaseError }
 
 // phaseError is a failure with words of our own; err only classifies it.
 type phaseError struct {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 )
@@ -189,4 +190,10 @@ func (s *nameServer) asked(name string, qtype uint16) <-chan struct{} {
 }
 
 // resolver is the production resolver, pointed at this server.
-func (s *nameServer) resolver() Resolver { return systemResolver(s.addr) }
+func (s *nameServer) resolver() Resolver { return asking(patience, s.addr) }
+
+// asking returns the production resolver for some servers. It asks the next one after a
+// delay, and repeats no query, so that tests can count them.
+func asking(next time.Duration, servers ...string) *nameServers {
+	return &nameServers{list: func() []string { return servers }, next: next, askAgain: time.Hour, grace: time.Hour}
+}

@@ -8,7 +8,8 @@
 //     allowed its network. Every address of an answer is judged, the connection
 //     goes to a judged address, and the judgement is repeated on the address
 //     that the kernel is asked to connect to. A pooled connection is reused
-//     only while its peer is in the latest answer.
+//     only while its peer is in the latest answer. While a host's lookups time out
+//     or fail, its last approved answer remains the latest for 15 minutes.
 //   - [Client.Do] sends a request again only if the receiver refused its protocol
 //     or declared it unprocessed, or as [Request.ResendOnIdleClose] allows. No
 //     redirect is followed.

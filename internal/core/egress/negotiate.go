@@ -86,7 +86,7 @@ func (a *attempt) ignoredHTTP1(err error) bool {
 
 // probe returns an attempt with the same deadline whose result is separate from a's.
 func (a *attempt) probe(r *Request) *attempt {
-	return &attempt{req: r, start: a.start, deadline: a.deadline, now: a.now}
+	return &attempt{req: r, start: a.start, deadline: a.deadline, now: a.now, avoid: a.avoid}
 }
 
 // selectsHTTP2 reports whether the origin selects HTTP/2 when it is offered. It sends

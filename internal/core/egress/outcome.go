@@ -69,15 +69,7 @@ func (c *Client) fail(ctx context.Context, a *attempt, err error) {
 	default:
 		res.Code, res.Err = surehook.Connect, reasonOf(err)
 	}
-}
-
-// failResolve is fail for a look-up: one that outlasts its own bound, though
-// not the attempt's, is a name server that doesn't answer.
-func (c *Client) failResolve(ctx context.Context, a *attempt, err error) {
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = &dnsError{"the DNS server did not respond"}
-	}
-	c.fail(ctx, a, err)
+	res.Suspect = c.suspect(res, err)
 }
 
 // leaveToProxy reports whether a failed look-up is the proxy's business.

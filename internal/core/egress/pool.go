@@ -85,6 +85,7 @@ const idleReserve = 2
 type connRequest struct {
 	key      string
 	ans      *answer
+	avoid    *originFailures
 	fresh    bool // do not reuse a connection
 	mayHang  bool // see Request.MayHang
 	deadline time.Time
@@ -234,24 +235,32 @@ func (p *pool) await(ctx context.Context, w *waiter, timeout time.Duration) {
 // take finds a connection that may be reused, and drops those that never may again.
 func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
 	if r.fresh {
-		if p.hostFull(h) && h.idle.back != nil {
-			p.drop(h.idle.back.item) // makes room for the new connection
-		}
+		p.makeRoom(h)
 		return nil
 	}
 	if r.mayHang && p.keepsReserve(h) {
 		return nil
 	}
-	for h.idle.front != nil {
-		c := h.idle.front.item
-		if p.expired(c, now) || !c.serves(r.ans) {
+	for k := h.idle.front; k != nil; {
+		c := k.item
+		k = k.next
+		switch {
+		case p.expired(c, now) || !c.serves(r.ans):
 			p.drop(c)
-			continue
+		case r.avoid.prefers(c.remote.Addr(), r.ans): // the others stay open, or an overloaded host would get more handshakes
+			p.unlink(c)
+			return c
 		}
-		p.unlink(c)
-		return c
 	}
+	p.makeRoom(h)
 	return nil
+}
+
+// makeRoom closes an idle connection if h could not open a new one otherwise.
+func (p *pool) makeRoom(h *hostPool) {
+	if p.hostFull(h) && h.idle.back != nil {
+		p.drop(h.idle.back.item)
+	}
 }
 
 // keepsReserve reports whether h has only its reserve, and there is room to dial instead.

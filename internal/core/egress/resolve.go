@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,10 @@ const (
 	lookupLimit     = 10 * time.Second // of one shared look-up, whoever still waits
 	maxCachedHosts  = 10_000
 	unresolvedGrace = time.Minute // how long a proxy's target counts as unresolvable here
+
+	keepAddresses = 15 * time.Minute // how long the last approved addresses replace a failing lookup
+	fallBackAfter = 2 * time.Second  // the limit of a lookup that has such addresses
+	maxProxyWait  = 5 * time.Second  // for a lookup that the proxy can do instead
 )
 
 // answer is one host's addresses, judged once for as long as they serve.
@@ -31,6 +36,26 @@ type answer struct {
 	public error // the verdict without allowed networks being required
 	lifted error // the verdict when only allowed networks count
 	until  time.Time
+
+	resolved time.Time // when a name server gave the addresses
+	fallback bool      // a later lookup has failed
+}
+
+// replaces reports whether the answer may be used if a lookup fails now. a may be nil.
+func (a *answer) replaces(now time.Time) bool {
+	if a == nil || a.err != nil || a.public != nil {
+		return false
+	}
+	return now.Sub(a.resolved) < keepAddresses
+}
+
+// stillFailing reports whether the host's lookups failed so recently that nobody should wait for the next.
+func (a *answer) stillFailing(now time.Time) bool {
+	return a.replaces(now) && a.fallback && now.Sub(a.until) < lookupLimit
+}
+
+func (a *answer) hasAll(addrs []netip.Addr) bool {
+	return !slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return !a.has(addr) })
 }
 
 func (a *answer) verdict(lifted bool) error {
@@ -63,6 +88,8 @@ type lookups struct {
 	grace time.Duration // how long a failure is remembered
 	now   func() time.Time
 
+	fallBackAfter time.Duration
+
 	ctx  context.Context
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -75,29 +102,12 @@ type lookups struct {
 
 func newLookups(g *Guard, via Resolver, ttl, grace time.Duration, now func() time.Time) *lookups {
 	if via == nil {
-		via = systemResolver("")
+		via = systemResolver()
 	}
-	l := &lookups{guard: g, via: via, ttl: ttl, grace: grace, now: now,
+	l := &lookups{guard: g, via: via, ttl: ttl, grace: grace, now: now, fallBackAfter: fallBackAfter,
 		cache: map[string]*answer{}, flights: map[string]*flight{}}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	return l
-}
-
-// systemResolver asks the name servers of the system, or the given one, in
-// pure Go: the C library reads 127.1 and 0x7f000001 as addresses.
-func systemResolver(server string) *net.Resolver {
-	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if server != "" {
-			addr = server
-		}
-		nc, err := (&net.Dialer{}).DialContext(ctx, network, addr)
-		if err == nil {
-			// The library waits for a mute server although nobody waits for
-			// the library any more.
-			context.AfterFunc(ctx, func() { _ = nc.Close() })
-		}
-		return nc, err
-	}}
 }
 
 func (l *lookups) close() {
@@ -129,18 +139,23 @@ func (l *lookups) lookup(ctx context.Context, host string) (*answer, error) {
 		l.mu.Unlock()
 		return nil, errClosed
 	}
-	if a := l.cache[host]; a != nil && l.now().Before(a.until) {
+	now := l.now()
+	last := l.cache[host]
+	if last != nil && now.Before(last.until) {
 		l.mu.Unlock()
-		return a, a.err // it has landed since the caller looked
+		return last, last.err // it has landed since the caller looked
 	}
 	f := l.flights[host]
 	if f == nil {
 		f = &flight{done: make(chan struct{})}
 		l.flights[host] = f
 		l.wg.Add(1)
-		go l.fly(f, host) //nolint:contextcheck // shared: it outlives the one who asked first
+		go l.fly(f, host, last) //nolint:contextcheck // shared: it outlives the one who asked first
 	}
 	l.mu.Unlock()
+	if last.stillFailing(now) {
+		return last, nil
+	}
 	select {
 	case <-f.done:
 		return f.ans, f.ans.err
@@ -149,20 +164,15 @@ func (l *lookups) lookup(ctx context.Context, host string) (*answer, error) {
 	}
 }
 
-func (l *lookups) fly(f *flight, host string) {
+// fly runs a shared lookup. last is the host's expired answer, or nil.
+func (l *lookups) fly(f *flight, host string, last *answer) {
 	defer l.wg.Done()
-	ctx, cancel := context.WithTimeout(l.ctx, lookupLimit)
-	defer cancel()
-	a := &answer{}
-	a.addrs, a.err = l.both(ctx, host)
-	if a.err == nil {
-		a.public = l.guard.judgeAll(a.addrs, false)
-		a.lifted = l.guard.judgeAll(a.addrs, true)
-	}
+	a := l.answerOf(host, last)
 	f.ans = a
 
 	l.mu.Lock()
 	delete(l.flights, host)
+	delete(l.cache, host)
 	serves := l.ttl
 	if a.err != nil {
 		serves = l.grace
@@ -174,6 +184,28 @@ func (l *lookups) fly(f *flight, host string) {
 	}
 	l.mu.Unlock()
 	close(f.done)
+}
+
+// answerOf asks for a host's addresses. If the name servers fail, it returns the last
+// approved ones, unless the part of the response that did arrive contradicts them.
+func (l *lookups) answerOf(host string, last *answer) *answer {
+	limit := lookupLimit
+	if now := l.now(); last.replaces(now) && !last.stillFailing(now) {
+		limit = l.fallBackAfter
+	}
+	ctx, cancel := context.WithTimeout(l.ctx, limit)
+	defer cancel()
+	addrs, err := l.both(ctx, host)
+	now := l.now()
+	switch {
+	case err == nil:
+		return &answer{addrs: addrs, resolved: now, public: l.guard.judgeAll(addrs, false), lifted: l.guard.judgeAll(addrs, true)}
+	case lookupFailed(err) && last.replaces(now) && last.hasAll(addrs):
+		kept := *last
+		kept.fallback = true
+		return &kept
+	}
+	return &answer{err: err}
 }
 
 // makeRoom bounds the cache: expired answers go first, then any.
@@ -201,7 +233,8 @@ type half struct {
 
 // both asks for A and AAAA separately and at once. A family that fails with
 // an answer counts as empty; one that never answers leaves the whole answer
-// unknown, and an unknown address can't be judged.
+// unknown, and an unknown address can't be judged. The error then comes with
+// the other family's addresses.
 func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
 	// The trailing dot keeps search domains out.
 	fqdn := host + "."
@@ -212,27 +245,22 @@ func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
 	}()
 	a4, err4 := l.via.LookupNetIP(ctx, "ip4", fqdn)
 	h6 := <-six
-	if timedOut(err4) || timedOut(h6.err) {
-		return nil, &dnsError{"the DNS server did not respond"}
-	}
 	addrs := merge(a4, h6.addrs)
-	if len(addrs) > 0 {
+	switch {
+	case timedOut(err4) || timedOut(h6.err):
+		return addrs, errNoResponse
+	case len(addrs) > 0:
 		return addrs, nil
-	}
-	var mapped *net.AddrError
-	if errors.As(h6.err, &mapped) {
+	case otherFamily(h6.err):
 		// The library hides IPv4-mapped addresses in AAAA records; a host
 		// that has nothing else is hiding something too.
 		return nil, &BlockedError{Reason: "IPv4-mapped addresses only"}
+	case !conclusive(err4) || !conclusive(h6.err):
+		return nil, errLookupFailed
+	case len(l.guard.allow) > 0:
+		return nil, errNoSuchLocalHost
 	}
-	for _, err := range []error{err4, h6.err} {
-		var d *net.DNSError
-		if err == nil || errors.As(err, &d) && d.IsNotFound {
-			continue
-		}
-		return nil, &dnsError{"the DNS lookup failed"}
-	}
-	return nil, &dnsError{"no such host, or it has no address"}
+	return nil, errNoSuchHost
 }
 
 func timedOut(err error) bool {
@@ -271,6 +299,18 @@ type dnsError struct{ text string }
 
 func (e *dnsError) Error() string { return e.text }
 
+var (
+	errNoResponse      = &dnsError{"the DNS server did not respond"}
+	errLookupFailed    = &dnsError{"the DNS lookup failed"}
+	errNoSuchHost      = &dnsError{"no such host, or it has no address"}
+	errNoSuchLocalHost = &dnsError{errNoSuchHost.text + "; search domains are not used, so give an internal host's full name"}
+)
+
+// lookupFailed reports whether a lookup has left it unknown whether the host exists.
+func lookupFailed(err error) bool {
+	return errors.Is(err, errNoResponse) || errors.Is(err, errLookupFailed)
+}
+
 // resolve returns the addresses that t may be reached at, all of them judged.
 func (c *Client) resolve(ctx context.Context, t *Target, now time.Time, deadline time.Time) (*answer, error) {
 	if t.addr.IsValid() {
@@ -281,10 +321,17 @@ func (c *Client) resolve(ctx context.Context, t *Target, now time.Time, deadline
 	}
 	a := c.dns.cached(t.host, now)
 	if a == nil {
+		if c.proxy != nil && !t.lifted { // the proxy needs time for its own lookup
+			deadline = now.Add(min(deadline.Sub(now)/2, maxProxyWait))
+		}
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		var err error
-		if a, err = c.dns.lookup(ctx, t.host); err != nil && a == nil {
+		a, err = c.dns.lookup(ctx, t.host)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return nil, errNoResponse
+		}
+		if a == nil {
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -31,7 +32,7 @@ func (c *Client) send(ctx context.Context, a *attempt, ans *answer) error {
 }
 
 func (a *attempt) connRequest(ans *answer) *connRequest {
-	return &connRequest{key: a.poolKey(), ans: ans, deadline: a.deadline, mayHang: a.req.MayHang}
+	return &connRequest{key: a.poolKey(), ans: ans, avoid: a.avoid, deadline: a.deadline, mayHang: a.req.MayHang}
 }
 
 func (a *attempt) mayResend(err error) bool {
@@ -67,11 +68,13 @@ func (c *Client) sendOnce(ctx context.Context, a *attempt, r *connRequest) error
 	a.res.Reused = false
 	a.silent = false
 	a.noALPN = false
+	a.peer = netip.Addr{}
 	cn, err := c.connection(ctx, a, r)
 	if err != nil {
 		return err
 	}
 	a.res.Remote = cn.remote
+	a.peer = cn.remote.Addr()
 	a.noALPN = cn.noALPN
 	var reusable bool
 	if cn.h2 != nil {

@@ -12,7 +12,7 @@ import (
 
 // socksDialer returns a function that connects to an address through a SOCKS5 proxy.
 // The proxy never sees a host name, so it cannot resolve one to another address.
-func socksDialer(u *url.URL) (func(context.Context, netip.AddrPort) (net.Conn, error), error) {
+func socksDialer(u *url.URL, open dialFunc) (func(context.Context, netip.AddrPort) (net.Conn, error), error) {
 	if u.Hostname() == "" {
 		return nil, errors.New("egress: the proxy has no host")
 	}
@@ -24,9 +24,9 @@ func socksDialer(u *url.URL) (func(context.Context, netip.AddrPort) (net.Conn, e
 			return nil, errors.New("egress: a SOCKS5 user must be 1 to 255 bytes, and the password at most 255 bytes")
 		}
 	}
-	address := net.JoinHostPort(u.Hostname(), or(u.Port(), "1080"))
+	address := socksAddress(u)
 	return func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-		socket, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+		socket, err := open(ctx, address)
 		if err != nil {
 			return nil, &phaseError{"proxy", err}
 		}
@@ -46,12 +46,14 @@ func socksDialer(u *url.URL) (func(context.Context, netip.AddrPort) (net.Conn, e
 	}, nil
 }
 
+func socksAddress(u *url.URL) string { return net.JoinHostPort(u.Hostname(), or(u.Port(), "1080")) }
+
 // socksError keeps only the innermost cause. The outer errors name the proxy's address.
 func socksError(err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
-	return &phaseError{text: "the SOCKS5 proxy did not connect: " + printable(err.Error(), 100)}
+	return &proxyRefusal{phaseError{text: "the SOCKS5 proxy did not connect: " + printable(err.Error(), 100)}}
 }
 
 // connected is a proxy.Dialer for a socket that is already open.

@@ -1,0 +1,112 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+// blamed reports whether a failed request is the operator's fault.
+func blamed(t *testing.T, res Result) bool {
+	t.Helper()
+	if res.Code == "" {
+		t.Fatal("the request succeeded, want a failure")
+	}
+	return res.Suspect != nil && res.Suspect.Blame(t.Context()) != nil
+}
+
+type resolverFunc func() error
+
+func (f resolverFunc) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) {
+	return nil, f()
+}
+
+func TestOnlyAResolverThatFailsForEveryNameIsBlamed(t *testing.T) {
+	for name, tc := range map[string]struct {
+		resolver Resolver
+		ours     bool
+	}{
+		"the zone fails":           {replying(t, servfail, servfail).resolver(), false},
+		"the zone refuses":         {replying(t, refused, refused).resolver(), false},
+		"no such host":             {replying(t, nxdomain, nxdomain).resolver(), false},
+		"a program's own error":    {resolverFunc(func() error { return errors.New("unknown host") }), false},
+		"every query times out":    {resolverFunc(func() error { return &net.DNSError{IsTimeout: true} }), true},
+		"every query has SERVFAIL": {resolverFunc(func() error { return &net.DNSError{IsTemporary: true} }), true},
+	} {
+		if got := blamed(t, post(t, resolved(t, Config{Resolver: tc.resolver}), plainHooks, "{}")); got != tc.ours {
+			t.Errorf("%s: blamed the resolver: %t, want %t", name, got, tc.ours)
+		}
+	}
+}
+
+func TestASilentZoneIsTheTenants(t *testing.T) {
+	s := newNameServer(t)
+	s.on(hooksHost, dns.TypeA, func(int) reply { return noReply })
+	c := resolved(t, Config{Resolver: s.resolver()})
+	res := postTimesOut(t, c, plainHooks, "resolving")
+	if res.Suspect == nil || blamed(t, res) {
+		t.Errorf("the suspect is %v, want a resolver that passes its check", res.Suspect)
+	}
+}
+
+func TestOnlyAnUnreachableProxyIsBlamed(t *testing.T) {
+	closed := closedPort(t).String()
+	refusing := tunnel(t, nil, netip.AddrPort{}, "HTTP/1.1 502 Bad Gateway\r\n\r\n")
+	hangsUp := tunnel(t, nil, newReceiver(t, nil, func(*peer) {}).addr(), established)
+	untrusted := tunnel(t, newAuthority(t).serverConfig(t, "localhost"), netip.AddrPort{}, established)
+	for proxy, ours := range map[string]bool{
+		"http://" + closed:                     true,
+		"socks5://" + closed:                   true,
+		"https://" + untrusted.addr().String(): true,
+		refusing.url():                         false,
+		hangsUp.url():                          false,
+	} {
+		c := through(t, Config{AllowHTTP: true, Resolver: resolving(hooksHost, pub4)}, proxy)
+		if got := blamed(t, post(t, c, plainHooks, "{}")); got != ours {
+			t.Errorf("%s: blamed the proxy: %t, want %t", proxy, got, ours)
+		}
+	}
+}
+
+func TestFailedRequestsShareChecks(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		var outage error
+		probes := 0
+		d := NewDependency(Proxy, func(context.Context) error {
+			probes++
+			return outage
+		})
+		_ = d.Blame(t.Context())
+		done := make(chan error)
+		for range 100 {
+			go func() { done <- d.Blame(t.Context()) }()
+		}
+		for range 100 {
+			<-done
+		}
+		if probes != 2 {
+			t.Errorf("made %d probes, want one for the first request and one for the burst", probes)
+		}
+		<-time.After(time.Millisecond)
+		outage = errors.New("down")
+		if d.Blame(t.Context()) == nil {
+			t.Error("an earlier success hid a new outage")
+		}
+		outage = nil
+		<-time.After(time.Second)
+		if d.Check(t.Context()) != nil || d.Blame(t.Context()) == nil {
+			t.Error("want a passing check, and a request from the outage still excused")
+		}
+		<-time.After(outageMemory)
+		if err := d.Blame(t.Context()); err != nil {
+			t.Errorf("got %v long after the outage, want nil", err)
+		}
+	})
+}
