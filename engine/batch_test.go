@@ -269,7 +269,7 @@ func TestDeliveryWaitingForItsBatchSaysSo(t *testing.T) {
 }
 
 func TestSuccessStatusCountsOnlyForASingleEvent(t *testing.T) {
-	for _, status := range []int{http.StatusSeeOther, http.StatusConflict, http.StatusGone} {
+	for _, status := range []int{http.StatusConflict, http.StatusGone} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			settings := engine.Webhook{Batch: batchOf(5, time.Minute), SuccessStatuses: []int{status}, Ordered: status == http.StatusGone}
 			t.Parallel()
@@ -290,6 +290,18 @@ func TestSuccessStatusCountsOnlyForASingleEvent(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAListedRedirectAcceptsTheWholeBatch(t *testing.T) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(5, time.Minute), SuccessStatuses: []int{http.StatusFound}})
+		x.receiver.Use(rejecting(http.StatusFound, "e3"))
+		x.enqueue(numberedEvents(5)...)
+		if requests := x.drained(); len(requests) != 1 {
+			x.Errorf("the receiver got %d requests, want 1", len(requests))
+		}
+	})
 }
 
 func TestExpensiveTransformKeepsBatchesFull(t *testing.T) {

@@ -211,7 +211,7 @@ func (b *Batch) splitSize(outcomes []surehook.Outcome) int {
 	switch {
 	case len(outcomes) == 1:
 		return 0
-	case b.policy.extraSuccess(a): // a status such as 409 may be about one of the events
+	case b.policy.extraSuccess(a) && a.HTTPStatus >= http.StatusBadRequest: // unlike a redirect, it may be about one of the events
 		return half(outcomes)
 	case a.Code == surehook.OK:
 		return 0
