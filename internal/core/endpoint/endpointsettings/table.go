@@ -159,9 +159,20 @@ var table = withGoNames([]Setting{
 	},
 	{
 		name: "destination", field: func(e *endpoint) any { return &e.Credentials.Destination }, format: FormatDestinations,
+		// A new type needs a new format, because older nodes would hold its deliveries.
+		values: []guardedValue{
+			destinationType(surehook.DestinationSQS, FormatDestinations),
+			destinationType(surehook.DestinationS3, FormatDestinations),
+			destinationType(surehook.DestinationEventBridge, FormatDestinations),
+		},
 		feature: Destinations, redirects: true, shapesRequest: true,
 	},
 })
+
+func destinationType(t surehook.DestinationType, format int) guardedValue {
+	used := func(e *endpoint) bool { return e.Credentials.Destination != nil && e.Credentials.Destination.Type == t }
+	return guardedValue{"the destination type " + string(t), format, used}
+}
 
 func hasOperationalTypes(e *endpoint) bool {
 	return slices.ContainsFunc(e.EventTypes, surehook.IsOperational)

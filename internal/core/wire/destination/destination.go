@@ -7,8 +7,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -70,6 +72,9 @@ var services = map[surehook.DestinationType]*service{
 // Known reports whether this release can deliver to a type. The other functions of this
 // package, except Normalize and CheckScheme, require a known type.
 func Known(t surehook.DestinationType) bool { return services[t] != nil }
+
+// Types lists the known types.
+func Types() []surehook.DestinationType { return slices.Sorted(maps.Keys(services)) }
 
 // Name returns the service's name for people.
 func Name(t surehook.DestinationType) string { return services[t].name }
