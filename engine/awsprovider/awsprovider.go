@@ -137,7 +137,14 @@ func stsRegion(own string, role surehook.AWSRole) string {
 	return own
 }
 
-// describe removes STS's own message, which names the server's identity.
+// denial is surehook.ErrRoleDenied with STS's message, which the engine writes to its log.
+type denial struct{ reason string }
+
+func (d *denial) Error() string  { return surehook.ErrRoleDenied.Error() }
+func (d *denial) Unwrap() error  { return surehook.ErrRoleDenied }
+func (d *denial) Reason() string { return d.reason }
+
+// describe keeps STS's own message out of the error's text, because it names the server's identity.
 func describe(err error) error {
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return failed.Err
@@ -148,7 +155,7 @@ func describe(err error) error {
 	}
 	switch response.ErrorCode() {
 	case "AccessDenied", "AccessDeniedException":
-		return surehook.ErrRoleDenied
+		return &denial{reason: fmt.Sprintf("%.1000s", response.ErrorMessage())}
 	case "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken":
 		return fmt.Errorf("%w: STS responded with %s", surehook.ErrNoAWSIdentity, response.ErrorCode())
 	}

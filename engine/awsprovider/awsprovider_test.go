@@ -95,6 +95,10 @@ func TestAssumeRoleErrors(t *testing.T) {
 			if !strings.Contains(err.Error(), c.text) || strings.Contains(err.Error(), serverARN) {
 				t.Errorf("got %q, want %q without the server's ARN", err, c.text)
 			}
+			var d interface{ Reason() string }
+			if name == "denied" && (!errors.As(err, &d) || !strings.Contains(d.Reason(), serverARN)) {
+				t.Errorf("got %#v, want STS's message for the log", err)
+			}
 			if transport.requests != 1 {
 				t.Errorf("%d requests, want 1", transport.requests)
 			}

@@ -37,6 +37,7 @@ type AWS struct {
 	log      *slog.Logger
 	now      func() time.Time
 	warnings rate.Sometimes
+	denials  rate.Sometimes
 
 	firstLookup  sync.Once
 	mu           sync.Mutex
@@ -46,7 +47,8 @@ type AWS struct {
 
 // NewAWS takes a nil provider if the server has no AWS identity.
 func NewAWS(provider surehook.AWSProvider, client Client, log *slog.Logger, now func() time.Time) *AWS {
-	return &AWS{provider: provider, client: client, log: log, now: now, warnings: rate.Sometimes{Interval: time.Minute}}
+	return &AWS{provider: provider, client: client, log: log, now: now, warnings: rate.Sometimes{Interval: time.Minute},
+		denials: rate.Sometimes{First: 10, Interval: 10 * time.Second}}
 }
 
 // Principal returns the ARN for trust policies, or "" if the server has no usable identity.
@@ -104,9 +106,22 @@ func (a *AWS) credentials(ctx context.Context, e *surehook.Endpoint) (surehook.A
 	}
 	assumed, err := a.assume(ctx, e, d, d.ExternalID)
 	if errors.Is(err, surehook.ErrRoleDenied) {
+		a.logDenial(e, err)
 		return assumed, fmt.Errorf("%w: the role must exist, and its trust policy must allow sts:AssumeRole for this server with the external ID %s", err, d.ExternalID)
 	}
 	return assumed, err
+}
+
+// explainedDenial is a provider's error with STS's own message, which is only for the operator.
+type explainedDenial interface {
+	error
+	Reason() string
+}
+
+func (a *AWS) logDenial(e *surehook.Endpoint, err error) {
+	if denial, ok := errors.AsType[explainedDenial](err); ok {
+		a.denials.Do(func() { a.log.Warn("STS denied a destination's role", "webhook_id", e.ID, "reason", denial.Reason()) })
+	}
 }
 
 // CheckRole returns nil only if STS denies a tenant's or partner's role both without an
@@ -162,24 +177,25 @@ func (t stsTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	target, err := t.client.ParseURL(r.URL.String())
 	if err != nil {
-		return nil, t.failure(surehook.InvalidURL, err.Error())
+		return nil, t.failure(&egress.Result{Code: surehook.InvalidURL, Err: err.Error()})
 	}
-	req := &egress.Request{Target: target, Header: fieldsOf(r.Header), Body: body, Answer: true, LargeResponse: true}
+	req := &egress.Request{Target: target, Header: fieldsOf(r.Header), Body: body, Answer: true, LargeResponse: true,
+		ConnectTimeout: connectTimeout(r.Context())}
 	res := t.client.Do(r.Context(), req)
 	if res.Code != surehook.OK && res.Status < http.StatusBadRequest {
-		return nil, t.failure(res.Code, res.Err)
+		return nil, t.failure(&res)
 	}
 	header := http.Header{"Content-Type": {res.ContentType}}
 	return &http.Response{StatusCode: res.Status, Header: header, Body: io.NopCloser(bytes.NewReader(res.Body)), Request: r}, nil
 }
 
 // failure keeps the cause out of the error, because it can name the operator's addresses.
-func (t stsTransport) failure(code surehook.Code, cause string) error {
-	t.warnings.Do(func() { t.log.Warn("a request to STS failed", "code", code, "error", cause) })
-	if code == surehook.InvalidURL || code == surehook.SSRFBlocked {
+func (t stsTransport) failure(res *egress.Result) error {
+	t.warnings.Do(func() { t.log.Warn("a request to STS failed", "code", res.Code, "error", res.Err) })
+	if res.Code == surehook.InvalidURL || res.Code == surehook.SSRFBlocked {
 		return errors.New("the address of STS is not allowed; the server's operator must correct that")
 	}
-	return fmt.Errorf("the request to STS failed (%s)", code)
+	return &requestError{fmt.Sprintf("the request to STS failed (%s)", res.Code), res.Suspect}
 }
 
 func readBody(r *http.Request) ([]byte, error) {

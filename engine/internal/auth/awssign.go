@@ -94,7 +94,7 @@ func (s *Sender) doSigned(ctx context.Context, req *egress.Request, signedAt tim
 	}
 	if err != nil {
 		canceled := errors.Is(ctx.Err(), context.Canceled)
-		return egress.Result{Code: surehook.CredentialsFailed, Err: "cannot get AWS credentials: " + err.Error(), Cancelled: canceled}
+		return egress.Result{Code: surehook.CredentialsFailed, Err: "cannot get AWS credentials: " + err.Error(), Cancelled: canceled, Suspect: suspectOf(err)}
 	}
 	res := s.client.Do(ctx, req)
 	if res.Code == surehook.OK {

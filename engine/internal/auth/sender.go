@@ -95,7 +95,7 @@ func (s *Sender) doWithToken(ctx context.Context, req *egress.Request) egress.Re
 		})
 		if err != nil {
 			return egress.Result{Code: surehook.TokenFailed, Err: "cannot get an OAuth 2.0 token: " + err.Error(),
-				Cancelled: errors.Is(ctx.Err(), context.Canceled)}
+				Cancelled: errors.Is(ctx.Err(), context.Canceled), Suspect: suspectOf(err)}
 		}
 		fill(req, authorization, t.header)
 		used = append(used, t.redactor...)

@@ -145,7 +145,7 @@ func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := &egress.Request{Target: target, Body: body, Answer: true, LargeResponse: true, TLS: s.tls.WithDefaultRoots(),
+	req := &egress.Request{Target: target, Body: body, Answer: true, LargeResponse: true, TLS: s.tls.WithDefaultRoots(), ConnectTimeout: connectTimeout(r.Context()),
 		Header: []egress.Field{{Name: "Content-Type", Value: r.Header.Get("Content-Type")}, {Name: "Accept", Value: "application/json"},
 			{Name: "User-Agent", Value: s.userAgent}}}
 	if deadline, ok := r.Context().Deadline(); ok {
@@ -159,7 +159,7 @@ func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	case res.Code == surehook.Redirect:
 		return nil, fmt.Errorf("the token server responded with %d; redirects are not followed", res.Status)
 	case res.Code != surehook.OK && res.Status < http.StatusBadRequest:
-		return nil, errors.New(strings.ReplaceAll(res.Err, "the receiver", "the token server"))
+		return nil, &requestError{strings.ReplaceAll(res.Err, "the receiver", "the token server"), res.Suspect}
 	case res.Code == surehook.OK && res.Truncated:
 		return nil, fmt.Errorf("the token server's response is incomplete or larger than %d bytes", egress.MaxLargeResponse)
 	case json.Valid(res.Body):
