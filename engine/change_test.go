@@ -2,7 +2,6 @@ package engine_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -269,7 +268,7 @@ func TestBackgroundReplay(t *testing.T) {
 	})
 }
 
-func TestSecretUnavailableFailsThatEndpointOnly(t *testing.T) {
+func TestADamagedSecretHoldsThatEndpointOnly(t *testing.T) {
 	b := start(t)
 	bad, good := receivertest.New(t, nil), receivertest.New(t, nil)
 	ep, _ := b.hook(bad)
@@ -282,11 +281,11 @@ func TestSecretUnavailableFailsThatEndpointOnly(t *testing.T) {
 	}
 	b.publish("a", "1")
 	good.Wait(t, 1)
-	b.until("the bad one is dead", func() bool {
-		dead, _ := b.store.ListDeadLetters(t.Context(), surehook.DeadLetterFilter{Endpoint: ep.Key}, surehook.Page{Limit: 10})
-		return len(dead) == 1 && dead[0].Code == surehook.SecretUnavailable
-	})
-	if !slices.ContainsFunc(b.attempts(ep), func(a surehook.Attempt) bool { return a.Code == surehook.SecretUnavailable }) || len(bad.Requests()) != 0 {
-		t.Error("the attempts don't tell")
+	b.until("the bad one is held", func() bool { return b.EndpointWaitingReason(ep) == "held" })
+	if attempts := b.attempts(ep); len(attempts)+len(bad.Requests()) != 0 {
+		t.Errorf("the attempts are %+v, want none", attempts)
 	}
+	_, _, err := b.RotateSecret(t.Context(), ep.ID, 0, engine.Actor{})
+	b.require(err)
+	bad.Wait(t, 1)
 }

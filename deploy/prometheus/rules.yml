@@ -86,6 +86,14 @@ groups:
           summary: "A background job keeps failing on {{ $labels.instance }}"
           description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
 
+      - alert: SurehookCannotSend
+        expr: surehook_problem{code=~"resolver_unreachable|proxy_unreachable|destination_unknown|profile_missing"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot send to some endpoints: {{ $labels.code }}"
+          description: "GET /v1/problems on that node gives the cause. Deliveries wait, unless their profile has a fixed schedule."
+
       - alert: SurehookClockUntrusted
         expr: surehook_problem{code="clock_untrusted"} == 1
         for: 2m

@@ -36,6 +36,7 @@ tests:
       - {eval_time: 2h, alertname: SurehookUndispatched}
       - {eval_time: 2h, alertname: SurehookSlowDelivery}
       - {eval_time: 2h, alertname: SurehookSecretUnavailable}
+      - {eval_time: 2h, alertname: SurehookCannotSend}
       - {eval_time: 2h, alertname: SurehookNodeGone}
       - {eval_time: 2h, alertname: SurehookDiskFull}
       - {eval_time: 2h, alertname: SurehookPublishFailing}
@@ -395,6 +396,20 @@ tests:
             exp_annotations:
               summary: "A background job keeps failing on a"
               description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+
+  - name: a node loses its name servers
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="resolver_unreachable"}', values: '0 1x10'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: SurehookCannotSend}
+      - eval_time: 3m
+        alertname: SurehookCannotSend
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, code: resolver_unreachable}
+            exp_annotations:
+              summary: "a cannot send to some endpoints: resolver_unreachable"
+              description: "GET /v1/problems on that node gives the cause. Deliveries wait, unless their profile has a fixed schedule."
 
   - name: a clock steps
     interval: 1m

@@ -2,6 +2,7 @@ package app
 
 import (
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/mail"
 )
@@ -30,7 +32,8 @@ type metrics struct {
 	latency   *prometheus.HistogramVec
 	queueTime *prometheus.HistogramVec
 	blocked   prometheus.Counter
-	sealed    prometheus.Counter
+	sealed    atomic.Int64 // attempts without a secret
+	faults    atomic.Pointer[engineparts.Faults]
 	batchJobs prometheus.Histogram
 	batchTime prometheus.Histogram
 	batchErrs prometheus.Counter
@@ -58,7 +61,6 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 			Help: "Time from when a delivery became due to the start of its first attempt, if that succeeded. It excludes delays by holds, failures and Retry-After, and endpoints with their own rate, cap or batches."},
 			[]string{"event_class"}),
 		blocked: prometheus.NewCounter(counter("webhook_ssrf_blocked_total", "Attempts blocked by the SSRF guard.")),
-		sealed:  prometheus.NewCounter(counter("surehook_secret_unavailable_total", "Attempts not sent because the endpoint's secret cannot be decrypted.")),
 		batchJobs: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "store_batch_jobs",
 			Help: "Writes per store transaction.", Buckets: prometheus.ExponentialBuckets(1, 2, 10)}),
 		batchTime: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "store_batch_seconds",
@@ -67,8 +69,10 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 	}
 	dropped := prometheus.NewCounterFunc(counter("surehook_log_lines_dropped_total", "Log lines dropped because the log reader was too slow."),
 		func() float64 { return float64(l.drops()) })
+	sealed := prometheus.NewCounterFunc(counter("surehook_secret_unavailable_total", "Requests not sent because the endpoint's secret cannot be decrypted, whether or not they used an attempt."),
+		m.withoutSecret)
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), dropped,
-		m.attempts, m.dead, m.ended, m.disabled, m.emails, m.latency, m.queueTime, m.blocked, m.sealed, m.batchJobs, m.batchTime, m.batchErrs)
+		m.attempts, m.dead, m.ended, m.disabled, m.emails, m.latency, m.queueTime, m.blocked, sealed, m.batchJobs, m.batchTime, m.batchErrs)
 	m.begin()
 	return m
 }
@@ -111,6 +115,14 @@ func (m *metrics) handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
 }
 
+func (m *metrics) withoutSecret() float64 {
+	count := m.sealed.Load()
+	if faults := m.faults.Load(); faults != nil {
+		count += (*faults).WithheldForSecrets()
+	}
+	return float64(count)
+}
+
 // attempt counts one attempt.
 func (m *metrics) attempt(t engine.Try) {
 	result := string(t.Attempt.Code)
@@ -122,7 +134,7 @@ func (m *metrics) attempt(t engine.Try) {
 	case surehook.SSRFBlocked:
 		m.blocked.Inc()
 	case surehook.SecretUnavailable:
-		m.sealed.Inc()
+		m.sealed.Add(1)
 	default:
 	}
 	if delay, counts := queueDelay(t); counts {

@@ -3,10 +3,12 @@ package app
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -19,9 +21,10 @@ const (
 
 // reportProblems exports the node's problems as a metric, and logs when they begin and end.
 func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Service) {
+	m.faults.Store(&engineparts.Of(a.Engine).Faults)
 	for _, code := range service.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
-			Help: "1 while this node sees a problem, by code: disk_full, store_failing, no_delivering_node, email_failing, job_failing, clock_untrusted, settings_differ or deliveries_stalled."}
+			Help: "1 while this node sees a problem, by code: " + strings.Join(service.NodeProblemCodes, ", ") + "."}
 		m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
 			if service.HasProblem(svc.NodeProblems(), code) {
 				return 1

@@ -255,7 +255,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.MasterKey = v; return nil }},
 	{Name: "master-key-file", Value: "file", Help: "file containing the master key; defaults to master.key in the data directory, created at first start",
 		set: func(c *Config, v string) error { c.MasterKeyFile = v; return nil }},
-	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key after losing the old one; each endpoint fails with secret_unavailable until its signing secret is rotated",
+	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key after losing the old one; nothing is sent to an endpoint until its signing secret is rotated",
 		set: func(c *Config, v string) (err error) { c.KeyLost, err = parse.Bool(v); return err }},
 	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "initial admin API key, used only at first start; generated and printed once if not set",
 		set: func(c *Config, v string) error { c.AdminKey = v; return adminKey(v) }},

@@ -38,11 +38,11 @@ const (
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
 var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
-	ProblemSettingsDiffer, ProblemDeliveriesStalled}
+	ProblemSettingsDiffer, ProblemDeliveriesStalled, ProblemSecretUnavailable, ProblemResolverUnreachable, ProblemProxyUnreachable, ProblemDestinationUnknown, ProblemProfileMissing}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, settings_differ and deliveries_stalled. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing and refusals_at_risk."`
 }
@@ -118,6 +118,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 			Message: "Due deliveries have had no attempt for minutes, although their receivers were working: " + endpoints})
 	}
 	problems = append(problems, backgroundProblems(s.parts.Background)...)
+	problems = append(problems, faultProblems(s.parts.Faults)...)
 	if s.opt.EmailFailure == nil {
 		return problems
 	}

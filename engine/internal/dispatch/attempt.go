@@ -90,12 +90,27 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 		w.abandon(surehook.Release)
 		return
 	}
+	if w.withhold(route, &res) {
+		w.recordWithoutAttempt(w.lane, t.Delivery, surehook.Release)
+		return
+	}
 	responded := schedule.Responded{Turn: t, Attempt: a, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
 	w.lane.mu.Lock()
 	outcome := w.lane.stepLocked(responded).Outcome
 	blocked := w.lane.state.LastBlock()
 	w.lane.mu.Unlock()
 	w.recorder.put(w.report(p.Event(), outcome, blocked))
+}
+
+// withhold reports whether a request has failed by the operator's fault. It has then ended
+// the turn's request and held the lane, and the caller must release the deliveries.
+func (w *worker) withhold(route *request.Route, res *egress.Result) bool {
+	if !w.Faults.excuses(w.lane, w.turn.Policy, route, res) {
+		return false
+	}
+	w.stops.interrupt(w.lane.key, w.opt.Now())
+	w.lane.handle(schedule.Faulted{Turn: w.turn})
+	return true
 }
 
 // noteInterrupted records an attempt that a shutdown has canceled, because the receiver may

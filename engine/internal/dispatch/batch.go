@@ -104,6 +104,10 @@ func (w *batchWorker) send() {
 		t.Batch.Cancel()
 		return
 	}
+	if w.withhold(w.first, &res) {
+		t.Batch.Cancel()
+		return
+	}
 	responded := schedule.BatchResponded{Turn: t, Attempts: attempts, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
 	w.lane.mu.Lock()
 	settled := w.lane.stepLocked(responded).Settled

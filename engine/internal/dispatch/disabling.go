@@ -30,6 +30,18 @@ func (s *stops) set(endpoint int64, stopped bool, now func() time.Time) {
 	}
 }
 
+// interrupt notes that an endpoint could not be sent to until now.
+func (s *stops) interrupt(endpoint int64, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.resumed == nil {
+		s.resumed = make(map[int64]time.Time)
+	}
+	if resumed, known := s.resumed[endpoint]; !known || !resumed.IsZero() {
+		s.resumed[endpoint] = now
+	}
+}
+
 func (s *stops) forget(endpoint int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,6 +64,7 @@ func (s *stops) since(endpoint int64, period time.Duration, now time.Time) time.
 
 // noteState records whether an endpoint's current configuration or a hold stops its attempts.
 func (d *Dispatcher) noteState(e *surehook.Endpoint) {
+	d.Faults.configured(e)
 	if e.Deleted {
 		d.stops.forget(e.Key)
 		return

@@ -90,7 +90,8 @@ type store interface {
 
 // Dispatcher runs the lanes of one node.
 type Dispatcher struct {
-	Turns *Turns
+	Turns  *Turns
+	Faults *Faults
 
 	opt    Options
 	store  store
@@ -142,6 +143,7 @@ func New(opt Options) *Dispatcher {
 	d.dormant = make(map[int64]*surehook.Endpoint)
 	d.generation.Store(opt.Store.Lease().Generation)
 	d.claims.d = d
+	d.Faults = newFaults(d)
 	d.sender = request.NewSender(request.Options{Client: opt.Client, Keyring: opt.Keyring, AWS: opt.AWS, Logger: opt.Logger, Now: opt.Now,
 		NewID: opt.NewID, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace})
 	d.ctx, d.cancel = context.WithCancel(context.Background())

@@ -102,6 +102,7 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 		return
 	}
 	d.mu.Lock()
+	d.Faults.reset()
 	for key, l := range d.lanes {
 		replaceEndpoint(l, endpoints[key])
 		delete(endpoints, key)

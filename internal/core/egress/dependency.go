@@ -84,8 +84,10 @@ func (d *Dependency) check(ctx context.Context, memory time.Duration) error {
 	probing, stop := context.WithTimeout(ctx, checkTimeout)
 	defer stop()
 	err := d.probe(probing)
-	if ctx.Err() != nil {
-		return nil //nolint:nilerr // an interrupted probe is no evidence
+	select {
+	case <-ctx.Done():
+		return nil // an interrupted probe is no evidence
+	default:
 	}
 	d.started = started
 	d.result = err

@@ -50,6 +50,7 @@ type Common struct {
 	// HadSecret is endpoint.History.Had, which recognizes an endpoint's earlier signing secrets.
 	HadSecret func(ctx context.Context, ep *surehook.Endpoint, secret string) (had, unknown bool, err error)
 
+	Faults  Faults
 	Retrier Retrier
 	Router  Router
 	Signers Signers

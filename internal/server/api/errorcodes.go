@@ -23,7 +23,7 @@ var deliveryCodes = []reference.Code{
 	deliveryCode(surehook.Timeout, "The receiver did not respond within the endpoint's timeout.",
 		"Respond before doing slow work, or raise `limits.timeout_ms`. PATCH replaces all of `limits`, so send its other fields too."),
 	deliveryCode(surehook.DNS, "The host name did not resolve.",
-		"Check the URL and its public DNS records."),
+		"Check the URL and its DNS records. Give an internal host's full name, because search domains are not used."),
 	deliveryCode(surehook.TLS, "The TLS handshake failed, or the certificate is not trusted.",
 		"Check the certificate's expiry date, host names and chain."),
 	deliveryCode(surehook.Connect, "The connection failed, or it closed before a valid response.",

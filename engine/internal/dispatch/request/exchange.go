@@ -17,7 +17,7 @@ func (s *Sender) compileAuth(r *Route) {
 	if r.Credentials == (surehook.Credentials{}) || r.broken != surehook.OK {
 		return
 	}
-	plain, err := credential.OpenSecrets(s.opt.Keyring, r.Endpoint)
+	plain, err := credential.OpenSecrets(routeKeyring{s.opt.Keyring, r}, r.Endpoint)
 	if err == nil {
 		if !wire.SendsBasicAuth(r.Endpoint) {
 			plain.BasicAuth = nil

@@ -8,10 +8,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -41,6 +43,7 @@ type Route struct {
 	redactor    credential.Redactor
 	broken      surehook.Code // why no request can be made
 	reason      string
+	fault       *engineparts.Fault // set if that is the operator's fault
 	expires     time.Time
 }
 
@@ -81,6 +84,7 @@ func (r *Route) With(plan expr.Plan) *Route {
 	if plan.Code != surehook.OK {
 		planned.broken = plan.Code
 		planned.reason = plan.Reason
+		planned.fault = nil
 	}
 	return &planned
 }
@@ -104,8 +108,12 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 		r.reason = "the profile " + e.Profile + " does not exist; create it again"
 		return r
 	}
+	if d := e.Credentials.Destination; d != nil && !destination.Known(d.Type) {
+		r.unknownDestination()
+		return r
+	}
 	if len(credential.Ciphertexts(e)) > 0 {
-		r.broken, r.reason = surehook.SecretUnavailable, "the endpoint's URL or headers cannot be decrypted: restore the master key, or set them again"
+		s.sealedFields(r)
 		s.opt.Logger.Error(r.reason, "webhook_id", e.ID)
 		return r
 	}
@@ -116,7 +124,7 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 	}
 	if r.keys, err = s.keys(r); err != nil {
 		r.broken, r.reason = surehook.SecretUnavailable, err.Error()
-		s.opt.Logger.Error("cannot decrypt an endpoint's secret; its attempts fail until you rotate the secret or restore the master key",
+		s.opt.Logger.Error("cannot decrypt an endpoint's secret; nothing is sent to it until you rotate the secret or restore the master key",
 			"webhook_id", e.ID, "error", err)
 	}
 	r.builder = wire.NewBuilder(e, &r.profile, s.userAgent(r))
@@ -170,7 +178,7 @@ func (s *Sender) key(r *Route, column, sealed, signature string) (signing.Key, e
 	if sealed == "" {
 		return nil, errors.New("the endpoint has no secret")
 	}
-	raw, err := s.opt.Keyring.Open(seal.SecretTable, column, r.ID, sealed)
+	raw, err := routeKeyring{s.opt.Keyring, r}.Open(seal.SecretTable, column, r.ID, sealed)
 	if err != nil {
 		return nil, fmt.Errorf("decrypting: %w", err)
 	}

@@ -19,6 +19,8 @@ type (
 	}
 	// HoldChanged says whether the endpoint is on hold, such as for a suspension.
 	HoldChanged struct{ Held bool }
+	// FaultEnded ends the hold that Faulted began.
+	FaultEnded struct{}
 	// TimerFired is the result of Actions.WakeAt.
 	TimerFired struct{}
 	// Granted passes the capacity that Node.Acquire refused earlier.
@@ -84,7 +86,7 @@ type (
 	}
 )
 
-// Events of a turn. Each turn has one of the first three, and then TurnEnded.
+// Events of a turn. Each turn has one of the first four, and then TurnEnded.
 type (
 	// Responded reports the attempt of a single delivery. The lane responds with Actions.Outcome.
 	Responded struct {
@@ -100,6 +102,9 @@ type (
 	}
 	// Abandoned reports a turn that has no attempt: it was filtered out or canceled.
 	Abandoned struct{ Turn *Turn }
+	// Faulted reports a turn that has no attempt, because of a fault of this node. The lane is
+	// held until FaultEnded or Configured, and for FaultRetry at most.
+	Faulted struct{ Turn *Turn }
 	// TurnEnded frees a turn's place, after its outcomes were passed on and its grant was released.
 	TurnEnded struct{ Turn *Turn }
 )
@@ -127,4 +132,6 @@ func (Expired) isEvent()        {}
 func (Responded) isEvent()      {}
 func (BatchResponded) isEvent() {}
 func (Abandoned) isEvent()      {}
+func (Faulted) isEvent()        {}
+func (FaultEnded) isEvent()     {}
 func (TurnEnded) isEvent()      {}

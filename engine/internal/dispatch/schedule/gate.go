@@ -15,7 +15,7 @@ type WaitReason = released.WaitReason
 // The reasons for a lane to wait, with the event that ends each.
 const (
 	WaitPaused      WaitReason = "paused"          // the endpoint is paused: Configured
-	WaitHeld        WaitReason = "held"            // it is suspended, or its new URL is untested: HoldChanged, Expired
+	WaitHeld        WaitReason = "held"            // it is suspended or untested, or the node has a fault: HoldChanged, Expired, FaultEnded
 	WaitBreaker     WaitReason = "breaker"         // the circuit breaker allows only probes: TimerFired, TurnEnded
 	WaitRetryAfter  WaitReason = "retry_after"     // the receiver asked for a pause: TimerFired
 	WaitRateLimit   WaitReason = "rate_limit"      // the endpoint's rate limit is reached: TimerFired

@@ -1,6 +1,13 @@
 package schedule
 
-import "github.com/surehook/surehook"
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+)
+
+// FaultRetry is how long a fault of the node holds a lane before it tries again.
+const FaultRetry = time.Minute
 
 type holdState int
 
@@ -20,13 +27,19 @@ const (
 
 // hold keeps a lane from sending. A row that leaves its replay window meanwhile must
 // not be sent afterwards, so a lane resumes only after a pass that began after the hold.
+//
+// A fault of this node needs no such pass, and expires nothing: other nodes may be sending,
+// and the operator's failure must not cost the customer a backlog.
 type hold struct {
 	*env
-	state holdState
-	pass  passState
+	state      holdState
+	pass       passState
+	faultUntil time.Time
 }
 
-func (h *hold) active() bool { return h.state != holdOff }
+func (h *hold) active() bool { return h.state != holdOff || h.faulted(h.now) }
+
+func (h *hold) faulted(now time.Time) bool { return now.Before(h.faultUntil) }
 
 func (h *hold) set(held bool) {
 	switch {

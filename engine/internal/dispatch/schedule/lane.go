@@ -75,6 +75,10 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.batchResponded(e)
 	case Abandoned:
 		l.learn(e.Turn, feedback{})
+	case Faulted:
+		l.faulted(e.Turn)
+	case FaultEnded:
+		l.faultEnded()
 	case Unreserve:
 		l.queue.first.reserved--
 		l.advanceIfWaiting() // a claim may have waited for the place
@@ -167,6 +171,9 @@ func (l *Lane) send(lease *surehook.Lease) {
 	g.assignRole(lease)
 	if g.role == roleStandby {
 		l.wake(g.limiter.StandbyUntil())
+	}
+	if g.hold.faulted(l.now) {
+		l.wake(g.hold.faultUntil)
 	}
 	if g.role != roleSender || g.hold.active() {
 		l.blocked.at = l.storeTime()
@@ -342,9 +349,12 @@ func (l *Lane) timerFired() {
 	l.advance()
 }
 
-// announce tells the home node about due rows that only this node knows of, if this
+// announce tells the other nodes about due rows that only this node knows of, if this
 // node will not send them.
-func (l *Lane) announce() { l.actions.Announce = l.gate.standingBy(l.now) }
+func (l *Lane) announce() {
+	faulted := l.policy.defaults.Announces && l.gate.hold.faulted(l.now)
+	l.actions.Announce = faulted || l.gate.standingBy(l.now)
+}
 
 func (l *Lane) claimTurn(e ClaimTurn) {
 	l.claimer.inQueue[e.Kind] = false
@@ -362,6 +372,19 @@ func (l *Lane) holdChanged(held bool) {
 	if l.gate.hold.state != before {
 		l.advance()
 	}
+}
+
+func (l *Lane) faulted(t *Turn) {
+	l.learn(t, feedback{})
+	if t.Policy == l.policy { // a newer configuration may have corrected it
+		l.gate.hold.faultUntil = l.now.Add(FaultRetry)
+	}
+	l.advance()
+}
+
+func (l *Lane) faultEnded() {
+	l.gate.hold.faultUntil = time.Time{}
+	l.advance()
 }
 
 func (l *Lane) expired(e Expired) {
@@ -386,6 +409,7 @@ func (l *Lane) configure(e Configured) {
 		l.resetBatcher()
 	}
 	l.gate.hold.set(e.Held)
+	l.gate.hold.faultUntil = time.Time{}
 	// The store may have rows to end, or rows that waited for the endpoint or for each other.
 	unblocked := !old.live || old.paused || (old.Ordered && !l.policy.Ordered)
 	if (unblocked || !l.policy.live) && l.node.Phase() != Starting {

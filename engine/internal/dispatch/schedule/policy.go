@@ -103,6 +103,9 @@ func (p *Policy) sameReceiver(old *Policy) bool {
 	return reflect.DeepEqual(old.Credentials, p.Credentials) && slices.Equal(retry.SuccessStatuses(old.Endpoint), retry.SuccessStatuses(p.Endpoint))
 }
 
+// FixedSchedule reports whether the retry schedule is a contract, so that every failure uses an attempt.
+func (p *Policy) FixedSchedule() bool { return p.profile.FixedSchedule }
+
 // extraSuccess reports whether an attempt succeeded only because the endpoint accepts its status.
 func (p *Policy) extraSuccess(a *surehook.Attempt) bool {
 	return a.Code == surehook.OK && a.HTTPStatus >= 300 && slices.Contains(retry.SuccessStatuses(p.Endpoint), a.HTTPStatus)

@@ -56,7 +56,7 @@ func (l *Lane) Payloads() iter.Seq[Payload] {
 // Sends reports whether this node sends to the endpoint at all.
 func (l *Lane) Sends(now time.Time) bool {
 	lease := l.node.Lease()
-	return l.gate.maximum(&lease) > 0 && !l.gate.standingBy(now)
+	return l.gate.maximum(&lease) > 0 && !l.gate.standingBy(now) && !l.gate.hold.faulted(now)
 }
 
 // Held reports whether the endpoint's deliveries are waiting in the store for a hold to be lifted.
