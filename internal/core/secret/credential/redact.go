@@ -40,17 +40,16 @@ func NewRedactor(endpointURL string, headers map[string]string, secrets ...strin
 
 // Redact replaces the credentials in text with Hidden.
 func (r Redactor) Redact(text string) string {
+	if strings.ContainsAny(text, escapeCharacters) {
+		text = r.redactEscaped(text)
+	}
 	for _, value := range r {
 		if !strings.Contains(text, value[:minRedactedLength]) {
 			continue
 		}
 		text = strings.ReplaceAll(text, value, Hidden)
-		// The text is an excerpt, so it may end within a value.
-		for i := max(0, len(text)-len(value)); i <= len(text)-minRedactedLength; i++ {
-			if strings.HasPrefix(value, text[i:]) {
-				text = text[:i] + Hidden
-				break
-			}
+		if i := cutValueStart(text, value); i >= 0 {
+			text = text[:i] + Hidden
 		}
 	}
 	return text
