@@ -11,7 +11,6 @@ import (
 	"net"
 	netmail "net/mail"
 	"net/textproto"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -45,9 +44,9 @@ type Sender struct {
 // Error is a failure to send a message.
 type Error struct {
 	Text string
-	// Permanent is set if the server responded with a 5xx code.
+	// Permanent is set if the server responded with a 5xx code, unless it is unclear what it refused.
 	Permanent bool
-	// OfMessage is set if the server refused the recipient or the content. Otherwise,
+	// OfMessage is set if the server may have refused the recipient or the content. Otherwise,
 	// the same failure awaits every message.
 	OfMessage bool
 }
@@ -79,18 +78,14 @@ func (s *Sender) classify(err error) *Error {
 	default:
 		failure.OfMessage = refusal.Reason != gomail.ErrSMTPMailFrom && refusal.Reason != gomail.ErrConnCheck
 	}
-	if refusal.Reason == gomail.ErrSMTPRcptTo && delayedRefusal.MatchString(text) {
-		failure.OfMessage = false
+	if failure.OfMessage {
+		failure.attribute(refusal, text)
 	}
 	if strings.Contains(text, "Helo command") {
 		failure.Text += "; set smtp-helo to a name that the server accepts"
 	}
 	return failure
 }
-
-// delayedRefusal matches a refusal of the client, its greeting or the sender. Postfix and
-// Exim report these only in response to the recipient.
-var delayedRefusal = regexp.MustCompile(`(?i)\b(helo|ehlo) (command|name)|client host rejected|sender (address rejected|verify failed)`)
 
 func (s *Sender) senderDomain() string {
 	return s.From.Address[strings.LastIndexByte(s.From.Address, '@')+1:]
