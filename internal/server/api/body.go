@@ -67,6 +67,9 @@ func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.
 	if body, err = eventjson.Text(body); err != nil {
 		return nil, err
 	}
+	if err := checkValues(d.schemas, op.RequestBody.Content["application/json"].Schema, body); err != nil {
+		return nil, err
+	}
 	r.Header.Set("Content-Type", "application/json") // huma matches it case-sensitively
 	body, fields := d.body(body)
 	r.Body = io.NopCloser(bytes.NewReader(body))

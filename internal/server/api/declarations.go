@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -45,7 +47,7 @@ func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *ser
 	}
 	defer done()
 	var in service.ImportEventTypesInput
-	if err := decodeStrictly(body, &in); err != nil {
+	if err := decodeStrictly(s.api.OpenAPI().Components.Schemas, body, maxImportValues, &in); err != nil {
 		return nil, err
 	}
 	if in.EventTypes == nil {
@@ -73,7 +75,7 @@ func (s *server) importWebhooks(w http.ResponseWriter, r *http.Request, c *servi
 	}
 	defer done()
 	var in service.ImportWebhooksInput
-	if err := decodeStrictly(body, &in); err != nil {
+	if err := decodeStrictly(s.api.OpenAPI().Components.Schemas, body, maxValues, &in); err != nil {
 		return nil, err
 	}
 	report, err := s.svc.ImportWebhooks(r.Context(), c, in)
@@ -93,14 +95,17 @@ func checkImportRequest(r *http.Request) error {
 	return checkMedia(r)
 }
 
-// decodeStrictly refuses unknown fields, and anything after the first value.
-func decodeStrictly(body []byte, v any) error {
+// decodeStrictly refuses more than limit values, unknown fields, and anything after the first value.
+func decodeStrictly[T any](schemas huma.Registry, body []byte, limit int, v *T) error {
 	body, err := eventjson.Text(body)
 	if err != nil {
 		return err
 	}
 	if !utf8.Valid(body) {
 		return surehook.Invalid("body", "must be valid UTF-8")
+	}
+	if err := checkImportValues[T](schemas, body, limit); err != nil {
+		return err
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -76,9 +77,10 @@ func (p *Problem) GetHeaders() http.Header {
 	return h
 }
 
-// New returns a problem with the status of its code.
+// New returns a problem with the status of its code. It lists at most accept.MaxFieldErrors fields.
 func New(code surehook.ErrorCode, detail string, fields []surehook.FieldError) *Problem {
 	status := StatusOf(code)
+	fields = fields[:min(len(fields), accept.MaxFieldErrors)]
 	return &Problem{Type: TypeLink("", code), Title: http.StatusText(status), Status: status, Detail: detail, Code: code, Errors: fields}
 }
 

@@ -13,14 +13,14 @@ type FieldErrors struct {
 	errs   []surehook.FieldError
 }
 
-const (
-	maxFieldErrors = 20
-	maxPath        = 200
-)
+// MaxFieldErrors is the most invalid fields that an error lists.
+const MaxFieldErrors = 20
+
+const maxPath = 200
 
 // Refuse records an invalid field. Only the first 20 are kept.
 func (e *FieldErrors) Refuse(path, message string) {
-	if len(e.errs) < maxFieldErrors {
+	if len(e.errs) < MaxFieldErrors {
 		e.errs = append(e.errs, surehook.FieldError{Path: e.Prefix + ClipPath(path), Message: message})
 	}
 }

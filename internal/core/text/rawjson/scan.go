@@ -83,3 +83,14 @@ func CountCommas(b []byte) int {
 	}
 	return count
 }
+
+// CountValues returns an upper bound of the number of values in b. It counts an empty array or object twice.
+func CountValues(b []byte) int {
+	count := 1
+	for _, c := range punctuation(b) {
+		if c != '}' && c != ']' {
+			count++
+		}
+	}
+	return count
+}
