@@ -35,6 +35,8 @@ const (
 	DestinationFailed Code = "destination_failed" // a destination responded with 2xx, but did not accept the message
 	MessageRejected   Code = "message_rejected"   // a destination can never accept this message
 	Interrupted       Code = "interrupted"        // a shutdown ended the attempt; the delivery is sent again without using a retry
+	EventDamaged      Code = "event_damaged"      // the stored event cannot be decoded
+	EventIDConflict   Code = "event_id_conflict"  // another event took its ID while it waited in the outbox
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -43,7 +45,7 @@ const (
 func (c Code) Final() bool {
 	switch c {
 	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed, MessageRejected:
+		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict:
 		return true
 	}
 	return false

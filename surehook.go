@@ -66,6 +66,10 @@ type Event struct {
 	// Options.CarryTrace, not in the caller's own transaction, and is erased with Data. An invalid
 	// value is dropped, and a long one loses entries until it has at most 512 bytes.
 	TraceState string
+
+	// Damaged is set by the stores to the name of a column that cannot be decoded. The event
+	// is then incomplete, and is never sent.
+	Damaged string
 }
 
 // WebhookID is the webhook-id of an event at an endpoint. Ids are a tenant's own,
@@ -183,6 +187,10 @@ type Endpoint struct {
 	// Recovering is set by the stores while a background replay puts older events into the
 	// endpoint's ordered queue. Nothing is sent until the replay ends.
 	Recovering bool
+
+	// Damaged is set by the stores to the columns that cannot be decoded, whose fields are
+	// empty. Nothing is sent until an update has given each of them a value.
+	Damaged []string
 
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
 	// and Identities are nothing to it then.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -52,8 +53,8 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	if err != nil {
 		return nil, err
 	}
-	if profiles.Missing(ep) {
-		return nil, errMissingProfile(ep)
+	if err := requireSettings(ep); err != nil {
+		return nil, err
 	}
 	ownData := test.Data != nil
 	if test.Data == nil {
@@ -101,8 +102,15 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	return a, err
 }
 
-func errMissingProfile(ep *surehook.Endpoint) error {
-	return surehook.Errorf(surehook.Conflict, "the endpoint's profile %s does not exist; create it again", ep.Profile)
+// requireSettings fails if an endpoint's requests cannot be built as its owner has set them up.
+func requireSettings(ep *surehook.Endpoint) error {
+	if profiles.Missing(ep) {
+		return surehook.Errorf(surehook.Conflict, "the endpoint's profile %s does not exist; create it again", ep.Profile)
+	}
+	if len(ep.Damaged) > 0 {
+		return surehook.Errorf(surehook.Conflict, "the endpoint's stored settings are damaged (%s); set them again", strings.Join(ep.Damaged, ", "))
+	}
+	return nil
 }
 
 // testInbox stores a test event in an inbox, and records that as a successful attempt.
@@ -182,8 +190,8 @@ func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *sureho
 	if ev.Erased {
 		return Preview{}, surehook.Invalid("event_id", "is event_unavailable: its data was erased")
 	}
-	if profiles.Missing(ep) {
-		return Preview{}, errMissingProfile(ep)
+	if _, err := storage.RequireIntact(ev, requireSettings(ep)); err != nil {
+		return Preview{}, err
 	}
 	if ev.Key == 0 {
 		example := *ev

@@ -227,7 +227,7 @@ func (er *eraser) selectID(ctx context.Context, sel *surehook.Erasure, id string
 	if sel.Tenant != "" {
 		tenant = &sel.Tenant
 	}
-	ev, err := er.store.Event(ctx, tenant, id)
+	ev, err := storage.AllowDamaged(er.store.Event(ctx, tenant, id))
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return false, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,7 @@ type inboxReader struct {
 	meter        *meter.Meter
 	gate         *lifecycle.Gate
 	ids          *idSource
+	log          *slog.Logger
 	storeNow     func() time.Time
 	loadEndpoint func(ctx context.Context, key int64) (*surehook.Endpoint, error) // see configcache.Cache.Endpoint
 
@@ -285,6 +287,11 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 		}
 		if inbox.MissedArrival(ep, it.Event) {
 			removed = append(removed, ir.trimmer.Removal(ep, it, inbox.DisabledPlan))
+			continue
+		}
+		if it.Event.Damaged != "" {
+			ir.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", it.Event.ID, "tenant", it.Event.Tenant, "column", it.Event.Damaged, "webhook_id", ep.ID)
+			removed = append(removed, ir.trimmer.Removal(ep, it, expr.Plan{Code: surehook.EventDamaged, Reason: storage.DamageReason(it.Event)}))
 			continue
 		}
 		if ep.Filter == "" && ep.Transform == "" || it.Event.Type == surehook.TypeTest {

@@ -107,7 +107,7 @@ func (pb *publisher) CancelEvent(ctx context.Context, tenant, id string, by Acto
 	if err != nil {
 		return nil, err
 	}
-	ev, err := pb.store.Event(ctx, &tenant, id)
+	ev, err := storage.AllowDamaged(pb.store.Event(ctx, &tenant, id))
 	if err != nil {
 		return nil, fmt.Errorf("reading the event: %w", err)
 	}

@@ -167,7 +167,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 	})
 }
 
-// The row is damaged, so that any read of it fails.
+// The row is damaged, so that any read of it is logged.
 func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startUnwrapped(t, dsn)
@@ -175,7 +175,7 @@ func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
 		b.require(b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}))
 		b.restart()
 		b.restartAfter(`UPDATE surehook.endpoints SET headers = 'damaged'`)
-		if logs := b.logs.String(); strings.Contains(logs, "cannot read stored headers") {
+		if logs := b.logs.String(); strings.Contains(logs, "a stored value is damaged") {
 			t.Error(logs)
 		}
 	})

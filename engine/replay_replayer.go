@@ -96,7 +96,7 @@ func (rp *replayer) CheckReplay(ctx context.Context, id string, keys []int64, pa
 		return nil, surehook.Invalid(path(MaxReplayEvents), fmt.Sprintf("a request can have at most %d events", MaxReplayEvents))
 	}
 	for i, key := range keys {
-		ev, err := rp.store.EventByKey(ctx, key)
+		ev, err := storage.AllowDamaged(rp.store.EventByKey(ctx, key))
 		switch {
 		case surehook.CodeOf(err) == surehook.NotFound:
 			return nil, surehook.Invalid(path(i), "is event_unavailable: the event is past its retention period")

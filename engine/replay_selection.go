@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/replay"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // selection is the events of one replay request.
@@ -89,7 +90,7 @@ func (rp *replayer) selectID(ctx context.Context, ep *surehook.Endpoint, req Rep
 	if ep.Tenant != "" {
 		tenant = &ep.Tenant
 	}
-	ev, err := rp.store.Event(ctx, tenant, id)
+	ev, err := storage.AllowDamaged(rp.store.Event(ctx, tenant, id))
 	switch {
 	case surehook.CodeOf(err) == surehook.NotFound:
 		return 0, unknown, nil
@@ -172,7 +173,7 @@ func (rp *replayer) replayable(ctx context.Context, ep *surehook.Endpoint, ev *s
 
 // skipReason returns "" if an event can be replayed at an enabled endpoint.
 func (rp *replayer) skipReason(ctx context.Context, ep *surehook.Endpoint, key int64, permitted TypeCheck) (SkipReason, error) {
-	ev, err := rp.store.EventByKey(ctx, key)
+	ev, err := storage.AllowDamaged(rp.store.EventByKey(ctx, key))
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return SkipExpired, nil
 	}

@@ -24,23 +24,42 @@ type watchedStore struct {
 	now     func() time.Time
 
 	append, record, claim lastWrite
+	partial               partialFailures
 }
 
 func (s *watchedStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
 	appended, err := s.Store.Append(ctx, version, items)
 	s.append.note(err, s.now)
+	for i := range items {
+		itemErr := err
+		if err == nil {
+			itemErr = appended[i].Err
+		}
+		if s.partial.concerns(itemErr) {
+			s.partial.note(writeTarget{write: "storing events", tenant: items[i].Event.Tenant}, itemErr, s.now())
+		}
+		if err != nil {
+			break // one call is one failure
+		}
+	}
 	return appended, err
 }
 
 func (s *watchedStore) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
 	recorded, err := s.Store.Record(ctx, outcomes, rules)
 	s.record.note(err, s.now)
+	if len(outcomes) == 1 && s.partial.concerns(err) { // the recorder splits a batch that fails
+		s.partial.note(writeTarget{write: "recording attempts", key: outcomes[0].Delivery.ID}, err, s.now())
+	}
 	return recorded, err
 }
 
 func (s *watchedStore) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
 	claims, err := s.claimer.ClaimByClass(ctx, r)
 	s.claim.note(err, s.now)
+	if s.partial.concerns(err) {
+		s.partial.note(writeTarget{write: claiming, key: r.Endpoint}, err, s.now())
+	}
 	return claims, err
 }
 
@@ -55,7 +74,10 @@ func (s *watchedStore) failure() error {
 			other = err
 		}
 	}
-	return other
+	if other != nil {
+		return other
+	}
+	return s.partial.failure(s.now())
 }
 
 // lastWrite holds the failure of the latest write of one kind, or nil.

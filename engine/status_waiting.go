@@ -61,7 +61,7 @@ func (s waitState) settingsReason() dispatch.WaitReason {
 	switch endpointstate.OfSuspended(s.endpoint, s.suspended).Reason() {
 	case endpointstate.Deleted, endpointstate.Disabled:
 		return waitDisabled
-	case endpointstate.Untested, endpointstate.Suspended, endpointstate.NoProfile, endpointstate.Recovering:
+	case endpointstate.Untested, endpointstate.Suspended, endpointstate.NoProfile, endpointstate.Damaged, endpointstate.Recovering:
 		return schedule.WaitHeld
 	case endpointstate.Paused:
 		return schedule.WaitPaused

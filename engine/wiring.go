@@ -147,7 +147,7 @@ func (e *Engine) wireInboxes() {
 		Bound: e.inboxBound, StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
 		idle: func() time.Duration { return e.member.Limits().SessionIdle }, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
-	e.reader = &inboxReader{store: e.store, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
+	e.reader = &inboxReader{store: e.store, log: e.log, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
 		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint,
 		meter: e.meter}
 }
@@ -161,7 +161,8 @@ func (e *Engine) wireIntake(texts accept.Texts) {
 	e.handoff = intake.NewHandoff(e.opt.Handoff, e.log)
 	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: e.wide, Handoff: e.handoff,
-		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire}
+		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire,
+		Ended: e.opt.Ended}
 	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
 		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
 	}
@@ -192,7 +193,8 @@ func (e *Engine) wireServerParts() {
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
-		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain, Faults: e.disp.Faults}
+		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
+		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 

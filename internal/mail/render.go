@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"embed"
+	"errors"
 	"fmt"
 	htmltemplate "html/template"
 	"net"
@@ -129,6 +130,9 @@ var sections = []struct {
 
 // render words a queued message.
 func (s *Sender) render(m *storage.MailMessage) (content, error) {
+	if len(m.Digest.Counts) == 0 {
+		return content{}, errors.New("the stored message is damaged")
+	}
 	l := letter{Link: s.link(m), Footer: "You get this message because your address is the operator's contact."}
 	if m.Tenant != "" {
 		owner := oneLine(cmp.Or(m.Digest.TenantName, m.Digest.TenantUID, m.Tenant))

@@ -69,6 +69,7 @@ func TestDamagedRows(t *testing.T) {
 		{`UPDATE events SET subjects = '{' WHERE id = 'evt_0'`, `UPDATE events SET subjects = '[]'`, "subjects is not the expected JSON"},
 		{`UPDATE events SET hash = 'text' WHERE id = 'evt_0'`, `UPDATE events SET hash = x'00'`, "event_keys: the row with key "},
 		{`UPDATE events SET data = 7 WHERE id = 'evt_0'`, `UPDATE events SET data = x'37'`, "data is a number"},
+		{`UPDATE events SET original_size = 9 WHERE id = 'evt_0'`, `UPDATE events SET original_size = 0`, "the data of the event evt_0 is damaged"},
 		{`UPDATE pending SET attempt = 1 << 40`, `UPDATE pending SET attempt = 0`, "pending: the row with event_key "},
 		{`DELETE FROM events WHERE id = 'evt_1'`, `DELETE FROM pending`, "event_key cannot be determined, because the event is missing"},
 		{`UPDATE endpoints SET limits = 'x'`, `UPDATE endpoints SET limits = '{}'`, "endpoints: the row with key "},

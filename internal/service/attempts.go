@@ -93,7 +93,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	}
 	view := s.viewAttempt(ctx, c, a)
 	var sent *surehook.SentRequest
-	if withheld == "" {
+	if withheld == "" && ev.Damaged == "" {
 		sent = s.e.SentRequest(ctx, a, ev)
 	} else {
 		withoutData := *ev

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -85,7 +86,7 @@ func (l eventLookup) add(ev *surehook.Event, err error) error {
 
 func (l eventLookup) byID(ctx context.Context) error {
 	if l.tenant != "" {
-		return l.add(l.s.store.Event(ctx, &l.tenant, l.id))
+		return l.add(storage.AllowDamaged(l.s.store.Event(ctx, &l.tenant, l.id)))
 	}
 	tenants, err := l.s.caps.EventTenants(ctx, l.id, maxSharingTenants)
 	if err != nil {
@@ -98,7 +99,7 @@ func (l eventLookup) byID(ctx context.Context) error {
 		if !l.caller.Sees(tenant) {
 			continue
 		}
-		if err := l.add(l.s.store.Event(ctx, &tenant, l.id)); err != nil {
+		if err := l.add(storage.AllowDamaged(l.s.store.Event(ctx, &tenant, l.id))); err != nil {
 			return err
 		}
 	}
@@ -110,7 +111,7 @@ func (l eventLookup) byAlias(ctx context.Context) error {
 	if l.caller.Tenant() != "" {
 		return nil
 	}
-	return l.add(l.s.store.Event(ctx, nil, l.id))
+	return l.add(storage.AllowDamaged(l.s.store.Event(ctx, nil, l.id)))
 }
 
 func (l eventLookup) byUID(ctx context.Context) error {
@@ -120,14 +121,14 @@ func (l eventLookup) byUID(ctx context.Context) error {
 		if err != nil {
 			return ignoreNotFound(err)
 		}
-		return l.add(l.s.store.EventByKey(ctx, key))
+		return l.add(storage.AllowDamaged(l.s.store.EventByKey(ctx, key)))
 	}
 	keys, err := log.UIDHolders(ctx, l.caller.Partner(), l.id, maxFoundEvents+1)
 	if err != nil {
 		return err
 	}
 	for _, key := range keys {
-		if err := l.add(l.s.store.EventByKey(ctx, key)); err != nil {
+		if err := l.add(storage.AllowDamaged(l.s.store.EventByKey(ctx, key))); err != nil {
 			return err
 		}
 	}
@@ -142,5 +143,5 @@ func (l eventLookup) byDeadLetter(ctx context.Context) error {
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	return l.add(l.s.store.EventByKey(ctx, letter.EventKey))
+	return l.add(storage.AllowDamaged(l.s.store.EventByKey(ctx, letter.EventKey)))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -190,7 +191,7 @@ type ByEvent struct {
 	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
 }
 
-// findEvent reads an event that the caller may see.
+// findEvent reads an event that the caller may see. A damaged one has no data.
 func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*surehook.Event, error) {
 	tenant, err := c.scope(in.TenantID)
 	if err != nil {
@@ -200,9 +201,9 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 	if tenant != "" {
 		of = &tenant
 	}
-	ev, err := s.store.Event(ctx, of, in.ID)
+	ev, err := storage.AllowDamaged(s.store.Event(ctx, of, in.ID))
 	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
-		ev, err = s.store.Event(ctx, &in.TenantID, in.ID) // it may be stored under the uid
+		ev, err = storage.AllowDamaged(s.store.Event(ctx, &in.TenantID, in.ID)) // it may be stored under the uid
 	}
 	if err == nil && !c.SeesEvent(ev, s.storeNow()) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
@@ -215,7 +216,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 	if err := s.begin(c, operation.GetEvent, &in); err != nil {
 		return nil, err
 	}
-	ev, err := s.findEvent(ctx, c, in)
+	ev, err := storage.RequireIntact(s.findEvent(ctx, c, in))
 	if err != nil {
 		return nil, err
 	}
@@ -250,7 +251,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*Even
 }
 
 // payloads reads the data of events in the given order, until it has at least maxBytes.
-// Events that are gone or erased have none.
+// Events that are gone, erased or damaged have none.
 func (s *Service) payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
 	var distinct []int64
 	for _, key := range events {
@@ -276,7 +277,7 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []
 			continue
 		}
 		if !c.IsPlatform() {
-			ev, err := s.store.Event(ctx, &tenant, id)
+			ev, err := storage.AllowDamaged(s.store.Event(ctx, &tenant, id))
 			if ignoreNotFound(err) != nil {
 				return nil, err
 			}

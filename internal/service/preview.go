@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -154,7 +155,7 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	case in.Event != nil:
 		return s.exampleEvent(ctx, c, in.Event, tenant)
 	}
-	ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: tenant})
+	ev, err := storage.RequireIntact(s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: tenant}))
 	if err != nil {
 		return nil, err
 	}

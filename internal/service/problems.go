@@ -28,6 +28,7 @@ const (
 	ProblemClockUntrusted    = "clock_untrusted"
 	ProblemSettingsDiffer    = "settings_differ"
 	ProblemDeliveriesStalled = "deliveries_stalled"
+	ProblemEndpointDamaged   = "endpoint_damaged"
 )
 
 const (
@@ -38,11 +39,12 @@ const (
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
 var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
-	ProblemSettingsDiffer, ProblemDeliveriesStalled, ProblemSecretUnavailable, ProblemResolverUnreachable, ProblemProxyUnreachable, ProblemDestinationUnknown, ProblemProfileMissing}
+	ProblemEndpointDamaged, ProblemSettingsDiffer, ProblemDeliveriesStalled,
+	ProblemSecretUnavailable, ProblemResolverUnreachable, ProblemProxyUnreachable, ProblemDestinationUnknown, ProblemProfileMissing}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing and refusals_at_risk."`
 }
@@ -110,6 +112,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 		}
 		problems = append(problems, problem)
 	}
+	problems = append(problems, damageProblems(s.parts.DamagedEndpoints())...)
 	if s.nobodyDelivers() {
 		problems = append(problems, ServerProblem{Code: ProblemNoDeliveringNode,
 			Message: "No delivering node is running: events are accepted, but wait until a node starts with --deliver"})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -212,8 +213,8 @@ func (s *Service) aliasSequenced(ctx context.Context, events []surehook.Event) e
 		if err != nil {
 			return err
 		}
-		// Only the store can tell whether ev repeats an erased event.
-		if holder = cmp.Or(holder, first[id]); !holder.Erased && !sameSource(*holder, ev) {
+		// Only the store can tell whether ev repeats an erased or damaged event.
+		if holder = cmp.Or(holder, first[id]); !holder.Erased && holder.Damaged == "" && !sameSource(*holder, ev) {
 			events[i] = withIDAlias(ev)
 		}
 	}
@@ -223,7 +224,7 @@ func (s *Service) aliasSequenced(ctx context.Context, events []surehook.Event) e
 // idHolder returns the stored event with ev's id, or nil if there is none or it is
 // still in the outbox.
 func (s *Service) idHolder(ctx context.Context, ev surehook.Event) (*surehook.Event, error) {
-	holder, err := s.store.Event(ctx, &ev.Tenant, ev.ID)
+	holder, err := storage.AllowDamaged(s.store.Event(ctx, &ev.Tenant, ev.ID))
 	if code := surehook.CodeOf(err); code == surehook.NotFound || code == surehook.InvalidRequest { // Enqueue reports an invalid tenant
 		return nil, nil
 	}

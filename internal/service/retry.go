@@ -118,7 +118,7 @@ func (r singleRetry) view(ctx context.Context, wait engineparts.RetryWait) *Retr
 	}
 	v := &RetryWait{Reason: wait.Reason, Until: Timestamp(wait.Until)}
 	if wait.Predecessor != 0 {
-		ev, err := r.s.store.EventByKey(ctx, wait.Predecessor)
+		ev, err := storage.AllowDamaged(r.s.store.EventByKey(ctx, wait.Predecessor))
 		if err == nil && r.caller.SeesEvent(ev, r.s.storeNow()) { // the message is still true without the ID
 			v.AfterEventID = ev.ID
 		}

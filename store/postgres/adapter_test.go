@@ -35,11 +35,15 @@ func TestQueryReadsNullAsZero(t *testing.T) {
 		return nil
 	}}
 	dest := []any{&position, &v.Text, &v.Int, &v.Int64, &v.Bool, &v.Bytes, &v.List, &v.Time, encoded, &v.Keys}
-	dest = append(dest, dataTargets(&v.Data)...)
+	var event surehook.Event
+	dest = append(dest, dataTargets(&event)...)
 	var rows []values
 	err := adminDB{s}.Read(t.Context(), func(tx admin.Tx) error {
 		rows = nil
-		return tx.Query(sql, nil, dest, func() { rows = append(rows, v) })
+		return tx.Query(sql, nil, dest, func() {
+			v.Data = event.Data
+			rows = append(rows, v)
+		})
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // plainKeysSQL takes the ids of a batch, in one order for all nodes, and fails when
@@ -224,6 +225,10 @@ func (s *Store) answer(ctx context.Context, b *appendBatch) error {
 	for i := range b.refs {
 		r := &b.refs[i]
 		out, item := r.out, r.item
+		if r.kept != nil && r.state != left {
+			*out = surehook.Appended{Err: row.KeptError(r.kept.Append, r.kept.deadLetters)}
+			continue
+		}
 		switch r.state {
 		case left:
 			if !r.job.changed {

@@ -32,6 +32,7 @@ type ref struct {
 	data compression.Stored // see storedData
 	low  int64              // the id that its key is made of
 	ids  []int64            // of its pending rows
+	kept *keptEvent         // set if its ID was taken while it was in the outbox
 
 	dropped       []bool  // targets that are sentinels' and didn't take the event; nil: none
 	ended         []int64 // endpoints whose sentinels it has ended
@@ -369,7 +370,7 @@ func (b *appendBatch) count(last map[[2]string]int64) []any {
 	moved := make(map[[2]string]int64)
 	for i := range b.refs {
 		r := &b.refs[i]
-		if e := r.item.Event; r.state == stored && row.SequenceOwner(e) != "" {
+		if e := r.item.Event; r.state == stored && r.kept == nil && row.SequenceOwner(e) != "" {
 			o := [2]string{e.Tenant, row.SequenceOwner(e)}
 			last[o]++
 			r.sequence, moved[o] = last[o], last[o]

@@ -70,6 +70,7 @@ type claimTx struct {
 	epoch   int64
 	request claim.Request
 	parts   []claimPart
+	corrupt []int64 // the keys of events whose data PostgreSQL cannot read
 
 	now        int64
 	version    int64 // of the endpoint; 0 if it takes no rows
@@ -102,13 +103,10 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	c := &claimTx{}
-	err := s.again(ctx, func() error {
-		return s.terse(ctx, func(tx *terseTx) error {
-			c = &claimTx{s: s, tx: tx, epoch: s.Lease().Epoch, request: r}
-			return c.run(ctx)
-		})
-	})
+	c, err := s.claim(ctx, r, nil)
+	if sqlState(err) == dataCorrupted {
+		c, err = s.claim(ctx, r, c.corruptAmong(ctx))
+	}
 	if err == nil {
 		return c.results(), nil
 	}
@@ -116,6 +114,18 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 		s.doubt(c.epoch) // an error must mean that nothing is held
 	}
 	return nil, wrap(err)
+}
+
+// claim runs one claim. It does not read the data of the corrupt events.
+func (s *Store) claim(ctx context.Context, r claim.Request, corrupt []int64) (*claimTx, error) {
+	c := &claimTx{}
+	err := s.again(ctx, func() error {
+		return s.terse(ctx, func(tx *terseTx) error {
+			c = &claimTx{s: s, tx: tx, epoch: s.Lease().Epoch, request: r, corrupt: corrupt}
+			return c.run(ctx)
+		})
+	})
+	return c, err
 }
 
 func (c *claimTx) mayHaveCommitted(err error) bool {
@@ -301,7 +311,8 @@ func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []surehook.Claimed {
 		place[d.EventKey] = i
 	}
 	b.Queue(c.s.q(claimTake), c.epoch, c.request.Endpoint, keys, c.now) // a follower may have been parked
-	b.Queue(c.s.q(claimEvents), keys).Query(func(rows pgx.Rows) error {
+	intact := c.queueCorrupt(b, keys, func(e *surehook.Event) { out[place[e.Key]].Event = e })
+	b.Queue(c.s.q(claimEvents), intact).Query(func(rows pgx.Rows) error {
 		events, err := pgx.CollectRows(rows, scanEventData)
 		for _, e := range events {
 			out[place[e.Key]].Event = e

@@ -225,6 +225,8 @@ func wrap(err error) error {
 		return unavailable("the database is busy", err)
 	case class == "53":
 		return unavailable("the database has reached its connection limit", err)
+	case state == dataCorrupted || state == "XX002": // index_corrupted
+		return unavailable("the database reports a damaged table or index; see its log", err)
 	case class == "57" || class == "58" || class == "08" || class == "XX":
 		return unavailable("the database is shutting down or restarting", err)
 	case state == "42501":

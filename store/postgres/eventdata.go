@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/compression"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // SQL for the data of the event e, which dataTargets reads, and for the size of that data as it was published.
@@ -35,7 +35,7 @@ const (
 const storedAbout = `CASE WHEN original_size > 0 THEN NULL ELSE coalesce(about, '') END`
 
 // dataTargets returns the destinations for eventData.
-func dataTargets(to *[]byte) []any {
+func dataTargets(to *surehook.Event) []any {
 	data := &intoData{to: to}
 	return []any{&data.originalSize, data}
 }
@@ -43,16 +43,15 @@ func dataTargets(to *[]byte) []any {
 // intoData decompresses event data. The column before it sets originalSize.
 type intoData struct {
 	originalSize int
-	to           *[]byte
+	to           *surehook.Event
 }
 
-func (i *intoData) ScanBytes(stored []byte) (err error) {
-	if i.originalSize == 0 || stored == nil {
-		*i.to = bytes.Clone(stored)
-		return nil
+func (i *intoData) ScanBytes(stored []byte) error {
+	i.to.Data = nil
+	if stored != nil {
+		row.DecodeData(i.to, stored, i.originalSize)
 	}
-	*i.to, err = compression.Decompress(stored, i.originalSize)
-	return err
+	return nil
 }
 
 // encodedEvent holds the results of the work that grows with an event's size.

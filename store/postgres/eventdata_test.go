@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/internal/compression"
 )
@@ -202,7 +203,41 @@ func TestADamagedEventIsAnError(t *testing.T) {
 	s := reopenable(t, dsn, Options{})()
 	e := appendData(t, s, "e", bytes.Repeat([]byte("1"), 1<<20))
 	exec(t, dsn, `UPDATE surehook.events SET original_size = 10000`)
-	if _, err := s.EventByKey(t.Context(), e.Key); !errors.Is(err, compression.ErrDamaged) {
-		t.Errorf("got %v, want ErrDamaged", err)
+	if _, err := s.EventByKey(t.Context(), e.Key); surehook.CodeOf(err) != surehook.Conflict {
+		t.Errorf("got %v, want a conflict", err)
+	}
+}
+
+func TestDataThatPostgreSQLCannotReadAffectsOnlyItsEvent(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	ep := &surehook.Endpoint{ID: "whk", Enabled: true}
+	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 100_000)
+	appendData(t, s, "lost", data, surehook.Target{EndpointKey: ep.Key})
+	// A TOAST table can be changed only while it passes for an ordinary one.
+	exec(t, dsn, `DO $$ DECLARE toast regclass := (SELECT c.reltoastrelid FROM surehook.events e JOIN pg_class c ON c.oid = e.tableoid); BEGIN
+		UPDATE pg_class SET relkind = 'r' WHERE oid = toast;
+		EXECUTE format('DELETE FROM %s', toast);
+		UPDATE pg_class SET relkind = 't' WHERE oid = toast;
+	END $$`)
+	appendData(t, s, "sound", data, surehook.Target{EndpointKey: ep.Key})
+	claimed, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+	if err != nil || len(claimed.Rows) != 2 {
+		t.Fatalf("claimed %d rows, want 2: %v", len(claimed.Rows), err)
+	}
+	for _, r := range claimed.Rows {
+		if e := r.Event; (e.Damaged != "") != (e.ID == "lost") || bytes.Equal(e.Data, data) != (e.ID == "sound") {
+			t.Errorf("%s has %d bytes and the damage %q, want damage only for the lost event", e.ID, len(e.Data), e.Damaged)
+		}
+	}
+	lost, err := storage.AllowDamaged(s.Event(t.Context(), nil, "lost"))
+	if err != nil {
+		t.Fatalf("got %v, want the event without its data", err)
+	}
+	if erased, err := s.Erase(t.Context(), surehook.Erasure{Keys: []int64{lost.Key}}, 1, nil); err != nil || erased.Events != 1 {
+		t.Errorf("erased %d events, want 1: %v", erased.Events, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -19,8 +20,9 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 		q.Add(`id = ?`, id)
 	}
 	var e *surehook.Event
-	err := s.read(ctx, func(tx pgx.Tx) error {
-		key, err := one(ctx, tx, "event", pgx.RowTo[int64], s.q(`SELECT key FROM surehook.event_keys`+q.Where()+` ORDER BY key DESC LIMIT 1`), q.Args...)
+	var key int64
+	err := s.read(ctx, func(tx pgx.Tx) (err error) {
+		key, err = one(ctx, tx, "event", pgx.RowTo[int64], s.q(`SELECT key FROM surehook.event_keys`+q.Where()+` ORDER BY key DESC LIMIT 1`), q.Args...)
 		if of, aliased := row.Unalias(id); aliased && tenant == nil && surehook.CodeOf(err) == surehook.NotFound {
 			e, err = s.eventByAlias(ctx, tx, of, id)
 			return err
@@ -32,7 +34,10 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 		e, err = one(ctx, tx, "event", scanEventData, s.q(eventByKey), key)
 		return err
 	})
-	return e, err
+	if key != 0 && sqlState(err) == dataCorrupted {
+		return s.EventByKey(ctx, key)
+	}
+	return storage.RequireIntact(e, err)
 }
 
 // eventTenants implements storage.Capabilities.EventTenants.
@@ -55,5 +60,5 @@ const eventByKey = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook
 
 // EventByKey implements surehook.History.
 func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, error) {
-	return find(ctx, s, "event", scanEventData, eventByKey, key)
+	return storage.RequireIntact(s.eventWithData(ctx, key))
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -151,10 +152,13 @@ func (t *historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, er
 	for ; n < len(events) && maxBytes > 0; n++ {
 		maxBytes -= sizes[events[n]]
 	}
-	var data []byte
+	var e surehook.Event
 	out := make(map[int64][]byte, n)
 	l.Events = events[:n]
 	l.Columns = `e.key, ` + eventData
-	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&data)...), func() { out[key] = data })
+	err := t.QueryByEvent(l, append([]any{&key}, dataTargets(&e)...), func() {
+		out[key] = e.Data
+		e = surehook.Event{}
+	})
 	return out, err
 }

@@ -161,7 +161,7 @@ func scanItem(r pgx.CollectableRow) (surehook.Item, error) {
 	e := &surehook.Event{}
 	it := surehook.Item{Event: e}
 	d := &it.Delivery
-	err := r.Scan(slices.Concat([]any{&it.Number, &d.ID, &d.EndpointKey, &d.Attempt, &d.FirstAttempt}, eventTargets(e), dataTargets(&e.Data))...)
+	err := r.Scan(slices.Concat([]any{&it.Number, &d.ID, &d.EndpointKey, &d.Attempt, &d.FirstAttempt}, eventTargets(e), dataTargets(e))...)
 	d.EventKey = e.Key
 	return it, err
 }

@@ -13,8 +13,12 @@ const (
 	// All nodes insert in the same order, so they cannot deadlock.
 	insertMessageKeys = `INSERT INTO surehook.message_keys (id, key) SELECT unnest($1::text[]) COLLATE "C", unnest($2::bigint[]) ORDER BY 1, 2`
 
+	// messageUID reads the first member of the column message. It casts only a valid JSON string,
+	// because one damaged row would otherwise fail the deletion of its whole batch.
+	messageUID = `(substring(message FROM '^\{"uid":("(?:[^"\\\x01-\x1f]|\\["\\bfnrt]|\\u(?!0000|d)[0-9a-f]{4})*")')::json #>> '{}')`
+
 	pruneMessageKeys = `DELETE FROM surehook.message_keys WHERE key = ANY($1) AND id = ANY(ARRAY(
-		SELECT unnest(ARRAY[request_key, tenant || ' ' || (nullif(message, '')::json ->> 'uid')])
+		SELECT unnest(ARRAY[request_key, tenant || ' ' || ` + messageUID + `])
 		FROM surehook.events WHERE key = ANY($1) AND key >= $2 AND (request_key <> '' OR message <> '')))`
 )
 

@@ -75,14 +75,10 @@ type outboxRead struct {
 func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error) {
 	e := &surehook.Event{}
 	o := surehook.OutboxEvent{Event: e}
-	var subjects string
-	var occurred int64
 	var hash []byte
-	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &subjects, &occurred, &e.Trace, &e.About, &e.Partner, &e.Data, &o.Refused, &hash, intoTime{&e.DeliverAt},
-		intoHeaders{e}, &o.NotFor, &read.poller)
+	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, intoSubjects{e}, intoTime{&e.OccurredAt}, &e.Trace, &e.About, &e.Partner, &e.Data,
+		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, &o.NotFor, &read.poller)
 	if err == nil {
-		e.OccurredAt = at(occurred)
-		e.Subjects, err = row.ParseList(subjects)
 		restoreHash(e, hash)
 	}
 	return o, err
@@ -151,37 +147,65 @@ func (s *Store) joinOutbox(ctx context.Context, tx pgx.Tx, r *ref) error {
 	return err
 }
 
-// refuse leaves word, in the transaction that takes them out of the outbox, of
-// events whose ids others have: nobody waits for an answer any more.
+// refuse keeps outbox events whose IDs are taken as dead letters, because they were accepted
+// and no caller is waiting for the refusal. It first gives them new IDs and has the transaction
+// run again, which stores them without pending rows.
 func (s *Store) refuse(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
 	var n []int32
 	var ids, tenants []string
 	var hashes [][]byte
 	for i := range b.refs {
-		if r := &b.refs[i]; r.state == twin && r.item.Outbox != 0 {
+		if r := &b.refs[i]; r.state == twin && r.item.Outbox != 0 && r.kept == nil {
 			n, ids, tenants, hashes = append(n, int32(i)), append(ids, r.item.Event.ID), append(tenants, r.item.Event.Tenant), append(hashes, r.hash)
 		}
 	}
 	if n == nil {
-		return nil
+		return s.buryKept(ctx, tx, b)
 	}
 	// A statement of its own, which sees what the one before has waited for.
-	rows, err := tx.Query(ctx, s.q(`SELECT x.n, surehook.clock() FROM unnest($1::int[], $2::text[], $3::text[], $4::bytea[]) x(n, id, tenant, hash)
+	rows, err := tx.Query(ctx, s.q(`SELECT x.n FROM unnest($1::int[], $2::text[], $3::text[], $4::bytea[]) x(n, id, tenant, hash)
 		JOIN surehook.event_keys k ON k.id = ANY(ARRAY[x.id, x.id || ' ' || x.tenant]) AND k.tenant = x.tenant WHERE k.hash <> x.hash ORDER BY x.n`), n, ids, tenants, hashes)
 	if err != nil {
 		return err
 	}
-	var refused []int32
-	var i int32
-	var now int64
-	if _, err := pgx.ForEachRow(rows, []any{&i, &now}, func() error {
-		refused = append(refused, i)
-		return nil
-	}); err != nil {
+	refused, err := pgx.CollectRows(rows, pgx.RowTo[int32])
+	if err != nil {
 		return err
 	}
+	if len(refused) == 0 {
+		return s.buryKept(ctx, tx, b)
+	}
 	for _, i := range refused {
-		if err := s.putAudit(ctx, tx, now, row.RefusedEvent(b.refs[i].item.Event)); err != nil {
+		r := &b.refs[i]
+		r.kept = &keptEvent{Append: row.Kept(r.item), originalID: r.item.Event.ID}
+		r.item = &surehook.Append{Event: r.kept.Event, Outbox: r.item.Outbox, Check: r.item.Check, Generation: r.item.Generation}
+	}
+	return errInTheWay
+}
+
+// keptEvent is an outbox event that is stored under a new ID; see row.Kept.
+type keptEvent struct {
+	*surehook.Append
+	originalID  string
+	deadLetters int
+}
+
+// buryKept writes the dead letters and audit entries of a batch's kept events.
+func (s *Store) buryKept(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
+	for i := range b.refs {
+		r := &b.refs[i]
+		if r.kept == nil || r.state == left {
+			continue
+		}
+		var rows []surehook.Delivery
+		if r.state == stored {
+			rows = row.KeptDeliveries(r.kept.Append, r.key)
+		}
+		r.kept.deadLetters = len(rows)
+		if err := s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventIDConflict, true); err != nil {
+			return err
+		}
+		if err := s.putAudit(ctx, tx, b.ms, row.RefusedEvent(r.kept.originalID, r.kept.Event)); err != nil {
 			return err
 		}
 	}

@@ -96,6 +96,7 @@ type Store struct {
 	nodesChanged chan struct{} // wakes renewLoop
 	vault        credential.Vault
 	windows      admin.WindowSweeper
+	damage       admin.DamageLog
 
 	base        *pgx.ConnConfig // see connConfig
 	hosts       hostList

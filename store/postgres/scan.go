@@ -27,18 +27,25 @@ func (i intoList) ScanText(v pgtype.Text) (err error) {
 	return err
 }
 
-type intoMessage struct{ to **surehook.Message }
+type intoSubjects struct{ to *surehook.Event }
 
-func (i intoMessage) ScanText(v pgtype.Text) (err error) {
-	*i.to, err = row.ParseMessage(v.String)
-	return err
+func (i intoSubjects) ScanText(v pgtype.Text) error {
+	row.DecodeSubjects(i.to, v.String)
+	return nil
+}
+
+type intoMessage struct{ to *surehook.Event }
+
+func (i intoMessage) ScanText(v pgtype.Text) error {
+	row.DecodeMessage(i.to, v.String)
+	return nil
 }
 
 type intoHeaders struct{ to *surehook.Event }
 
-func (i intoHeaders) ScanText(v pgtype.Text) (err error) {
-	i.to.Headers, i.to.TraceState, err = row.ParseEventHeaders(v.String)
-	return err
+func (i intoHeaders) ScanText(v pgtype.Text) error {
+	row.DecodeHeaders(i.to, v.String)
+	return nil
 }
 
 // intoEncoded reads text in a field's own format.
@@ -60,12 +67,12 @@ func scanNull(dest any) error {
 }
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
-const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, coalesce(e.about, ''), e.partner, e.alias, e.api_version,
-	e.data IS NULL, e.message, e.deliver_at, e.canceled_at, e.headers`
+const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.occurred_at, e.created_at, e.trace, coalesce(e.about, ''), e.partner, e.alias, e.api_version,
+	e.data IS NULL, e.subjects, e.message, e.deliver_at, e.canceled_at, e.headers`
 
 func eventTargets(e *surehook.Event) []any {
-	return []any{&e.Key, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &e.Sequence, intoList{&e.Subjects}, intoTime{&e.OccurredAt},
-		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased, intoMessage{&e.Message},
+	return []any{&e.Key, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &e.Sequence, intoTime{&e.OccurredAt},
+		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased, intoSubjects{e}, intoMessage{e},
 		intoTime{&e.DeliverAt}, intoTime{&e.CanceledAt}, intoHeaders{e}}
 }
 
@@ -77,5 +84,5 @@ func scanEvent(r pgx.CollectableRow) (*surehook.Event, error) {
 // scanEventData reads eventColumns and, after them, eventData.
 func scanEventData(r pgx.CollectableRow) (*surehook.Event, error) {
 	e := &surehook.Event{}
-	return e, r.Scan(append(eventTargets(e), dataTargets(&e.Data)...)...)
+	return e, r.Scan(append(eventTargets(e), dataTargets(e)...)...)
 }

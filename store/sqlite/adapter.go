@@ -162,6 +162,8 @@ func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e
 func (t *adminTx) LockClaims(int64) error          { return nil }
 func (t *adminTx) Unseal(e *surehook.Endpoint)     { t.s.vault.Open(e) }
 
+func (t *adminTx) NoteDamage(d admin.Damage) { t.s.damage.Note(t.s.log, d) }
+
 func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) { return t.s.vault.Sealed(e) }
 
 func (t *adminTx) EndpointChanged(keys ...int64) error {

@@ -133,7 +133,7 @@ func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.
 		if _, err := duplicate(c, e, enc.hash[:], out); err != nil || out.Err == nil || a.Outbox == 0 {
 			return err
 		}
-		return s.refused(c, e)
+		return s.keepRefused(c, a, enc, now, out)
 	}
 	out.EventKey = e.Key
 	return s.stageTargets(c, e, a.Targets, now, out)

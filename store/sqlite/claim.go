@@ -141,17 +141,10 @@ const claimedColumns = `p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.
 func scanClaimedDelivery(st *sqlite3.Stmt, endpoint, epoch int64) surehook.Delivery {
 	return surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
 		Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3), Due: at(st.ColumnInt64(4)), Lost: st.ColumnInt(5),
-		Manual: st.ColumnBool(eventColumnCount + 7), Last: st.ColumnBool(eventColumnCount + 8)}
+		Manual: st.ColumnBool(eventColumnCount + 8), Last: st.ColumnBool(eventColumnCount + 9)}
 }
 
-func scanClaimedEvent(st *sqlite3.Stmt) (*surehook.Event, error) {
-	e, err := scanEvent(st, 6)
-	if err != nil {
-		return nil, err
-	}
-	e.Data = st.ColumnBlob(6+eventColumnCount, nil)
-	return e, nil
-}
+func scanClaimedEvent(st *sqlite3.Stmt) *surehook.Event { return scanEventData(st, 6) }
 
 func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
 	endpoint, now := q.endpoint, q.now
@@ -169,10 +162,7 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 		case d.Lost >= q.crashes.IsolateFrom && len(out.Rows) > 0:
 			return errEnough
 		}
-		e, err := scanClaimedEvent(st)
-		if err != nil {
-			return err
-		}
+		e := scanClaimedEvent(st)
 		out.Rows = append(out.Rows, surehook.Claimed{Delivery: d, Event: e})
 		size += e.Size()
 		isolated := d.Lost >= q.crashes.IsolateFrom

@@ -8,10 +8,10 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// SQL for the data of the event e as it was published, and for the size of that data and
-// the stored headers. Both are NULL for an erased event.
+// SQL for the data of the event e, which scanEventData reads, and for the size of that data as
+// it was published and the stored headers. The size is NULL for an erased event.
 const (
-	eventData = `iif(e.original_size = 0, e.data, decompress(e.data, e.original_size))`
+	eventData = `e.original_size, e.data`
 	eventSize = `(iif(e.original_size = 0, length(e.data), e.original_size) + octet_length(e.headers))`
 )
 
@@ -27,12 +27,16 @@ func encodeEvent(e *surehook.Event) (encodedEvent, error) {
 	return encodedEvent{Stored: stored, hash: e.ContentHash(), headers: row.EventHeaders(e)}, err
 }
 
-// registerDecompress defines the SQL function that eventData uses.
+// exportedData is SQL for the data of the event x as it was published. It is a string instead
+// of bytes if the data is damaged, so that the export can name the row.
+const exportedData = `iif(x.original_size = 0, x.data, decompress(x.data, x.original_size))`
+
+// registerDecompress defines the SQL function that exportedData uses.
 func registerDecompress(c *sqlite3.Conn) error {
 	return c.CreateFunction("decompress", 2, sqlite3.DETERMINISTIC|sqlite3.DIRECTONLY, func(ctx sqlite3.Context, args ...sqlite3.Value) {
 		data, err := compression.Decompress(args[0].RawBlob(), args[1].Int())
 		if err != nil {
-			ctx.ResultError(err)
+			ctx.ResultText("damaged")
 			return
 		}
 		ctx.ResultBlob(data)

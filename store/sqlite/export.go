@@ -140,6 +140,9 @@ func (x *Source) Read(ctx context.Context, t move.Table, after move.Position, ro
 			if last, err = position(st, t); err != nil {
 				return err
 			}
+			if id, ok := damagedEventID(st, t); ok {
+				return surehook.Errorf(surehook.Conflict, "the data of the event %s is damaged; erase the event or restore a backup, and try again", id)
+			}
 			r, err := exportRow(st, t)
 			if err != nil {
 				return damaged("the row with %s is damaged: %s", rowName(st, t), err)
@@ -155,6 +158,18 @@ func (x *Source) Read(ctx context.Context, t move.Table, after move.Position, ro
 	return out, last, err
 }
 
+// damagedEventID reports whether a row is an event whose data is damaged; see exportedData.
+func damagedEventID(st *sqlite3.Stmt, t move.Table) (id string, ok bool) {
+	if t.Name != "events" || st.ColumnType(columnIndex(t, "data")) != sqlite3.TEXT {
+		return "", false
+	}
+	return st.ColumnText(columnIndex(t, "id")), true
+}
+
+func columnIndex(t move.Table, name string) int {
+	return slices.IndexFunc(t.Columns, func(c move.Column) bool { return c.Name == name })
+}
+
 func exportRow(st *sqlite3.Stmt, t move.Table) (move.Row, error) {
 	r := make(move.Row, len(t.Columns))
 	for i, col := range t.Columns {
@@ -168,11 +183,8 @@ func exportRow(st *sqlite3.Stmt, t move.Table) (move.Row, error) {
 	if e.make == nil {
 		return r, nil
 	}
-	at := func(column string) int {
-		return slices.IndexFunc(t.Columns, func(c move.Column) bool { return c.Name == column })
-	}
-	v, err := e.make(func(column string) any { return r[at(column)] })
-	r[at(e.made)] = v
+	v, err := e.make(func(column string) any { return r[columnIndex(t, column)] })
+	r[columnIndex(t, e.made)] = v
 	return r, err
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/move"
@@ -102,7 +101,7 @@ var exports = map[string]export{
 	"partner_changes": {from: `tenants x`, where: `x.partner <> ''`, order: []string{`x.id`},
 		as: map[string]string{"tenant": `x.id`, "changed": `(SELECT value FROM counters WHERE name = 'config')`}},
 	"events": {from: `events x`, order: []string{`x.key`},
-		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "data": strings.ReplaceAll(eventData, "e.", "x.")}},
+		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "data": exportedData}},
 	"event_keys": {from: `events x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "id": `CASE WHEN x.alias <> '' THEN x.id || ' ' || x.tenant ELSE x.id END`}},
 	"message_keys": {from: `message_keys x LEFT JOIN events e ON e.key = x.key`, order: []string{`x.id`},

@@ -80,10 +80,7 @@ func readFollowers(c *conn, first *surehook.Delivery, args []any, budget *row.Fo
 		if !budget.Admits(st.ColumnInt64(4), d.Lost) {
 			return errEnough
 		}
-		e, err := scanClaimedEvent(st)
-		if err != nil {
-			return err
-		}
+		e := scanClaimedEvent(st)
 		budget.Spend(e.Size())
 		d.Due = at(budget.Now)
 		followers = append(followers, surehook.Claimed{Delivery: d, Event: e, Follows: true})

@@ -6,6 +6,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -41,22 +42,14 @@ func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, err
 func (s *Store) event(ctx context.Context, where string, args ...any) (*surehook.Event, error) {
 	var e *surehook.Event
 	err := s.read(ctx, func(c *conn) error {
-		found, err := c.one(`SELECT `+eventColumns+`, `+eventData+` FROM events e WHERE `+where, args, func(st *sqlite3.Stmt) (err error) {
-			e, err = scanEventData(st)
-			return err
+		found, err := c.one(`SELECT `+eventColumns+`, `+eventData+` FROM events e WHERE `+where, args, func(st *sqlite3.Stmt) error {
+			e = scanEventData(st, 0)
+			return nil
 		})
 		if err == nil && !found {
 			err = notFound("event")
 		}
 		return err
 	})
-	return e, err
-}
-
-// scanEventData reads eventColumns and, after them, the event's data.
-func scanEventData(st *sqlite3.Stmt) (e *surehook.Event, err error) {
-	if e, err = scanEvent(st, 0); err == nil {
-		e.Data = st.ColumnBlob(eventColumnCount, nil)
-	}
-	return e, err
+	return storage.RequireIntact(e, err)
 }

@@ -100,10 +100,7 @@ func (t historyTx) Payloads(events []int64, maxBytes int) (map[int64][]byte, err
 	out := make(map[int64][]byte, len(events))
 	err := t.c.each(`SELECT `+eventColumns+`, `+eventData+` FROM json_each(?) k CROSS JOIN events e ON e.key = k.value`, []any{events},
 		func(st *sqlite3.Stmt) error {
-			e, err := scanEventData(st)
-			if err != nil {
-				return err
-			}
+			e := scanEventData(st, 0)
 			out[e.Key] = e.Data
 			if maxBytes -= len(e.Data); maxBytes <= 0 {
 				return errEnoughPayloads

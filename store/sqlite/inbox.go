@@ -175,11 +175,7 @@ func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (surehook.Pulled
 			out.More = true
 			return errEnough
 		}
-		e, err := scanEvent(st, 5)
-		if err != nil {
-			return err
-		}
-		e.Data = st.ColumnBlob(5+eventColumnCount, nil)
+		e := scanEventData(st, 5)
 		size += e.Size()
 		out.Items = append(out.Items, surehook.Item{Number: st.ColumnInt64(0), Event: e, Delivery: surehook.Delivery{ID: st.ColumnInt64(1), EventKey: e.Key,
 			EndpointKey: st.ColumnInt64(2), Attempt: st.ColumnInt(3), FirstAttempt: st.ColumnInt(4)}})

@@ -47,7 +47,7 @@ func (c *conn) insertKey(sql, id string, event int64) (inserted bool, err error)
 func deleteEvent(c *conn, key int64) error {
 	for _, sql := range []string{
 		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT request_key FROM events WHERE key = ?1)`,
-		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT tenant || ' ' || (message ->> 'uid') FROM events WHERE key = ?1 AND message <> '')`,
+		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT tenant || ' ' || (message ->> 'uid') FROM events WHERE key = ?1 AND json_valid(message))`,
 		`DELETE FROM request_key_log WHERE key = ?`,
 		`DELETE FROM dead_letters WHERE event_key = ?`,
 		`DELETE FROM events WHERE key = ?`,

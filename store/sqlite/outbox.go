@@ -2,9 +2,9 @@ package sqlite
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -15,17 +15,17 @@ import (
 
 const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers FROM outbox`
 
-func scanOutbox(st *sqlite3.Stmt) (surehook.OutboxEvent, error) {
-	subjects, err := unlist(st.ColumnRawText(6))
-	headers, traceState, headersErr := row.ParseEventHeaders(st.ColumnRawText(15))
-	var given [16]byte
-	copy(given[:], st.ColumnRawBlob(13))
-	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: &surehook.Event{
+func scanOutbox(st *sqlite3.Stmt) surehook.OutboxEvent {
+	e := &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
-		Owner: st.ColumnText(5), Subjects: subjects, OccurredAt: at(st.ColumnInt64(7)),
-		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil), Given: given,
-		DeliverAt: at(st.ColumnInt64(14)), Headers: headers, TraceState: traceState,
-	}, Refused: st.ColumnInt(12)}, cmp.Or(err, headersErr)
+		Owner: st.ColumnText(5), OccurredAt: at(st.ColumnInt64(7)),
+		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil),
+		DeliverAt: at(st.ColumnInt64(14)),
+	}
+	copy(e.Given[:], st.ColumnRawBlob(13))
+	row.DecodeSubjects(e, st.ColumnRawText(6))
+	row.DecodeHeaders(e, st.ColumnRawText(15))
+	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12)}
 }
 
 // Outbox implements surehook.Appender. One writer gives out all keys, so that an
@@ -40,11 +40,10 @@ func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, 
 			if size >= row.OutboxBytes {
 				return errEnough
 			}
-			o, err := scanOutbox(st)
-			if err == nil {
-				out, size = append(out, o), size+o.Event.Size()
-			}
-			return err
+			o := scanOutbox(st)
+			out = append(out, o)
+			size += o.Event.Size()
+			return nil
 		})
 		if (err != nil && !errors.Is(err, errEnough)) || len(out) == 0 {
 			return err
@@ -93,12 +92,11 @@ func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.A
 		return err
 	}
 	waits, err := c.one(`SELECT `+outboxColumns+` WHERE tenant = ? AND event_id = ?`, []any{e.Tenant, e.ID}, func(st *sqlite3.Stmt) error {
-		o, err := scanOutbox(st)
-		h := o.Event.ContentHash()
+		h := scanOutbox(st).Event.ContentHash()
 		if out.Duplicate = bytes.Equal(h[:], hash); !out.Duplicate {
 			out.Err = errTaken()
 		}
-		return err
+		return nil
 	})
 	if waits || err != nil {
 		return err
@@ -127,8 +125,26 @@ func keepSequence(c *conn, e *surehook.Event) error {
 	return err
 }
 
-// refused leaves word of an event that was in the outbox and whose id is taken:
-// nobody waits for an answer any more.
-func (s *Store) refused(c *conn, e *surehook.Event) error {
-	return admin.Audit(s.adminTx(c), row.RefusedEvent(e))
+// keepRefused keeps an outbox event whose ID is taken as dead letters, because it was
+// accepted and no caller is waiting for the refusal.
+func (s *Store) keepRefused(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
+	kept := row.Kept(a)
+	e := kept.Event
+	e.Key = s.keys.take(1)
+	e.Sequence = 0
+	e.Alias = ""
+	inserted, err := s.insertOnce(c, e, enc)
+	if err != nil {
+		return err
+	}
+	var rows []surehook.Delivery
+	if inserted {
+		rows = row.KeptDeliveries(kept, e.Key)
+	}
+	// end needs no pending rows, so an inbox does not report the event as dropped.
+	if err := s.end(c, rows, surehook.EventIDConflict, now, true, 0); err != nil {
+		return err
+	}
+	out.Err = row.KeptError(kept, len(rows))
+	return admin.Audit(s.adminTx(c), row.RefusedEvent(a.Event.ID, e))
 }

@@ -222,9 +222,8 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 		scoped, args := row.InScope(row.InWindow(step.SQL, f.Window), args, "?", surehook.Viewer{Tenant: f.Tenant, Partner: f.Partner})
 		err = s.read(ctx, func(c *conn) error {
 			return c.each(scoped, args, func(st *sqlite3.Stmt) error {
-				e, err := scanEvent(st, 0)
-				found = append(found, e)
-				return err
+				found = append(found, scanEvent(st, 0))
+				return nil
 			})
 		})
 		return found, end, err

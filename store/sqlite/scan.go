@@ -1,8 +1,6 @@
 package sqlite
 
 import (
-	"cmp"
-
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
@@ -15,18 +13,26 @@ const (
 	eventColumnCount = 20
 )
 
-func scanEvent(st *sqlite3.Stmt, i int) (*surehook.Event, error) {
-	subjects, err := unlist(st.ColumnRawText(i + 7))
-	message, messageErr := row.ParseMessage(st.ColumnText(i + 16))
-	headers, traceState, headersErr := row.ParseEventHeaders(st.ColumnRawText(i + 19))
-	return &surehook.Event{
+func scanEvent(st *sqlite3.Stmt, i int) *surehook.Event {
+	e := &surehook.Event{
 		Key: st.ColumnInt64(i), Tenant: st.ColumnText(i + 1), ID: st.ColumnText(i + 2), Type: st.ColumnText(i + 3),
-		Identity: st.ColumnText(i + 4), Owner: st.ColumnText(i + 5), Sequence: st.ColumnInt64(i + 6), Subjects: subjects,
+		Identity: st.ColumnText(i + 4), Owner: st.ColumnText(i + 5), Sequence: st.ColumnInt64(i + 6),
 		OccurredAt: at(st.ColumnInt64(i + 8)), CreatedAt: at(st.ColumnInt64(i + 9)), Trace: st.ColumnText(i + 10),
 		About: st.ColumnText(i + 11), Partner: st.ColumnText(i + 12), Alias: st.ColumnText(i + 13), APIVersion: st.ColumnText(i + 14),
-		Erased: st.ColumnBool(i + 15), Message: message, DeliverAt: at(st.ColumnInt64(i + 17)), CanceledAt: at(st.ColumnInt64(i + 18)),
-		Headers: headers, TraceState: traceState,
-	}, cmp.Or(err, messageErr, headersErr)
+		Erased: st.ColumnBool(i + 15), DeliverAt: at(st.ColumnInt64(i + 17)), CanceledAt: at(st.ColumnInt64(i + 18)),
+	}
+	row.DecodeSubjects(e, st.ColumnRawText(i+7))
+	row.DecodeMessage(e, st.ColumnText(i+16))
+	row.DecodeHeaders(e, st.ColumnRawText(i+19))
+	return e
+}
+
+// scanEventData reads eventColumns from column i on and, after them, eventData.
+func scanEventData(st *sqlite3.Stmt, i int) *surehook.Event {
+	e := scanEvent(st, i)
+	originalSize := st.ColumnInt(i + eventColumnCount)
+	row.DecodeData(e, st.ColumnRawBlob(i+eventColumnCount+1), originalSize)
+	return e
 }
 
 // bumpConfig marks an endpoint as changed, in the transaction that changes it.

@@ -82,6 +82,7 @@ type Store struct {
 	space   space
 	vault   credential.Vault
 	windows admin.WindowSweeper
+	damage  admin.DamageLog
 	epoch   atomic.Int64
 
 	reads         chan *conn // idle readers

@@ -158,6 +158,9 @@ func (w *worker) plan(d *surehook.Delivery, p *request.Parcel) (planned *request
 	if r.Filter == "" && r.Transform == "" && r.RequestTransform == "" || p.Erased() {
 		return r, false, nil
 	}
+	if p.Event().Damaged != "" { // a filter must not skip it for its missing data
+		return r, false, nil
+	}
 	plan, err := w.prepare(p.Event(), d.Attempt < d.FirstAttempt)
 	if plan.Skip && d.Manual { // a resend overrides the filter's verdict
 		plan, err = w.prepare(p.Event(), false)

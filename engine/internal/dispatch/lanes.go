@@ -191,7 +191,7 @@ func Effective(e *surehook.Endpoint) surehook.Limits {
 
 func (d *Dispatcher) held(e *surehook.Endpoint) bool {
 	suspended := d.opt.Held != nil && d.opt.Held(e)
-	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended | endpointstate.NoProfile)
+	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended | endpointstate.NoProfile | endpointstate.Damaged)
 }
 
 // Regate asks again which endpoints are held.

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -128,8 +129,12 @@ func (d *Dispatcher) agesReliable(limit time.Duration) (bool, error) {
 }
 
 // outlived is schedule.Policy.Outlived, except that a delivery is still sent if its age
-// is in doubt. A sentinel's end never waits.
+// is in doubt. A sentinel's end never waits. A damaged event is never sent.
 func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *surehook.Event) (surehook.Code, string) {
+	if ev.Damaged != "" {
+		d.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", ev.ID, "tenant", ev.Tenant, "column", ev.Damaged, "webhook_id", p.ID)
+		return surehook.EventDamaged, storage.DamageReason(ev)
+	}
 	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
 	if code != surehook.EventUnavailable {
 		return code, reason

@@ -24,6 +24,7 @@ type Index struct {
 	moves     int64             // goes up when a tenant's partner changes
 	watches   map[scope]int     // how many sentinels each has, but for those that ended
 	sentinels map[surehook.SentinelStatus]int
+	damaged   map[int64]*surehook.Endpoint
 }
 
 type scope struct{ tenant, partner string }
@@ -41,6 +42,7 @@ func New() *Index {
 		byKey:   make(map[int64]*surehook.Endpoint),
 		scopes:  make(map[scope]*bucket),
 		partner: make(map[string]string),
+		damaged: make(map[int64]*surehook.Endpoint),
 		watches: make(map[scope]int), sentinels: make(map[surehook.SentinelStatus]int),
 	}
 }
@@ -85,6 +87,7 @@ func (x *Index) Replace(next *Index) {
 	x.partner = next.partner
 	x.watches = next.watches
 	x.sentinels = next.sentinels
+	x.damaged = next.damaged
 	x.moves++
 }
 
@@ -93,6 +96,13 @@ func (x *Index) Endpoints() map[int64]*surehook.Endpoint {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return maps.Clone(x.byKey)
+}
+
+// Damaged returns the endpoints whose stored settings cannot be decoded, oldest first.
+func (x *Index) Damaged() []*surehook.Endpoint {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return slices.SortedFunc(maps.Values(x.damaged), func(a, b *surehook.Endpoint) int { return cmp.Compare(a.Key, b.Key) })
 }
 
 // SetPartner tells which partner a tenant belongs to; "" for none.
@@ -135,6 +145,9 @@ func (x *Index) PartnerOf(e *surehook.Endpoint) string {
 func (x *Index) add(e *surehook.Endpoint) {
 	x.byKey[e.Key] = e
 	x.count(e, 1)
+	if len(e.Damaged) > 0 {
+		x.damaged[e.Key] = e
+	}
 	if !endpointstate.Of(e).Queues {
 		return
 	}
@@ -148,6 +161,7 @@ func (x *Index) add(e *surehook.Endpoint) {
 
 func (x *Index) remove(e *surehook.Endpoint) {
 	delete(x.byKey, e.Key)
+	delete(x.damaged, e.Key)
 	x.count(e, -1)
 	b := x.scopes[scopeOf(e)]
 	if b == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const fanOutRows = 256 // outbox rows in one step
@@ -32,6 +33,10 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	more = len(rows) >= fanOutRows
+	if rows, err = ap.putOffDamaged(ctx, rows); err != nil {
+		return false, err
+	}
 	events := make([]*surehook.Event, len(rows))
 	for i, r := range rows {
 		events[i] = r.Event
@@ -47,7 +52,31 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 		}
 		done += len(result.Appended)
 	}
-	return done >= fanOutRows, nil
+	return more, nil
+}
+
+// putOffDamaged treats damaged rows as refused, because they cannot be routed. It returns the others.
+func (ap *Appender) putOffDamaged(ctx context.Context, rows []surehook.OutboxEvent) ([]surehook.OutboxEvent, error) {
+	intact := rows[:0]
+	var damaged []surehook.OutboxEvent
+	var refusals []surehook.Appended
+	for _, r := range rows {
+		if r.Event.Damaged == "" {
+			intact = append(intact, r)
+			continue
+		}
+		damaged = append(damaged, r)
+		refusals = append(refusals, surehook.Appended{Err: errors.New(storage.DamageReason(r.Event))})
+	}
+	return intact, ap.putOff(ctx, damaged, refusals)
+}
+
+// reportConflict logs an outbox event whose ID was taken, and counts its dead letters.
+func (ap *Appender) reportConflict(ev *surehook.Event, err error) {
+	ap.Log.Error("an outbox event was permanently rejected", "event_id", ev.ID, "error", err)
+	if kept, ok := errors.AsType[*storage.KeptError](err); ok && ap.Ended != nil {
+		ap.Ended(surehook.EventIDConflict, kept.DeadLetters)
+	}
 }
 
 // putOff delays the refused events. The store keeps their delays and counts, for all nodes.
@@ -59,7 +88,7 @@ func (ap *Appender) putOff(ctx context.Context, rows []surehook.OutboxEvent, out
 		switch code := surehook.CodeOf(a.Err); {
 		case a.Err == nil:
 		case code == surehook.Conflict: // the store has deleted and audited its row
-			ap.Log.Error("an outbox event was permanently rejected", "event_id", rows[i].Event.ID, "error", a.Err)
+			ap.reportConflict(rows[i].Event, a.Err)
 		case code == surehook.Unavailable || code == surehook.Stopping || errors.Is(a.Err, surehook.ErrConfigChanged):
 			unavailable = a.Err
 		default:

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -106,7 +107,7 @@ func (w *Wide) plan(ctx context.Context, jobs map[int]*wideJob) error {
 		return nil
 	}
 	for _, j := range jobs {
-		twin, err := w.Store.Event(ctx, &j.Tenant, j.ID)
+		twin, err := storage.AllowDamaged(w.Store.Event(ctx, &j.Tenant, j.ID))
 		if err == nil {
 			j.Twin = twin.Key
 		} else if surehook.CodeOf(err) != surehook.NotFound {

@@ -187,11 +187,14 @@ func (fd *Finder) wantsInRange(ctx context.Context, ep *surehook.Endpoint, ev *s
 // passesFilter needs only the key of an event without data.
 func (fd *Finder) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
 	if ev.Data == nil {
-		if ev, err = fd.Store.EventByKey(ctx, ev.Key); surehook.CodeOf(err) == surehook.NotFound {
+		if ev, err = storage.AllowDamaged(fd.Store.EventByKey(ctx, ev.Key)); surehook.CodeOf(err) == surehook.NotFound {
 			return false, nil // removed by retention just now
 		} else if err != nil {
 			return false, err
 		}
+	}
+	if ev.Damaged != "" {
+		return true, nil // its delivery becomes a dead letter, which reports the damage
 	}
 	result, err := fd.Expressions.Evaluate(ctx, expr.Filter, ep, ev)
 	return !result.Rejected(), err

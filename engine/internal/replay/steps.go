@@ -31,6 +31,9 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 		return false, j.releaseEnded(ctx, r)
 	}
 	from.Cursor = r.Cursor
+	if r.Error == storage.DamagedTask {
+		return true, j.end(ctx, r, surehook.ReplayFailed, r.Error, from)
+	}
 	ep, err := j.replayEndpoint(ctx, r)
 	if err != nil {
 		return false, err

@@ -47,6 +47,8 @@ type Common struct {
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
 	// ChargeTestData counts the data that a caller gave to a test, or returns the quota's refusal.
 	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
+	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.
+	DamagedEndpoints func() []*surehook.Endpoint
 	// HadSecret is endpoint.History.Had, which recognizes an endpoint's earlier signing secrets.
 	HadSecret func(ctx context.Context, ep *surehook.Endpoint, secret string) (had, unknown bool, err error)
 

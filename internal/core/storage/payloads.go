@@ -9,7 +9,7 @@ import (
 // PayloadReader reads the data of several events.
 type PayloadReader interface {
 	// Payloads reads the data of distinct events in the given order, until it has at
-	// least maxBytes. Events that are gone or erased have none.
+	// least maxBytes. Events that are gone, erased or damaged have none.
 	Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error)
 }
 
@@ -19,7 +19,7 @@ type publicPayloads struct{ store surehook.History }
 func (p publicPayloads) Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
 	data := make(map[int64][]byte)
 	for _, key := range events {
-		ev, err := p.store.EventByKey(ctx, key)
+		ev, err := AllowDamaged(p.store.EventByKey(ctx, key))
 		if surehook.CodeOf(err) == surehook.NotFound {
 			continue
 		}

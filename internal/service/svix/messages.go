@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -57,7 +58,7 @@ func (s *Service) findMessage(ctx context.Context, app, idOrUID string) (*sureho
 			return ev, err
 		}
 	}
-	ev, err := s.store.Event(ctx, &app, idOrUID)
+	ev, err := storage.AllowDamaged(s.store.Event(ctx, &app, idOrUID))
 	if surehook.CodeOf(err) == surehook.NotFound || err == nil && (ev.About != "" || ev.Type == surehook.TypeTest) {
 		return nil, errNoMessage
 	}
@@ -164,7 +165,7 @@ func (s *Service) GetMessage(ctx context.Context, c *service.Principal, in Messa
 	if !visible {
 		at.event.Data = nil
 	}
-	return at.event, nil
+	return storage.RequireIntact(at.event, nil)
 }
 
 // ListMessages lists an application's messages, or those with a delivery to an endpoint.
@@ -175,7 +176,7 @@ func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in Mes
 	}
 	q := s.messageSearch(c, at, &in)
 	if in.Iterator != "" {
-		ev, err := s.store.Event(ctx, &at.app.ID, in.Iterator)
+		ev, err := storage.AllowDamaged(s.store.Event(ctx, &at.app.ID, in.Iterator))
 		if err != nil {
 			return nil, iteratorError(err)
 		}

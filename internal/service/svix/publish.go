@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -161,7 +162,7 @@ func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*
 	} else if err != nil {
 		return nil, err
 	}
-	ev, err := s.store.EventByKey(ctx, holder)
+	ev, err := storage.AllowDamaged(s.store.EventByKey(ctx, holder))
 	if surehook.CodeOf(err) == surehook.NotFound || err == nil && ev.OccurredAt.Before(since) {
 		return nil, s.caps.MessageLog.ReleaseKey(ctx, key, holder)
 	}

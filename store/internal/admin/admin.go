@@ -84,6 +84,8 @@ type Tx interface {
 	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)
 	// Unseal decrypts an endpoint's credentials in place.
 	Unseal(e *surehook.Endpoint)
+	// NoteDamage logs a column of a row that cannot be decoded.
+	NoteDamage(Damage)
 	// CancelWatches queues the cancellation of the watches of locked sentinels, and clears them.
 	CancelWatches(endpoints []int64) error
 

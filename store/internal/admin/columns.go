@@ -13,7 +13,9 @@ import (
 
 // columns pairs column names with the fields of one value. A field is a scan
 // destination (see Tx), and is also the source when the column is written.
-type columns []struct {
+type columns []column
+
+type column struct {
 	name  string
 	field any
 }
@@ -100,6 +102,10 @@ func (cs columns) of(alias string) columns {
 		cs[i].name = alias + "." + cs[i].name
 	}
 	return cs
+}
+
+func (cs columns) without(names []string) columns {
+	return slices.DeleteFunc(slices.Clone(cs), func(c column) bool { return slices.Contains(names, c.name) })
 }
 
 func (cs columns) names() string {

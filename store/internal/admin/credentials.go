@@ -2,13 +2,14 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // storedCredentials reads the fields that sealing needs, without decrypting them.
-var storedCredentials = source[surehook.Endpoint]{from: `endpoints e`, columns: func(e *surehook.Endpoint) columns {
+var storedCredentials = source[surehook.Endpoint]{from: `endpoints e`, damaged: endpointDamaged, columns: func(e *surehook.Endpoint) columns {
 	return columns{
 		{"key", &e.Key}, {"id", &e.ID}, {"version", &e.Version}, {"deleted", &e.Deleted},
 		{"url", &e.URL}, {"headers", encoded(&e.Headers, row.Headers, row.ParseHeaders)},
@@ -26,7 +27,10 @@ func UncheckedCredentials(ctx context.Context, db DB, visit func([]*surehook.End
 	if err != nil {
 		return 0, err
 	}
-	return endpointPager{db: db, rows: storedCredentials, visit: visit}.changedSince(ctx, checked)
+	intact := func(page []*surehook.Endpoint) error { // sealing would overwrite damaged headers
+		return visit(slices.DeleteFunc(page, func(e *surehook.Endpoint) bool { return len(e.Damaged) > 0 }))
+	}
+	return endpointPager{db: db, rows: storedCredentials, visit: intact}.changedSince(ctx, checked)
 }
 
 // MarkCredentialsChecked records that the changes up to a version left no credentials in clear text.

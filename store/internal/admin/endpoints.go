@@ -26,7 +26,8 @@ var endpoints = source[surehook.Endpoint]{
 		}
 		tx.Unseal(e)
 	},
-	join: attachProfiles,
+	join:    attachProfiles,
+	damaged: endpointDamaged,
 }
 
 // EndpointByKey reads an endpoint, even a deleted one.

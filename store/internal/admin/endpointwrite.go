@@ -52,6 +52,7 @@ func initEndpoint(tx Tx, e *surehook.Endpoint) (err error) {
 	}
 	e.Version = 1
 	e.Recovering = false
+	e.Damaged = nil
 	if e.CreatedAt.IsZero() {
 		e.CreatedAt = e.UpdatedAt
 	}
@@ -164,6 +165,7 @@ func completeUpdate(tx Tx, old, e *surehook.Endpoint) (err error) {
 	if e.Sentinel == nil || old.Sentinel == nil {
 		e.Sentinel = old.Sentinel
 	}
+	e.Damaged = remainingDamage(old, e)
 	if old.Ordered && !e.Ordered {
 		if err := tx.ReleaseParked(e.Key, e.UpdatedAt); err != nil {
 			return err
@@ -237,6 +239,12 @@ func putEndpointRows(tx Tx, list []*surehook.Endpoint) error {
 		if err != nil {
 			return err
 		}
+		if len(e.Damaged) > 0 {
+			if err := putDamagedEndpoint(tx, e); err != nil {
+				return err
+			}
+			continue
+		}
 		rows = append(rows, slices.Concat(fixedEndpointColumns(e), endpointColumns(e), columns{{"changed", new(0)}}))
 		secrets = append(secrets, append(columns{{"endpoint_key", &e.Key}}, secretColumns(e)...))
 	}
@@ -262,7 +270,10 @@ func putSentinel(tx Tx, e *surehook.Endpoint) error {
 	}
 	n.CreatedAt, n.Events, n.LastEventAt, n.EndedAt = e.CreatedAt, 0, time.Time{}, time.Time{}
 	initial := append(columns{{"settled", new(true)}}, fixedSentinelColumns(&n)...)
-	return initial.upsert(tx, `sentinels`, `endpoint_key`, sentinelColumns(&n))
+	if slices.Contains(e.Damaged, "clauses") {
+		initial = append(initial, column{"clauses", new("")}) // required of the proposed row, but not written
+	}
+	return initial.upsert(tx, `sentinels`, `endpoint_key`, sentinelColumns(&n).without(e.Damaged))
 }
 
 // DeleteEndpoint replaces an endpoint with a tombstone.

@@ -11,7 +11,12 @@ import (
 )
 
 // events reads events without their data.
-var events = source[surehook.Event]{what: "event", from: `events e`, columns: eventColumns}
+var events = source[surehook.Event]{what: "event", from: `events e`, columns: eventColumns, damaged: eventDamaged}
+
+func eventDamaged(e *surehook.Event, column string) string {
+	row.MarkDamaged(e, column)
+	return e.ID
+}
 
 func eventColumns(e *surehook.Event) columns {
 	return append(columns{

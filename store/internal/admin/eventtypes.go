@@ -7,13 +7,19 @@ import (
 	"github.com/surehook/surehook"
 )
 
-var eventTypes = source[surehook.EventType]{from: `event_types`, columns: func(t *surehook.EventType) columns {
+var eventTypes = source[surehook.EventType]{from: `event_types`, damaged: eventTypeDamaged, columns: func(t *surehook.EventType) columns {
 	return columns{
 		{"name", &t.Name}, {"description", &t.Description}, {"example", &t.Example}, {"schema", &t.Schema},
 		{"validate", &t.Validate}, {"requires", &t.Requires}, {"created_at", &t.CreatedAt}, {"updated_at", &t.UpdatedAt},
 		{"attributes", asJSON(&t.Attributes)},
 	}
 }}
+
+// eventTypeDamaged archives the type, because its lost feature flags may have hidden it from tenants.
+func eventTypeDamaged(t *surehook.EventType, _ string) string {
+	t.Attributes = &surehook.EventTypeAttributes{Archived: true}
+	return t.Name
+}
 
 // PutEventType creates or updates an event type.
 func (s Store) PutEventType(ctx context.Context, t *surehook.EventType, a *surehook.AuditEntry) error {

@@ -122,6 +122,7 @@ var digestRows = source[digestRow]{
 			{"m.latest", asJSON(&r.Latest)}, {"m.disabling", asJSON(&r.Disabling)},
 		}
 	},
+	damaged: func(r *digestRow, _ string) string { return r.EndpointID },
 }
 
 func readDigest(tx Tx, tenant *surehook.Tenant, maxItems int) (storage.Digest, error) {

@@ -3,6 +3,8 @@ package admin
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -86,7 +88,7 @@ func (m *mailEndpoint) state() columns {
 
 var mailEndpoints = source[mailEndpoint]{what: "endpoint", from: `mail_endpoints`, columns: func(m *mailEndpoint) columns {
 	return append(m.id(), m.state()...)
-}}
+}, damaged: func(m *mailEndpoint, _ string) string { return strconv.FormatInt(m.key, 10) }}
 
 // apply adds a notice. A failure that ends before it is reported is not reported at
 // all, but a disabling always is.
@@ -137,6 +139,7 @@ var storedNotices = source[storedNotice]{
 	columns: func(n *storedNotice) columns {
 		return columns{{"n.id", &n.id}, {"n.endpoint_key", &n.endpoint}, {"e.tenant", &n.tenant}, {"n.notice", asJSON(&n.notice)}}
 	},
+	damaged: func(n *storedNotice, _ string) string { return strconv.FormatInt(n.id, 10) },
 }
 
 // foldNotices applies a batch of notices to their endpoints' states, and returns their number.
@@ -153,6 +156,9 @@ func foldNotices(tx Tx) (int, error) {
 	states := map[int64]*mailEndpoint{}
 	for _, n := range notices {
 		ids = append(ids, n.id)
+	}
+	notices = slices.DeleteFunc(notices, func(n *storedNotice) bool { return n.notice.State == "" }) // damaged
+	for _, n := range notices {
 		keys = append(keys, n.endpoint)
 		states[n.endpoint] = &mailEndpoint{key: n.endpoint, tenant: n.tenant}
 	}

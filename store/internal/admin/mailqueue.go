@@ -21,7 +21,7 @@ var (
 	mailSummaries = source[storage.MailMessage]{from: `mail_messages`, columns: mailMessageColumns}
 	mailMessages  = source[storage.MailMessage]{what: "message", from: `mail_messages`, columns: func(m *storage.MailMessage) columns {
 		return append(mailMessageColumns(m), columns{{"digest", asJSON(&m.Digest)}}...)
-	}}
+	}, damaged: func(m *storage.MailMessage, _ string) string { return m.ID }} // the sender rejects an empty digest
 )
 
 func (q mailQueue) Activate(ctx context.Context, duration, keepRejected time.Duration) error {

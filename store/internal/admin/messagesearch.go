@@ -88,7 +88,8 @@ func (m messageLog) Messages(ctx context.Context, s messagelog.Search) (messagel
 type messageList messagelog.Search
 
 var messages = source[messagelog.Message]{what: "message", from: `events e`,
-	columns: func(m *messagelog.Message) columns { return eventColumns(&m.Event) }}
+	columns: func(m *messagelog.Message) columns { return eventColumns(&m.Event) },
+	damaged: func(m *messagelog.Message, column string) string { return eventDamaged(&m.Event, column) }}
 
 func (l messageList) timeline(tx HistoryTx) (timeline, error) {
 	t := timeline{table: `events e`, key: `e.key`, keys: AllKeys}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"log/slog"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -48,9 +49,12 @@ type window struct {
 	held     *notice
 }
 
-var windows = source[window]{what: "rate limit window", from: `operational_windows`, columns: func(w *window) columns {
+var windows = source[window]{what: "rate limit window", from: `operational_windows`, damaged: windowDamaged, columns: func(w *window) columns {
 	return append(w.key(), w.state()...)
 }}
+
+// windowDamaged drops the held notice, which would otherwise fail the recording of attempts.
+func windowDamaged(w *window, _ string) string { return strconv.FormatInt(w.endpoint, 10) }
 
 func (w *window) key() columns { return columns{{"endpoint_key", &w.endpoint}, {"topic", &w.topic}} }
 

@@ -205,29 +205,28 @@ func (s customProfiles) Get(ctx context.Context, name string) (*surehook.CustomP
 }
 
 func (s customProfiles) Default(ctx context.Context) (*surehook.CustomProfile, error) {
-	marked, err := s.list(ctx, `WHERE is_default = true`)
+	marked, err := profileRows.list(ctx, s.db, `WHERE is_default = true`)
 	if err != nil || len(marked) == 0 {
 		return nil, err
 	}
-	return marked[0], nil
+	return marked[0].decode()
 }
 
+// List leaves out a profile that cannot be decoded. Get reports it.
 func (s customProfiles) List(ctx context.Context) ([]*surehook.CustomProfile, error) {
-	return s.list(ctx, `ORDER BY name`)
-}
-
-func (s customProfiles) list(ctx context.Context, rest string) ([]*surehook.CustomProfile, error) {
-	rows, err := profileRows.list(ctx, s.db, rest)
-	if err != nil {
-		return nil, err
-	}
-	all := make([]*surehook.CustomProfile, len(rows))
-	for i, p := range rows {
-		if all[i], err = p.decode(); err != nil {
-			return nil, err
+	return readValue(ctx, s.db, func(tx Tx) ([]*surehook.CustomProfile, error) {
+		rows, err := profileRows.all(tx, `ORDER BY name`)
+		all := make([]*surehook.CustomProfile, 0, len(rows))
+		for _, p := range rows {
+			decoded, invalid := p.decode()
+			if invalid != nil {
+				tx.NoteDamage(Damage{Table: "profiles", ID: p.Name, Column: "definition"})
+				continue
+			}
+			all = append(all, decoded)
 		}
-	}
-	return all, nil
+		return all, err
+	})
 }
 
 func (s customProfiles) Format(ctx context.Context, id string) (*surehook.ProfileDefinition, error) {

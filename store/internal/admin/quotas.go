@@ -2,13 +2,14 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-var tenantQuotas = source[surehook.Tenant]{from: `tenants`, columns: func(t *surehook.Tenant) columns {
+var tenantQuotas = source[surehook.Tenant]{from: `tenants`, damaged: tenantDamaged, columns: func(t *surehook.Tenant) columns {
 	return columns{{"id", &t.ID}, {"quota", asJSON(&t.Quota)}}
 }}
 
@@ -34,6 +35,7 @@ func (u usage) Quotas(ctx context.Context, ids []string) (map[string]*surehook.Q
 		}
 		more = len(page) == FeedPage
 	}
+	maps.DeleteFunc(quotas, func(_ string, q *surehook.Quota) bool { return q == nil }) // damaged
 	return quotas, nil
 }
 

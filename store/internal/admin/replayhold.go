@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"slices"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -21,6 +23,9 @@ func updateHold(tx Tx, endpoint int64, resume bool) error {
 	e, err := EndpointByKey(tx, endpoint)
 	if err != nil || e.Deleted {
 		return err
+	}
+	if slices.Contains(e.Damaged, "limits") {
+		return nil // the damage holds the endpoint, and must not be overwritten
 	}
 	holds, err := hasHoldingReplay(tx, endpoint)
 	if err != nil {

@@ -15,6 +15,11 @@ var replays = source[surehook.Replay]{
 	columns: func(r *surehook.Replay) columns {
 		return append(columns{{"w.id", &r.EndpointID}}, replayColumns(r).of("r")...)
 	},
+	damaged: func(r *surehook.Replay, _ string) string {
+		r.Task = &surehook.MessageFilter{}
+		r.Error = storage.DamagedTask
+		return r.ID
+	},
 }
 
 const lockReplay = `WHERE r.id = $1 FOR NO KEY UPDATE OF r`

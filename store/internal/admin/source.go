@@ -13,6 +13,9 @@ type source[T any] struct {
 	columns func(*T) columns
 	finish  func(Tx, *T)         // optional; completes a scanned value
 	join    func(Tx, []*T) error // optional; completes all values with further queries
+	// damaged is optional. If it is set, a column that cannot be decoded does not fail the query:
+	// its field stays empty, and damaged makes the value safe to use and returns the row's ID.
+	damaged func(v *T, column string) (id string)
 }
 
 // query runs a complete statement that returns the source's columns.
@@ -24,7 +27,11 @@ func (s source[T]) query(tx Tx, sql string, args ...any) ([]*T, error) {
 func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T, error) {
 	var scanned T
 	var dest []any
+	var damaged []string
 	for _, c := range s.columns(&scanned) {
+		if s.damaged != nil {
+			c.field = tolerant(c.name, c.field, &damaged)
+		}
 		dest = append(dest, c.field)
 	}
 	blank, out := scanned, []*T{}
@@ -33,6 +40,8 @@ func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T
 		if s.finish != nil {
 			s.finish(tx, &v)
 		}
+		s.noteDamage(tx, &v, damaged)
+		damaged = nil
 		scanned = blank // asJSON would otherwise decode into the maps and slices of v
 		out = append(out, &v)
 	})

@@ -8,9 +8,12 @@ import (
 	"github.com/surehook/surehook"
 )
 
-var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, columns: func(t *surehook.Tenant) columns {
+var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, damaged: tenantDamaged, columns: func(t *surehook.Tenant) columns {
 	return append(columns{{"key", &t.Key}, {"id", &t.ID}, {"created_at", &t.CreatedAt}}, tenantColumns(t)...)
 }}
+
+// tenantDamaged leaves the setting empty, so that the server's default applies.
+func tenantDamaged(t *surehook.Tenant, _ string) string { return t.ID }
 
 // tenantColumns lists the columns that an update writes.
 func tenantColumns(t *surehook.Tenant) columns {

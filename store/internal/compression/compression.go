@@ -54,8 +54,10 @@ func Plain(data []byte) Stored {
 }
 
 // Compress compresses data if that saves at least an eighth, and otherwise returns Plain(data).
+// Data for which IsCompressed holds is always compressed, so that it is not taken for damaged.
 func Compress(data []byte) (Stored, error) {
-	if len(data) < MinSize || len(data) > MaxSize {
+	optional := !IsCompressed(data)
+	if optional && len(data) < MinSize || len(data) > MaxSize {
 		return Plain(data), nil
 	}
 	encoder, err := newEncoder()
@@ -65,11 +67,15 @@ func Compress(data []byte) (Stored, error) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	*buffer = encoder.EncodeAll(data, slices.Grow((*buffer)[:0], encoder.MaxEncodedSize(len(data))))
-	if len(*buffer) > len(data)-len(data)/8 {
+	if optional && len(*buffer) > len(data)-len(data)/8 {
 		return Plain(data), nil
 	}
 	return Stored{Data: bytes.Clone(*buffer), OriginalSize: len(data)}, nil
 }
+
+// IsCompressed reports whether data starts like the output of Compress, which JSON never does.
+// It reveals a row whose recorded size was lost.
+func IsCompressed(data []byte) bool { return bytes.HasPrefix(data, []byte("\x28\xb5\x2f\xfd")) }
 
 // Decompress returns the original of compressed data. It produces at most originalSize
 // bytes, so a memory budget can rely on that figure.

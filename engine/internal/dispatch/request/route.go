@@ -108,6 +108,11 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 		r.reason = "the profile " + e.Profile + " does not exist; create it again"
 		return r
 	}
+	if len(e.Damaged) > 0 { // likewise
+		r.broken = surehook.SecretUnavailable
+		r.reason = "the endpoint's stored settings are damaged; set them again"
+		return r
+	}
 	if d := e.Credentials.Destination; d != nil && !destination.Known(d.Type) {
 		r.unknownDestination()
 		return r

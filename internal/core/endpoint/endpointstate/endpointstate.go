@@ -4,13 +4,15 @@
 package endpointstate
 
 import (
+	"slices"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 )
 
 // Reason is a reason why an endpoint sends nothing. Several can apply at once.
-type Reason uint8
+type Reason uint16
 
 // The reasons, in order of precedence.
 const (
@@ -20,6 +22,7 @@ const (
 	Suspended         // its tenant or partner is suspended
 	Paused            // by a person
 	NoProfile         // its custom profile is missing
+	Damaged           // some of its stored settings cannot be decoded
 	Recovering        // a background replay is putting older events into its ordered queue
 )
 
@@ -34,6 +37,7 @@ type Facts struct {
 	Pulled         bool // its events wait in an inbox
 	Profile        string
 	ProfileMissing bool
+	Damaged        []string // see surehook.Endpoint
 }
 
 // State is the result of Decide.
@@ -78,10 +82,21 @@ func Decide(f Facts) State {
 	if f.ProfileMissing && !f.Deleted {
 		s.reasons |= NoProfile
 	}
+	if len(f.Damaged) > 0 && !f.Deleted {
+		s.reasons |= Damaged
+	}
+	if slices.ContainsFunc(f.Damaged, selectsEvents) { // a guess could send it events that it must not get
+		s.Queues = false
+		s.Replays = false
+	}
 	if f.Recovering {
 		s.reasons |= Recovering
 	}
 	return s
+}
+
+func selectsEvents(column string) bool {
+	return column == "event_types" || column == "subjects" || column == "identities" || column == "clauses"
 }
 
 // Of returns the state of a stored endpoint, ignoring suspension. Only Sends, Reason and
@@ -100,6 +115,7 @@ func OfSuspended(e *surehook.Endpoint, suspended bool) State {
 		Pulled:         e.Pulled(),
 		Profile:        e.Profile,
 		ProfileMissing: profiles.Missing(e),
+		Damaged:        e.Damaged,
 	})
 }
 

@@ -54,6 +54,7 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	}
 	ev.CanceledAt = time.Time{}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
+	ev.Damaged = ""
 	if !traceparent(ev.Trace) {
 		ev.Trace = "" // as the standard for it says
 		ev.TraceState = ""

@@ -59,7 +59,7 @@ func (v *Evaluator) FilterAtAcceptance(ctx context.Context, ep *surehook.Endpoin
 	if source == "" {
 		return Result{Matched: true}, true
 	}
-	if ev.Erased {
+	if ev.Erased || ev.Damaged != "" {
 		return Result{}, false
 	}
 	result, err := v.evaluate(ctx, v.cached(Filter, ep, key, source), Filter, ep, ev)

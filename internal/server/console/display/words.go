@@ -62,6 +62,8 @@ var codes = glossary{
 	"invalid_url":        {"The URL is not allowed.", "Change the endpoint's URL."},
 	"secret_unavailable": {"The signing secret cannot be decrypted with the current master key.", "Rotate the signing secret, or start the server with the master key that encrypted it."},
 	"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered. Publish a new event if it is still needed."},
+	"event_damaged":      {"The stored event is damaged and was not sent.", "Restore the event from a backup and replay the delivery, or publish a new event."},
+	"event_id_conflict":  {"Another event took this event’s ID, so it was kept under a new ID and not sent.", "Replay the delivery if the receiver needs both events."},
 	"endpoint_disabled":  {"The endpoint was disabled while the delivery was pending.", "Enable the endpoint, then replay its failed deliveries."},
 	"inbox_full":         {"The inbox was full, so its oldest event was dropped.", "Pull more often. Replay the event to add it to the end of the inbox."},
 	"session_ended":      {"The session ended before the event was pulled.", "Reopen the session, enable its sources, then replay the event."},
@@ -85,6 +87,7 @@ var portalCodes = func() glossary {
 	maps.Copy(g, glossary{
 		"secret_unavailable": {"The signing secret is unavailable.", "Rotate the signing secret."},
 		"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered."},
+		"event_damaged":      {"The stored event is damaged and was not sent.", "Ask the sender to publish the event again."},
 		"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver."},
 		"payload_too_large":  {"The event exceeds this endpoint’s size limit.", "Choose the thin envelope for the endpoint, or shorten the body with a transform."},
 		"crashed":            {"An internal error prevented this delivery.", "Replay the delivery."},
