@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -66,7 +65,7 @@ func (c *claims) claim(l *lane, request *claim.Request) {
 	d := c.d
 	recalls := d.recalls.Load()
 	// An error must mean that nothing was claimed, so the claim cannot be canceled.
-	results, err := d.opt.Claimer.ClaimByClass(context.WithoutCancel(d.ctx), *request)
+	results, err := d.opt.Claimer.ClaimByClass(impatient, *request)
 	if err != nil {
 		d.log.Warn("cannot claim due deliveries; retrying", "endpoint", l.policy().ID, "error", err)
 		l.handle(schedule.ClaimFailed{})

@@ -23,13 +23,16 @@ func (n laneNode) Phase() schedule.Phase {
 	return schedule.Starting
 }
 
-func (n laneNode) Lease() surehook.Lease           { return n.d.store.Lease() }
-func (n laneNode) Generation() int64               { return n.d.generation.Load() }
-func (n laneNode) StoreNow() time.Time             { return n.d.opt.StoreNow() }
-func (n laneNode) RecorderLate(now time.Time) bool { return n.d.recorder.late(now) }
-func (n laneNode) ClaimsCrowded() bool             { return n.d.claims.crowded() }
-func (n laneNode) Dequeued(p schedule.Payload)     { n.d.memory.dequeue(parcelOf(p).charge) }
-func (n laneNode) Random() float64                 { return n.d.opt.Random() }
+func (n laneNode) Lease() surehook.Lease       { return n.d.store.Lease() }
+func (n laneNode) Generation() int64           { return n.d.generation.Load() }
+func (n laneNode) StoreNow() time.Time         { return n.d.opt.StoreNow() }
+func (n laneNode) ClaimsCrowded() bool         { return n.d.claims.crowded() }
+func (n laneNode) Dequeued(p schedule.Payload) { n.d.memory.dequeue(parcelOf(p).charge) }
+func (n laneNode) Random() float64             { return n.d.opt.Random() }
+
+func (n laneNode) RecorderLate(now time.Time) bool {
+	return n.d.recorder.late(now) || n.d.recorder.locked.holds(n.key)
+}
 
 func (n laneNode) Memory() schedule.Memory {
 	return schedule.Memory{Queued: int(n.d.memory.queued.Load()), Limit: n.d.opt.MaxMemory}

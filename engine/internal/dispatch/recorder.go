@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -55,7 +57,10 @@ type recorder struct {
 	expected atomic.Int64  // results of putTogether that are not in a batch yet
 	hurry    chan struct{} // signaled when the delay may have to end
 
-	aside []result     // what the store refuses, tried again now and then; run's alone
+	locked *lockedOutcomes
+
+	mu    sync.Mutex   // for aside and settle, because locked records too
+	aside []result     // what the store refuses, tried again now and then
 	again *time.Ticker // for aside
 }
 
@@ -88,7 +93,7 @@ func (o *result) routine() bool {
 
 func newRecorder(d *Dispatcher) *recorder {
 	delay := cmp.Or(d.opt.RecordDelay, recordDelay)
-	return &recorder{
+	r := &recorder{
 		d:       d,
 		in:      make(chan result, recordBacklog),
 		stop:    make(chan struct{}),
@@ -97,6 +102,8 @@ func newRecorder(d *Dispatcher) *recorder {
 		commits: rate.NewLimiter(rate.Every(delay), recordBurst),
 		hurry:   make(chan struct{}, 1),
 	}
+	r.locked = newLockedOutcomes(r)
+	return r
 }
 
 // put hands an outcome over; it blocks while the recorder is full. The caller must not
@@ -190,7 +197,7 @@ func (r *recorder) recordQueued(ctx context.Context) error {
 	return nil
 }
 
-func (r *recorder) backlog() int { return len(r.in) }
+func (r *recorder) backlog() int { return len(r.in) + int(r.locked.count.Load()) }
 
 // late tells whether an outcome waits for too long. Times are compared as they
 // are, not as numbers, so that a clock that is set changes nothing.
@@ -201,6 +208,7 @@ func (r *recorder) late(now time.Time) bool {
 
 func (r *recorder) run() {
 	defer close(r.done)
+	defer r.locked.work.Wait()
 	r.again = time.NewTicker(asideRetry)
 	defer r.again.Stop()
 	buffer := make([]result, 0, recordBatch)
@@ -217,8 +225,8 @@ func (r *recorder) run() {
 		}
 		b := r.take(buffer, first)
 		busy = b.urgent >= recordBusy
-		if len(b.outcomes) > 0 {
-			r.record(b.outcomes)
+		if batch := r.locked.divert(b.outcomes); len(batch) > 0 {
+			r.locked.add(r.record(batch))
 		}
 		r.routine.Add(int64(b.urgent - len(b.outcomes)))
 		for _, flushed := range b.flushes {
@@ -315,10 +323,14 @@ func (r *recorder) take(buffer []result, first result) taken {
 	}
 }
 
+// impatient is the context of claims and records, whose workers all endpoints share.
+var impatient = storage.Impatient(context.Background())
+
 // record writes a batch, however long that takes: an outcome that isn't written
 // would be an attempt that is made again. It gives up only at the end of a
-// drain, when the rows come free with the process.
-func (r *recorder) record(batch []result) {
+// drain, when the rows come free with the process. It returns the outcomes that
+// met another session's lock.
+func (r *recorder) record(batch []result) (locked []result) {
 	outcomes, rules := make([]surehook.Outcome, len(batch)), make(map[int64]surehook.HealthRule)
 	for i, o := range batch {
 		outcomes[i] = o.Outcome
@@ -327,31 +339,43 @@ func (r *recorder) record(batch []result) {
 		}
 	}
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		got, err := r.d.record(context.Background(), outcomes, rules)
+		got, err := r.d.record(impatient, outcomes, rules)
 		switch {
 		case err == nil:
 			r.settle(batch, outcomes, got)
-			return
+			return nil
+		case storage.IsLocked(err):
+			return batch
 		case surehook.CodeOf(err) == surehook.Unavailable:
 			r.d.log.Warn("cannot record attempt results yet; retrying", "outcomes", len(batch), "error", err)
 		case len(batch) > 1:
 			for i := range batch {
-				r.record(batch[i : i+1]) // the one that can't be written must not hold the others
+				locked = append(locked, r.record(batch[i:i+1])...) // the one that can't be written must not hold the others
 			}
-			return
+			return locked
 		case r.bare(&outcomes[0], err):
 			continue
-		case len(r.aside) < recordBacklog:
-			r.aside = append(r.aside, batch[0]) // its row stays ours, so that it isn't sent again
-			return
+		case r.putAside(batch[0]):
+			return nil
 		}
 		select {
 		case <-time.After(wait):
 		case <-r.d.cut:
 			r.d.log.Error("attempt results were not recorded before shutdown; those deliveries will be sent again", "outcomes", len(batch))
-			return
+			return nil
 		}
 	}
+}
+
+// putAside keeps a refused outcome, if there is room. Its row stays ours, so that it isn't sent again.
+func (r *recorder) putAside(o result) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.aside) >= recordBacklog {
+		return false
+	}
+	r.aside = append(r.aside, o)
+	return true
 }
 
 // bare strips an outcome that the store refuses to the facts, once.
@@ -367,22 +391,29 @@ func (r *recorder) bare(o *surehook.Outcome, err error) bool {
 
 // retry tries again what was put aside, each by itself and once.
 func (r *recorder) retry() {
+	r.mu.Lock()
+	tried := r.aside // others only append
+	r.mu.Unlock()
 	var still []result
-	for _, o := range r.aside {
+	for _, o := range tried {
 		one := []surehook.Outcome{o.Outcome}
-		got, err := r.d.record(context.Background(), one, map[int64]surehook.HealthRule{o.Delivery.EndpointKey: o.rule})
+		got, err := r.d.record(impatient, one, map[int64]surehook.HealthRule{o.Delivery.EndpointKey: o.rule})
 		if err != nil {
 			still = append(still, o)
 			continue
 		}
 		r.settle([]result{o}, one, got)
 	}
-	r.aside = still
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.aside = append(still, r.aside[len(tried):]...)
 }
 
 // settle tells lanes when their rows are due again, and the engine what was
 // disabled.
 func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got surehook.Recorded) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	now := r.d.opt.StoreNow()
 	var dead map[string]int
 	expired := map[int64]int{} // by endpoint

@@ -1,0 +1,32 @@
+package storage
+
+import (
+	"context"
+	"errors"
+)
+
+// lockedError marks the error that it wraps.
+type lockedError struct{ error }
+
+func (e lockedError) Unwrap() error { return e.error }
+
+// Locked marks a store's error as caused by another session's lock. Nothing was written,
+// and a write of other rows may succeed. The error's text and code stay.
+func Locked(err error) error { return lockedError{err} }
+
+// IsLocked reports whether Locked has marked an error.
+func IsLocked(err error) bool {
+	_, locked := errors.AsType[lockedError](err)
+	return locked
+}
+
+type impatientKey struct{}
+
+// Impatient returns a context in which a claim or a record fails with Locked after a short
+// wait for a lock. It is for workers that all endpoints share.
+func Impatient(ctx context.Context) context.Context {
+	return context.WithValue(ctx, impatientKey{}, true)
+}
+
+// IsImpatient reports whether ctx comes from Impatient.
+func IsImpatient(ctx context.Context) bool { return ctx.Value(impatientKey{}) != nil }
