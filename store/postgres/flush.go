@@ -29,7 +29,7 @@ type flusher struct {
 	s *Store
 
 	local     atomic.Pointer[func(context.Context)] // records this node's successes
-	hears     atomic.Bool                           // a notification has arrived, so LISTEN works
+	hears     atomic.Bool                           // the listener's latest echo has arrived
 	announced atomic.Int64                          // the epoch that may delay; 0: none
 	requests  chan int64                            // the highest ticket that is waiting
 }

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,20 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 )
 
-const (
-	listenRetry = time.Second
-	listenCheck = 30 * time.Second // a silent connection is asked whether it is still there
-	listenReply = 5 * time.Second  // and has this long to answer
-	deafPoll    = 2 * time.Second  // between looks while notices don't arrive
-	notifyMost  = 400              // endpoints that one notice names
-)
+const notifyMost = 400 // endpoints that one notice names
 
 // watchers are who wants to hear of changes.
 type watchers struct {
@@ -31,7 +22,6 @@ type watchers struct {
 	f     func(surehook.Change)
 	timer *time.Timer // of wakeOutboxAt
 	pacer outboxPacer
-	deaf  atomic.Bool // it was said that notices don't arrive
 
 	priority atomic.Pointer[func()] // see storage.Cluster.WatchPriority
 }
@@ -62,114 +52,6 @@ func (s *Store) Watch(f func(surehook.Change)) {
 	s.watch.mu.Lock()
 	defer s.watch.mu.Unlock()
 	s.watch.f = f
-}
-
-// listenLoop hears what other nodes and callers' transactions say. Notices may
-// be lost with a connection, so after each new one everything is looked at; and
-// the engine's own slow polls stand behind.
-func (s *Store) listenLoop() {
-	for s.ctx.Err() == nil {
-		ctx, stop := context.WithCancel(s.ctx)
-		s.stopListener.Store(&stop)
-		err := s.listen(ctx)
-		stopped := ctx.Err() != nil
-		stop()
-		if stopped {
-			continue
-		}
-		s.log.Warn("cannot listen for database notifications; polling instead", "error", wrap(err))
-		s.pause(listenRetry)
-	}
-}
-
-func (s *Store) connectListener(ctx context.Context) (*pgx.Conn, error) {
-	if s.opt.ListenDSN == "" {
-		return s.hosts.connect(ctx, s.base, s.sockets.Load())
-	}
-	direct, err := pgdsn.Parse(s.opt.ListenDSN)
-	if err != nil {
-		return nil, unavailable("the database-listen address is invalid", err)
-	}
-	if direct.ConnConfig.ConnectTimeout == 0 {
-		direct.ConnConfig.ConnectTimeout = connectTimeout
-	}
-	return s.listenHosts.connect(ctx, direct.ConnConfig, s.sockets.Load())
-}
-
-func (s *Store) listen(ctx context.Context) error {
-	conn, err := s.connectListener(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }() // it only listens
-	if err := prepareSession(ctx, conn); err != nil {
-		return err
-	}
-	if _, err := conn.Exec(ctx, `LISTEN `+s.schema); err != nil {
-		return err
-	}
-	if err := s.echo(ctx, conn); err != nil {
-		return err
-	}
-	hears := false
-	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
-	for {
-		quiet := s.opt.listenCheck
-		if !hears {
-			quiet = deafPoll
-		}
-		wait, cancel := context.WithTimeout(ctx, quiet)
-		n, err := conn.WaitForNotification(wait)
-		cancel()
-		switch {
-		case err == nil:
-			hears = true
-			s.flusher.hears.Store(true)
-			s.heard(n)
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case wait.Err() != nil && !conn.IsClosed():
-			if err := ping(ctx, conn); err != nil {
-				return err
-			}
-			if !hears {
-				s.poll()
-			}
-		default:
-			return err
-		}
-	}
-}
-
-// ping asks whether the server is still there. One that was cut off says nothing
-// at all, and the system would wait for it for a quarter of an hour.
-func ping(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, listenReply)
-	defer cancel()
-	return conn.Ping(ctx)
-}
-
-// echo has a notice sent to this connection alone, by way of the pool. A pooler in
-// transaction mode takes the LISTEN and passes nothing on: without a notice that
-// must come, nobody would find out.
-func (s *Store) echo(ctx context.Context, conn *pgx.Conn) error {
-	channel := "surehook.echo." + strconv.FormatInt(s.Lease().Epoch, 36)
-	if _, err := conn.Exec(ctx, `LISTEN `+pgx.Identifier{channel}.Sanitize()); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
-	defer cancel()
-	return s.do(ctx, `SELECT pg_notify($1, '')`, channel)
-}
-
-// poll stands in for notices that don't arrive.
-func (s *Store) poll() {
-	if !s.watch.deaf.Swap(true) {
-		s.log.Warn("database notifications are not arriving, probably because of a pooler in transaction mode; polling every "+deafPoll.String()+
-			" instead; set --database-listen to a direct address", "setting", "database-listen")
-		s.renewSoon() // so that other nodes stop waiting for this one to confirm flush requests
-	}
-	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 }
 
 // calls gathers the endpoints that other nodes are to look at: one notice for
