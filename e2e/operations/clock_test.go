@@ -236,10 +236,13 @@ func TestFailingJobIsReported(t *testing.T) {
 	t.Parallel()
 	dsn := enginetest.Database(t)
 	column(t, dsn, `ALTER TABLE surehook.usage_writers RENAME TO misplaced`)
+	column(t, dsn, `ALTER TABLE surehook.operational_windows RENAME TO mislaid`) // for one of the store's own jobs
 	node := nodetest.New(t, dsn)
 	node.Start()
 	expectProblem(t, node, "keep failing: usage retention", "SurehookJobFailing")
+	expectProblem(t, node, "rate-limited operational events", "SurehookJobFailing")
 
+	column(t, dsn, `ALTER TABLE surehook.mislaid RENAME TO operational_windows`)
 	column(t, dsn, `ALTER TABLE surehook.misplaced RENAME TO usage_writers`)
 	expectNoProblem(t, node)
 }

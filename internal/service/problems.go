@@ -120,7 +120,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 		problems = append(problems, ServerProblem{Code: ProblemDeliveriesStalled,
 			Message: "Due deliveries have had no attempt for minutes, although their receivers were working: " + endpoints})
 	}
-	problems = append(problems, backgroundProblems(s.parts.Background)...)
+	problems = append(problems, backgroundProblems(s.parts.Background, s.caps.Jobs)...)
 	problems = append(problems, faultProblems(s.parts.Faults)...)
 	if s.opt.EmailFailure == nil {
 		return problems
@@ -132,9 +132,9 @@ func (s *Service) NodeProblems() []ServerProblem {
 }
 
 // backgroundProblems returns at most one problem of each code.
-func backgroundProblems(status background.Status) []ServerProblem {
+func backgroundProblems(status background.Status, storeJobs *background.Runner) []ServerProblem {
 	var problems []ServerProblem
-	if failures := status.Runner.Failures(); len(failures) > 0 {
+	if failures := append(status.Runner.Failures(), storeJobs.Failures()...); len(failures) > 0 {
 		jobs := mapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err)) })
 		problems = append(problems, ServerProblem{Code: ProblemJobFailing, Message: "Background jobs keep failing: " + strings.Join(jobs, "; ")})
 	}

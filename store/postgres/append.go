@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -109,6 +110,7 @@ type appendJob struct {
 	encoded []encodedEvent
 	checked bool // checkConfig has set changed
 	changed bool // the job is refused with ErrConfigChanged
+	alone   bool // it has met a lock; see appender.alone
 	done    chan error
 }
 
@@ -129,7 +131,7 @@ func (j *appendJob) dataBytes() int {
 }
 
 // Append implements surehook.Appender.
-func (s *Store) Append(_ context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (s *Store) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
 	if err := s.reserve.admit(); err != nil {
 		return nil, err
 	}
@@ -138,7 +140,7 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 		return nil, wrap(err)
 	}
 	j := &appendJob{version: version, items: items, encoded: encoded, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
-	if err := s.append.do(j); err != nil {
+	if err := s.append.do(ctx, j); err != nil {
 		return nil, err
 	}
 	if j.changed {
@@ -151,6 +153,9 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 // others must not suffer: each then gets its own; and then each of its events.
 func (s *Store) appendBatch(jobs []*appendJob) {
 	err := s.tryAppend(jobs)
+	if err != nil && storage.IsLocked(err) {
+		err = s.append.locked.explain(jobs, err)
+	}
 	switch {
 	case err == nil || surehook.CodeOf(err) == surehook.Unavailable || surehook.CodeOf(err) == surehook.Stopping:
 		for _, j := range jobs {
@@ -192,9 +197,11 @@ func (s *Store) appendEach(j *appendJob) error {
 	return nil
 }
 
+var impatient = storage.Impatient(context.Background())
+
 // tryAppend stores the jobs in one transaction, and tells each event's answer.
 func (s *Store) tryAppend(jobs []*appendJob) error {
-	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
+	ctx, cancel := context.WithTimeout(impatient, writeLimit)
 	defer cancel()
 	b, err := s.newAppendBatch(ctx, jobs)
 	if err != nil {
@@ -324,9 +331,12 @@ type appender struct {
 	s     *Store
 	jobs  chan *appendJob // unbuffered: a job that was taken is always answered
 	large chan *appendJob // like jobs, for large events, so that small ones do not wait behind them
+	alone chan *appendJob // like jobs, for those that have met a lock; each gets its own transaction, which hardly waits
 	turn  chan struct{}   // whose turn it is to gather
 	quit  chan struct{}
 	gone  chan struct{}
+
+	locked *lockedKeys
 
 	config  atomic.Int64                // the configuration version that a transaction last saw
 	floor   atomic.Pointer[periodFloor] // nil before the first transaction
@@ -349,7 +359,7 @@ const (
 )
 
 func startAppender(s *Store) *appender {
-	a := &appender{s: s, jobs: make(chan *appendJob), large: make(chan *appendJob),
+	a := &appender{s: s, jobs: make(chan *appendJob), large: make(chan *appendJob), alone: make(chan *appendJob), locked: newLockedKeys(s),
 		turn: make(chan struct{}, 1), quit: make(chan struct{}), gone: make(chan struct{})}
 	var workers sync.WaitGroup
 	small := &gatherer{jobs: a.jobs}
@@ -357,6 +367,7 @@ func startAppender(s *Store) *appender {
 		workers.Go(func() { a.work(small, a.turn) })
 	}
 	workers.Go(func() { a.work(&gatherer{jobs: a.large}, make(chan struct{}, 1)) })
+	workers.Go(a.workAlone)
 	go func() {
 		workers.Wait()
 		close(a.gone)
@@ -370,9 +381,22 @@ func (a *appender) stop() {
 	<-a.gone
 }
 
-func (a *appender) do(j *appendJob) error {
+func (a *appender) do(ctx context.Context, j *appendJob) error {
+	if !a.locked.some.Load() {
+		if err := a.submit(j); err == nil || !storage.IsLocked(err) {
+			return err
+		}
+	}
+	return a.storeAroundLocks(ctx, j)
+}
+
+// submit passes a job to a worker, and waits for its result.
+func (a *appender) submit(j *appendJob) error {
 	queue := a.jobs
-	if j.dataBytes() > largeEventBytes*len(j.items) {
+	switch {
+	case j.alone:
+		queue = a.alone
+	case j.dataBytes() > largeEventBytes*len(j.items):
 		queue = a.large
 	}
 	select {
@@ -380,6 +404,17 @@ func (a *appender) do(j *appendJob) error {
 		return <-j.done
 	case <-a.gone:
 		return errClosed
+	}
+}
+
+func (a *appender) workAlone() {
+	for {
+		select {
+		case j := <-a.alone:
+			a.s.appendBatch([]*appendJob{j})
+		case <-a.quit:
+			return
+		}
 	}
 }
 
@@ -411,7 +446,9 @@ func (a *appender) work(g *gatherer, turn chan struct{}) {
 			mine = false
 		}
 		start := time.Now()
-		a.s.appendBatch(batch.jobs)
+		if jobs := a.locked.screen(batch.jobs); len(jobs) > 0 {
+			a.s.appendBatch(jobs)
+		}
 		g.committed(batch, time.Since(start))
 		if a.s.opt.OnBatch != nil {
 			a.s.opt.OnBatch(BatchStats{Jobs: len(batch.jobs), Duration: time.Since(start)})

@@ -13,7 +13,7 @@ func TestLargeEventsHaveTheirOwnQueue(t *testing.T) {
 		for size, queue := range map[int]chan *appendJob{1 << 10: a.jobs, 1 << 20: a.large} {
 			go func() { (<-queue).done <- nil }() // the wrong queue deadlocks, which fails the test
 			items := []surehook.Append{{Event: &surehook.Event{Data: make([]byte, size)}}}
-			if err := a.do(&appendJob{items: items, done: make(chan error, 1)}); err != nil {
+			if err := a.submit(&appendJob{items: items, done: make(chan error, 1)}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -68,6 +68,9 @@ type appendBatch struct {
 	owners [][2]string // tenant and owner of the events that get a sequence, sorted
 }
 
+// alone reports whether the batch is one job that is expected to meet a lock.
+func (b *appendBatch) alone() bool { return b.jobs[0].alone }
+
 func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendBatch, error) {
 	var rows, events int
 	for _, j := range jobs {
@@ -241,6 +244,11 @@ type rowsQuerier interface {
 // their owner wait in the outbox go there too, behind them.
 func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, take takeKeys) error {
 	b.reset()
+	if b.alone() {
+		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '50ms'`); err != nil {
+			return err
+		}
+	}
 	last, joining, err := s.lockOwners(ctx, tx, b)
 	if err != nil {
 		return err

@@ -13,16 +13,28 @@ const (
 	// disabled (see byIndex) looks expensive enough to compile on every call. Every
 	// synchronous_commit level other than off flushes locally and is kept.
 	// transaction_timeout does not exist before PostgreSQL 17.
-	overrides = `SELECT set_config('jit', 'off', true), set_config('lock_timeout', '0', true), set_config('bytea_output', 'hex', true),
+	overrides = `SELECT set_config('jit', 'off', true), set_config('bytea_output', 'hex', true),
 		` + flushCommit + `,
 		CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', true) END`
 
 	flushCommit = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
 
-	// limits make a node that stalls in a transaction lose its locks. Its epoch
+	// supervised marks a transaction that may be ended if its client goes silent; see stalled.go.
+	// The lock is shared, so nobody waits for it.
+	supervised    = `pg_advisory_xact_lock_shared(` + supervisedKey + `)`
+	supervisedKey = `1937076837, 1`
+
+	// writeLimits make a node that stalls in a transaction lose its locks. Its epoch
 	// cannot end while it holds them.
-	limits   = overrides + `, set_config('statement_timeout', '30s', true), set_config('idle_in_transaction_session_timeout', '10s', true)`
-	noLimits = overrides + `, set_config('statement_timeout', '0', true), set_config('idle_in_transaction_session_timeout', '0', true)`
+	writeLimits = overrides + `, set_config('statement_timeout', '30s', true), set_config('idle_in_transaction_session_timeout', '10s', true), ` + supervised
+	limits      = writeLimits + `, set_config('lock_timeout', '25s', true)` // lockPatience
+	// terseLimits are for transactions that serve many tenants, and must not wait long for the rows of one.
+	terseLimits      = writeLimits + `, set_config('lock_timeout', ` + terseLockTimeout + `, true)`
+	terseLockTimeout = `'500ms'` // terseLockWait
+
+	// noLimits also lets a client read a result slowly, which tcp_user_timeout would not.
+	noLimits = overrides + `, set_config('statement_timeout', '0', true), set_config('idle_in_transaction_session_timeout', '0', true),
+		set_config('lock_timeout', '0', true), set_config('tcp_user_timeout', '0', true)`
 
 	beginWrite       = beginReadCommitted + `; ` + limits
 	beginMaintenance = beginReadCommitted + `; ` + noLimits
@@ -30,7 +42,7 @@ const (
 	// beginRead has a server-side timeout because the server keeps running a query
 	// whose caller is gone. A generic plan assumes a large tenant, and would read all
 	// events to find those of a small one.
-	beginRead = beginSnapshot + `; ` + overrides + `, set_config('statement_timeout', '5s', true),
+	beginRead = beginSnapshot + `; ` + overrides + `, set_config('statement_timeout', '5s', true), set_config('lock_timeout', '4500ms', true), ` + supervised + `,
 		set_config('idle_in_transaction_session_timeout', '10s', true), set_config('plan_cache_mode', 'force_custom_plan', true)`
 
 	// beginEach begins a snapshot without a time limit.

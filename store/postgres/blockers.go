@@ -12,7 +12,7 @@ import (
 
 const blockerPoll = 500 * time.Millisecond
 
-// blocker is a session that holds up a schema change. Every role may read these
+// blocker is a session that holds up another one. Every role may read these
 // fields. The session's query is left out, because it can contain secrets.
 type blocker struct {
 	PID         int32
@@ -99,10 +99,7 @@ const blockersSQL = `SELECT DISTINCT b.pid, coalesce(b.usename::text, ''), coale
 func awaitBlockers(ctx context.Context, cfg *pgx.ConnConfig, blockers []blocker, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var transactions []string
-	for _, b := range blockers {
-		transactions = append(transactions, b.Transaction)
-	}
+	transactions := transactionsOf(blockers)
 	// After an error, the caller tries its lock earlier than it needed to.
 	_ = withConnection(ctx, cfg, func(conn *pgx.Conn) error {
 		for running := true; running && sleep(ctx, blockerPoll); {
@@ -113,6 +110,13 @@ func awaitBlockers(ctx context.Context, cfg *pgx.ConnConfig, blockers []blocker,
 		}
 		return nil
 	})
+}
+
+func transactionsOf(blockers []blocker) (transactions []string) {
+	for _, b := range blockers {
+		transactions = append(transactions, b.Transaction)
+	}
+	return transactions
 }
 
 // logBlockers returns a function for watchBlockers that logs at most once a minute.

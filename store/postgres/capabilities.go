@@ -31,6 +31,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Schedule = &guardedSchedule{Schedule: c.Schedule, store: s}
 	c.Cluster = clusterMember{s, s.flusher}
 	c.Nodes = nodeRegistry{s}
+	c.Jobs = s.jobs.runner
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

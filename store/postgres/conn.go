@@ -22,6 +22,7 @@ const txTries = 10
 
 const (
 	readOnlyState   = "25006" // read_only_sql_transaction
+	undefinedTable  = "42P01"
 	readOnlyMessage = "the database does not accept writes: it is a standby, or read-only (default_transaction_read_only)"
 )
 
@@ -84,7 +85,7 @@ func (s *Store) again(ctx context.Context, f func() error) error {
 func (s *Store) retry(ctx context.Context, f func() error) error {
 	made := false
 	for try := 1; ; try++ {
-		err := f()
+		err := s.awaitLocks(ctx, f)
 		if sqlState(err) == diskFullState {
 			s.reserve.release(ctx, workReserve)
 		}
@@ -102,6 +103,23 @@ func (s *Store) retry(ctx context.Context, f func() error) error {
 		case <-ctx.Done():
 			return err
 		case <-time.After(time.Duration(try) * 5 * time.Millisecond):
+		}
+	}
+}
+
+// awaitLocks repeats a terseTx that has met a lock, unless the caller is impatient or has no time left.
+func (s *Store) awaitLocks(ctx context.Context, f func() error) error {
+	for waited := terseLockWait; ; waited += terseLockWait {
+		err := f()
+		if err == nil || sqlState(err) != lockNotAvailable {
+			return err
+		}
+		s.locks.noteWait()
+		if !isLockWait(err) || storage.IsImpatient(ctx) || waited >= lockPatience {
+			return err
+		}
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*terseLockWait {
+			return err
 		}
 	}
 }
@@ -213,7 +231,7 @@ func wrap(err error) error {
 		return errOtherStore
 	case fenced(err):
 		return unavailable("the database was restarted or restored; try again", err)
-	case state == "42P01" || state == "3F000" || state == "3D000": // undefined table, schema or database
+	case state == undefinedTable || state == "3F000" || state == "3D000": // undefined table, schema or database
 		return unavailable("the database or one of Surehook's tables is missing; a restore may be in progress", err)
 	case state == "22021":
 		return surehook.Errorf(surehook.InvalidRequest, "the request is invalid: a string contains U+0000 or is not UTF-8").WithCause(err)
@@ -221,7 +239,11 @@ func wrap(err error) error {
 		return storage.DiskFull(unavailable("the database's disk is full", err))
 	case state == "53200":
 		return unavailable("the database is out of memory, or its lock table is full (max_locks_per_transaction)", err)
-	case class == "40" || state == "55P03" || state == "57014" || class == "25":
+	case isLockWait(err):
+		return storage.Locked(unavailable(lockedMessage, err))
+	case state == lockNotAvailable:
+		return unavailable(lockedMessage, err)
+	case class == "40" || state == "57014" || class == "25":
 		return unavailable("the database is busy", err)
 	case class == "53":
 		return unavailable("the database has reached its connection limit", err)

@@ -58,14 +58,16 @@ var riskIfOff = map[string]string{
 }
 
 // prepareSession turns off default timeouts for idle connections and for statements
-// outside a transaction, such as DETACH PARTITION CONCURRENTLY. It leaves a pooler's
+// outside a transaction, such as DETACH PARTITION CONCURRENTLY. It also makes the server drop
+// the connection a minute after this host has vanished. It leaves a pooler's
 // shared sessions alone: a pooler reports a process id that is not the backend's.
 func prepareSession(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	_, err := conn.Exec(ctx, fmt.Sprintf(`SELECT set_config(name, '0', false)
-		FROM unnest(ARRAY['statement_timeout', 'lock_timeout', 'transaction_timeout', 'idle_session_timeout']) name
-		WHERE current_setting(name, true) <> '0' AND pg_backend_pid() = %d`, conn.PgConn().PID()))
+	_, err := conn.Exec(ctx, fmt.Sprintf(`SELECT set_config(name, value, false)
+		FROM (VALUES ('statement_timeout', '0'), ('lock_timeout', '0'), ('transaction_timeout', '0'), ('idle_session_timeout', '0'),
+			('tcp_keepalives_idle', '30'), ('tcp_keepalives_interval', '10'), ('tcp_keepalives_count', '3'), ('tcp_user_timeout', '60000')) x(name, value)
+		WHERE current_setting(name, true) <> value AND pg_backend_pid() = %d`, conn.PgConn().PID()))
 	return err
 }
 
@@ -78,7 +80,7 @@ func prepareAutocommit(ctx context.Context, conn *pgx.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	tag, err := conn.Exec(ctx, fmt.Sprintf(`SELECT set_config('default_transaction_isolation', 'read committed', false), set_config('jit', 'off', false),
-		set_config('statement_timeout', '30s', false), set_config('lock_timeout', '0', false), set_config('idle_in_transaction_session_timeout', '10s', false)
+		set_config('statement_timeout', '30s', false), set_config('lock_timeout', `+terseLockTimeout+`, false), set_config('idle_in_transaction_session_timeout', '10s', false)
 		WHERE pg_backend_pid() = %d`, conn.PgConn().PID()))
 	if err == nil && tag.RowsAffected() == 1 {
 		conn.PgConn().CustomData()[autocommitReady] = true

@@ -49,7 +49,7 @@ var (
 
 // directGuard defines the table t, which has one row if the batch may be stored.
 func directGuard(columns, condition string) string {
-	return `t AS MATERIALIZED (SELECT ms, me, (ms - 1577836800000) << 22 AS high, ` + flushCommit + columns + ` FROM (` + batchSQL + `) b
+	return `t AS MATERIALIZED (SELECT ms, me, (ms - 1577836800000) << 22 AS high, ` + flushCommit + `, ` + supervised + columns + ` FROM (` + batchSQL + `) b
 		WHERE config = $6 AND ms >= $7 AND ` + incarnationID + ` = $8 AND ` + condition + `)`
 }
 
@@ -72,7 +72,7 @@ func shiftParams(sql string, n int) string {
 // direct reports whether the batch was matched with the given configuration version, and
 // needs no decision between taking its IDs and storing its rows.
 func (b *appendBatch) direct(version int64) bool {
-	if len(b.owners) > 0 {
+	if len(b.owners) > 0 || b.alone() {
 		return false
 	}
 	for i := range b.refs {

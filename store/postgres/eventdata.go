@@ -99,7 +99,7 @@ func (s *Store) startCompressing(ctx context.Context) error {
 }
 
 // updateEventStorage gives eventStorage to the current and future partitions that an older release has created.
-func (s *Store) updateEventStorage(ctx context.Context) {
+func (s *Store) updateEventStorage(ctx context.Context) error {
 	err := withConnection(ctx, namedSession(s.connConfig(), "surehook partitions"), func(conn *pgx.Conn) error {
 		today := partition{"events", millis(s.clock.now()) / dayMs}
 		names, err := collect(ctx, conn, pgx.RowTo[string], s.q(`SELECT c.oid::regclass::text FROM pg_catalog.pg_inherits i
@@ -116,7 +116,5 @@ func (s *Store) updateEventStorage(ctx context.Context) {
 		}
 		return nil
 	})
-	if err != nil && ctx.Err() == nil {
-		s.log.Warn("cannot set the storage parameters of a partition of events; retrying in an hour", "error", wrap(err))
-	}
+	return wrap(err)
 }

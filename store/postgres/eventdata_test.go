@@ -164,7 +164,7 @@ func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
 	today := partition{"events", time.Now().UnixMilli() / dayMs}
 	exec(t, dsn, `ALTER TABLE surehook.`+today.name()+` RESET (toast_tuple_target)`) // as an older release creates it
 	s := reopenable(t, dsn, Options{})()
-	s.updateEventStorage(t.Context())
+	must(t, s.updateEventStorage(t.Context()))
 	r := rand.New(rand.NewPCG(1, 2))
 	const events = 200
 	original := 0

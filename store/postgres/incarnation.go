@@ -24,7 +24,7 @@ type incarnation struct {
 
 	// Both include the fence.
 	beginWrite    string
-	terseSettings string // limits and byIndex
+	terseSettings string // terseLimits and byIndex
 
 	sameStore string // see identify; it follows the statements that begin a read
 
@@ -58,7 +58,7 @@ const (
 var errRestoring = unavailable("the database's schema is incomplete; a restore may be in progress", nil)
 
 // unfenced is the incarnation of a store that has not joined, and of the transaction that joins.
-var unfenced = &incarnation{beginWrite: beginWrite, terseSettings: limits + `, ` + indexSettings}
+var unfenced = &incarnation{beginWrite: beginWrite, terseSettings: terseLimits + `, ` + indexSettings}
 
 // fenced reports whether a transaction failed because the incarnation has ended.
 func fenced(err error) bool { return failedOn(err, fenceSetting) }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // onlineIndexes are built in the background, without blocking writes. Queries must
@@ -35,24 +37,22 @@ const (
 
 var errIndexBusy = errors.New("another session is building an index")
 
-// startIndexBuilder builds the missing indexes in the background. It waits briefly
-// for the first try.
-func (s *Store) startIndexBuilder(ctx context.Context, indexes []onlineIndex) {
-	ctx, tried := context.WithTimeout(ctx, indexStartWait)
-	defer tried()
-	s.bg.Go(func() {
-		for open := true; open; open = s.pause(indexRetry) {
-			err := s.buildIndexes(s.ctx, indexes)
-			tried()
-			switch {
-			case err == nil, s.ctx.Err() != nil:
-				return
-			case !errors.Is(err, errIndexBusy):
-				s.log.Warn("cannot build an index; retrying in a minute", "error", err)
-			}
+// indexJob builds the missing indexes, and calls tried after each try. Once they exist, it makes no query.
+func (s *Store) indexJob(indexes []onlineIndex, tried func()) background.Job {
+	built := false
+	run := func(ctx context.Context) error {
+		if built {
+			return nil
 		}
-	})
-	<-ctx.Done()
+		defer tried()
+		err := s.buildIndexes(ctx, indexes)
+		built = err == nil
+		if errors.Is(err, errIndexBusy) {
+			return nil
+		}
+		return wrap(err)
+	}
+	return background.Job{Name: "indexes", Every: indexRetry, Retry: indexRetry, Run: background.Once(run)}
 }
 
 // buildIndexes may be interrupted at any point: the catalog shows what is left to do.

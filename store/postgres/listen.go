@@ -126,7 +126,7 @@ func rowsNotices(keys map[int64]bool) []string {
 	return notices
 }
 
-// heard takes a notice: "config", "erased", "outbox", "nodes", "reserve", "priority", "flush" with a ticket, or "rows" with the endpoints whose
+// heard takes a notice: "config", "erased", "outbox", "nodes", "orphans", "reserve", "priority", "flush" with a ticket, or "rows" with the endpoints whose
 // rows are due. An echo says nothing.
 func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
@@ -145,6 +145,8 @@ func (s *Store) heard(n *pgconn.Notification) {
 		}
 	case flushNotice:
 		s.flusher.heard(rest)
+	case orphansNotice:
+		s.jobs.orphans.WakeIn(orphansRetry)
 	case "nodes":
 		s.renewSoon()
 	case "rows":

@@ -7,12 +7,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 const (
-	renewRetry   = time.Second
-	orphansEvery = time.Hour
+	renewRetry = time.Second
 	// outcomesFirst is what outcomes that wait for a database that was gone get to be
 	// written, before their rows come free and are sent again.
 	outcomesFirst = 1500 * time.Millisecond
@@ -105,43 +103,6 @@ func (s *Store) announceNodes(ctx context.Context, tx pgx.Tx) error {
 	return err
 }
 
-// free ends epochs and frees their rows. The rows are looked for by a statement
-// of its own, after the epochs' rows in nodes are locked: it sees what their last
-// transactions brought.
-func (s *Store) free(ctx context.Context, tx pgx.Tx, epochs []int64, lost int) error {
-	if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.nodes WHERE epoch = ANY($1)`), epochs); err != nil {
-		return err
-	}
-	if err := s.announceNodes(ctx, tx); err != nil {
-		return err
-	}
-	ordered, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT DISTINCT endpoint_key FROM surehook.pending WHERE owner = ANY($1) AND order_key IS NOT NULL`), epochs)
-	if err != nil {
-		return err
-	}
-	if _, err := tx.Exec(ctx, s.q(excludeAll), ordered, s.opt.Schema+claimsOf); err != nil {
-		return err
-	}
-	rows, err := tx.Query(ctx, s.q(`UPDATE surehook.pending p SET owner = NULL, lost = lost + $2
-		FROM (SELECT event_key, endpoint_key FROM surehook.pending WHERE owner = ANY($1) ORDER BY event_key, endpoint_key FOR UPDATE) x
-		WHERE p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key RETURNING p.endpoint_key, coalesce(p.order_key, 0)`), epochs, lost)
-	if err != nil {
-		return err
-	}
-	var orders row.Sequences
-	var endpoint, order int64
-	tag, err := pgx.ForEachRow(rows, []any{&endpoint, &order}, func() error { orders.Add(endpoint, order); return nil })
-	if err != nil || tag.RowsAffected() == 0 {
-		return err
-	}
-	s.log.Info("released the deliveries of an ended lease", "rows", tag.RowsAffected())
-	now, err := s.now(ctx, tx)
-	if err != nil {
-		return err
-	}
-	return s.unpark(ctx, tx, orders, now, 1)
-}
-
 func (s *Store) endEpoch(ctx context.Context) error {
 	return wrap(s.again(ctx, func() error {
 		return s.transaction(ctx, func(tx pgx.Tx) error { return s.free(ctx, tx, []int64{s.Lease().Epoch}, 1) })
@@ -179,7 +140,6 @@ func (s *Store) doubt(epoch int64) {
 func (s *Store) pause(d time.Duration) bool { return sleep(s.ctx, d) }
 
 func (s *Store) renewLoop() {
-	var looked time.Time // for orphans
 	for wait := s.renewEvery(); ; {
 		select {
 		case <-s.ctx.Done():
@@ -196,10 +156,7 @@ func (s *Store) renewLoop() {
 		if err == nil {
 			err = s.startCompressing(s.ctx)
 		}
-		if err == nil && time.Since(looked) > orphansEvery {
-			looked = time.Now()
-			s.orphans(s.ctx)
-		}
+		s.jobs.leases.Note(err)
 		wait = s.renewEvery()
 		if err != nil && s.ctx.Err() == nil {
 			s.log.Warn("cannot renew the node's lease; retrying", "error", err)
@@ -266,13 +223,25 @@ func (s *Store) Alone(ctx context.Context) error {
 // written while the database's clock was ahead, and would hold for as long.
 const leaseAhead = 10 * time.Minute
 
-// reap ends epochs whose lease has run out. One that a transaction still holds
-// is left for the next time.
+// leaseExpired is true for a row of nodes whose lease has run out. $1 is longestLease.
+const leaseExpired = `(expires_at <= (SELECT surehook.clock()) OR expires_at > (SELECT surehook.clock()) + $1)`
+
+func (s *Store) longestLease() int64 { return max(2*s.opt.Lease, leaseAhead).Milliseconds() }
+
+// lockExpiredLeases returns the epochs whose lease has run out, except for those that another transaction has locked.
+func (s *Store) lockExpiredLeases(ctx context.Context, tx pgx.Tx) (epochs []int64, err error) {
+	var expired int
+	err = tx.QueryRow(ctx, s.q(`SELECT (SELECT count(*) FROM surehook.nodes WHERE `+leaseExpired+`),
+		ARRAY(SELECT epoch FROM surehook.nodes WHERE `+leaseExpired+` ORDER BY epoch FOR UPDATE SKIP LOCKED)`), s.longestLease()).Scan(&expired, &epochs)
+	s.locks.leaseLocked.Store(expired > len(epochs))
+	return epochs, err
+}
+
+// reap ends epochs whose lease has run out. It leaves a locked one to unlockExpiredLeases.
 func (s *Store) reap(ctx context.Context) error {
 	freed := false
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		dead, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT epoch FROM surehook.nodes WHERE expires_at <= (SELECT surehook.clock())
-			OR expires_at > (SELECT surehook.clock()) + $1 ORDER BY epoch FOR UPDATE SKIP LOCKED`), max(2*s.opt.Lease, leaseAhead).Milliseconds())
+		dead, err := s.lockExpiredLeases(ctx, tx)
 		if err != nil || len(dead) == 0 {
 			return err
 		}
@@ -285,24 +254,4 @@ func (s *Store) reap(ctx context.Context) error {
 		s.calls.add(anyone) // an endpoint may be another node's
 	}
 	return err
-}
-
-// orphans frees rows of epochs that nodes doesn't have. Nothing here leaves any:
-// an epoch goes in the transaction that frees what it held. But whoever deletes a
-// node's row by hand must not strand them for ever. No index helps to find them,
-// so they are looked for rarely.
-func (s *Store) orphans(ctx context.Context) {
-	lost, err := list(ctx, s, pgx.RowTo[int64], `SELECT DISTINCT owner FROM surehook.pending p
-		WHERE owner IS NOT NULL AND NOT EXISTS (SELECT 1 FROM surehook.nodes WHERE epoch = p.owner)`)
-	if err == nil && len(lost) > 0 {
-		s.log.Warn("deliveries are claimed by unknown nodes; releasing them", "epochs", lost)
-		err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return s.free(ctx, tx, lost, 1) })
-		if err == nil {
-			s.watch.tell(surehook.Change{Rows: true})
-			s.calls.add(anyone) // an endpoint may be another node's
-		}
-	}
-	if err != nil && s.ctx.Err() == nil {
-		s.log.Warn("looking for stranded deliveries failed; trying again later", "error", err)
-	}
 }

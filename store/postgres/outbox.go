@@ -13,15 +13,15 @@ import (
 )
 
 // outboxSQL reads the oldest events, each with the endpoints that were created after its
-// commit, and with the registered node that polls quickly. It has no parameters, so that
-// PostgreSQL plans it only once.
-func outboxSQL(limit int) string {
+// commit, and with the registered node that polls quickly. It has no parameters besides
+// those of filter, which is usually empty, so that PostgreSQL plans it only once.
+func outboxSQL(limit int, filter string) string {
 	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in)),
 	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
 	FROM (SELECT *, sum(length(data) + octet_length(headers)) OVER (ORDER BY id) - length(data) - octet_length(headers) AS before
-		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock()) ORDER BY id LIMIT %d) x) b
-	WHERE b.before < %d ORDER BY b.id`, limit, row.OutboxBytes)
+		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock())%s ORDER BY id LIMIT %d) x) b
+	WHERE b.before < %d ORDER BY b.id`, filter, limit, row.OutboxBytes)
 }
 
 // Outbox implements surehook.Appender. It also arranges the next read; see outboxPacer.
@@ -53,10 +53,12 @@ func (s *Store) readOutbox(ctx context.Context, limit int) (outboxRead, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
+	s.append.locked.refresh()
+	filter, args := s.append.locked.outboxFilter()
 	read := outboxRead{at: time.Now()}
 	err := s.again(ctx, func() error {
 		batch := &pgx.Batch{}
-		batch.Queue(s.q(outboxSQL(limit))).Query(func(rows pgx.Rows) (err error) {
+		batch.Queue(s.q(outboxSQL(limit, filter)), args...).Query(func(rows pgx.Rows) (err error) {
 			read.events, err = pgx.CollectRows(rows, read.scan)
 			return err
 		})

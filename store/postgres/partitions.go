@@ -12,6 +12,7 @@ import (
 const (
 	daysAhead      = 3 // partitions that are there before their day
 	partitionEvery = time.Hour
+	partitionRetry = 10 * time.Minute // for changes that lock a partition
 	dayMs          = 24 * 60 * 60 * 1000
 )
 
@@ -21,25 +22,10 @@ var partitioned = []string{"events", "attempts"}
 // partitionNames is a pattern for the names of their partitions.
 const partitionNames = `(events|attempts)_[0-9]{8}`
 
-// partitionLoop creates the partitions of the coming days, and checks what depends on them.
-func (s *Store) partitionLoop(publications []string) {
-	tick := time.NewTicker(partitionEvery)
-	defer tick.Stop()
-	for {
-		s.updateEventStorage(s.ctx)
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-tick.C:
-			if err := s.ensurePartitions(s.ctx); err != nil && s.ctx.Err() == nil {
-				s.log.Error("cannot create upcoming partitions; retrying", "error", err)
-			}
-			// A node of an earlier release creates partitions as its login.
-			err := transferObjects(s.ctx, namedSession(s.connConfig(), "surehook ownership"), s.opt.Schema, s.log)
-			logTransferFailure(s.ctx, s.log, err)
-			publications = s.warnOfPublications(s.ctx, publications)
-		}
-	}
+// transferPartitions corrects the owner of the partitions that a node of an earlier release has created as its login.
+func (s *Store) transferPartitions(ctx context.Context) error {
+	s.jobs.publications = s.warnOfPublications(ctx, s.jobs.publications)
+	return wrap(transferObjects(ctx, namedSession(s.connConfig(), "surehook ownership"), s.opt.Schema, s.log))
 }
 
 // ensurePartitions makes the partitions of yesterday (clocks differ) and of the

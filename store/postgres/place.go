@@ -84,7 +84,7 @@ func (s *Store) succeed(ctx context.Context) error {
 		s.log.Info("taking over the deliveries of a crashed process that used this data directory", "epochs", dead)
 		return s.free(ctx, tx, dead, 1)
 	})
-	if sqlState(err) == "55P03" { // lock_not_available
+	if sqlState(err) == lockNotAvailable {
 		s.log.Warn("the previous process's deliveries are still locked; they will be released when its lease expires", "error", err)
 		return nil
 	}

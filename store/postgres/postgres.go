@@ -105,7 +105,9 @@ type Store struct {
 
 	stopListener atomic.Pointer[context.CancelFunc] // makes listenLoop open a new connection
 
-	days days
+	days  days
+	jobs  jobs
+	locks lockWatch
 
 	reserve *reserve
 	flusher *flusher
@@ -160,6 +162,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	s.sharedMethods = admin.New(adminDB{s})
 	s.reserve = newReserve(s)
 	s.flusher = newFlusher(s)
+	s.addJobs()
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		*c = *s.hosts.configure(c, s.sockets.Load())
 		pgdsn.RefreshPassword(c)
@@ -170,6 +173,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	}
 	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
 		registerArrayCodecs(c.TypeMap())
+		socketOf(c.PgConn()).pooled.Store(true)
 		s.reserve.checkSoon()
 		if err := prepareSession(ctx, c); err != nil {
 			return err
@@ -295,13 +299,10 @@ func (s *Store) start(ctx context.Context) error {
 	beat := s.openHeartbeat(ctx) // before any work, so that no silence goes unnoticed
 	s.bg.Go(func() { s.heartbeatLoop(beat) })
 	s.bg.Go(s.renewLoop)
-	publications := s.warnOfPublications(ctx, nil)
-	s.bg.Go(func() { s.partitionLoop(publications) })
 	s.bg.Go(s.listenLoop)
 	s.bg.Go(s.callLoop)
 	s.bg.Go(s.flusher.run)
-	s.bg.Go(s.strandedLoop)
-	s.startIndexBuilder(ctx, onlineIndexes)
+	s.startJobs(ctx)
 	return nil
 }
 

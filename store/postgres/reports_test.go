@@ -77,7 +77,7 @@ func TestC06_RowsWithoutALeaseAreFound(t *testing.T) {
 	for name, sweep := range map[string]func(nodes [2]*Store) error{
 		"Another node looks": func(nodes [2]*Store) error {
 			nodes[0].die()
-			nodes[1].orphans(context.Background())
+			must(t, nodes[1].orphans(context.Background()))
 			return nil
 		},
 		"The node itself asks": func(nodes [2]*Store) error { return nodes[0].renew(context.Background()) },

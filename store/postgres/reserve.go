@@ -153,6 +153,7 @@ func (r *reserve) check(ctx context.Context) {
 	switch {
 	case err == nil:
 		r.resolved.Store(shortages)
+		r.s.jobs.reserve.Note(nil)
 		if !found.recorded {
 			r.warn(r.record(ctx))
 		}
@@ -176,6 +177,7 @@ func (r *reserve) warn(err error) {
 	case err == nil, r.s.closed.Load(), errors.Is(err, pgx.ErrNoRows):
 	case broken(err), pgconn.SafeToRetry(err), gone(err), sqlState(err) == readOnlyState:
 	default:
+		r.s.jobs.reserve.Note(wrap(err))
 		r.s.log.Warn("cannot reserve space on the database's disk; retrying", "error", wrap(err))
 	}
 }

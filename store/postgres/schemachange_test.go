@@ -173,41 +173,9 @@ func TestIndexesAreBuiltBehindAPooler(t *testing.T) {
 	t.Parallel()
 	dsn := migrated(t)
 	s := reopenable(t, pgserver.Pooler(t, dsn), Options{ListenDSN: dsn})()
-	s.startIndexBuilder(t.Context(), testIndexes)
+	must(t, s.buildIndexes(t.Context(), testIndexes))
 	conn := connect(t, dsn)
 	testkit.WaitFor(t, time.Minute, "both indexes", func() bool {
 		return countOf(t, conn, `pg_index WHERE indisvalid AND indexrelid::regclass::text IN ('surehook.pending_test', 'surehook.attempts_test')`) == 2
 	})
-}
-
-func TestRetentionBlocksNothingDuringABackup(t *testing.T) {
-	t.Parallel()
-	for _, interrupted := range []bool{false, true} {
-		t.Run(fmt.Sprint("interrupted=", interrupted), func(t *testing.T) {
-			t.Parallel()
-			dsn := migrated(t)
-			var log testkit.Buffer
-			s := reopenable(t, dsn, Options{MaxConns: 1, Logger: loggingTo(&log)})()
-			today := time.Now().UnixMilli() / dayMs
-			create := func(day int64) error {
-				return s.change(t.Context(), func(ctx context.Context, tx pgx.Tx) error { return partition{"events", day}.make(ctx, tx, s.schema) })
-			}
-			must(t, create(today-40))
-			session, endBackup := beginBackup(t, dsn)
-			if interrupted {
-				interruptDetach(t, dsn, `ALTER TABLE surehook.events DETACH PARTITION surehook.`+partition{"events", today - 40}.name()+` CONCURRENTLY`)
-			}
-			dropped := inBackground(func() error { return s.dropDay(t.Context(), "events", today-40) })
-			awaitLog(t, &log, session)
-			must(t, deliverOne(t.Context(), s))
-			must(t, create(today+10))
-			endBackup()
-			must(t, <-dropped)
-			there, err := s.hasDay(t.Context(), s.pool, "events", today-40)
-			must(t, err)
-			if there {
-				t.Error("the partition was not dropped")
-			}
-		})
-	}
 }

@@ -31,6 +31,24 @@ type socket struct {
 	backend  string // see backendID
 	closed   atomic.Bool
 	detach   func() bool
+
+	pooled       atomic.Bool  // so a read waits for a response, not for a notification
+	begun, ended atomic.Int64 // calls of Read and Write
+	stuckAt      int64        // begun, if a call was in progress at the last check; guarded by the group
+}
+
+// Read implements net.Conn.
+func (s *socket) Read(p []byte) (int, error) {
+	s.begun.Add(1)
+	defer s.ended.Add(1)
+	return s.Conn.Read(p)
+}
+
+// Write implements net.Conn.
+func (s *socket) Write(p []byte) (int, error) {
+	s.begun.Add(1)
+	defer s.ended.Add(1)
+	return s.Conn.Write(p)
 }
 
 // backendID identifies a row of pg_stat_activity. A process ID alone can belong to
@@ -112,6 +130,24 @@ func (g *socketGroup) forgetClosed() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.sessions = slices.DeleteFunc(g.sessions, func(s *socket) bool { return s.closed.Load() })
+}
+
+// stuck returns the pool's connections whose read or write has been in progress since the previous call, by backend.
+func (g *socketGroup) stuck() map[string]*socket {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	stuck := map[string]*socket{}
+	for _, s := range g.sessions {
+		begun := s.begun.Load()
+		if !s.pooled.Load() || begun == s.ended.Load() {
+			continue
+		}
+		if begun == s.stuckAt {
+			stuck[s.backend] = s
+		}
+		s.stuckAt = begun
+	}
+	return stuck
 }
 
 // backends lists the server sessions that the group may still have.

@@ -36,14 +36,6 @@ type sequenceHead struct {
 	Stranded bool
 }
 
-func (s *Store) strandedLoop() {
-	for open := true; open; open = s.pause(strandedScanPause) {
-		if err := s.releaseStranded(s.ctx, strandedPage); err != nil && s.ctx.Err() == nil {
-			s.log.Warn("the check for stranded ordered deliveries failed; trying again later", "error", err)
-		}
-	}
-}
-
 // releaseStranded makes the first row of every stranded sequence due.
 func (s *Store) releaseStranded(ctx context.Context, pageSize int) error {
 	for after := (row.Sequence{}); ; {

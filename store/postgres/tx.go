@@ -59,8 +59,17 @@ type terseTx struct {
 	begun, ended bool
 }
 
-// terse runs f in a terseTx, and commits unless f has done so.
+// terse runs f in a terseTx, and commits unless f has done so. It waits for a lock only
+// for terseLockWait; retry then decides whether to begin again.
 func (s *Store) terse(ctx context.Context, f func(tx *terseTx) error) error {
+	err := s.terseOnce(ctx, f)
+	if err != nil && sqlState(err) == lockNotAvailable {
+		return lockWaitError{err}
+	}
+	return err
+}
+
+func (s *Store) terseOnce(ctx context.Context, f func(tx *terseTx) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return err
@@ -108,7 +117,7 @@ func (t *terseTx) last(ctx context.Context, b *pgx.Batch) error {
 }
 
 // alone is last for a transaction's only statement, which checks the incarnation itself, includes
-// flushCommit and does not need byIndex. In a prepared session, it needs no BEGIN and no settings.
+// flushCommit and supervised, and does not need byIndex. In a prepared session, it needs no BEGIN and no settings.
 func (t *terseTx) alone(ctx context.Context, b *pgx.Batch) error {
 	if t.c.Conn().PgConn().CustomData()[autocommitReady] == nil {
 		return t.last(ctx, b)

@@ -25,6 +25,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: `x.created_at + x.duration_us / 1000`}
 	c.EventTenants = s.eventTenants
+	c.Jobs = s.jobs
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s
 	c.Timestamps = timestamps{s}

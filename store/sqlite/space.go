@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const (
@@ -25,6 +26,7 @@ type space struct {
 	reusable  atomic.Int64 // bytes in free pages; measured only while the disk is nearly full
 	reserve   string
 	floor     int64
+	status    admin.LoopStatus // of refill
 }
 
 func (p *space) start(s *Store) {
@@ -36,7 +38,7 @@ func (p *space) start(s *Store) {
 	p.free.Store(-1) // unknown
 	p.measure(s)
 	if p.floor > 0 {
-		p.refill(s)
+		p.refill()
 	}
 	s.bg.Go(func() {
 		tick := time.NewTicker(250 * time.Millisecond)
@@ -51,7 +53,7 @@ func (p *space) start(s *Store) {
 				p.measure(s)
 				p.measureReusable(s)
 				if p.floor > 0 {
-					p.refill(s)
+					p.refill()
 				}
 			}
 		}
@@ -107,22 +109,28 @@ func (p *space) makeRoom(path string) {
 }
 
 // refill makes the reserve file again once there is room for it and for more.
-func (p *space) refill(s *Store) {
+func (p *space) refill() {
+	err := p.writeReserve()
+	if err != nil {
+		err = surehook.Errorf(surehook.Unavailable, "cannot create the reserve file; if the disk fills up, some deliveries may be sent twice").WithCause(err)
+	}
+	p.status.Note(err)
+}
+
+func (p *space) writeReserve() error {
 	if free := p.free.Load(); free >= 0 && free < p.floor+2*reserveSize {
-		return
+		return nil
 	}
 	if st, err := os.Stat(p.reserve); err == nil && st.Size() == reserveSize {
-		return
+		return nil
 	}
 	f, err := os.OpenFile(p.reserve, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return // read-only: appends will say so
+		return err
 	}
 	// Written, not truncated to size: a hole reserves nothing.
 	_, err = f.Write(make([]byte, reserveSize))
-	if err := errors.Join(err, f.Close()); err != nil {
-		s.log.Warn("cannot create the reserve file; if the disk fills up, some deliveries may be sent twice", "error", err)
-	}
+	return errors.Join(err, f.Close())
 }
 
 // check refuses new events while the disk is too full to be sure of them.

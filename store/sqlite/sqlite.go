@@ -26,6 +26,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/store/internal/admin"
 )
@@ -83,6 +84,7 @@ type Store struct {
 	vault   credential.Vault
 	windows admin.WindowSweeper
 	damage  admin.DamageLog
+	jobs    *background.Runner
 	epoch   atomic.Int64
 
 	reads         chan *conn // idle readers
@@ -182,6 +184,7 @@ func (s *Store) start(ctx context.Context) error {
 	s.space.start(s)
 	s.w = startWriter(s, c)
 	s.bg.Go(s.watchFiles)
+	s.startJobs()
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // Capabilities is what a store offers beyond surehook.Store. A built-in store has the
@@ -42,6 +43,8 @@ type Capabilities struct {
 	EndpointBatches EndpointBatches
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
+	// Jobs runs the store's own periodic work.
+	Jobs *background.Runner
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 

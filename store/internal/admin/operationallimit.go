@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/system/background"
 )
 
 // notice is an operational event that has yet to pass its rate limit.
@@ -120,10 +121,16 @@ const (
 )
 
 // WindowSweeper emits the events that rate limits held back. The zero value is ready to use.
-type WindowSweeper struct{ idleSince atomic.Pointer[time.Time] }
+type WindowSweeper struct {
+	idleSince atomic.Pointer[time.Time]
+	status    LoopStatus
+}
+
+// Job reports the failures of Sweep.
+func (s *WindowSweeper) Job() background.Job { return s.status.Job("rate-limited operational events") }
 
 // Sweep closes a batch of ended windows, unless it recently found none. The stores
-// call it before they read the outbox. It only logs a failure, which must not stop
+// call it before they read the outbox. It does not return a failure, which must not stop
 // the fan-out of other events.
 func (s *WindowSweeper) Sweep(ctx context.Context, db DB, log *slog.Logger) {
 	if since := s.idleSince.Load(); since != nil && time.Since(*since) < sweepInterval {
@@ -131,9 +138,11 @@ func (s *WindowSweeper) Sweep(ctx context.Context, db DB, log *slog.Logger) {
 	}
 	found, err := readScalar[bool](ctx, db, "result", `SELECT EXISTS (SELECT 1 FROM surehook.operational_windows `+windowEnded+`)`)
 	if err == nil && found {
-		if err = db.Write(ctx, closeWindows); err == nil {
-			return
-		}
+		err = db.Write(ctx, closeWindows)
+	}
+	s.status.Note(err)
+	if err == nil && found {
+		return
 	}
 	if err != nil && ctx.Err() == nil {
 		log.Warn("cannot emit rate-limited operational events; retrying", "error", err)
@@ -142,7 +151,7 @@ func (s *WindowSweeper) Sweep(ctx context.Context, db DB, log *slog.Logger) {
 }
 
 func closeWindows(tx Tx) error {
-	ended, err := windows.all(tx, windowEnded+` ORDER BY endpoint_key, topic LIMIT $1 FOR UPDATE`, sweepBatch)
+	ended, err := windows.all(tx, windowEnded+` ORDER BY endpoint_key, topic LIMIT $1 FOR UPDATE SKIP LOCKED`, sweepBatch)
 	if err != nil {
 		return err
 	}
