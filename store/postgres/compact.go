@@ -93,6 +93,26 @@ func (t *compactable) worthRewriting() bool {
 	return t.gain() >= max(minGainBytes, t.size/minGainFraction)
 }
 
+// unlessDropped ignores the error of a partition that retention has dropped meanwhile, which leaves nothing to do.
+func (t *compactable) unlessDropped(err error) error {
+	if !t.holdsEvents() && !strings.HasPrefix(t.name, "attempts_") {
+		return err
+	}
+	if sqlState(err) != undefinedTable {
+		return err
+	}
+	t.size = 0
+	t.live = 0
+	return nil
+}
+
+func (c *compaction) examine(ctx context.Context, t *compactable) error {
+	if err := c.vacuum(ctx, t); err != nil {
+		return err
+	}
+	return c.estimate(ctx, t)
+}
+
 func (c *compaction) run(ctx context.Context) error {
 	tables, err := c.tables(ctx)
 	if err != nil {
@@ -100,17 +120,14 @@ func (c *compaction) run(ctx context.Context) error {
 	}
 	for _, t := range tables {
 		c.result.Before += t.size
-		if err := c.vacuum(ctx, t); err != nil {
-			return err
-		}
-		if err := c.estimate(ctx, t); err != nil {
+		if err := t.unlessDropped(c.examine(ctx, t)); err != nil {
 			return err
 		}
 	}
 	// Each rewrite makes room for a larger one.
 	slices.SortFunc(tables, func(a, b *compactable) int { return cmp.Compare(a.live, b.live) })
 	for _, t := range tables {
-		if err := c.shrink(ctx, t); err != nil {
+		if err := t.unlessDropped(c.shrink(ctx, t)); err != nil {
 			return err
 		}
 		c.result.After += t.size
@@ -124,7 +141,7 @@ func (c *compaction) tables(ctx context.Context) ([]*compactable, error) {
 		err := r.Scan(&t.name, &t.size)
 		t.quoted = pgx.Identifier{c.schema, t.name}.Sanitize()
 		return t, err
-	}, `SELECT c.relname::text, pg_total_relation_size(c.oid) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+	}, `SELECT c.relname::text, coalesce(pg_total_relation_size(c.oid), 0) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname = $1 AND c.relkind = 'r' AND c.relname ~ '^((events|attempts)_[0-9]{8}|pending|dead_letters|event_keys|message_keys)$'`, c.schema)
 	if err != nil {
 		return nil, err
@@ -151,7 +168,7 @@ func (c *compaction) vacuum(ctx context.Context, t *compactable) error {
 }
 
 func (c *compaction) measure(ctx context.Context, t *compactable) error {
-	return c.conn.QueryRow(ctx, `SELECT pg_total_relation_size($1::text::regclass)`, t.quoted).Scan(&t.size)
+	return c.conn.QueryRow(ctx, `SELECT coalesce(pg_total_relation_size($1::text::regclass), 0)`, t.quoted).Scan(&t.size)
 }
 
 func (c *compaction) estimate(ctx context.Context, t *compactable) error {
@@ -213,6 +230,6 @@ func (c *compaction) rewrite(ctx context.Context, t *compactable) error {
 
 // file identifies a table's file, which a rewrite replaces.
 func (c *compaction) file(ctx context.Context, t *compactable) (node int64, err error) {
-	err = c.conn.QueryRow(ctx, `SELECT pg_relation_filenode($1::text::regclass)::bigint`, t.quoted).Scan(&node)
+	err = c.conn.QueryRow(ctx, `SELECT coalesce(pg_relation_filenode($1::text::regclass)::bigint, 0)`, t.quoted).Scan(&node)
 	return node, err
 }

@@ -23,7 +23,7 @@ const ownDays = `(SELECT t.id FROM surehook.tenants t WHERE t.events_days > 0)`
 // Prune implements surehook.Retention by whole days: an event goes when its day
 // is over and past. First its rows in the other tables go, in steps of limit;
 // when nothing points into the day any more, its partitions are detached, beside
-// everything that runs, and dropped.
+// everything that runs, and dropped. Another session can postpone that; see postponeDrop.
 //
 // A day that holds events of tenants with days of their own can't be dropped: its
 // other events go one by one, and PruneTenant is left with the rest. See
@@ -39,6 +39,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		return 0, false, wrap(err)
 	}
 	expiry := storage.ExpiryOf(ctx)
+	var removed int64
 	for _, d := range days { // the oldest first, and one step of it
 		if s.days.fresh(d) {
 			continue
@@ -47,11 +48,14 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 			continue
 		}
 		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
-		if errors.Is(err, errDropping) {
-			return n, false, nil
+		if postponed, ok := errors.AsType[*postponedError](err); ok {
+			if err := s.postponeDrop(d, before, postponed.blockers); err != nil {
+				return n, false, err
+			}
+			removed = n
+			break
 		}
-		switch sqlState(err) {
-		case "42P01", "55000", "40P01": // undefined_table, object_not_in_prerequisite_state, deadlock_detected: another node is at the same day
+		if s.droppedMeanwhile(ctx, d, err) {
 			return n, false, nil
 		}
 		if err != nil || n > 0 || more {
@@ -63,7 +67,18 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		n, err = admin.DropRefused(s.adminTx(ctx, tx), before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
-	return n, n == int64(limit), err
+	return removed + n, n == int64(limit), err
+}
+
+// droppedMeanwhile reports whether a step failed because another node has dropped a partition of its day.
+func (s *Store) droppedMeanwhile(ctx context.Context, day int64, err error) bool {
+	if sqlState(err) != undefinedTable {
+		return false
+	}
+	return slices.ContainsFunc(partitioned, func(table string) bool {
+		there, err := s.hasDay(ctx, s.pool, table, day)
+		return err == nil && !there
+	})
 }
 
 // pruneDay makes one step of a day. more: another one would find something to do.
@@ -104,6 +119,8 @@ type days struct {
 	forgot int64 // times all of that was
 
 	first atomic.Int64 // the first day that stayed in the last step
+
+	postponed atomic.Pointer[postponement]
 }
 
 // advance starts over when the first day that stays changes, because scheduled events
