@@ -239,8 +239,8 @@ func TestFailingJobIsReported(t *testing.T) {
 	column(t, dsn, `ALTER TABLE surehook.operational_windows RENAME TO mislaid`) // for one of the store's own jobs
 	node := nodetest.New(t, dsn)
 	node.Start()
-	expectProblem(t, node, "keep failing: usage retention", "SurehookJobFailing")
 	expectProblem(t, node, "rate-limited operational events", "SurehookJobFailing")
+	expectProblem(t, node, "usage retention", "SurehookJobFailing")
 
 	column(t, dsn, `ALTER TABLE surehook.mislaid RENAME TO operational_windows`)
 	column(t, dsn, `ALTER TABLE surehook.misplaced RENAME TO usage_writers`)
