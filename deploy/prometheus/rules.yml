@@ -62,8 +62,13 @@ groups:
           summary: "A delivery has waited {{ $value | humanizeDuration }} for its first attempt"
           description: "An endpoint gets events faster than it takes them, or an ordered endpoint is retrying an earlier event. The waiting_reason of the pending deliveries gives the cause."
 
+      # A run may take hours, so the shorter limit applies only while a job is failing.
       - alert: SurehookRetentionOverdue
-        expr: max by (name) (surehook_job_last_success_age_seconds{name=~".*retention"}) > 6 * 3600
+        expr: |
+          max by (name) (
+            surehook_job_last_success_age_seconds{name=~".*retention"} > 6 * 3600
+            or surehook_job_last_success_age_seconds{name="retention"} > 1200 and on (instance) surehook_problem{code="job_failing"} == 1
+          )
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -87,9 +92,9 @@ groups:
           description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
 
       - alert: SurehookCannotSend
-        expr: surehook_problem{code=~"resolver_unreachable|proxy_unreachable|destination_unknown|profile_missing"} == 1
+        expr: surehook_problem{code=~"resolver_unreachable|proxy_unreachable|destination_unknown|profile_missing|endpoint_damaged"} == 1
         for: 2m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot send to some endpoints: {{ $labels.code }}"
           description: "GET /v1/problems on that node gives the cause. Deliveries wait, unless their profile has a fixed schedule."

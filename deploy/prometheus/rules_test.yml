@@ -366,6 +366,22 @@ tests:
               summary: "The job retention has not succeeded for 7h 0m 0s"
               description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
 
+  - name: retention fails because a day cannot be dropped
+    interval: 1m
+    input_series:
+      - {series: 'surehook_job_last_success_age_seconds{instance="a",name="retention"}', values: '0+60x40'}
+      - {series: 'surehook_job_last_success_age_seconds{instance="a",name="tenant retention"}', values: '0+60x40'}
+      - {series: 'surehook_problem{instance="a",code="job_failing"}', values: '0 1x40'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: SurehookRetentionOverdue}
+      - eval_time: 30m
+        alertname: SurehookRetentionOverdue
+        exp_alerts:
+          - exp_labels: {severity: critical, name: retention}
+            exp_annotations:
+              summary: "The job retention has not succeeded for 30m 0s"
+              description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
+
   - name: settings differ during a rolling restart, and later for good
     interval: 1m
     input_series:
@@ -406,7 +422,7 @@ tests:
       - eval_time: 3m
         alertname: SurehookCannotSend
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a, code: resolver_unreachable}
+          - exp_labels: {severity: critical, instance: a, code: resolver_unreachable}
             exp_annotations:
               summary: "a cannot send to some endpoints: resolver_unreachable"
               description: "GET /v1/problems on that node gives the cause. Deliveries wait, unless their profile has a fixed schedule."

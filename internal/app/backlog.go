@@ -17,7 +17,10 @@ import (
 // watch adds what is asked of the engine and its store at each scrape.
 func (m *metrics) watch(e *engine.Engine) {
 	parts := engineparts.Of(e)
-	m.registry.MustRegister(&backlog{store: e.Store(), unsent: parts.Capabilities.Backlog, jobs: parts.Background.Runner.Progress,
+	jobs := func() []background.Progress {
+		return append(parts.Background.Runner.Progress(), parts.Capabilities.Jobs.Progress()...)
+	}
+	m.registry.MustRegister(&backlog{store: e.Store(), unsent: parts.Capabilities.Backlog, jobs: jobs,
 		stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
 	m.registry.MustRegister(clockOffsetGauge(parts.Capabilities.Cluster))
 	m.registry.MustRegister(storeUpGauge(e))

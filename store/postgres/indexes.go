@@ -52,7 +52,7 @@ func (s *Store) indexJob(indexes []onlineIndex, tried func()) background.Job {
 		}
 		return wrap(err)
 	}
-	return background.Job{Name: "indexes", Every: indexRetry, Retry: indexRetry, Run: background.Once(run)}
+	return background.Job{Name: "indexes", Every: indexRetry, Retry: indexRetry, Limit: scanLimit, Run: background.Once(run)}
 }
 
 // buildIndexes may be interrupted at any point: the catalog shows what is left to do.

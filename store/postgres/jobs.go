@@ -8,6 +8,9 @@ import (
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
+// scanLimit is how long a job that reads a whole table may run before it is reported.
+const scanLimit = 12 * time.Hour
+
 // jobs is the store's periodic work. Every node runs it, and reports it like the engine's.
 type jobs struct {
 	runner          *background.Runner
@@ -26,7 +29,7 @@ func (s *Store) addJobs() {
 	add(background.Job{Name: "partitions", Every: partitionEvery, Run: once(notAtStart(s.ensurePartitions))})
 	add(background.Job{Name: "partition settings", Every: partitionEvery, Retry: partitionRetry, Run: once(s.updateEventStorage)})
 	add(background.Job{Name: "table ownership", Every: partitionEvery, Retry: partitionRetry, Run: once(notAtStart(s.transferPartitions))})
-	add(background.Job{Name: "stranded deliveries", Every: strandedScanPause, Retry: strandedScanPause,
+	add(background.Job{Name: "stranded deliveries", Every: strandedScanPause, Retry: strandedScanPause, Limit: scanLimit,
 		Run: once(func(ctx context.Context) error { return s.releaseStranded(ctx, strandedPage) })})
 	j.orphans = add(background.Job{Name: "orphaned deliveries", Every: orphansEvery, Retry: time.Minute, Run: once(s.orphans)})
 	add(j.leases.Job("node leases"))

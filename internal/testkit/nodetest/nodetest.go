@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,6 +37,8 @@ type Node struct {
 	Args []string
 	Env  []string // the whole environment
 	Log  testkit.Buffer
+	// Wrapper is a command that gets the server's command line as further arguments, and must exec it.
+	Wrapper []string
 
 	t      *testing.T
 	cmd    *exec.Cmd
@@ -83,7 +86,8 @@ func (n *Node) command(args []string) *exec.Cmd {
 	if binary == "" {
 		binary = testkit.Binary(n.t)
 	}
-	cmd := exec.CommandContext(context.Background(), binary, args...) //nolint:gosec // the test chooses the arguments
+	line := slices.Concat(n.Wrapper, []string{binary}, args)
+	cmd := exec.CommandContext(context.Background(), line[0], line[1:]...) //nolint:gosec // the test chooses the arguments
 	cmd.Env = n.Env
 	cmd.Stdout = &n.Log
 	cmd.Stderr = &n.Log
