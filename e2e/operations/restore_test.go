@@ -195,3 +195,23 @@ func expectRehearsalSendsNothing(t *testing.T, spare cluster, b *backups, receiv
 		t.Error("the rehearsal sent an event")
 	}
 }
+
+func TestTheManualsRehearsalOnSQLiteSendsNothing(t *testing.T) {
+	t.Parallel()
+	receiver := receivertest.New(t, nil)
+	production := nodetest.New(t, "")
+	production.Start()
+	production.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receiver.URL))
+	backup := filepath.Join(t.TempDir(), "surehook.db")
+	production.Run("backup", "--data", production.Data, backup)
+	production.Stop()
+
+	node := rehearsalNode(t, 1, "")
+	node.Run("restore", "--data", node.Data, backup)
+	node.Start()
+	publish(t, node, anyEvent)
+	expectListed(t, node, "proxy_unreachable")
+	if n := len(receiver.Requests()); n > 0 {
+		t.Errorf("the rehearsal sent %d requests", n)
+	}
+}
