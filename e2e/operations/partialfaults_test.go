@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -81,7 +82,9 @@ func (c *partialCluster) silenceConnection(t *testing.T) {
 	c.expectArrivals(t, c.publish(t, cut, tenant, ""))
 	silenced := c.proxy.arm(marker, c.random.Float64())
 	_, body := c.newEvent(tenant, marker+strings.Repeat("x", 1500))
-	go tryPublish(t.Context(), cut, body)
+	var request sync.WaitGroup
+	defer request.Wait() // its node then gives up its lease, which repeats deliveries
+	request.Go(func() { tryPublish(t.Context(), cut, body) })
 	select {
 	case <-silenced:
 	case <-time.After(patience):

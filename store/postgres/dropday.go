@@ -168,7 +168,7 @@ type postponement struct {
 }
 
 // postponeDrop notes that a day which ended before the cutoff stays. It returns an error once the day is overdue.
-func (s *Store) postponeDrop(day int64, cutoff time.Time, blockers []blocker) error {
+func (s *Store) postponeDrop(day int64, cutoff time.Time, reason string, blockers []blocker) error {
 	p := postponement{day: day, since: time.Now()}
 	if last := s.days.postponed.Load(); last != nil && last.day == day {
 		p = *last
@@ -176,11 +176,11 @@ func (s *Store) postponeDrop(day int64, cutoff time.Time, blockers []blocker) er
 	date := at(day * dayMs).Format(time.DateOnly)
 	if time.Since(p.logged) >= time.Hour {
 		p.logged = time.Now()
-		s.log.Info("retention is waiting for another session before it drops a day", "day", date, "blocked_by", describeBlockers(blockers))
+		s.log.Info("retention is waiting for another session before it drops a day", "day", date, "reason", reason, "blocked_by", describeBlockers(blockers))
 	}
 	s.days.postponed.Store(&p)
 	if cutoff.Sub(at((day+1)*dayMs)) < dropOverdue || time.Since(p.since) < dropBlockedFor {
 		return nil
 	}
-	return blockedBy(fmt.Sprintf("the events of %s expired more than %.0f hours ago, and cannot be dropped", date, dropOverdue.Hours()), blockers)
+	return blockedBy(fmt.Sprintf("the events of %s expired more than %.0f hours ago, and cannot be dropped because %s", date, dropOverdue.Hours(), reason), blockers)
 }

@@ -47,7 +47,7 @@ func TestRetentionWaitsForADumpAndReportsAnOverdueDay(t *testing.T) {
 	if _, err := pruneMonth(t, s); err == nil || !strings.Contains(err.Error(), dump) {
 		t.Errorf("an overdue day gives %v, want an error that names %s", err, dump)
 	}
-	if err := s.postponeDrop(old.day, at((old.day+1)*dayMs).Add(dropOverdue/2), nil); err != nil {
+	if err := s.postponeDrop(old.day, at((old.day+1)*dayMs).Add(dropOverdue/2), "", nil); err != nil {
 		t.Errorf("a day that has just expired gives %v, want no error", err)
 	}
 
@@ -56,6 +56,21 @@ func TestRetentionWaitsForADumpAndReportsAnOverdueDay(t *testing.T) {
 		left, err := pruneMonth(t, s)
 		return left == 0 && err == nil
 	})
+}
+
+func TestDayThatADeliveryHoldsBecomesOverdue(t *testing.T) {
+	t.Parallel()
+	s := reopenable(t, migrated(t), Options{})()
+	old := createDay(t, s, -40)
+	must(t, s.do(t.Context(), `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, attempt, first_attempt, size)
+		VALUES ($1, 1, 1, $2, 1, 0, 1, 1)`, keyAt(old.day*dayMs), s.Lease().Epoch))
+	if left, err := pruneMonth(t, s); left != 1 || err != nil {
+		t.Fatalf("at first, %d days are left with the error %v; want 1 and none", left, err)
+	}
+	s.days.postponed.Store(&postponement{day: old.day, since: time.Now().Add(-dropBlockedFor)})
+	if _, err := pruneMonth(t, s); err == nil || !strings.Contains(err.Error(), "still locked or claimed") {
+		t.Errorf("an overdue day gives %v, want an error that names its deliveries", err)
+	}
 }
 
 func TestRetentionFinishesAnotherDaysDetachFirst(t *testing.T) {

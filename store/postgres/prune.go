@@ -40,6 +40,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	}
 	expiry := storage.ExpiryOf(ctx)
 	var removed int64
+	var held []int64
 	for _, d := range days { // the oldest first, and one step of it
 		if s.days.fresh(d) {
 			continue
@@ -49,11 +50,16 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		}
 		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
 		if postponed, ok := errors.AsType[*postponedError](err); ok {
-			if err := s.postponeDrop(d, before, postponed.blockers); err != nil {
+			if err := s.postponeDrop(d, before, "their tables are in use", postponed.blockers); err != nil {
 				return n, false, err
 			}
 			removed = n
+			held = nil // only one day is tracked at a time
 			break
+		}
+		if errors.Is(err, errDayHeld) {
+			held = append(held, d)
+			continue
 		}
 		if s.droppedMeanwhile(ctx, d, err) {
 			return n, false, nil
@@ -67,8 +73,14 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		n, err = admin.DropRefused(s.adminTx(ctx, tx), before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
-	return removed + n, n == int64(limit), err
+	if err == nil && len(held) > 0 && expiry.Spare == nil {
+		err = s.postponeDrop(held[0], before, "some of their deliveries are still locked or claimed", nil)
+	}
+	return removed + n, err == nil && n == int64(limit), err
 }
+
+// errDayHeld means that a step could remove nothing, because of pending deliveries that are spared, claimed or locked.
+var errDayHeld = errors.New("pending deliveries hold the day")
 
 // droppedMeanwhile reports whether a step failed because another node has dropped a partition of its day.
 func (s *Store) droppedMeanwhile(ctx context.Context, day int64, err error) bool {
@@ -93,8 +105,11 @@ func (s *Store) pruneDay(ctx context.Context, day, keepFrom int64, limit int) (n
 		return 0, false, err
 	}
 	n, more, over, err := s.pruneRows(ctx, day, keepFrom, limit, keep, began)
-	if err != nil || !over {
+	if err != nil || more {
 		return n, more, err
+	}
+	if !over {
+		return 0, false, errDayHeld
 	}
 	for _, table := range partitioned {
 		if !keep[table] {

@@ -55,6 +55,7 @@ type Watcher struct {
 type waiting struct {
 	endpoint *surehook.Endpoint
 	since    time.Time // the first of those checks, or the last that found progress
+	due      time.Time // the earliest in the store, if any was found there
 }
 
 // Describe names the endpoints that were stalled at the last Check, or returns "".
@@ -88,27 +89,35 @@ func (w *Watcher) findWaiting(ctx context.Context) error {
 		return err
 	}
 	found := map[int64]*waiting{}
-	add := func(key int64) {
-		ep, sends := w.Endpoint(key)
-		if !sends || ep.Pulled() || hasLowRate(ep) {
-			return
-		}
-		found[key] = cmp.Or(w.waiting[key], &waiting{since: w.Monotonic()})
-		found[key].endpoint = ep
-	}
 	now := w.StoreNow()
 	for _, d := range due {
 		if !d.Due.After(now) {
-			add(d.EndpointKey)
+			w.note(found, d.EndpointKey, d.Due)
 		}
 	}
 	for _, lane := range w.Lanes.Lanes(math.MaxInt) {
-		if lane.Queued > 0 {
-			add(lane.Endpoint.Key)
+		// A filter can drain a busy queue without making any attempt.
+		if lane.Queued > 0 && lane.Endpoint.Filter == "" {
+			w.note(found, lane.Endpoint.Key, time.Time{})
 		}
 	}
 	w.waiting = found
 	return nil
+}
+
+// note adds an endpoint to found, unless its own settings explain a wait.
+func (w *Watcher) note(found map[int64]*waiting, key int64, due time.Time) {
+	ep, sends := w.Endpoint(key)
+	if !sends || ep.Pulled() || hasLowRate(ep) {
+		return
+	}
+	entry := cmp.Or(w.waiting[key], &waiting{since: w.Monotonic(), due: due})
+	entry.endpoint = ep
+	if due.After(entry.due) { // the oldest delivery has left
+		entry.due = due
+		entry.since = w.Monotonic()
+	}
+	found[key] = entry
 }
 
 // hasLowRate reports whether an endpoint's own rate limit could pass for a stall.
