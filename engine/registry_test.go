@@ -2,8 +2,11 @@ package engine_test
 
 import (
 	"bytes"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
@@ -65,5 +68,62 @@ func TestALostKeyCanBeReplacedOneNodeAtATime(t *testing.T) {
 	old.join(newKey)
 	if got := old.differences(); !strings.Contains(got, "a master key that this node lacks") {
 		t.Errorf("the differences are %q, want the master key", got)
+	}
+}
+
+func TestAnUnknownRetentionKeepsEventsUntilItsNodeIsForgotten(t *testing.T) {
+	manual, err := os.ReadFile("../docs/scaling.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	forget := regexp.MustCompile(`(?s)UPDATE surehook.settings .*?;`).Find(manual)
+	b := startOn(t, enginetest.Database(t), keep30Days)
+	event := b.publishFor("acme", "a")
+	b.opt.Retain = 90 * day
+	b.restart()
+	b.leap(45 * day)
+	b.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
+		SELECT nextval('surehook.epochs'), 'old', true, ms, ms + 300000, '', 8 FROM surehook.clock() ms`)
+	if got, want := b.differences(), "unknown (an earlier release) on node old"; !strings.Contains(got, want) {
+		t.Errorf("the differences are %q, want %q", got, want)
+	}
+	b.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
+	b.opt.Retain = 30 * day
+	b.restart()
+	b.prune()
+	if !b.there(event) {
+		t.Fatal("the event was deleted after the node of the earlier release stopped")
+	}
+
+	b.sql(string(forget))
+	if got := b.differences(); got != "" {
+		t.Errorf("after the manual's statement, the differences are %q", got)
+	}
+	b.prune()
+	b.requireDeleted(event)
+
+	b.sql(`UPDATE surehook.settings SET value = '{broken' WHERE name = 'nodes'`)
+	if got := b.differences(); !strings.Contains(got, "the node registry was damaged") {
+		t.Errorf("the differences are %q, want the damage", got)
+	}
+}
+
+func TestACopiedDataDirectoryDoesNotShortenRetention(t *testing.T) {
+	dsn := enginetest.Database(t)
+	start := func(dir string, retain time.Duration) *engine.Engine {
+		store, err := postgres.Open(t.Context(), dsn, postgres.Options{Dir: dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = store.Close() })
+		return enginetest.Start(t, engine.Options{Store: store, Retain: retain})
+	}
+	original, copied := t.TempDir(), t.TempDir()
+	start(original, 90*day)
+	if err := os.CopyFS(copied, os.DirFS(original)); err != nil {
+		t.Fatal(err)
+	}
+	if got := engineparts.Of(start(copied, 30*day)).Retain(); got != 90*day {
+		t.Errorf("the second node applies %s, want the first one's 90 days", got)
 	}
 }

@@ -131,7 +131,7 @@ func checkOnlineKeys(ctx context.Context, registry storage.NodeRegistry, keys []
 		return err
 	}
 	for _, node := range nodes.Running() {
-		if node.EncryptionKey() != ring.Current() {
+		if key := node.EncryptionKey(); key != "" && key != ring.Current() {
 			return surehook.Errorf(surehook.Conflict, "the running node %s does not encrypt with the first of these keys; "+
 				"restart every node with the keys in the order old, new, then with new, old, and run this command with new, old", node.Name)
 		}

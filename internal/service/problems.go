@@ -140,7 +140,7 @@ func backgroundProblems(status background.Status, storeJobs *background.Runner) 
 	}
 	if differences := status.Differences(); differences != "" {
 		problems = append(problems, ServerProblem{Code: ProblemSettingsDiffer,
-			Message: "The nodes have different settings: " + differences + ". Where a setting deletes data, the value that keeps the most applies"})
+			Message: "The nodes have different settings: " + differences})
 	}
 	if r := status.Clock.Read(); !r.Trusted() {
 		problems = append(problems, ServerProblem{Code: ProblemClockUntrusted, Message: fmt.Sprintf(

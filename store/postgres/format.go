@@ -16,6 +16,7 @@ const (
 	formatSealedCredentials = endpointsettings.FormatReceiverSettings // introduced by the same release
 	formatTenantSuspension  = endpointsettings.FormatTenantSuspension
 	formatCompressedEvents  = endpointsettings.FormatCompressedEvents
+	formatNodeRegistry      = endpointsettings.FormatNodeRegistry
 	nodeFormat              = endpointsettings.NewestFormat
 )
 

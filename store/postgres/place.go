@@ -89,6 +89,7 @@ func (s *Store) succeed(ctx context.Context) error {
 		return nil
 	}
 	if err == nil && freed {
+		s.tookOver = true
 		s.watch.tell(surehook.Change{Rows: true})
 		s.calls.add(anyone) // an endpoint may be another node's
 	}

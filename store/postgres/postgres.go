@@ -128,6 +128,7 @@ type Store struct {
 	closed   atomic.Bool
 	lock     *flock.Flock // on opt.Dir
 	place    string       // this host and directory; empty: none of its own
+	tookOver bool         // succeed has ended a lease; set before Open returns
 	doubted  atomic.Int64 // the epoch that is being given up, or was last
 	pooled   atomic.Bool  // a pooler in transaction mode is in the way
 }

@@ -48,25 +48,36 @@ func (r nodeRegistry) UpdateNodes(ctx context.Context, change func(*storage.Node
 }
 
 func (r nodeRegistry) load(tx admin.Tx) (*storage.NodeList, error) {
-	list := &storage.NodeList{Self: storage.NodePlace{Name: r.s.opt.Name}}
-	// A container can get a new host name and keep its volume.
-	_, list.Self.Directory, _ = strings.Cut(r.s.place, " ")
+	list := &storage.NodeList{Self: storage.NodePlace{Name: r.s.opt.Name, Directory: directoryOf(r.s.place)}, TookOver: r.s.tookOver}
 	var text []byte
 	err := tx.Query(`SELECT surehook.clock(), (SELECT value FROM surehook.settings WHERE name = $1)`,
 		[]any{registrySetting}, []any{&list.Now, &text}, func() {})
 	if err != nil {
 		return nil, err
 	}
-	if json.Unmarshal(text, &list.Entries) != nil {
-		list.Entries = nil // the running nodes register again
+	if len(text) > 0 && json.Unmarshal(text, &list.Entries) != nil {
+		list.Entries = nil
+		list.Damaged = true
 	}
 	own := r.s.Lease().Epoch
 	var lease storage.NodeLease
-	err = tx.Query(`SELECT epoch, started_at FROM surehook.nodes WHERE expires_at > $1`, []any{list.Now}, []any{&lease.Epoch, &lease.StartedAt}, func() {
-		list.Leases = append(list.Leases, lease)
-		if lease.Epoch == own {
-			list.Self.Lease = lease
-		}
-	})
+	var name, place string
+	var older bool
+	err = tx.Query(`SELECT epoch, started_at, name, place, delivers AND format < $2 FROM surehook.nodes WHERE expires_at > $1`,
+		[]any{list.Now, formatNodeRegistry}, []any{&lease.Epoch, &lease.StartedAt, &name, &place, &older}, func() {
+			list.Leases = append(list.Leases, lease)
+			switch {
+			case lease.Epoch == own:
+				list.Self.Lease = lease
+			case older:
+				list.Older = append(list.Older, storage.NodePlace{Lease: lease, Name: name, Directory: directoryOf(place)})
+			}
+		})
 	return list, err
+}
+
+// directoryOf leaves out the host, because a container can get a new host name and keep its volume.
+func directoryOf(place string) string {
+	_, id, _ := strings.Cut(place, " ")
+	return id
 }

@@ -99,7 +99,7 @@ func TestAnEndpointThatThisNodeCannotServeIsHeld(t *testing.T) {
 				after(time.Second)
 				want(t, "requests after the correction", k.w.count(host(1)), 10)
 				k.wantFault("", "")
-			}, withSomeKeys, func(o *Options) { o.Window.Most = 24 * time.Hour })
+			}, withSomeKeys, func(o *Options) { o.Window = windowOf(24 * time.Hour) })
 		})
 	}
 }
@@ -152,7 +152,7 @@ func TestAnOutageOfTheOperatorsNetworkUsesNoAttempts(t *testing.T) {
 				want(t, "pending deliveries, although they are older than the replay window", k.left(), 0)
 				want(t, "attempts", k.recordedAttempts(), 20)
 				k.wantFault("", "")
-			}, func(o *Options) { o.Window.Most = time.Minute })
+			}, func(o *Options) { o.Window = windowOf(time.Minute) })
 		})
 	}
 }

@@ -44,6 +44,24 @@ func previousRun(list *storage.NodeList, self storage.NodeEntry) int {
 	return -1
 }
 
+// addUnknown stands in for the nodes whose retention period cannot be known, and reports
+// whether it added any. They count like other nodes, with an unlimited period.
+func addUnknown(list *storage.NodeList) (changed bool) {
+	add := func(place storage.NodePlace, why string) {
+		register(list, storage.NodeEntry{NodePlace: place, Limits: map[string]int64{"retain": 0}, Settings: map[string]string{"retain": "unknown (" + why + ")"}})
+		changed = true
+	}
+	if list.Damaged {
+		add(storage.NodePlace{Name: "(unknown)"}, "the node registry was damaged")
+	}
+	for _, place := range list.Older {
+		if !slices.ContainsFunc(list.Entries, func(e storage.NodeEntry) bool { return e.Lease == place.Lease }) {
+			add(place, "an earlier release")
+		}
+	}
+	return changed
+}
+
 // noteAbsences records which nodes have stopped or returned, and reports whether any has.
 func noteAbsences(list *storage.NodeList) (changed bool) {
 	for i := range list.Entries {
@@ -89,15 +107,12 @@ func forgetSurplus(list *storage.NodeList, own Limits) {
 func differences(list *storage.NodeList, self storage.NodeEntry) string {
 	var found []string
 	for _, flag := range slices.Sorted(maps.Keys(self.Settings)) {
-		for _, other := range slices.Backward(list.Entries) {
-			if difference := differenceIn(flag, self, other); difference != "" {
-				found = append(found, difference)
-				break
-			}
+		if difference := largestDifference(flag, self, list.Entries); difference != "" {
+			found = append(found, difference)
 		}
 	}
 	for _, other := range list.Running() {
-		if !slices.Contains(self.Keys, other.EncryptionKey()) {
+		if key := other.EncryptionKey(); key != "" && !slices.Contains(self.Keys, key) {
 			found = append(found, fmt.Sprintf("node %s encrypts with a master key that this node lacks", other.Name))
 			break
 		}
@@ -106,6 +121,25 @@ func differences(list *storage.NodeList, self storage.NodeEntry) string {
 		found = append(found[:maxDifferences], fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(found, "; ")
+}
+
+// largestDifference names one node that differs in a setting. For a limit, that is the one that keeps the most.
+func largestDifference(flag string, self storage.NodeEntry, entries []storage.NodeEntry) (text string) {
+	var largest int64
+	for _, other := range slices.Backward(entries) {
+		difference := differenceIn(flag, self, other)
+		if difference == "" {
+			continue
+		}
+		if text == "" || exceeds(other.Limits[flag], largest) {
+			text = difference
+			largest = other.Limits[flag]
+		}
+	}
+	if _, isLimit := self.Limits[flag]; isLimit && text != "" {
+		text += " (the value that keeps the most applies)"
+	}
+	return text
 }
 
 func differenceIn(flag string, self, other storage.NodeEntry) string {

@@ -146,11 +146,14 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 	i := slices.IndexFunc(list.Entries, func(e storage.NodeEntry) bool { return e.Process == m.process })
 	switch {
 	case i < 0:
-		m.noteMissingEntry()
+		m.holdLimits(list)
 		register(list, self)
 		changed = true
 	case list.Entries[i].Lease != self.Lease:
 		list.Entries[i] = self
+		changed = true
+	}
+	if addUnknown(list) {
 		changed = true
 	}
 	if noteAbsences(list) {
@@ -163,10 +166,16 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 	return changed
 }
 
-// noteMissingEntry follows a restore or an operator's reset, which removes the entries of running nodes.
-func (m *Member) noteMissingEntry() {
-	if !m.registeredAt.IsZero() {
-		m.holdUntil = time.Now().Add(reregistration)
+// holdLimits keeps the present limits for a while if running nodes may have lost their entries:
+// through a restore, which has also removed this node's, or because it is about to replace one.
+func (m *Member) holdLimits(list *storage.NodeList) {
+	registered := !m.registeredAt.IsZero()
+	if !registered && !list.TookOver {
+		return
+	}
+	m.holdUntil = time.Now().Add(reregistration)
+	m.view.Store(&view{limits: m.Limits().widenedBy(list.Entries)})
+	if registered {
 		m.registeredAt = time.Now()
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // NodeRegistry keeps the settings of a cluster's nodes, also after they have stopped.
 type NodeRegistry interface {
-	// ReadNodes returns the registry. Entries is empty if it is missing or damaged.
+	// ReadNodes returns the registry. Entries is empty if it is missing.
 	ReadNodes(ctx context.Context) (*NodeList, error)
 	// UpdateNodes locks the registry, and stores the entries as change leaves them. change
 	// may run more than once. If it returns an error, nothing is stored.
@@ -21,6 +21,13 @@ type NodeList struct {
 	Leases  []NodeLease // those that have not expired
 	Self    NodePlace   // of the caller; the lease is zero if it has expired
 	Now     time.Time   // by the database's clock
+
+	Damaged bool // the stored entries cannot be read
+	// Older lists the delivering nodes of releases that do not register.
+	Older []NodePlace
+	// TookOver is set if the caller has ended a lease of its data directory at its start.
+	// That was a crashed process, or a running one from which the directory was copied.
+	TookOver bool
 }
 
 // NodeLease identifies a lease. An epoch alone can repeat after a restore.
@@ -51,7 +58,7 @@ type NodeEntry struct {
 	Limits map[string]int64 `json:"limits,omitempty"`
 }
 
-// EncryptionKey returns the ID of the master key with which the node encrypts.
+// EncryptionKey returns the ID of the master key with which the node encrypts, or "" if it is unknown.
 func (e NodeEntry) EncryptionKey() string {
 	if len(e.Keys) == 0 {
 		return ""

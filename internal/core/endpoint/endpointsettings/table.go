@@ -20,9 +20,10 @@ const (
 	FormatRequestTransform = 6 // and the method DELETE
 	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one; also limits.initial_concurrency
 	FormatCompressedEvents = 8 // adopted as soon as no older node is left
+	FormatNodeRegistry     = 9 // never adopted; it shows that a node registers its settings
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatCompressedEvents
+	NewestFormat = FormatNodeRegistry
 )
 
 // The portal features that settings belong to.
