@@ -178,6 +178,7 @@ func TestRotationStepsOutOfOrderAreRefused(t *testing.T) {
 		{0, "new", "rotation is not finished"},
 		{command, "new, old", ""},
 		{0, "new", ""},
+		{1, "old", "does not match this store"},
 	} {
 		err := c.tryStep(&current, step.node, step.keys)
 		if (err == nil) != (step.refusal == "") || !strings.Contains(fmt.Sprint(err), step.refusal) {
@@ -185,6 +186,10 @@ func TestRotationStepsOutOfOrderAreRefused(t *testing.T) {
 		}
 	}
 	c.deliverEverywhere("the end")
+	c.stopAll()
+	if err := c.tryStep(&current, command, "old"); !errors.Is(err, seal.ErrOtherKey) {
+		t.Errorf("with a key that is not the store's, the command returned %v, want a refusal", err)
+	}
 }
 
 func TestNoOrderOfRotationStepsFailsAnAttempt(t *testing.T) {

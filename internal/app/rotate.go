@@ -84,6 +84,9 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err := r.load(ctx, keys); err != nil {
 		return out, err
 	}
+	if _, err := r.ring.StoreKeys(ctx, store); err != nil {
+		return out, err
+	}
 	if !out.FromEnv && !nodesRun && r.old == 0 { // nothing left to resume
 		fresh := make([]byte, 32)
 		if _, err := io.ReadFull(entropy, fresh); err != nil {
