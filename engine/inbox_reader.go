@@ -289,6 +289,7 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 			removed = append(removed, ir.trimmer.Removal(ep, it, inbox.DisabledPlan))
 			continue
 		}
+		storage.CheckJSON(it.Event)
 		if it.Event.Damaged != "" {
 			ir.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", it.Event.ID, "tenant", it.Event.Tenant, "column", it.Event.Damaged, "webhook_id", ep.ID)
 			removed = append(removed, ir.trimmer.Removal(ep, it, expr.Plan{Code: surehook.EventDamaged, Reason: storage.DamageReason(it.Event)}))

@@ -205,6 +205,9 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
 		ev, err = storage.AllowDamaged(s.store.Event(ctx, &in.TenantID, in.ID)) // it may be stored under the uid
 	}
+	if err == nil {
+		storage.CheckJSON(ev)
+	}
 	if err == nil && !c.SeesEvent(ev, s.storeNow()) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // claims runs the workers that move due rows from the store into lanes.
@@ -74,7 +75,11 @@ func (c *claims) claim(l *lane, request *claim.Request) {
 	var payloads []schedule.Payload
 	for _, result := range results {
 		c.catchUp(l, result.Version)
+		batched := l.policy().Batch.Enabled()
 		for _, row := range result.Rows {
+			if batched {
+				storage.CheckJSON(row.Event)
+			}
 			p := newParcel(row.Event)
 			d.memory.hold(p.charge)
 			payloads = append(payloads, p)

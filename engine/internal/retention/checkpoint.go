@@ -83,17 +83,17 @@ func (c *Checkpoints) Start(ctx context.Context) error {
 	return nil
 }
 
-// load falls back on the time of the newest event, for a store that an earlier release wrote.
+// load falls back on the time of the newest event, for a store that an earlier release wrote, or a damaged checkpoint.
 func (c *Checkpoints) load(ctx context.Context) (checkpoint, error) {
 	var last checkpoint
 	text, err := c.opt.Store.Setting(ctx, checkpointSetting)
-	if err == nil {
-		err = json.Unmarshal(text, &last)
+	if err != nil && surehook.CodeOf(err) != surehook.NotFound {
 		return last, err
 	}
-	if surehook.CodeOf(err) != surehook.NotFound {
-		return last, err
+	if json.Unmarshal(text, &last) == nil {
+		return last, nil
 	}
+	last = checkpoint{}
 	newest, err := c.newestEvent(ctx)
 	if err != nil || newest.Key == 0 {
 		return last, err

@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"encoding/json"
 	"errors"
+	"math"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
 // damagedEventError carries the readable part of an event to AllowDamaged.
@@ -18,6 +21,19 @@ func (e *damagedEventError) Unwrap() error { return e.err }
 // DamageReason explains why a damaged event is not sent.
 func DamageReason(e *surehook.Event) string {
 	return "the stored event is damaged: its " + e.Damaged + " column cannot be decoded"
+}
+
+// CheckJSON marks an event as damaged if its data is not JSON. Small data has no checksum, and
+// must not spoil a document that holds other events too. The caller must own the event.
+func CheckJSON(e *surehook.Event) {
+	if len(e.Data) == 0 || rawjson.Valid(e.Data, math.MaxInt) {
+		return
+	}
+	if json.Valid(e.Data) { // the outbox can hold text that the API would refuse, such as another encoding
+		return
+	}
+	e.Data = nil
+	e.Damaged = "data"
 }
 
 // RequireIntact turns the result of a read into an error if the event is damaged.

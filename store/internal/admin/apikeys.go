@@ -8,13 +8,16 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, columns: func(k *surehook.APIKey) columns {
+var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, damaged: apiKeyDamaged, columns: func(k *surehook.APIKey) columns {
 	return columns{
 		{"key", &k.Key}, {"id", &k.ID}, {"name", &k.Name}, {"hash", &k.Hash}, {"hint", &k.Hint},
 		{"tenant", &k.Tenant}, {"partner", &k.Partner}, {"permissions", &k.Permissions},
 		{"created_at", &k.CreatedAt}, {"revoked_at", &k.RevokedAt}, {"last_used_at", &k.LastUsedAt},
 	}
 }}
+
+// apiKeyDamaged leaves the key without permissions, so that it can still be listed and revoked.
+func apiKeyDamaged(k *surehook.APIKey, _ string) string { return k.ID }
 
 // CreateKey stores a new API key.
 func (s Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.AuditEntry) error {

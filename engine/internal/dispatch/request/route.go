@@ -181,6 +181,7 @@ func (s *Sender) keys(r *Route) (*wire.Keys, error) {
 
 func (s *Sender) key(r *Route, column, sealed, signature string) (signing.Key, error) {
 	if sealed == "" {
+		r.fault = secretFault(sealed, nil)
 		return nil, errors.New("the endpoint has no secret")
 	}
 	raw, err := routeKeyring{s.opt.Keyring, r}.Open(seal.SecretTable, column, r.ID, sealed)
