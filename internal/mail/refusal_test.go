@@ -17,7 +17,7 @@ func refuseOnce(listener net.Listener, command, response string) {
 	if err != nil {
 		return
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	text := textproto.NewConn(conn)
 	for reply := "220 ready"; text.PrintfLine("%s", reply) == nil; {
 		line := "."

@@ -89,7 +89,9 @@ func TestFailedRequestsShareChecks(t *testing.T) {
 			go func() { done <- d.Blame(t.Context()) }()
 		}
 		for range 100 {
-			<-done
+			if err := <-done; err != nil {
+				t.Errorf("a working dependency is blamed: %v", err)
+			}
 		}
 		if probes != 2 {
 			t.Errorf("made %d probes, want one for the first request and one for the burst", probes)
