@@ -137,31 +137,36 @@ const (
 
 // Endpoint is a receiver: where to send, what, how, and how it has been doing.
 type Endpoint struct {
-	Key            int64
-	ID             string // whk_…
-	Version        int64  // goes up with each change of URL, secret, enablement or filter
-	Tenant         string // set: tenant scope
-	Partner        string // set, and Tenant empty: partner scope
-	URL            string // empty where Inbox is set
-	Inbox          int64  // where its events wait until they are pulled: its own or a session's; 0: they are sent to URL
-	Urgency        string // what goes with each of its pulled events, as whoever made it said; mostly empty
-	Description    string
-	EventTypes     []string // "*", exact names, or a trailing ".*"
-	Subjects       []string // empty: no filter; a trailing "*" is a prefix
-	Identities     []string // empty: no filter
-	Profile        string
-	Envelope       Envelope
-	Signature      string            // "v1" or "v1a"; empty: the profile's
-	Headers        map[string]string // added to each request; may replace Accept, Content-Type and User-Agent
-	Limits         Limits
-	Ordered        bool // events of one owner go out one at a time, in sequence
-	Enabled        bool
+	Key         int64
+	ID          string // whk_…
+	Version     int64  // goes up with each change of URL, secret, enablement or filter
+	Tenant      string // set: tenant scope
+	Partner     string // set, and Tenant empty: partner scope
+	URL         string // empty where Inbox is set
+	Inbox       int64  // where its events wait until they are pulled: its own or a session's; 0: they are sent to URL
+	Urgency     string // what goes with each of its pulled events, as whoever made it said; mostly empty
+	Description string
+	EventTypes  []string // "*", exact names, or a trailing ".*"
+	Subjects    []string // empty: no filter; a trailing "*" is a prefix
+	Identities  []string // empty: no filter
+	Profile     string
+	Envelope    Envelope
+	Signature   string            // "v1" or "v1a"; empty: the profile's
+	Headers     map[string]string // added to each request; may replace Accept, Content-Type and User-Agent
+	Limits      Limits
+	Ordered     bool // events of one owner go out one at a time, in sequence
+	Enabled     bool
+	Deleted     bool // a tombstone, kept while rows point at it
+	Managed     bool // created by surehook apply, which may prune it; never changes
+	// Recovering is set by the stores while a background replay puts older events into the
+	// endpoint's ordered queue. Nothing is sent until the replay ends.
+	Recovering bool
+
 	DisabledReason string
 	Health         Health
 	Secrets        Secrets
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
-	Deleted        bool // a tombstone, kept while rows point at it
 
 	Filter          string          // CEL expression that selects events; empty: no filter
 	FilterChangedAt time.Time       // zero if the filter is the one that the endpoint was created with
@@ -173,7 +178,6 @@ type Endpoint struct {
 	Credentials     Credentials
 	Metadata        map[string]string
 	UID             string          // the caller's own name for the endpoint; unique within its scope
-	Managed         bool            // created by surehook apply, which may prune it; never changes
 	RetiredSecrets  []RetiredSecret // newest first; the svix profile uses them instead of Secrets.Previous
 
 	// RequestTransform is a CEL expression that adds path segments, query parameters and
@@ -183,10 +187,6 @@ type Endpoint struct {
 	// ProfileDefinition is set by the stores if Profile names a custom profile that they have.
 	// Endpoints share it, so it must not be changed.
 	ProfileDefinition *ProfileDefinition
-
-	// Recovering is set by the stores while a background replay puts older events into the
-	// endpoint's ordered queue. Nothing is sent until the replay ends.
-	Recovering bool
 
 	// Damaged is set by the stores to the columns that cannot be decoded, whose fields are
 	// empty. Nothing is sent until an update has given each of them a value.

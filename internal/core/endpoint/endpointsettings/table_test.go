@@ -21,6 +21,7 @@ var exempt = map[string]string{
 	"Version":               "maintained by the stores",
 	"Deleted":               "maintained by the stores",
 	"EarlierFilters":        "maintained by the stores",
+	"Damaged":               "maintained by the stores",
 	"Recovering":            "maintained by the stores",
 	"Health":                "maintained by the stores",
 	"CreatedAt":             "a timestamp",
