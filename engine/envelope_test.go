@@ -186,6 +186,7 @@ func testDisabledID(t *testing.T, dsn string) {
 			ev, err := b.Engine.Store().Event(t.Context(), nil, want)
 			return err == nil && ev.About == ep.ID && ev.Type == surehook.TypeDisabled
 		})
+		b.require(b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{})) // its secret would keep its master key in use
 	}
 	fail(masterKey)
 	fresh := bytes.Repeat([]byte{9}, 32)

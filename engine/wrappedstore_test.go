@@ -44,10 +44,7 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 		store := enginetest.Open(t, dsn)
 		want := presentCapabilities(storage.Resolve(store))
 		all := reflect.VisibleFields(reflect.TypeFor[storage.Capabilities]())
-		lacking := 1 // Cluster
-		if dsn != "" {
-			lacking = 2 // Monitor and Timestamps
-		}
+		const lacking = 2 // Cluster and Nodes, or Monitor and Timestamps
 		if len(want) != len(all)-lacking {
 			t.Errorf("the store has only %v", want)
 		}

@@ -65,10 +65,8 @@ groups:
       # A run may take hours, so the shorter limit applies only while a job is failing.
       - alert: SurehookRetentionOverdue
         expr: |
-          max by (name) (
-            surehook_job_last_success_age_seconds{name=~".*retention"} > 6 * 3600
-            or surehook_job_last_success_age_seconds{name="retention"} > 1200 and on (instance) surehook_problem{code="job_failing"} == 1
-          )
+          surehook_job_last_success_age_seconds{name=~".*retention"} > 6 * 3600
+          or surehook_job_last_success_age_seconds{name="retention"} > 1200 and on (instance) surehook_problem{code="job_failing"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -361,7 +361,7 @@ tests:
       - eval_time: 7h
         alertname: SurehookRetentionOverdue
         exp_alerts:
-          - exp_labels: {severity: critical, name: retention}
+          - exp_labels: {severity: critical, name: retention, instance: a}
             exp_annotations:
               summary: "The job retention has not succeeded for 7h 0m 0s"
               description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
@@ -377,7 +377,7 @@ tests:
       - eval_time: 30m
         alertname: SurehookRetentionOverdue
         exp_alerts:
-          - exp_labels: {severity: critical, name: retention}
+          - exp_labels: {severity: critical, name: retention, instance: a}
             exp_annotations:
               summary: "The job retention has not succeeded for 30m 0s"
               description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."

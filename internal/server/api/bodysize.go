@@ -27,7 +27,7 @@ func checkValues(schemas huma.Registry, schema *huma.Schema, body []byte) error 
 	if count <= fewValues {
 		return nil
 	}
-	c := valueCounter{schemas: schemas, limit: maxValues, nestedLists: true}
+	c := valueCounter{schemas: schemas, limit: maxValues, nestedLists: true, tooLong: validation.MsgExpectedMaxItems}
 	if err := c.walk(schema, gjson.ParseBytes(body), "", 0); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func checkValues(schemas huma.Registry, schema *huma.Schema, body []byte) error 
 // checkImportValues limits a body that will be decoded into a T, which keeps arbitrary JSON as
 // text. It leaves the lengths of nested lists to the import, which reports them for each item.
 func checkImportValues[T any](schemas huma.Registry, body []byte, limit int) error {
-	c := valueCounter{schemas: schemas, limit: limit}
+	c := valueCounter{schemas: schemas, limit: limit, tooLong: "must have at most %d entries"}
 	return c.walk(schemas.Schema(reflect.TypeFor[T](), true, ""), gjson.ParseBytes(body), "", 0)
 }
 
@@ -49,7 +49,8 @@ func checkImportValues[T any](schemas huma.Registry, body []byte, limit int) err
 type valueCounter struct {
 	schemas     huma.Registry
 	limit       int
-	nestedLists bool // whether to check more than the body's own fields
+	nestedLists bool   // whether to check more than the body's own fields
+	tooLong     string // the format of the message that the route's own check of a list would give
 	count       int
 }
 
@@ -85,7 +86,7 @@ func (c *valueCounter) walkItems(schema *huma.Schema, v gjson.Result, path strin
 	i := 0
 	for _, item := range v.ForEach {
 		if limited && i == *schema.MaxItems {
-			return surehook.Invalid(path, fmt.Sprintf(validation.MsgExpectedMaxItems, i))
+			return surehook.Invalid(path, fmt.Sprintf(c.tooLong, i))
 		}
 		if err := c.walk(schema.Items, item, fmt.Sprintf("%s[%d]", path, i), depth+1); err != nil {
 			return err
