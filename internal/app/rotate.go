@@ -88,12 +88,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	if !out.FromEnv && !nodesRun && r.old == 0 { // nothing left to resume
-		fresh := make([]byte, 32)
-		if _, err := io.ReadFull(entropy, fresh); err != nil {
-			return out, err
-		}
-		keys = append([][]byte{fresh}, keys...)
-		if err := writeKeys(path, keys); err != nil {
+		if keys, err = prependKey(path, keys, entropy); err != nil {
 			return out, err
 		}
 		out.NewKey = true
@@ -117,6 +112,16 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	return out, sealCredentials(ctx, store, caps.Credentials, r.ring) // last: from here on, the store returns decrypted credentials
+}
+
+// prependKey generates a key, and writes it to the key file before the others.
+func prependKey(path string, keys [][]byte, entropy io.Reader) ([][]byte, error) {
+	fresh := make([]byte, 32)
+	if _, err := io.ReadFull(entropy, fresh); err != nil {
+		return nil, err
+	}
+	keys = append([][]byte{fresh}, keys...)
+	return keys, writeKeys(path, keys)
 }
 
 // checkOnlineKeys fails unless every running node already encrypts with the first key.

@@ -173,13 +173,9 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil
 	}
 	cfg.AfterConnect = func(ctx context.Context, c *pgx.Conn) error {
-		registerArrayCodecs(c.TypeMap())
 		socketOf(c.PgConn()).pooled.Store(true)
 		s.reserve.checkSoon()
-		if err := prepareSession(ctx, c); err != nil {
-			return err
-		}
-		return prepareAutocommit(ctx, c)
+		return preparePooled(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
 	s.base = cfg.ConnConfig
@@ -211,6 +207,15 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	s.nodesChanged = make(chan struct{}, 1)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
+}
+
+// preparePooled sets up a new connection of the pool.
+func preparePooled(ctx context.Context, c *pgx.Conn) error {
+	registerArrayCodecs(c.TypeMap())
+	if err := prepareSession(ctx, c); err != nil {
+		return err
+	}
+	return prepareAutocommit(ctx, c)
 }
 
 // disconnect is what a store that didn't start needs in place of Close.
