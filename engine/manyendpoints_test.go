@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -73,7 +74,8 @@ func liveHeap() int64 {
 }
 
 func TestAnIdleEndpointTakesLittleMemory(t *testing.T) {
-	// An endpoint takes about 1,490 bytes on SQLite and 1,515 on PostgreSQL. Of those, 896 are the
+	testkit.SkipUnderRace(t, "it measures memory, to which the detector adds")
+	// An endpoint takes about 1,495 bytes on SQLite and 1,525 on PostgreSQL. Of those, 896 are the
 	// allocator's size class for surehook.Endpoint, which is too large for the class of 768 even
 	// without padding. The rest is its strings, its index entries, and about 75 bytes of the
 	// engine's fixed memory, a share that grows with fewer clones.
