@@ -97,6 +97,7 @@ endpoints:
   - uid: accounting
     url: RECEIVER/accounting
     secret_env: ACCOUNTING_SECRET
+    limits: {waits_ms: [1000, 5000, 5000, 10000, 10000]}
 `
 
 func TestMovingATenantAsTheManualSays(t *testing.T) {
