@@ -174,6 +174,7 @@ type Client struct {
 
 	resolverCheck *Dependency
 	proxyCheck    *Dependency // nil without a proxy
+	tunnelCheck   *Dependency // for a tunnelError
 }
 
 // SetTLS sets the trusted authorities and client certificates of new connections. It
@@ -216,6 +217,7 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.proxy, grace = p, unresolvedGrace
 		c.proxyCheck = NewDependency(Proxy, p.check)
+		c.tunnelCheck = NewDependency(Proxy, p.checkTunnels)
 	}
 	c.dns = newLookups(c.Guard, cfg.Resolver, cfg.DNSCache, grace, now)
 	c.resolverCheck = NewDependency(NameServers, c.dns.check)

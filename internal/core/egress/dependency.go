@@ -3,12 +3,8 @@ package egress
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
-	"net/url"
-	"os"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -101,12 +97,15 @@ func (d *Dependency) check(ctx context.Context, memory time.Duration) error {
 // suspect returns the dependency that could have caused a failure without a response.
 func (c *Client) suspect(res *Result, err error) *Dependency {
 	var refusal *proxyRefusal
+	var tunnel *tunnelError
 	var dns *dnsError
 	switch {
 	case res.Cancelled, res.Status != 0, res.Code == surehook.SSRFBlocked:
 		return nil
 	case lookupFailed(err):
 		return c.resolverCheck
+	case errors.As(err, &tunnel):
+		return c.tunnelCheck
 	case errors.As(err, &dns), errors.As(err, &refusal):
 		return nil
 	}
@@ -122,46 +121,6 @@ func (l *lookups) check(ctx context.Context) error {
 	// A program's own resolver may use any other error for a name that it does not know.
 	if d, ok := errors.AsType[*net.DNSError](err); ok && !d.IsNotFound {
 		return errors.New("no name server can answer a query for the root zone: " + d.Err)
-	}
-	return nil
-}
-
-func (p *proxyDialer) check(ctx context.Context) error {
-	var secure *tls.Config
-	if p.useTLS != nil {
-		secure = p.useTLS()
-	}
-	return greet(ctx, p.open, p.addr, secure, "OPTIONS * HTTP/1.1\r\nHost: "+p.addr+"\r\nConnection: close\r\n\r\n")
-}
-
-func socksCheck(u *url.URL, open dialFunc) func(context.Context) error {
-	const greeting = "\x05\x02\x00\x02" // version 5, with or without a password
-	return func(ctx context.Context) error { return greet(ctx, open, socksAddress(u), nil, greeting) }
-}
-
-// greet connects to a proxy, and waits for any reaction to a message that names no target.
-func greet(ctx context.Context, open dialFunc, address string, secure *tls.Config, message string) error {
-	socket, err := open(ctx, address)
-	if err != nil {
-		return fmt.Errorf("connecting to the egress proxy: %w", err)
-	}
-	defer func() { _ = socket.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(longAgo) })()
-	nc := socket
-	if secure != nil {
-		tc := tls.Client(socket, secure)
-		if err := tc.HandshakeContext(ctx); err != nil {
-			return fmt.Errorf("TLS with the egress proxy: %w", err)
-		}
-		nc = tc
-	}
-	_, _ = nc.Write([]byte(message)) // only the read has the reason for a failure
-	_, err = nc.Read(make([]byte, 1))
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return errors.New("the egress proxy accepts connections, but does not respond")
-	}
-	if err != nil && isTLSError(err) { // TLS 1.3 refuses a client certificate after the handshake
-		return fmt.Errorf("TLS with the egress proxy: %w", err)
 	}
 	return nil
 }

@@ -3,8 +3,11 @@ package egress
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
+	"net/http"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,17 +59,54 @@ func TestASilentZoneIsTheTenants(t *testing.T) {
 	}
 }
 
+// refusesOneHost returns the URL of a proxy that has a response of its own for hooksHost.
+func refusesOneHost(t *testing.T, response string) string {
+	t.Helper()
+	return newReceiver(t, nil, func(p *peer) {
+		req, err := http.ReadRequest(p.br)
+		switch {
+		case err != nil:
+		case strings.HasPrefix(req.Host, hooksHost):
+			p.say(response)
+		default:
+			p.say("HTTP/1.1 503 Unknown host\r\n\r\n")
+		}
+	}).url()
+}
+
+// socksReplying returns the URL of a SOCKS5 proxy that sends the same replies to every client.
+func socksReplying(t *testing.T, replies string) string {
+	t.Helper()
+	return "socks5://user:password@" + newReceiver(t, nil, func(p *peer) {
+		p.say(replies)
+		_, _ = io.Copy(io.Discard, p.br)
+	}).addr().String()
+}
+
 func TestOnlyAnUnreachableProxyIsBlamed(t *testing.T) {
 	closed := closedPort(t).String()
 	refusing := tunnel(t, nil, netip.AddrPort{}, "HTTP/1.1 502 Bad Gateway\r\n\r\n")
 	hangsUp := tunnel(t, nil, newReceiver(t, nil, func(*peer) {}).addr(), established)
 	untrusted := tunnel(t, newAuthority(t).serverConfig(t, "localhost"), netip.AddrPort{}, established)
+	noBackend := newReceiver(t, nil, func(*peer) {}).addr().String()
+	const challenge = "HTTP/1.1 407 Login\r\nProxy-Authenticate: Basic\r\n\r\n"
+	wrongLogin := tunnel(t, nil, netip.AddrPort{}, challenge)
+	smokescreen := tunnel(t, nil, netip.AddrPort{}, "HTTP/1.1 407 Request rejected by proxy\r\n\r\n")
 	for proxy, ours := range map[string]bool{
-		"http://" + closed:                     true,
-		"socks5://" + closed:                   true,
-		"https://" + untrusted.addr().String(): true,
-		refusing.url():                         false,
-		hangsUp.url():                          false,
+		"http://" + noBackend:                                true,
+		"socks5://" + noBackend:                              true,
+		wrongLogin.url():                                     true,
+		smokescreen.url():                                    false,
+		refusesOneHost(t, challenge):                         false,
+		refusesOneHost(t, ""):                                false,
+		socksReplying(t, "\x05\xff"):                         true,  // no acceptable method
+		socksReplying(t, "\x05\x02\x01\x01"):                 true,  // a wrong password
+		socksReplying(t, "\x05\x02\x01\x00\x05\x04\x00\x01"): false, // an unreachable host
+		"http://" + closed:                                   true,
+		"socks5://" + closed:                                 true,
+		"https://" + untrusted.addr().String():               true,
+		refusing.url():                                       false,
+		hangsUp.url():                                        false,
 	} {
 		c := through(t, Config{AllowHTTP: true, Resolver: resolving(hooksHost, pub4)}, proxy)
 		if got := blamed(t, post(t, c, plainHooks, "{}")); got != ours {

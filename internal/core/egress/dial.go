@@ -204,28 +204,36 @@ func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.
 		nc = tc
 	}
 	to := net.JoinHostPort(t.host, strconv.Itoa(t.Port()))
-	head := "CONNECT " + to + " HTTP/1.1\r\nHost: " + to + "\r\n"
-	if p.auth != "" {
-		head += "Proxy-Authorization: " + p.auth + "\r\n"
-	}
 	// TLS 1.3 refuses a client certificate after the handshake. That can fail the
 	// write, but only the read returns the reason.
-	_, writeErr := nc.Write([]byte(head + "\r\n"))
+	_, writeErr := nc.Write([]byte(p.connectRequest(to)))
 	lim := &limitReader{r: nc, n: 32 << 10}
 	br := bufio.NewReader(lim)
 	resp, err := http.ReadResponse(br, &http.Request{Method: http.MethodConnect}) //nolint:bodyclose // closing would read on; the body is the tunnel
 	if err := cmp.Or(err, writeErr); err != nil {
-		return nil, p.failure("proxy", err)
+		return nil, &tunnelError{p.failure("proxy", err)}
 	}
 	if resp.StatusCode != http.StatusOK {
 		p.warn("the egress proxy refused a tunnel", cmp.Or(resp.Header.Get("X-Smokescreen-Error"), resp.Header.Get("X-Squid-Error")),
 			"target", to, "status", resp.StatusCode)
-		return nil, &proxyRefusal{phaseError{text: fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode)}}
+		refusal := &proxyRefusal{phaseError{text: fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode)}}
+		if demandsLogin(resp) {
+			return nil, &tunnelError{refusal}
+		}
+		return nil, refusal
 	}
 	if br.Buffered() > 0 {
 		return nil, &phaseError{"the proxy sent data before the tunnel was used", nil}
 	}
 	return nc, nil
+}
+
+func (p *proxyDialer) connectRequest(to string) string {
+	head := "CONNECT " + to + " HTTP/1.1\r\nHost: " + to + "\r\n"
+	if p.auth != "" {
+		head += "Proxy-Authorization: " + p.auth + "\r\n"
+	}
+	return head + "\r\n"
 }
 
 // failure wraps an error of the connection to the proxy. A TLS error is only logged,

@@ -53,7 +53,7 @@ func socksError(err error) error {
 	for errors.Unwrap(err) != nil {
 		err = errors.Unwrap(err)
 	}
-	return &proxyRefusal{phaseError{text: "the SOCKS5 proxy did not connect: " + printable(err.Error(), 100)}}
+	return &phaseError{text: "the SOCKS5 proxy did not connect: " + printable(err.Error(), 100)}
 }
 
 // connected is a proxy.Dialer for a socket that is already open.
