@@ -2,6 +2,8 @@ package meter
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -49,19 +51,62 @@ func (m *Meter) Close() error {
 		m.timer.Stop()
 	}
 	m.mu.Unlock()
-	return m.save()
+	if err := m.save(); !errors.Is(err, errLocked) {
+		return err
+	}
+	free, locked := m.unsavedKeys()
+	return m.saveKeys(context.Background(), append(free, locked...)) // the last save waits for the lock
 }
+
+// errLocked means that a batch was not stored, and that its counts are unsaved again.
+var errLocked = errors.New("another database session has locked a tenant's usage")
 
 // save stores the counts that exist when it starts, and the notices that they cause.
 func (m *Meter) save() error {
+	free, locked := m.unsavedKeys()
+	groups := slices.AppendSeq([][]storage.TenantDay{free}, slices.Chunk(locked, 1))
+	return m.saveAroundLocks(groups...)
+}
+
+// unsavedKeys separates the keys that met a lock in the last save, and forgets that they did.
+func (m *Meter) unsavedKeys() (free, locked []storage.TenantDay) {
 	m.mu.Lock()
-	keys := make([]storage.TenantDay, 0, len(m.unsaved))
+	defer m.mu.Unlock()
 	for key := range m.unsaved {
-		keys = append(keys, key)
+		if !slices.Contains(m.locked, key) {
+			free = append(free, key)
+		}
 	}
-	m.mu.Unlock()
+	locked = m.locked
+	m.locked = nil
+	return free, locked
+}
+
+// saveAroundLocks saves each group by itself, and finds the locked keys by bisection.
+func (m *Meter) saveAroundLocks(groups ...[]storage.TenantDay) (locked error) {
+	for _, keys := range groups {
+		err := m.saveKeys(storage.Impatient(context.Background()), keys)
+		switch {
+		case !errors.Is(err, errLocked):
+		case len(keys) > 1:
+			err = m.saveAroundLocks(keys[:len(keys)/2], keys[len(keys)/2:])
+		default:
+			m.mu.Lock()
+			m.locked = append(m.locked, keys...)
+			m.mu.Unlock()
+		}
+		if errors.Is(err, errLocked) {
+			locked = err
+		} else if err != nil {
+			return err
+		}
+	}
+	return locked
+}
+
+func (m *Meter) saveKeys(ctx context.Context, keys []storage.TenantDay) error {
 	for {
-		rest, done, err := m.saveBatch(keys)
+		rest, done, err := m.saveBatch(ctx, keys)
 		if err != nil {
 			return err
 		}
@@ -73,9 +118,10 @@ func (m *Meter) save() error {
 }
 
 // saveBatch repeats the unconfirmed batch, or else stores a new one with some of the keys.
-func (m *Meter) saveBatch(keys []storage.TenantDay) (rest []storage.TenantDay, done bool, err error) {
+func (m *Meter) saveBatch(ctx context.Context, keys []storage.TenantDay) (rest []storage.TenantDay, done bool, err error) {
 	m.saving.Lock()
 	defer m.saving.Unlock()
+	repeated := m.batch != nil // an earlier try may have stored it
 	batch, rest := m.nextBatch(keys)
 	if batch == nil {
 		return nil, true, nil
@@ -83,7 +129,11 @@ func (m *Meter) saveBatch(keys []storage.TenantDay) (rest []storage.TenantDay, d
 	for i := range batch.Notices {
 		batch.Notices[i].Partner = m.opt.Partner(batch.Notices[i].Tenant)
 	}
-	totals, err := m.opt.Store.Add(context.Background(), batch) // the store limits the time of a write
+	totals, err := m.opt.Store.Add(ctx, batch) // the store limits the time of a write
+	if storage.IsLocked(err) && !repeated {
+		m.returnBatch()
+		return nil, false, errLocked
+	}
 	if err != nil {
 		return nil, false, err
 	}
@@ -97,6 +147,17 @@ func (m *Meter) saveBatch(keys []storage.TenantDay) (rest []storage.TenantDay, d
 		m.reportUsage(key, m.updateAccount(key, totals[key]))
 	}
 	return rest, false, nil
+}
+
+// returnBatch undoes nextBatch, for a batch that was certainly not stored.
+func (m *Meter) returnBatch() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, row := range m.batch.Rows {
+		m.add(row.TenantDay, row.Partner, row.UsageCounts)
+	}
+	m.notices = append(m.notices, m.batch.Notices...)
+	m.batch = nil
 }
 
 func (m *Meter) nextBatch(keys []storage.TenantDay) (_ *storage.UsageBatch, rest []storage.TenantDay) {
