@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,7 +50,7 @@ type inboxReader struct {
 	storeNow     func() time.Time
 	loadEndpoint func(ctx context.Context, key int64) (*surehook.Endpoint, error) // see configcache.Cache.Endpoint
 
-	acks        [64]sync.Mutex // by inbox
+	acks        inbox.Locks
 	gave, acked atomic.Int64
 }
 
@@ -395,9 +394,11 @@ func (ir *inboxReader) ack(ctx context.Context, in openInbox, to place) (n int, 
 		return 0, err
 	}
 	defer ir.gate.Leave()
-	lock := &ir.acks[uint64(in.key)%uint64(len(ir.acks))]
-	lock.Lock()
-	defer lock.Unlock()
+	unlock, err := ir.acks.Lock(ctx, in.key)
+	if err != nil {
+		return 0, err
+	}
+	defer unlock()
 	if in.partner != "" {
 		return ir.ackVisible(ctx, in, to.number)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -28,8 +27,6 @@ type tenants struct {
 	now           func() time.Time
 	closeSessions func(ctx context.Context, tenant string, by Actor) error
 	wakeRetention func()
-
-	mu sync.Mutex // makes the store and the cache see changes in the same order
 }
 
 func (tn *tenants) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
@@ -39,8 +36,6 @@ func (tn *tenants) PutTenant(ctx context.Context, t *surehook.Tenant, action str
 	if t.CreatedAt.IsZero() {
 		t.CreatedAt = tn.now()
 	}
-	tn.mu.Lock()
-	defer tn.mu.Unlock()
 	if err := tn.config.WriteTenant(t.ID, func() (string, error) {
 		return t.Partner, tn.store.PutTenant(ctx, t, tn.audit(by, action, t.ID, t.ID, tenantAuditDetails(t.Suspended, t.Quota)))
 	}); err != nil {
@@ -59,8 +54,6 @@ func (tn *tenants) UpdateTenant(ctx context.Context, id string, p TenantPatch, b
 	if err := cmp.Or(tn.check(&given), checkEventsDays(given.EventsDays)); err != nil {
 		return nil, err
 	}
-	tn.mu.Lock()
-	defer tn.mu.Unlock()
 	var t *surehook.Tenant
 	if err := tn.config.WriteTenant(id, func() (_ string, err error) {
 		if t, err = tn.updater.UpdateTenant(ctx, id, p.apply, tn.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
@@ -94,8 +87,6 @@ func (tn *tenants) saved(t *surehook.Tenant) {
 }
 
 func (tn *tenants) DeleteTenant(ctx context.Context, id string, by Actor) error {
-	tn.mu.Lock()
-	defer tn.mu.Unlock()
 	if err := tn.config.WriteTenant(id, func() (string, error) {
 		return "", tn.store.DeleteTenant(ctx, id, tn.audit(by, "tenant.delete", id, id, ""))
 	}); err != nil {
@@ -178,8 +169,6 @@ func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) e
 	if err != nil {
 		return err
 	}
-	tn.mu.Lock()
-	defer tn.mu.Unlock()
 	return tn.config.Change(func() error {
 		return tn.config.WriteTenant(id, func() (string, error) {
 			return "", apps.Delete(ctx, id, tn.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))

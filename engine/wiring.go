@@ -119,7 +119,7 @@ func (e *Engine) wireConfig() {
 	e.names = &configcache.Names{Applications: e.caps.RequireApplications, Index: e.index}
 	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
 	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
-		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig}
+		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig, Shared: e.caps.Cluster != nil}
 }
 
 func (e *Engine) wireRetention() {

@@ -245,7 +245,7 @@ type rowsQuerier interface {
 func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, take takeKeys) error {
 	b.reset()
 	if b.alone() {
-		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '50ms'`); err != nil {
+		if _, err := tx.Exec(ctx, yieldToLocks); err != nil {
 			return err
 		}
 	}

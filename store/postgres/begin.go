@@ -31,6 +31,8 @@ const (
 	// terseLimits are for transactions that serve many tenants, and must not wait long for the rows of one.
 	terseLimits      = writeLimits + `, set_config('lock_timeout', ` + terseLockTimeout + `, true)`
 	terseLockTimeout = `'500ms'` // terseLockWait
+	// yieldToLocks is for the rest of a transaction that keeps other tenants waiting.
+	yieldToLocks = `SET LOCAL lock_timeout = '50ms'`
 
 	// noLimits also lets a client read a result slowly, which tcp_user_timeout would not.
 	noLimits = overrides + `, set_config('statement_timeout', '0', true), set_config('idle_in_transaction_session_timeout', '0', true),

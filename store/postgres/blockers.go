@@ -89,11 +89,16 @@ func watchBlockers(ctx context.Context, cfg *pgx.ConnConfig, found func([]blocke
 	}
 }
 
-const blockersSQL = `SELECT DISTINCT b.pid, coalesce(b.usename::text, ''), coalesce(b.application_name, ''), l.virtualtransaction
-	FROM pg_stat_activity w CROSS JOIN LATERAL unnest(pg_blocking_pids(w.pid)) x(pid)
-	JOIN pg_stat_activity b ON b.pid = x.pid JOIN pg_locks l ON l.pid = b.pid AND l.locktype = 'virtualxid' AND l.granted
-	WHERE w.datname = current_database() AND w.application_name = current_setting('application_name') AND w.wait_event_type = 'Lock'
-		AND b.application_name IS DISTINCT FROM w.application_name`
+// blockersSQL follows each chain of waiting sessions, because PostgreSQL names only the first waiter
+// of a locked row to the others. The sessions that wait for nobody come first.
+const blockersSQL = `WITH RECURSIVE chain(pid) AS (
+		SELECT unnest(pg_blocking_pids(w.pid)) FROM pg_stat_activity w
+		WHERE w.datname = current_database() AND w.application_name = current_setting('application_name') AND w.wait_event_type = 'Lock'
+		UNION SELECT unnest(pg_blocking_pids(pid)) FROM chain)
+	SELECT b.pid, coalesce(b.usename::text, ''), coalesce(b.application_name, ''), l.virtualtransaction
+	FROM chain JOIN pg_stat_activity b ON b.pid = chain.pid JOIN pg_locks l ON l.pid = b.pid AND l.locktype = 'virtualxid' AND l.granted
+	WHERE b.application_name IS DISTINCT FROM current_setting('application_name')
+	GROUP BY 1, 2, 3, 4 ORDER BY cardinality(pg_blocking_pids(b.pid)), 1`
 
 // awaitBlockers returns when the blockers' transactions have ended, or after limit.
 func awaitBlockers(ctx context.Context, cfg *pgx.ConnConfig, blockers []blocker, limit time.Duration) {

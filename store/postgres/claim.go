@@ -243,6 +243,10 @@ func (c *claimTx) results() []surehook.Claim {
 	for i := range c.parts {
 		p := &c.parts[i]
 		p.setNext(c.now)
+		if p.lockedOut(c.now) {
+			p.result.More = false // the caller would ask again at once, for as long as the lock lasts
+			c.s.locks.noteWait()
+		}
 		c.s.bounds.advance(p.bound, c.now, p.next, p.suspect)
 		if p.bound.from != 0 {
 			p.askAgainBy(c.s.clock.now().Add(time.Until(p.bound.expires)))
@@ -250,6 +254,14 @@ func (c *claimTx) results() []surehook.Claim {
 		out[i] = p.result
 	}
 	return out
+}
+
+// lockedOut reports whether the claim has found no row, although one has long been due.
+func (p *claimPart) lockedOut(now int64) bool {
+	if len(p.candidates) > 0 || p.Limit == 0 || p.Event != 0 {
+		return false
+	}
+	return p.next != 0 && p.next < now-lockCheckEvery.Milliseconds()
 }
 
 // setNext says when the endpoint should ask again. While a suspect is held,

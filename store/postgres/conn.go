@@ -55,13 +55,30 @@ func (s *Store) change(ctx context.Context, f func(ctx context.Context, tx pgx.T
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
 	return wrap(s.again(ctx, func() error {
-		return s.transaction(ctx, func(tx pgx.Tx) error { return f(ctx, tx) })
+		begin := s.incarnation.Load().beginWrite + `; SET LOCAL lock_timeout = ` + terseLockTimeout
+		return markLockWait(s.transactionWith(ctx, begin, func(tx pgx.Tx) error { return f(ctx, tx) }))
 	}))
 }
 
-// again is retry, and runs f once more if the database has a new incarnation. Every query
-// of a request passes through it, and first waits for the request's share of the pool.
+// again is withShare, and repeats f after a lockWaitError, unless the caller is impatient or has no time
+// left. Between tries it holds no connection and no lock, so that calls for other rows get their turn.
 func (s *Store) again(ctx context.Context, f func() error) error {
+	began := time.Now()
+	for {
+		err := s.withShare(ctx, f)
+		if err == nil || sqlState(err) != lockNotAvailable {
+			return err
+		}
+		s.locks.noteWait()
+		if !isLockWait(err) || !s.pauseForLock(ctx, time.Since(began)) {
+			return err
+		}
+	}
+}
+
+// withShare is retry, and runs f once more if the database has a new incarnation. Every query
+// of a request passes through it, and first waits for the request's share of the pool.
+func (s *Store) withShare(ctx context.Context, f func() error) error {
 	release, err := s.shares.Acquire(ctx)
 	if err != nil {
 		return unavailable("the database is busy", err)
@@ -85,7 +102,7 @@ func (s *Store) again(ctx context.Context, f func() error) error {
 func (s *Store) retry(ctx context.Context, f func() error) error {
 	made := false
 	for try := 1; ; try++ {
-		err := s.awaitLocks(ctx, f)
+		err := f()
 		if sqlState(err) == diskFullState {
 			s.reserve.release(ctx, workReserve)
 		}
@@ -103,23 +120,6 @@ func (s *Store) retry(ctx context.Context, f func() error) error {
 		case <-ctx.Done():
 			return err
 		case <-time.After(time.Duration(try) * 5 * time.Millisecond):
-		}
-	}
-}
-
-// awaitLocks repeats a terseTx that has met a lock, unless the caller is impatient or has no time left.
-func (s *Store) awaitLocks(ctx context.Context, f func() error) error {
-	for waited := terseLockWait; ; waited += terseLockWait {
-		err := f()
-		if err == nil || sqlState(err) != lockNotAvailable {
-			return err
-		}
-		s.locks.noteWait()
-		if !isLockWait(err) || storage.IsImpatient(ctx) || waited >= lockPatience {
-			return err
-		}
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*terseLockWait {
-			return err
 		}
 	}
 }

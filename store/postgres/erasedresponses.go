@@ -60,10 +60,14 @@ func (s *Store) dropErasedResponses(ctx context.Context, tx pgx.Tx, r *round) er
 	return nil
 }
 
-// noteErased raises erased_up_to. The transaction must hold admin.ResponsesLock.
+// noteErased raises erased_up_to. The transaction must hold admin.ResponsesLock. That stops
+// all recording, so from here on the transaction hardly waits for other locks.
 func (t *adminTx) noteErased(keys []int64) error {
 	if len(keys) == 0 {
 		return nil
+	}
+	if _, err := t.Exec(yieldToLocks); err != nil {
+		return err
 	}
 	_, err := t.Exec(`UPDATE surehook.counters SET value = $1 WHERE name = 'erased_up_to' AND value < $1`, slices.Max(keys))
 	return err

@@ -1,12 +1,15 @@
 package postgres_test
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -42,6 +45,16 @@ func (n *lockedNode) publish(t *testing.T, eventType string) {
 	check(t, err)
 }
 
+func (n *lockedNode) awaitNumber(t *testing.T, query string, want int) {
+	t.Helper()
+	conn := session(t, n.dsn)
+	testkit.WaitFor(t, time.Minute, fmt.Sprint(want, " from ", query), func() bool {
+		var got int
+		check(t, conn.QueryRow(t.Context(), query).Scan(&got))
+		return got == want
+	})
+}
+
 func TestALockedOwnerDoesNotHoldUpTheOutbox(t *testing.T) {
 	t.Parallel()
 	n := startLockedNode(t)
@@ -75,18 +88,93 @@ func TestALockedEndpointDoesNotHoldUpOtherResults(t *testing.T) {
 	n.locked.Wait(t, 1)
 	n.publish(t, "a.free")
 	n.free.Wait(t, 2)
-	conn := session(t, n.dsn)
-	awaitAttempts := func(want int) {
-		testkit.WaitFor(t, time.Minute, fmt.Sprint(want, " recorded attempts"), func() bool {
-			var attempts int
-			check(t, conn.QueryRow(t.Context(), `SELECT count(*) FROM surehook.attempts`).Scan(&attempts))
-			return attempts == want
-		})
-	}
-	awaitAttempts(2)
+	n.awaitNumber(t, `SELECT count(*) FROM surehook.attempts`, 2)
 
 	n.run(`ROLLBACK`)
-	awaitAttempts(3)
+	n.awaitNumber(t, `SELECT count(*) FROM surehook.attempts`, 3)
 	n.publish(t, "a.locked")
 	n.locked.Wait(t, 2)
+}
+
+// whileWaiting runs others while some calls wait for the locks of n.run. The calls succeed
+// only if others has ended before they give up.
+func (n *lockedNode) whileWaiting(t *testing.T, calls int, call func(context.Context) error, others func()) {
+	t.Helper()
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer n.run(`ROLLBACK`)
+	for range calls {
+		waiting.Go(func() {
+			request, _ := budget.NewRequest(t.Context())
+			if err := call(request); err != nil {
+				t.Errorf("a waiting call failed, want it to outlast the other tenants' work: %v", err)
+			}
+		})
+	}
+	conn := session(t, n.dsn)
+	testkit.WaitFor(t, time.Minute, "a call to wait", func() (waits bool) {
+		check(t, conn.QueryRow(t.Context(), `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan(&waits))
+		return waits
+	})
+	others()
+}
+
+func TestEditsOfALockedTenantHoldUpNoOtherTenant(t *testing.T) {
+	t.Parallel()
+	n := startLockedNode(t)
+	edit := func(ctx context.Context, tenant string) error {
+		_, err := n.UpdateTenant(ctx, tenant, engine.TenantPatch{Name: new("name")}, engine.Actor{})
+		return err
+	}
+	check(t, edit(t.Context(), "locked"))
+	n.run(`BEGIN; SELECT FROM surehook.tenants FOR UPDATE`)
+	const edits = 6 // more than the requests' share of the pool
+	n.whileWaiting(t, edits, func(ctx context.Context) error { return edit(ctx, "locked") }, func() {
+		request, _ := budget.NewRequest(t.Context())
+		check(t, edit(request, "free"))
+		_, _, err := n.CreateWebhook(request, engine.Webhook{URL: n.free.URL, EventTypes: []string{"a.new"}}, engine.Actor{})
+		check(t, err)
+		n.publish(t, "a.new")
+		n.free.Wait(t, 1)
+	})
+}
+
+func TestErasingALockedEventHoldsUpNoResults(t *testing.T) {
+	t.Parallel()
+	n := startLockedNode(t)
+	echo := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
+		return receivertest.Answer{Body: "a response to record"}
+	})
+	_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{URL: echo.URL, EventTypes: []string{"a.echoed"}}, engine.Actor{})
+	check(t, err)
+	_, err = n.Publish(t.Context(), surehook.Event{Tenant: "locked", Type: "a.other", Data: []byte(`{}`)})
+	check(t, err)
+	n.run(`BEGIN; SELECT FROM surehook.events FOR UPDATE`)
+	erase := func(ctx context.Context) error {
+		_, err := n.Erase(ctx, engine.EraseRequest{Tenant: "locked"}, engine.Actor{})
+		return err
+	}
+	n.whileWaiting(t, 2, erase, func() {
+		n.publish(t, "a.echoed")
+		n.awaitNumber(t, `SELECT count(*) FROM surehook.attempts`, 1)
+	})
+}
+
+func TestALockedUsageRowHoldsUpNoOtherTenantsUsage(t *testing.T) {
+	t.Parallel()
+	n := startLockedNode(t)
+	publishForAll := func() {
+		for _, tenant := range []string{"a", "locked", "z"} {
+			_, err := n.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.other", Data: []byte(`{}`)})
+			check(t, err)
+		}
+	}
+	const events = `SELECT coalesce(sum(events), 0) FROM surehook.usage_days`
+	publishForAll()
+	n.awaitNumber(t, events, 3)
+	n.run(`BEGIN; SELECT FROM surehook.usage_days WHERE tenant = 'locked' FOR UPDATE`)
+	publishForAll()
+	n.awaitNumber(t, events+` WHERE tenant <> 'locked'`, 4)
+	n.run(`ROLLBACK`)
+	n.awaitNumber(t, events, 6)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -19,27 +21,47 @@ const (
 	// lockPatience is how long a write waits for a lock in all. It is below writeLimit, so that
 	// the error names the cause.
 	lockPatience = 25 * time.Second
-	// terseLockWait is how long a terseTx waits at a time; see terseLimits.
+	// terseLockWait is how long a terseTx or a change waits at a time; see terseLimits.
 	terseLockWait = 500 * time.Millisecond
+	maxLockPause  = 2 * time.Second // between such waits
 
 	lockCheckEvery = 5 * time.Second
 	mostHolders    = 3 // in one error
 )
 
-// lockWaitError is the lock timeout of a terseTx, which has been rolled back.
+// lockWaitError is the lock timeout of a transaction that has waited only briefly, and was rolled back.
 type lockWaitError struct{ error }
 
 func (e lockWaitError) Unwrap() error { return e.error }
+
+func markLockWait(err error) error {
+	if err != nil && sqlState(err) == lockNotAvailable {
+		return lockWaitError{err}
+	}
+	return err
+}
 
 func isLockWait(err error) bool {
 	_, ok := errors.AsType[lockWaitError](err)
 	return ok
 }
 
+// pauseForLock reports whether a call that has waited so long for a lock should try again.
+func (s *Store) pauseForLock(ctx context.Context, waited time.Duration) bool {
+	if storage.IsImpatient(ctx) || waited >= lockPatience {
+		return false
+	}
+	pause := min(waited/4, maxLockPause)
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause+2*terseLockWait {
+		return false
+	}
+	return sleep(ctx, pause) && !s.closed.Load()
+}
+
 // lockWatch finds the sessions whose locks keep this node's writes waiting.
 type lockWatch struct {
 	waited      atomic.Pointer[time.Time] // when a write last gave up on a lock
-	leaseLocked atomic.Bool               // the last reap had to skip an expired lease
+	leaseLocked atomic.Bool               // the last reap had to skip an expired lease, or a renewal met a lock
 	previous    []lockHolder              // of the last check; only the job uses it
 }
 

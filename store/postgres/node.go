@@ -156,6 +156,10 @@ func (s *Store) renewLoop() {
 		if err == nil {
 			err = s.startCompressing(s.ctx)
 		}
+		if sqlState(err) == lockNotAvailable {
+			s.locks.noteWait()
+			s.locks.leaseLocked.Store(true)
+		}
 		s.jobs.leases.Note(err)
 		wait = s.renewEvery()
 		if err != nil && s.ctx.Err() == nil {

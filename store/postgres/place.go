@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // takePlace makes the node's directory its own, until the process ends in
@@ -72,7 +73,7 @@ func (s *Store) succeed(ctx context.Context) error {
 		return nil
 	}
 	freed := false
-	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	err := s.change(storage.Impatient(ctx), func(ctx context.Context, tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '3s'`); err != nil {
 			return err
 		}

@@ -15,12 +15,17 @@ func (s *Store) transaction(ctx context.Context, f func(tx pgx.Tx) error) error 
 
 // transactionIn is transaction for work that is valid only in one incarnation.
 func (s *Store) transactionIn(ctx context.Context, in *incarnation, f func(tx pgx.Tx) error) error {
+	return s.transactionWith(ctx, in.beginWrite, f)
+}
+
+// transactionWith is transaction with its own statements to begin it.
+func (s *Store) transactionWith(ctx context.Context, begin string, f func(tx pgx.Tx) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Release()
-	if err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: in.beginWrite}, f); err != nil {
+	if err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, f); err != nil {
 		return err
 	}
 	return confirmed(conn)
@@ -60,13 +65,9 @@ type terseTx struct {
 }
 
 // terse runs f in a terseTx, and commits unless f has done so. It waits for a lock only
-// for terseLockWait; retry then decides whether to begin again.
+// for terseLockWait; again then decides whether to begin again.
 func (s *Store) terse(ctx context.Context, f func(tx *terseTx) error) error {
-	err := s.terseOnce(ctx, f)
-	if err != nil && sqlState(err) == lockNotAvailable {
-		return lockWaitError{err}
-	}
-	return err
+	return markLockWait(s.terseOnce(ctx, f))
 }
 
 func (s *Store) terseOnce(ctx context.Context, f func(tx *terseTx) error) error {

@@ -30,6 +30,7 @@ type Lanes interface {
 type Cache struct {
 	Store       surehook.Store
 	Feed        storage.ConfigFeed
+	Shared      bool // the store lists the changes of tenants, because other nodes need them too
 	Index       *fanout.Index
 	Names       *Names
 	Suspensions *Suspensions
@@ -91,6 +92,12 @@ func (c *Cache) Freeze() (thaw func()) {
 // No reload can apply the new version before Index has that partner. The caller must call
 // Refresh afterwards.
 func (c *Cache) WriteTenant(id string, write func() (partner string, err error)) error {
+	if c.Shared {
+		// The write may wait for another session's lock. It must not block reloads, which publishers wait for.
+		_, err := write()
+		c.Names.Reset()
+		return err
+	}
 	c.turn <- struct{}{}
 	defer func() { <-c.turn }()
 	partner, err := write()

@@ -39,17 +39,22 @@ type Trimmer struct {
 func (t *Trimmer) Dropped() int64 { return t.dropped.Load() }
 
 // TrimChanged enforces Bound in the inboxes that were notified since its last success.
-func (t *Trimmer) TrimChanged(ctx context.Context) error {
+func (t *Trimmer) TrimChanged(ctx context.Context) (locked error) {
 	keys := t.Signals.takeChanged()
 	for i, key := range keys {
-		if err := t.Trim(ctx, key, new(t.Bound()), surehook.InboxFull); err != nil {
+		err := t.Trim(storage.Impatient(ctx), key, new(t.Bound()), surehook.InboxFull)
+		switch {
+		case storage.IsLocked(err):
+			t.Signals.Notify(key)
+			locked = err
+		case err != nil:
 			for _, left := range keys[i:] {
 				t.Signals.Notify(left)
 			}
 			return err
 		}
 	}
-	return nil
+	return locked
 }
 
 // TrimAll enforces Bound in all inboxes, including those that a failed node filled.

@@ -22,8 +22,8 @@ func IsLocked(err error) bool {
 
 type impatientKey struct{}
 
-// Impatient returns a context in which a claim or a record fails with Locked after a short
-// wait for a lock. It is for workers that all endpoints share.
+// Impatient returns a context in which a write fails with Locked after a short
+// wait for a lock. It is for workers that all tenants share.
 func Impatient(ctx context.Context) context.Context {
 	return context.WithValue(ctx, impatientKey{}, true)
 }
