@@ -50,7 +50,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "due times at startup", Every: time.Hour, Limit: retention.Overdue, Run: once(dueTimes.CheckAtStartup)})
 	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
 	if e.caps.Nodes != nil {
-		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.member.Refresh)})
+		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.refreshRegistry)})
 	}
 	add(background.Job{Name: "stalled deliveries", Every: progress.Every, Run: once(e.stalls.Check)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
@@ -103,3 +103,10 @@ func (e *Engine) followStore(ctx context.Context) error {
 }
 
 func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
+
+// refreshRegistry exchanges settings and faults with the other nodes.
+func (e *Engine) refreshRegistry(ctx context.Context) error {
+	err := e.member.Refresh(ctx, e.disp.Faults.Held())
+	e.disp.Faults.SetOtherNodes(e.member.FaultedNodes())
+	return err
+}

@@ -2,15 +2,19 @@ package engine_test
 
 import (
 	"bytes"
+	"net/url"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -126,4 +130,17 @@ func TestACopiedDataDirectoryDoesNotShortenRetention(t *testing.T) {
 	if got := engineparts.Of(start(copied, 30*day)).Retain(); got != 90*day {
 		t.Errorf("the second node applies %s, want the first one's 90 days", got)
 	}
+}
+
+func TestCappedEndpointsLeaveANodeThatCannotSend(t *testing.T) {
+	healthy := startOn(t, enginetest.Database(t))
+	broken := healthy.join(func(o *engine.Options) { o.EgressProxy = &url.URL{Scheme: "http", Host: testkit.FreeAddr(t)} })
+	healthy.until("both nodes are known", func() bool { return len(healthy.store.Lease().Nodes) == 2 })
+	r := receivertest.New(t, nil)
+	const endpoints = 10 // each has one sending node, which a hash chooses
+	for range endpoints {
+		healthy.hook(r, func(w *engine.Webhook) { w.Limits = surehook.Limits{Concurrency: 1, Attempts: 1} })
+	}
+	broken.publish("a", `{}`)
+	r.Wait(t, endpoints)
 }

@@ -28,7 +28,8 @@ const (
 // Its lane is held on this node until the cause ends, and the fault is listed meanwhile.
 type Faults struct {
 	d        *Dispatcher
-	withheld atomic.Int64 // for secrets
+	withheld atomic.Int64                      // for secrets
+	others   atomic.Pointer[map[int64][]int64] // see SetOtherNodes
 
 	mu        sync.Mutex // the last lock to be taken
 	endpoints map[int64]endpointFault
@@ -41,10 +42,13 @@ type endpointFault struct {
 	version    int64
 	dependency *egress.Dependency // nil if the fault lasts until the endpoint changes
 	seen       time.Time
+	holds      bool // the lane waits for it to end, on this node only
 }
 
 func newFaults(d *Dispatcher) *Faults {
-	return &Faults{d: d, endpoints: map[int64]endpointFault{}, watched: map[*egress.Dependency]bool{}}
+	f := &Faults{d: d, endpoints: map[int64]endpointFault{}, watched: map[*egress.Dependency]bool{}}
+	f.others.Store(new(map[int64][]int64))
+	return f
 }
 
 // excuses reports whether a request has failed by a fault of the operator's, and must not
@@ -62,10 +66,10 @@ func (f *Faults) excuses(l *lane, p *schedule.Policy, route *request.Route, res 
 		return false
 	}
 	if p.FixedSchedule() { // its retry must not wait for the check
-		f.d.run(task{f: func() { f.blame(p.Endpoint, suspect) }})
+		f.d.run(task{f: func() { f.blame(p, suspect) }})
 		return false
 	}
-	return f.blame(p.Endpoint, suspect)
+	return f.blame(p, suspect)
 }
 
 func (f *Faults) excusesRoute(p *schedule.Policy, kind engineparts.FaultKind) bool {
@@ -80,7 +84,7 @@ func (f *Faults) excusesRoute(p *schedule.Policy, kind engineparts.FaultKind) bo
 }
 
 // blame reports whether a dependency is down, and then watches for its return.
-func (f *Faults) blame(e *surehook.Endpoint, suspect *egress.Dependency) bool {
+func (f *Faults) blame(p *schedule.Policy, suspect *egress.Dependency) bool {
 	err := suspect.Blame(f.d.ctx)
 	if err == nil {
 		return false
@@ -89,7 +93,7 @@ func (f *Faults) blame(e *surehook.Endpoint, suspect *egress.Dependency) bool {
 	if suspect.Kind == egress.Proxy {
 		fault.Kind = engineparts.ProxyUnreachable
 	}
-	f.add(e, fault, suspect)
+	f.add(p, fault, suspect)
 	return true
 }
 
@@ -98,14 +102,14 @@ func (f *Faults) addLasting(l *lane, p *schedule.Policy, fault engineparts.Fault
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.state.Policy() == p {
-		f.add(p.Endpoint, fault, nil)
+		f.add(p, fault, nil)
 	}
 }
 
-func (f *Faults) add(e *surehook.Endpoint, fault engineparts.Fault, dependency *egress.Dependency) {
+func (f *Faults) add(p *schedule.Policy, fault engineparts.Fault, dependency *egress.Dependency) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.endpoints[e.Key] = endpointFault{Fault: fault, id: e.ID, version: e.Version, dependency: dependency, seen: f.d.now()}
+	f.endpoints[p.Key] = endpointFault{Fault: fault, id: p.ID, version: p.Version, dependency: dependency, seen: f.d.now(), holds: !p.FixedSchedule()}
 	if dependency != nil && !f.watched[dependency] {
 		f.watched[dependency] = true
 		f.d.work.Go(func() { f.watch(dependency) })

@@ -23,7 +23,12 @@ func (n laneNode) Phase() schedule.Phase {
 	return schedule.Starting
 }
 
-func (n laneNode) Lease() surehook.Lease       { return n.d.store.Lease() }
+func (n laneNode) Lease() surehook.Lease {
+	lease := n.d.store.Lease()
+	n.d.Faults.removeFaulted(&lease, n.key)
+	return lease
+}
+
 func (n laneNode) Generation() int64           { return n.d.generation.Load() }
 func (n laneNode) StoreNow() time.Time         { return n.d.opt.StoreNow() }
 func (n laneNode) ClaimsCrowded() bool         { return n.d.claims.crowded() }

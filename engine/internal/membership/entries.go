@@ -71,6 +71,7 @@ func noteAbsences(list *storage.NodeList) (changed bool) {
 			continue
 		}
 		changed = true
+		entry.Faulted = nil
 		entry.AbsentSince = list.Now
 		if runs {
 			entry.AbsentSince = time.Time{}
@@ -100,6 +101,20 @@ func forgetSurplus(list *storage.NodeList, own Limits) {
 		list.Entries = slices.Delete(list.Entries, i, i+1)
 		surplus--
 	}
+}
+
+// faultedNodes inverts the Faulted lists of the running nodes, except that of one process.
+func faultedNodes(list *storage.NodeList, except string) map[int64][]int64 {
+	nodes := map[int64][]int64{}
+	for _, entry := range list.Running() {
+		if entry.Process == except {
+			continue
+		}
+		for _, endpoint := range entry.Faulted {
+			nodes[endpoint] = append(nodes[endpoint], entry.Lease.Epoch)
+		}
+	}
+	return nodes
 }
 
 // differences describes how the other nodes differ from self, or returns "". An absent

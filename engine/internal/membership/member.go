@@ -36,7 +36,7 @@ type Options struct {
 	Publisher bool
 }
 
-// Member is this node's view of its cluster. Limits and Differences may be called at any time.
+// Member is this node's view of its cluster. Limits, Differences and FaultedNodes may be called at any time.
 type Member struct {
 	opt     Options
 	process string
@@ -46,11 +46,13 @@ type Member struct {
 	// Only Join and Refresh use these, and their calls do not overlap.
 	registeredAt time.Time // zero until the store has accepted the entry
 	holdUntil    time.Time // no limit falls before this time
+	faulted      []int64   // see storage.NodeEntry
 }
 
 type view struct {
 	limits      Limits
 	differences string
+	faulted     map[int64][]int64 // see FaultedNodes
 }
 
 // New returns a Member that applies its own limits until Join.
@@ -74,6 +76,10 @@ func (m *Member) Limits() Limits { return m.view.Load().limits }
 
 // Differences describes the settings in which another node differs from this one, or returns "".
 func (m *Member) Differences() string { return m.view.Load().differences }
+
+// FaultedNodes returns the epochs of the other nodes that cannot send to an endpoint, by the
+// endpoint's key. The result must not be changed.
+func (m *Member) FaultedNodes() map[int64][]int64 { return m.view.Load().faulted }
 
 // Join registers the node. It fails, and changes nothing, if the node lacks a master key that is
 // in use, or would encrypt with one that a running node lacks.
@@ -99,14 +105,16 @@ func (m *Member) joinRegistry(ctx context.Context, knownKeys []string) error {
 		return err
 	}
 	// The recovery from a full disk needs a running node. Refresh repeats the write.
-	if err := m.Refresh(ctx); !storage.IsDiskFull(err) {
+	if err := m.Refresh(ctx, nil); !storage.IsDiskFull(err) {
 		return err
 	}
 	return nil
 }
 
-// Refresh reads the other nodes' entries. It writes only if the registry is out of date.
-func (m *Member) Refresh(ctx context.Context) error {
+// Refresh reads the other nodes' entries, and tells them which endpoints this node cannot send to.
+// It writes only if the registry is out of date.
+func (m *Member) Refresh(ctx context.Context, faulted []int64) error {
+	m.faulted = faulted
 	list, err := m.opt.Registry.ReadNodes(ctx)
 	if err != nil {
 		return err
@@ -149,7 +157,7 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 		m.holdLimits(list)
 		register(list, self)
 		changed = true
-	case list.Entries[i].Lease != self.Lease:
+	case list.Entries[i].Lease != self.Lease, !slices.Equal(list.Entries[i].Faulted, self.Faulted):
 		list.Entries[i] = self
 		changed = true
 	}
@@ -195,6 +203,7 @@ func (m *Member) adopt(list *storage.NodeList) {
 	if time.Now().Before(m.holdUntil) {
 		next.limits = next.limits.widenedBy([]storage.NodeEntry{entryOf(m.Limits())})
 	}
+	next.faulted = faultedNodes(list, m.process)
 	m.view.Store(next)
 }
 
@@ -212,6 +221,7 @@ func (m *Member) entry(place storage.NodePlace) storage.NodeEntry {
 		entry.Name += " (" + m.address + ")"
 	}
 	entry.Process = m.process
+	entry.Faulted = m.faulted
 	entry.Keys = m.opt.Keys.IDs()
 	return entry
 }

@@ -56,6 +56,8 @@ type NodeEntry struct {
 	Settings map[string]string `json:"settings,omitempty"`
 	// Limits has the settings that delete data, as numbers. Zero means no limit.
 	Limits map[string]int64 `json:"limits,omitempty"`
+	// Faulted has the keys of the endpoints that it cannot send to, in ascending order.
+	Faulted []int64 `json:"faulted,omitempty"`
 }
 
 // EncryptionKey returns the ID of the master key with which the node encrypts, or "" if it is unknown.
