@@ -176,6 +176,7 @@ func TestRotationStepsOutOfOrderAreRefused(t *testing.T) {
 		{command, "new, old", "does not encrypt with the first"},
 		{1, "new, old", ""},
 		{0, "new", "rotation is not finished"},
+		{command, "new", "both keys"},
 		{command, "new, old", ""},
 		{0, "new", ""},
 		{1, "old", "does not match this store"},

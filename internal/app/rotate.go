@@ -84,7 +84,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err := r.load(ctx, keys); err != nil {
 		return out, err
 	}
-	if _, err := r.ring.StoreKeys(ctx, store); err != nil {
+	if err := r.checkKeys(ctx); err != nil {
 		return out, err
 	}
 	if !out.FromEnv && !nodesRun && r.old == 0 { // nothing left to resume
@@ -198,6 +198,20 @@ func (r *rotation) load(ctx context.Context, keys [][]byte) (err error) {
 		}
 		page.Cursor = eps[len(eps)-1].Key
 	}
+}
+
+// checkKeys fails unless the ring has each of the store's keys that a secret uses. It must follow load.
+func (r *rotation) checkKeys(ctx context.Context) error {
+	known, err := r.ring.StoreKeys(ctx, r.store)
+	if err != nil {
+		return err
+	}
+	for _, id := range known {
+		if r.used[id] && !slices.Contains(r.ring.IDs(), id) {
+			return surehook.Errorf(surehook.Conflict, "some secrets are still encrypted with a key that is not listed; run this command with both keys, the new one first")
+		}
+	}
+	return nil
 }
 
 // bring gives an endpoint's secrets resealed, without storing them, and whether
