@@ -144,13 +144,18 @@ func scanClaimedDelivery(st *sqlite3.Stmt, endpoint, epoch int64) surehook.Deliv
 		Manual: st.ColumnBool(eventColumnCount + 8), Last: st.ColumnBool(eventColumnCount + 9)}
 }
 
-func scanClaimedEvent(st *sqlite3.Stmt) *surehook.Event { return scanEventData(st, 6) }
+// scanClaimedEvent returns an erased event if the event's row is missing.
+func scanClaimedEvent(st *sqlite3.Stmt) *surehook.Event {
+	e := scanEventData(st, 6)
+	e.Key = st.ColumnInt64(0)
+	return e
+}
 
 func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
 	endpoint, now := q.endpoint, q.now
 	var crashed []surehook.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
-	rows, args := dueRows(q, sel, ` JOIN events e ON e.key = p.event_key`)
+	rows, args := dueRows(q, sel, ` LEFT JOIN events e ON e.key = p.event_key`)
 	err := c.each(`SELECT `+claimedColumns+rows, args, func(st *sqlite3.Stmt) error {
 		d := scanClaimedDelivery(st, endpoint, epoch)
 		switch {

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -116,6 +117,18 @@ func (c *conn) stmt(sql string) (*sqlite3.Stmt, error) {
 	}
 	c.stmts[sql] = s
 	return s, nil
+}
+
+// abandonRead ends a transaction that a panic has left open, which would fail every later read on this connection.
+func (c *conn) abandonRead() {
+	if c.GetAutocommit() {
+		return
+	}
+	c.SetInterrupt(context.Background())
+	for _, s := range c.stmts {
+		_ = s.Reset() // it repeats the statement's last error
+	}
+	_ = c.Exec(`ROLLBACK`) // the panic is the failure to report
 }
 
 // head is enough of a statement to recognise it. Statements hold no values.

@@ -323,6 +323,7 @@ func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
 	if err := c.Exec(`BEGIN`); err != nil {
 		return wrap(err)
 	}
+	defer c.abandonRead()
 	err = f(c)
 	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
 		err = unavailable("the store is busy reading", ctx.Err()) // the caller asks whether it was its own end

@@ -41,7 +41,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 		return c.each(dialect.Replace(`SELECT status, created_at, duration_us FROM attempts a`+q.Where()), q.Args, func(st *sqlite3.Stmt) error {
 			i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
 			i = min(max(i, 0), n-1)
-			count(&out[i], row.Statuses[st.ColumnInt(0)])
+			count(&out[i], row.Status(st.ColumnInt(0)))
 			if took := st.ColumnInt64(2); took > 0 {
 				durations[i] = append(durations[i], uint32(took))
 			}

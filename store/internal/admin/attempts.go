@@ -30,9 +30,17 @@ func attemptSource() source[surehook.Attempt] {
 				{"(SELECT w.id FROM surehook.endpoints w WHERE w.key = a.endpoint_key)", &a.EndpointID},
 			}
 		},
-		finish: func(_ Tx, a *surehook.Attempt) {
-			a.ID = "dlv_" + ulid.ULID(id).String()
-			a.Status = row.Statuses[status]
+		finish: func(tx Tx, a *surehook.Attempt) {
+			var padded ulid.ULID
+			copy(padded[:], id)
+			a.ID = "dlv_" + padded.String()
+			if len(id) != len(padded) {
+				tx.NoteDamage(Damage{Table: "attempts", ID: a.ID, Column: "id"})
+			}
+			a.Status = row.Status(status)
+			if slices.Index(row.Statuses, a.Status) != status {
+				tx.NoteDamage(Damage{Table: "attempts", ID: a.ID, Column: "status"})
+			}
 			a.Late = flags&row.Late != 0
 			a.Test = flags&row.Test != 0
 		},

@@ -182,7 +182,7 @@ func (r deliveryRecord) view(hasDeadLetter bool) surehook.DeliveryView {
 	return v
 }
 
-func (a attemptResult) succeeded() bool { return row.Statuses[a.status] == surehook.AttemptSucceeded }
+func (a attemptResult) succeeded() bool { return row.Status(a.status) == surehook.AttemptSucceeded }
 
 func (p *pendingRow) dueAt() time.Time {
 	if p.due == 0 {

@@ -37,7 +37,7 @@ func Replaced(details string) (fingerprints []string, recorded bool) {
 	return fingerprints, err == nil
 }
 
-// WithoutReplaced returns an audit entry's details as the API shows them, or nil if there are none.
+// WithoutReplaced returns an audit entry's details as the API shows them, or nil if they are empty or damaged.
 func WithoutReplaced(details string) json.RawMessage {
 	if _, recorded := Replaced(details); recorded {
 		members := splitDetails(details)
@@ -47,7 +47,7 @@ func WithoutReplaced(details string) json.RawMessage {
 		}
 		details = joinDetails(members)
 	}
-	if details == "" {
+	if !json.Valid([]byte(details)) {
 		return nil
 	}
 	return json.RawMessage(details)

@@ -3,6 +3,7 @@ package seal
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/surehook/surehook"
 )
@@ -18,6 +19,15 @@ var ErrOtherKey = errors.New("the master key does not match this store; use the 
 	"if the key was replaced with --master-key-lost, list both keys, one per line; " +
 	"if it is lost, start once with --master-key-lost, then rotate every endpoint's secret and re-enter any credentials in its URL and headers")
 
+// unreadable explains why the ring cannot open a setting.
+func unreadable(setting string, err error) error {
+	if errors.Is(err, ErrUnknownKey) {
+		return ErrOtherKey
+	}
+	return fmt.Errorf("the row %s in the table settings is damaged (%w); restore it from a backup, "+
+		"or replace it by starting once with --master-key-lost and the store's master key", setting, err)
+}
+
 // Check compares the ring with the store's mark, which it makes at first use and
 // keeps under the current key. lost takes the ring for the store's from now on.
 func (r *Keyring) Check(ctx context.Context, s surehook.Settings, lost bool) error {
@@ -31,7 +41,7 @@ func (r *Keyring) Check(ctx context.Context, s surehook.Settings, lost bool) err
 	}
 	_, moved, err := r.Reseal("settings", "value", CheckSetting, string(stored))
 	if err != nil && !lost {
-		return ErrOtherKey
+		return unreadable(CheckSetting, err)
 	}
 	outdated := moved || err != nil
 	if err := r.recordKeys(ctx, s); err != nil {

@@ -16,10 +16,11 @@ const EventIDKey = "event_id_key"
 // Setting returns 32 random bytes that are generated at first use and stored encrypted,
 // and re-encrypts them with the current key.
 //
-// If the ring cannot decrypt them, the error is ErrOtherKey, unless lost is set. A
+// If the ring cannot decrypt them, it fails like Check, unless lost is set. A
 // substitute is then stored as name.1, name.2 and so on. The oldest readable value is
 // used, so the original applies again once its master key is found.
 func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string, lost bool) ([]byte, error) {
+	failure := ErrOtherKey
 	for generation := 0; ; generation++ {
 		row := name
 		if generation > 0 {
@@ -27,7 +28,7 @@ func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string,
 		}
 		stored, err := r.storedSetting(ctx, s, row, lost || generation == 0)
 		if surehook.CodeOf(err) == surehook.NotFound {
-			return nil, ErrOtherKey
+			return nil, failure
 		}
 		if err != nil {
 			return nil, err
@@ -37,6 +38,7 @@ func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string,
 		}
 		plain, err := r.Open("settings", "value", row, string(stored))
 		if err != nil {
+			failure = unreadable(row, err)
 			continue
 		}
 		if id, err := KeyID(string(stored)); err == nil && id == r.current {

@@ -20,7 +20,7 @@ func (r *Keyring) IDs() []string {
 }
 
 // StoreKeys returns the IDs of the keys that may have encrypted the store's secrets, or
-// ErrOtherKey if Check would. It changes nothing.
+// the error that Check would return. It changes nothing.
 func (r *Keyring) StoreKeys(ctx context.Context, s surehook.Settings) ([]string, error) {
 	mark, err := s.Setting(ctx, CheckSetting)
 	if surehook.CodeOf(err) == surehook.NotFound {
@@ -30,7 +30,7 @@ func (r *Keyring) StoreKeys(ctx context.Context, s surehook.Settings) ([]string,
 		return nil, err
 	}
 	if _, err := r.Open("settings", "value", CheckSetting, string(mark)); err != nil {
-		return nil, ErrOtherKey
+		return nil, unreadable(CheckSetting, err)
 	}
 	id, err := KeyID(string(mark))
 	if err != nil {
