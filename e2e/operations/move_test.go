@@ -1,15 +1,12 @@
 package operations
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
@@ -62,18 +59,7 @@ type clusterMove struct {
 
 func (m *clusterMove) run(script string) {
 	m.t.Helper()
-	bin, err := pgserver.Find()
-	check(m.t, err)
-	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
-	cmd.WaitDelay = time.Second
-	cmd.Dir = m.dir
-	cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "SUREHOOK_DATABASE=" + m.from.dsn, "NEW_DATABASE=" + m.to.dsn,
-		"OLD_ADMIN=" + m.from.admin, "NEW_ADMIN=" + m.to.admin}
-	if output, err := cmd.CombinedOutput(); err != nil {
-		m.t.Fatalf("%s: %v\n%s", script, err, output)
-	}
+	check(m.t, runScript(m.t, m.dir, script, "SUREHOOK_DATABASE="+m.from.dsn, "NEW_DATABASE="+m.to.dsn, "OLD_ADMIN="+m.from.admin, "NEW_ADMIN="+m.to.admin))
 }
 
 // enqueue adds two events of one owner.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -169,4 +170,12 @@ func expectListed(t *testing.T, node *nodetest.Node, cause string) {
 	testkit.WaitFor(t, patience, "a problem that names "+cause, func() bool {
 		return strings.Contains(node.Call("GET", "/v1/problems", "").Raw, cause)
 	})
+}
+
+// expectAlerts evaluates the shipped rules on both nodes' metrics. The named alerts must fire, and
+// none that reports a stalled node. Other alerts may remain from an earlier fault.
+func (c *partialCluster) expectAlerts(t *testing.T, alerts ...string) {
+	t.Helper()
+	judged := append([]string{"SurehookBacklogStalled", "SurehookCannotSend", "SurehookNoDeliveringNode"}, alerts...)
+	alerttest.ExpectAmong(t, []string{c.nodes[0].Addr, c.nodes[1].Addr}, fmt.Sprintf("alertname=~%q", strings.Join(judged, "|")), alerts...)
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,10 +16,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 )
 
 const onlyCreated = `,"event_types":["a.created"]`
+
+var deadCounted = regexp.MustCompile(`(?m)^webhook_dead_total\S* 1$`)
 
 // damageRow flips one bit in the compressed data of an event in a backlog.
 func (c *partialCluster) damageRow(t *testing.T) {
@@ -47,6 +51,10 @@ func (c *partialCluster) damageRow(t *testing.T) {
 		letters := c.node().Call("GET", "/v1/dead-letters?tenant_id="+tenant, "").Raw
 		return strings.Contains(letters, `"event_damaged"`) && strings.Contains(letters, `"`+damaged+`"`)
 	})
+	testkit.WaitFor(t, patience, "the dead letter to be counted", func() bool {
+		return deadCounted.MatchString(alerttest.Metrics(t, c.nodes[0].Addr) + alerttest.Metrics(t, c.nodes[1].Addr))
+	})
+	c.expectAlerts(t, "SurehookDeadLettersGrowing")
 }
 
 // holdLock keeps an owner's row locked, as an application's forgotten transaction would.
@@ -68,6 +76,7 @@ func (c *partialCluster) holdLock(t *testing.T) {
 
 	c.expectBystandersServed(t, c.nodes[:]...)
 	expectListed(t, c.node(), fmt.Sprint(conn.PgConn().PID()))
+	c.expectAlerts(t, "SurehookJobFailing")
 	c.expectBystandersServed(t, c.nodes[:]...)
 	check(t, tx.Rollback(t.Context()))
 	c.expectArrivals(t, c.publish(t, c.node(), tenant, ""))
@@ -103,6 +112,7 @@ func (c *partialCluster) silenceConnection(t *testing.T) {
 	}
 	c.expectBystandersServed(t, running...)
 	c.expectArrivals(t, id)
+	c.expectAlerts(t)
 }
 
 // hostURL returns the receiver's URL with a host that the cluster's name servers know.
@@ -133,6 +143,7 @@ func (c *partialCluster) breakAddress(t *testing.T) {
 	ids := []string{c.publish(t, c.node(), tenant, ""), c.publish(t, c.node(), tenant, "")}
 	c.expectBystandersServed(t, c.nodes[:]...)
 	c.expectArrivals(t, ids...)
+	c.expectAlerts(t)
 }
 
 // silenceNameServer stops the first of two name servers, and sends to hosts that no cache has.
@@ -149,6 +160,7 @@ func (c *partialCluster) silenceNameServer(t *testing.T) {
 	}
 	c.expectBystandersServed(t, c.nodes[:]...)
 	c.expectArrivals(t, ids...)
+	c.expectAlerts(t)
 }
 
 // startWithOtherSettings adds a node that differs in one setting. None of them keeps more than
@@ -162,5 +174,6 @@ func (c *partialCluster) startWithOtherSettings(t *testing.T) {
 	other.Start()
 	c.expectBystandersServed(t, c.nodes[0], c.nodes[1], other)
 	expectListed(t, c.node(), setting[0]+" is ")
+	c.expectAlerts(t, "SurehookSettingsDiffer")
 	other.Stop()
 }

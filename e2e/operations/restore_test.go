@@ -37,14 +37,20 @@ func newBackups(t *testing.T) *backups {
 
 func (b *backups) try(dsn, script string) error {
 	b.t.Helper()
+	return runScript(b.t, b.dir, script, "SUREHOOK_DATABASE="+dsn)
+}
+
+// runScript runs commands of the manual, with PostgreSQL's programs on the path.
+func runScript(t *testing.T, dir, script string, env ...string) error {
+	t.Helper()
 	bin, err := pgserver.Find()
-	check(b.t, err)
-	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
+	check(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.WaitDelay = time.Second
-	cmd.Dir = b.dir
-	cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "SUREHOOK_DATABASE=" + dsn}
+	cmd.Dir = dir
+	cmd.Env = append([]string{"PATH=" + bin + ":" + os.Getenv("PATH")}, env...)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", script, err, output)
 	}

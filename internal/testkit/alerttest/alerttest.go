@@ -46,6 +46,12 @@ func Metrics(t testing.TB, address string) string {
 // half an hour: gauges keep their values, and counters grow by their present values each minute.
 func Expect(t testing.TB, addresses []string, alerts ...string) {
 	t.Helper()
+	ExpectAmong(t, addresses, "", alerts...)
+}
+
+// ExpectAmong is Expect for the alerts that a label matcher selects, such as severity="critical".
+func ExpectAmong(t testing.TB, addresses []string, matcher string, alerts ...string) {
+	t.Helper()
 	root := testkit.Root(t)
 	var file strings.Builder
 	fmt.Fprintf(&file, "rule_files: [%q]\ntests:\n- interval: 1m\n  input_series:\n", filepath.Join(root, "deploy/prometheus/rules.yml"))
@@ -58,7 +64,7 @@ func Expect(t testing.TB, addresses []string, alerts ...string) {
 			fmt.Fprintf(&file, "  - {series: '%s{instance=%q,%s}', values: '%sx%d'}\n", name, address, labels, value, minutes)
 		}
 	}
-	fmt.Fprintf(&file, "  promql_expr_test:\n  - expr: group by (alertname) (ALERTS{alertstate=\"firing\"})\n    eval_time: %dm\n    exp_samples:\n", minutes)
+	fmt.Fprintf(&file, "  promql_expr_test:\n  - expr: group by (alertname) (ALERTS{alertstate=\"firing\",%s})\n    eval_time: %dm\n    exp_samples:\n", matcher, minutes)
 	for _, alert := range alerts {
 		fmt.Fprintf(&file, "    - {labels: '{alertname=%q}', value: 1}\n", alert)
 	}
