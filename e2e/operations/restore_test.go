@@ -106,12 +106,12 @@ func TestTheManualsRestoreBeneathARunningNode(t *testing.T) {
 	node.Call("POST", "/v1/webhooks", endpoint)
 
 	for mistake, script := range map[string]string{
-		"a truncated dump": `head -c 30000 surehook.dump >short.dump; ` + strings.NewReplacer("surehook.dump &&", "short.dump || true;").Replace(b.restore),
+		"a truncated dump": `head -c $(($(wc -c <surehook.dump) - 200)) surehook.dump >short.dump; ` + strings.NewReplacer("surehook.dump &&", "short.dump || true;").Replace(b.restore),
 		"no empty.sql":     strings.Replace(b.restore, "--file=empty.sql", "", 1),
 		"no restore.sql":   strings.Replace(b.restore, `--file=restore.sql "`, `"`, 1),
 		"another schema":   strings.Replace(b.restore, "--schema=surehook", "--schema=other", 1),
 	} {
-		_ = b.try(db.dsn, script) // some of these end without a COMMIT, and without an error
+		_ = b.try(db.dsn, "rm -f restore.sql; "+script) // some of these end without a COMMIT, and without an error
 		if n := countEndpoints(t, node); n != 2 {
 			t.Fatalf("after a restore with %s, the store has %d endpoints, want it unchanged", mistake, n)
 		}
