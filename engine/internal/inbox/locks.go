@@ -3,6 +3,8 @@ package inbox
 import (
 	"context"
 	"sync"
+
+	"github.com/surehook/surehook"
 )
 
 // Locks has a separate lock for each inbox, so that one that waits for the store delays no
@@ -25,7 +27,7 @@ func (l *Locks) Lock(ctx context.Context, inbox int64) (unlock func(), err error
 		select {
 		case <-other.(chan struct{}):
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return nil, surehook.Errorf(surehook.Unavailable, "another call for this inbox is still running; try again").WithCause(ctx.Err())
 		}
 	}
 }

@@ -95,7 +95,7 @@ func socksCheck(u *url.URL, open dialFunc) func(context.Context) error {
 		password, _ := u.User.Password()
 		login := []byte{1}
 		for _, field := range []string{u.User.Username(), password} {
-			login = append(login, byte(len(field))) //nolint:gosec // socksDialer has checked the length
+			login = append(login, byte(len(field))) // socksDialer has checked the length
 			login = append(login, field...)
 		}
 		if status, err := socksStep(nc, login); err != nil || status == succeeded {
