@@ -27,6 +27,8 @@ type Meter struct {
 	opt      Options
 	defaults limits
 
+	// pass is held for a whole save, so that Close sees the counts that another save has put back.
+	pass sync.Mutex
 	// saving is locked for a write to the store. It is read-locked while an account is
 	// loaded, so that the stored counts and the unsaved ones neither overlap nor leave a gap.
 	saving sync.RWMutex

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,4 +66,38 @@ func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 			}
 		}
 	})
+}
+
+// brieflyLocked fails its first write after a wait for a lock.
+type brieflyLocked struct {
+	storage.Usage
+	waiting chan struct{}
+	calls   int
+	events  atomic.Int64
+}
+
+func (u *brieflyLocked) Add(_ context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+	u.calls++
+	if u.calls == 1 {
+		close(u.waiting)
+		<-time.After(100 * time.Millisecond) // the store's lock timeout
+		return nil, storage.Locked(errors.New("lock timeout"))
+	}
+	for _, row := range batch.Rows {
+		u.events.Add(row.Events)
+	}
+	return storage.UsageTotals{}, nil
+}
+
+func TestCloseSavesABatchThatMeetsALockMeanwhile(t *testing.T) {
+	store := &brieflyLocked{waiting: make(chan struct{})}
+	m := meter.New(meter.Options{Store: store, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	m.Settle(m.Exempt(1), []meter.Charge{{Event: &surehook.Event{Tenant: "acme"}}})
+	<-store.waiting
+	if err := m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if n := store.events.Load(); n != 1 {
+		t.Errorf("%d events were saved, want 1", n)
+	}
 }

@@ -24,7 +24,9 @@ func (m *Meter) scheduleSave() {
 }
 
 func (m *Meter) saveOnTimer() {
+	m.pass.Lock()
 	err := m.save()
+	m.pass.Unlock()
 	if surehook.CodeOf(err) == surehook.Stopping {
 		return // the store is closed
 	}
@@ -51,7 +53,9 @@ func (m *Meter) Close() error {
 		m.timer.Stop()
 	}
 	m.mu.Unlock()
-	if err := m.save(); !errors.Is(err, errLocked) {
+	m.pass.Lock()
+	defer m.pass.Unlock()
+	if err := m.save(); !storage.IsLocked(err) {
 		return err
 	}
 	free, locked := m.unsavedKeys()
@@ -59,7 +63,7 @@ func (m *Meter) Close() error {
 }
 
 // errLocked means that a batch was not stored, and that its counts are unsaved again.
-var errLocked = errors.New("another database session has locked a tenant's usage")
+var errLocked = storage.Locked(errors.New("another database session has locked a tenant's usage"))
 
 // save stores the counts that exist when it starts, and the notices that they cause.
 func (m *Meter) save() error {
