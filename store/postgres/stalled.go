@@ -35,10 +35,15 @@ const (
 		AND EXISTS (SELECT FROM pg_catalog.pg_locks WHERE pid = a.pid AND locktype = 'advisory'
 			AND (classid, objid, objsubid) = (` + supervisedKey + `, 2) OFFSET 0)`
 
-	// endLeaseHoldersSQL ends the transactions $2, if they only use rows of nodes. It spares a
-	// schema change, and a node that is freeing or renewing a lease, unless that has stalled.
-	endLeaseHoldersSQL = endSessions + ` AND (SELECT bool_and(mode IN ('AccessShareLock', 'RowShareLock') OR mode = 'RowExclusiveLock' AND (` + awaitsClient + `) IS TRUE)
-		FROM pg_catalog.pg_locks WHERE pid = a.pid AND virtualtransaction = ANY($2::text[]) AND relation = 'surehook.nodes'::regclass)`
+	// isRecent is true if the transaction of the session a began in the last $1 milliseconds.
+	isRecent = `a.xact_start BETWEEN clock_timestamp() - $1::bigint * interval '1 ms' AND clock_timestamp()`
+
+	// locksLeases is true if the transaction of a is among $2, and has locked rows of nodes. It is false
+	// for a schema change, and for a node that is freeing or renewing a lease, unless that has stalled.
+	locksLeases = `(SELECT bool_and(mode = 'RowShareLock' OR mode = 'RowExclusiveLock' AND (` + awaitsClient + `) IS TRUE) FROM pg_catalog.pg_locks
+		WHERE pid = a.pid AND virtualtransaction = ANY($2::text[]) AND relation = 'surehook.nodes'::regclass AND mode <> 'AccessShareLock')`
+
+	endLeaseHoldersSQL = endSessions + ` AND (` + isRecent + `) IS NOT TRUE AND cardinality(pg_blocking_pids(a.pid)) = 0 AND ` + locksLeases
 )
 
 // endStalledSessions ends the transactions of any node that have waited for their client for a time.
@@ -75,6 +80,12 @@ func (s *Store) endSessions(ctx context.Context, message, sql string, args ...an
 	return err
 }
 
+// endLeaseHolders ends the transactions among the blockers of an expired lease that have lasted for a time. The
+// blockers also include working transactions of running nodes, and those that the lease's holder waits for.
+func (s *Store) endLeaseHolders(ctx context.Context, blockers []blocker, after time.Duration) error {
+	return s.endSessions(ctx, "ended database sessions that had locked an expired lease", endLeaseHoldersSQL, after.Milliseconds(), transactionsOf(blockers))
+}
+
 // unlockExpiredLeases ends the sessions that keep reap from ending a lease, including those of
 // earlier releases. PostgreSQL reveals the holder of a row lock only while somebody waits for it.
 func (s *Store) unlockExpiredLeases(ctx context.Context) error {
@@ -85,7 +96,7 @@ func (s *Store) unlockExpiredLeases(ctx context.Context) error {
 	var endErr error
 	stop := watchBlockers(ctx, cfg, func(found []blocker) {
 		blockers = found
-		endErr = s.endSessions(ctx, "ended database sessions that had locked an expired lease", endLeaseHoldersSQL, stalledAfter.Milliseconds(), transactionsOf(found))
+		endErr = s.endLeaseHolders(ctx, found, stalledAfter)
 	})
 	err := withConnection(ctx, cfg, func(conn *pgx.Conn) error {
 		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginWrite + `; SET LOCAL lock_timeout = '3s'`}, func(tx pgx.Tx) error {

@@ -82,6 +82,44 @@ func TestStalledSessionsAreEnded(t *testing.T) {
 	})
 }
 
+func TestOnlyALastingHolderOfALeaseIsEnded(t *testing.T) {
+	t.Parallel()
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	admin := connect(t, dsn)
+	var blockers []blocker
+	begin := func(sql string) (conn *pgx.Conn, where string) {
+		conn = connect(t, dsn)
+		transaction, err := queryValue(t.Context(), conn, `BEGIN; `+sql+`; SELECT virtualtransaction FROM pg_locks WHERE pid = pg_backend_pid() LIMIT 1`)
+		must(t, err)
+		blockers = append(blockers, blocker{Transaction: transaction})
+		return conn, fmt.Sprint(`pg_stat_activity WHERE pid = `, conn.PgConn().PID())
+	}
+	const lock = `SELECT FROM surehook.nodes FOR KEY SHARE`
+	holder, holding := begin(lock)
+	application, _ := begin(`SELECT FROM surehook.nodes; SELECT pg_advisory_xact_lock(1)`) // enqueue reads the nodes
+	waiter, waiting := begin(lock)
+	waited := inBackground(func() error {
+		_, err := waiter.Exec(t.Context(), `SELECT pg_advisory_xact_lock(1)`)
+		return err
+	})
+	testkit.WaitFor(t, time.Minute, "the call to wait", func() bool { return countOf(t, admin, waiting+` AND wait_event = 'advisory'`) == 1 })
+
+	must(t, s.endLeaseHolders(t.Context(), blockers, time.Hour))
+	if err := holder.Ping(t.Context()); err != nil {
+		t.Errorf("a recent transaction was ended, want it to continue: %v", err)
+	}
+
+	must(t, s.endLeaseHolders(t.Context(), blockers, 0))
+	testkit.WaitFor(t, time.Minute, "the holder's session to end", func() bool { return countOf(t, admin, holding) == 0 })
+	if _, err := application.Exec(t.Context(), `COMMIT`); err != nil {
+		t.Errorf("a transaction that only reads the nodes was ended, want it to commit: %v", err)
+	}
+	if err := <-waited; err != nil {
+		t.Errorf("a transaction that waited for a lock was ended, want it to continue: %v", err)
+	}
+}
+
 // mute is a connection on which nothing that is sent arrives.
 type mute struct{ net.Conn }
 
