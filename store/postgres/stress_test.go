@@ -142,6 +142,10 @@ func expected(err error) bool {
 	case surehook.NotFound, surehook.Conflict, surehook.LimitReached:
 		return true
 	}
+	// An append waits only briefly for a busy owner, and an outbox event does not wait at all.
+	if errors.Is(err, errOwnerLocked) || errors.Is(err, errEventLocked) {
+		return true
+	}
 	// In the way ten times over is what a crowd like this one may meet: nothing
 	// was changed, and a lane asks again.
 	return errors.Is(err, surehook.ErrConfigChanged) || errors.Is(err, errInTheWay)
