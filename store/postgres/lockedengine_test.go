@@ -3,12 +3,15 @@ package postgres_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -74,6 +77,22 @@ func TestALockedOwnerDoesNotHoldUpTheOutbox(t *testing.T) {
 	if ordered != backlog {
 		t.Errorf("%d of the owner's events kept their place, want %d", ordered, backlog)
 	}
+}
+
+func TestANodeStartsWhileTheRegistryIsLocked(t *testing.T) {
+	t.Parallel()
+	running := startLockedNode(t)
+	running.run(`BEGIN; SELECT FROM surehook.settings FOR UPDATE`)
+	starting := enginetest.New(t, engine.Options{Store: enginetest.Open(t, running.dsn), AllowNetworks: enginetest.Loopback(), Retain: time.Hour})
+	check(t, starting.Start(storage.Impatient(t.Context())))
+	if got, want := engineparts.Of(starting).Retain(), engineparts.Of(running.Engine).Retain(); got != want {
+		t.Errorf("the new node keeps events for %s, want the running node's %s", got, want)
+	}
+
+	running.run(`ROLLBACK`)
+	testkit.WaitFor(t, time.Minute, "the new node's registration", func() bool {
+		return strings.Contains(engineparts.Of(running.Engine).Background.Differences(), "--retain")
+	})
 }
 
 func TestALockedEndpointDoesNotHoldUpOtherResults(t *testing.T) {

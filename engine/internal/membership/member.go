@@ -99,15 +99,23 @@ func (m *Member) Join(ctx context.Context) error {
 	return m.opt.Keys.ForgetOtherKeys(ctx, m.opt.Store)
 }
 
+// joinRegistry only reads a registry that it cannot write: one locked row must not keep every node
+// from starting, and the recovery from a full disk needs a running node. Refresh repeats the write.
 func (m *Member) joinRegistry(ctx context.Context, knownKeys []string) error {
-	err := m.update(ctx, func(list *storage.NodeList) error { return checkRunningNodes(list, m.opt.Keys.IDs(), knownKeys) })
-	if !storage.IsDiskFull(err) {
+	check := func(list *storage.NodeList) error { return checkRunningNodes(list, m.opt.Keys.IDs(), knownKeys) }
+	err := m.update(ctx, check)
+	if !storage.IsDiskFull(err) && !storage.IsLocked(err) {
 		return err
 	}
-	// The recovery from a full disk needs a running node. Refresh repeats the write.
-	if err := m.Refresh(ctx, nil); !storage.IsDiskFull(err) {
+	list, err := m.opt.Registry.ReadNodes(ctx)
+	if err != nil {
 		return err
 	}
+	if err := check(list); err != nil {
+		return err
+	}
+	m.reconcile(list)
+	m.adopt(list)
 	return nil
 }
 
