@@ -2,6 +2,8 @@ package engine_test
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -57,6 +59,31 @@ func TestOrderedBacklogKeepsItsAgeButIsNoStall(t *testing.T) {
 		}
 		if got := b.stalls(); got != "" {
 			t.Errorf("a paused and a failing endpoint are reported as stalled: %s", got)
+		}
+	})
+}
+
+func TestANegativeCounterDoesNotBlockItsSequence(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		damage := `UPDATE surehook.endpoints SET limits = '{}'`
+		receivers := map[string]*receivertest.Receiver{"attempt": receivertest.New(t, nil), "replayed": receivertest.New(t, nil)}
+		for column, r := range receivers {
+			ep, _ := b.hook(r, func(w *engine.Webhook) {
+				w.Ordered = true
+				w.Limits.Paused = true
+			})
+			damage += fmt.Sprintf(`; UPDATE surehook.pending SET %s = -2147483648 WHERE endpoint_key = %d AND sequence = 1`, column, ep.Key)
+		}
+		events := []string{b.publishFor("acme", "a"), b.publishFor("acme", "a")}
+		b.restartAfter(damage)
+		b.stalls()
+		b.leap(3 * time.Minute)
+		b.stalls()
+		for column, r := range receivers {
+			if got := ids(r.Wait(t, len(events))); !slices.Equal(got, events) {
+				t.Errorf("with a negative %s, the receiver got %v, want %v", column, got, events)
+			}
 		}
 	})
 }

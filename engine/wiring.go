@@ -89,8 +89,8 @@ func (e *Engine) wire() error {
 	e.wireReplay()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
-	e.stalls = &progress.Watcher{Store: e.store, Endpoint: e.sendingEndpoint, Lanes: e.disp, Reason: e.EndpointWaitingReason,
-		StoreNow: e.storeNow, Monotonic: opt.monotonic}
+	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
+		Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
 	e.wireServerParts()
 	return nil

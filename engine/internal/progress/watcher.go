@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -36,9 +37,11 @@ type store interface {
 // stalledAfter. A slow receiver still gets attempts. A failing one may get none for a long
 // time, so an endpoint whose latest attempt failed is never stalled.
 type Watcher struct {
-	Store store
-	Lanes interface {
+	Store   store
+	Backlog storage.Backlog // nil for a custom store
+	Lanes   interface {
 		Lanes(limit int) []dispatch.LaneStats
+		Look()
 	}
 	// Endpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are sent or can be pulled.
 	Endpoint func(key int64) (ep *surehook.Endpoint, sends bool)
@@ -66,7 +69,7 @@ func (w *Watcher) Describe() string {
 	return ""
 }
 
-// Check updates Describe. Calls must not overlap.
+// Check updates Describe, and repairs the deliveries that damage has stalled. Calls must not overlap.
 func (w *Watcher) Check(ctx context.Context) error {
 	if err := w.findWaiting(ctx); err != nil {
 		// Nothing can be sent without the store, which is reported as such.
@@ -74,11 +77,29 @@ func (w *Watcher) Check(ctx context.Context) error {
 		w.description.Store(nil)
 		return err
 	}
-	stalled, err := w.findStalled(ctx)
+	suspects := w.suspects()
+	stalled, err := w.findStalled(ctx, suspects)
 	if err != nil {
 		return err
 	}
 	w.description.Store(new(w.describe(stalled)))
+	return w.repair(ctx, suspects)
+}
+
+// repair looks at every suspect, because an endpoint's other deliveries may hide that one is stalled.
+func (w *Watcher) repair(ctx context.Context, suspects []*waiting) error {
+	if w.Backlog == nil {
+		return nil
+	}
+	for _, s := range suspects {
+		repaired, err := w.Backlog.RepairCounters(ctx, s.endpoint.Key, s.due)
+		if err != nil {
+			return err
+		}
+		if repaired {
+			w.Lanes.Look()
+		}
+	}
 	return nil
 }
 
@@ -126,17 +147,21 @@ func hasLowRate(ep *surehook.Endpoint) bool {
 	return ep.Limits.Rate > 0 && ep.Limits.Rate*stalledAfter.Seconds() < requests
 }
 
-// findStalled checks the endpoints that have waited longest.
-func (w *Watcher) findStalled(ctx context.Context) ([]*waiting, error) {
+// suspects returns the endpoints that have waited longest, and for at least stalledAfter.
+func (w *Watcher) suspects() []*waiting {
 	now := w.Monotonic()
 	suspects := slices.DeleteFunc(slices.Collect(maps.Values(w.waiting)), func(s *waiting) bool { return now.Sub(s.since) < stalledAfter })
-	if len(suspects) == 0 {
-		return nil, nil
-	}
 	slices.SortFunc(suspects, func(a, b *waiting) int {
 		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.endpoint.Key, b.endpoint.Key))
 	})
-	suspects = suspects[:min(len(suspects), maxChecked)]
+	return suspects[:min(len(suspects), maxChecked)]
+}
+
+// findStalled returns the suspects whose latest attempt does not explain their wait.
+func (w *Watcher) findStalled(ctx context.Context, suspects []*waiting) ([]*waiting, error) {
+	if len(suspects) == 0 {
+		return nil, nil
+	}
 	keys := make([]int64, len(suspects))
 	for i, s := range suspects {
 		keys[i] = s.endpoint.Key
@@ -148,7 +173,7 @@ func (w *Watcher) findStalled(ctx context.Context) ([]*waiting, error) {
 	var stalled []*waiting
 	for _, s := range suspects {
 		if attempt, found := latest[s.endpoint.Key]; found && w.explains(&attempt) {
-			s.since = now
+			s.since = w.Monotonic()
 		} else {
 			stalled = append(stalled, s)
 		}

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -41,4 +42,21 @@ func (b Backlog) OldestUnsent(ctx context.Context) (time.Time, error) {
 		return event.Start(), nil
 	}
 	return due, nil
+}
+
+// RepairCounters starts the retry schedule of such a delivery again. It writes only if it finds one.
+func (b Backlog) RepairCounters(ctx context.Context, endpoint int64, due time.Time) (repaired bool, err error) {
+	const damaged = ` WHERE endpoint_key = $1 AND owner IS NULL AND due <= $2 AND (attempt < 0 OR replayed < 0)`
+	found, err := readScalar[bool](ctx, b.DB, "result", `SELECT EXISTS (SELECT 1 FROM surehook.pending`+damaged+`)`, endpoint, due)
+	if err != nil || !found {
+		return false, err
+	}
+	err = b.DB.Write(ctx, func(tx Tx) error {
+		var id int64
+		return tx.Query(`UPDATE surehook.pending SET attempt = CASE WHEN first_attempt > 0 THEN first_attempt - 1 ELSE 0 END, replayed = 0`+damaged+` RETURNING id`,
+			[]any{endpoint, due}, []any{&id}, func() {
+				tx.NoteDamage(Damage{Table: "pending", ID: strconv.FormatInt(id, 10), Column: "attempt or replayed"})
+			})
+	})
+	return err == nil, err
 }
