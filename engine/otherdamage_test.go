@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -62,6 +64,78 @@ func TestOtherDamagedRowsStopNoStartOrList(t *testing.T) {
 			t.Errorf("the attempts are %+v, want only the damaged one, as failed", attempts)
 		}
 	})
+}
+
+func TestADamagedSchemaOrExampleAffectsOnlyItsType(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		for _, name := range []string{"a.example", "a.schema", "a.sound"} {
+			b.require(b.store.PutEventType(t.Context(), &surehook.EventType{Name: name, Example: []byte(`{}`), Schema: []byte(`{}`), Validate: true}, nil))
+		}
+		b.restartAfter(`UPDATE surehook.event_types SET example = '{x' WHERE name = 'a.example';
+			UPDATE surehook.event_types SET schema = '{x' WHERE name = 'a.schema'`)
+		types, err := b.store.EventTypes(t.Context())
+		b.require(err)
+		var got []string
+		for _, et := range types {
+			got = append(got, fmt.Sprintf("%s,%s,%t,%t", et.Example, et.Schema, et.Validate, et.Attributes != nil && et.Attributes.Archived))
+		}
+		if want := []string{",{},true,true", "{},,false,true", "{},{},true,false"}; !slices.Equal(got, want) {
+			t.Errorf("the types' examples, schemas, validation and archiving are %q, want %q", got, want)
+		}
+	})
+}
+
+func TestADamagedStatusKeepsItsTenantSuspended(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		b.require(b.store.PutTenant(t.Context(), &surehook.Tenant{ID: "acme", Suspended: new(true)}, nil))
+		b.restartAfter(`UPDATE surehook.tenants SET status = 'suspenxed'`)
+		tenant, err := b.store.Tenant(t.Context(), "acme")
+		b.require(err)
+		held, err := engineparts.Of(b.Engine).Capabilities.TenantAccess.Suspended(t.Context(), storage.SuspendedTenants{})
+		b.require(err)
+		if !tenant.IsSuspended() || !slices.Contains(held.IDs, "acme") {
+			t.Errorf("the tenant is %+v, and the suspended tenants are %v, want it suspended", tenant, held.IDs)
+		}
+	})
+}
+
+// Only SQLite can store text in such a column, and reads it as zero.
+func TestTextInANumberColumnGrantsAndLosesNothing(t *testing.T) {
+	b := startOn(t, "", keep30Days)
+	ctx := t.Context()
+	ep, _ := b.hook(receivertest.New(t, nil), onlyType("held"))
+	b.require(b.store.PutTenant(ctx, &surehook.Tenant{ID: "acme", EventsDays: 90}, nil))
+	b.require(b.store.PutPartner(ctx, &surehook.Partner{ID: "reseller", Suspended: true}, false, nil))
+	b.require(b.store.CreateKey(ctx, &surehook.APIKey{ID: "key_a", Hash: []byte("a"), Permissions: []string{"read"}, RevokedAt: b.now()}, nil))
+	old := b.publishFor("acme", "a")
+	b.leap(45 * day)
+	b.restartAfter(`UPDATE tenants SET events_days = 'x'; UPDATE partners SET suspended = 'x';
+		UPDATE api_keys SET revoked_at = 'x'; UPDATE endpoints SET enabled = 'x'`)
+
+	b.prune()
+	if !b.there(old) {
+		t.Error("the tenant's event was deleted, want it kept")
+	}
+	key, err := b.store.KeyByHash(ctx, []byte("a"))
+	b.require(err)
+	if len(key.Permissions) > 0 {
+		t.Errorf("the revoked key has the permissions %v, want none", key.Permissions)
+	}
+	partner, err := b.store.Partner(ctx, "reseller")
+	b.require(err)
+	suspended, err := b.store.Suspended(ctx)
+	b.require(err)
+	if !partner.Suspended || len(suspended) != 1 {
+		t.Errorf("the partner is %+v, and the suspended partners are %v, want it suspended", partner, suspended)
+	}
+	b.publishFor("acme", "held")
+	if damaged := engineparts.Of(b.Engine).DamagedEndpoints(); len(damaged) != 1 || damaged[0].ID != ep.ID {
+		t.Errorf("the damaged endpoints are %v, want %s", damaged, ep.ID)
+	}
+	b.restartAfter(`UPDATE endpoints SET enabled = 1`)
+	b.until("the held event's attempt", func() bool { return len(b.attempts(ep)) > 0 })
 }
 
 func TestADamagedKeySettingIsNamedAndCanBeReplaced(t *testing.T) {

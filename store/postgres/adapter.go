@@ -178,6 +178,8 @@ func (t *adminTx) PartnerChanged(tenant string) error { return t.s.partnerChange
 func (t *adminTx) LockClaims(endpoint int64) error    { return t.s.excludeClaims(t.ctx, t.tx, endpoint) }
 func (t *adminTx) Unseal(e *surehook.Endpoint)        { t.s.vault.Open(e) }
 
+func (t *adminTx) Mistyped(int) bool { return false }
+
 func (t *adminTx) NoteDamage(d admin.Damage) { t.s.damage.Note(t.s.log, d) }
 
 // Seal leaves credentials in clear text while older nodes still have to read them,

@@ -68,9 +68,10 @@ func (adminDB) EndpointSearch() string {
 
 // adminTx implements admin.Tx.
 type adminTx struct {
-	s   *Store
-	c   *conn
-	now time.Time // zero until it is read
+	s        *Store
+	c        *conn
+	now      time.Time // zero until it is read
+	mistyped []int     // the columns of the row that Query is visiting; see Mistyped
 }
 
 func (s *Store) adminTx(c *conn) *adminTx { return &adminTx{s: s, c: c} }
@@ -97,8 +98,13 @@ func (t *adminTx) Exec(sql string, args ...any) (int64, error) {
 func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
 	sql, args = t.translate(sql, args)
 	return t.c.each(sql, args, func(st *sqlite3.Stmt) error {
+		t.mistyped = nil
 		for i, d := range dest {
-			if err := scanColumn(st, i, d); err != nil {
+			stored := st.ColumnType(i)
+			if needsNumber(d) && (stored == sqlite3.TEXT || stored == sqlite3.BLOB) {
+				t.mistyped = append(t.mistyped, i)
+			}
+			if err := scanColumn(st, i, stored, d); err != nil {
 				return err
 			}
 		}
@@ -107,8 +113,18 @@ func (t *adminTx) Query(sql string, args, dest []any, visit func()) error {
 	})
 }
 
-func scanColumn(st *sqlite3.Stmt, i int, dest any) (err error) {
-	if st.ColumnType(i) == sqlite3.NULL {
+func (t *adminTx) Mistyped(column int) bool { return slices.Contains(t.mistyped, column) }
+
+func needsNumber(dest any) bool {
+	switch dest.(type) {
+	case *int, *int64, *bool, *time.Time:
+		return true
+	}
+	return false
+}
+
+func scanColumn(st *sqlite3.Stmt, i int, stored sqlite3.Datatype, dest any) (err error) {
+	if stored == sqlite3.NULL {
 		return admin.ScanNull(dest)
 	}
 	switch d := dest.(type) {

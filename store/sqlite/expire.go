@@ -12,7 +12,8 @@ import (
 // cutoff is the earliest start of a window that is still open for an event e of the
 // tenant t: the most of any, and what is kept of tenants without days of
 // their own. In milliseconds; parameters ?1 (now), ?2 and ?3.
-const cutoff = `(?1 - min(?2, iif(ifnull(t.events_days, 0) > 0, t.events_days * 86400000, ?3)))`
+// Text in events_days counts as surehook.MaxEventsDays, because it sorts after every number.
+const cutoff = `(?1 - min(?2, iif(ifnull(t.events_days, 0) > 0, min(t.events_days, 3650) * 86400000, ?3)))`
 
 // windowArgs are the cutoff's parameters.
 func windowArgs(now time.Time, w surehook.Window) []any {

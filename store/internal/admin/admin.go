@@ -54,6 +54,9 @@ type Tx interface {
 	// Query scans each row into dest and then calls visit. A NULL column sets its
 	// destination to the zero value. If there is no row, dest is left unchanged.
 	Query(sql string, args, dest []any, visit func()) error
+	// Mistyped reports whether a column of the row that Query is visiting holds text or bytes
+	// instead of the number that its destination needs. Only SQLite can store that.
+	Mistyped(column int) bool
 	// Now returns the store's time in whole milliseconds. The first call fixes it.
 	Now() (time.Time, error)
 	// NewKey returns a key for a new row, and Now.

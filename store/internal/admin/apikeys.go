@@ -14,10 +14,13 @@ var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, damaged
 		{"tenant", &k.Tenant}, {"partner", &k.Partner}, {"permissions", &k.Permissions},
 		{"created_at", &k.CreatedAt}, {"revoked_at", &k.RevokedAt}, {"last_used_at", &k.LastUsedAt},
 	}
-}}
+}, checks: map[string]check{"revoked_at": isNumber}}
 
 // apiKeyDamaged leaves the key without permissions, so that it can still be listed and revoked.
-func apiKeyDamaged(k *surehook.APIKey, _ string) string { return k.ID }
+func apiKeyDamaged(k *surehook.APIKey, _ string) string {
+	k.Permissions = nil
+	return k.ID
+}
 
 // CreateKey stores a new API key.
 func (s Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.AuditEntry) error {

@@ -11,7 +11,7 @@ import (
 // Applications implements storage.Applications.
 type Applications struct{ DB DB }
 
-var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns, damaged: tenantDamaged}
+var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns, damaged: tenantDamaged, checks: tenantChecks}
 
 // Find finds a tenant by uid or ID.
 func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Tenant, err error) {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"log/slog"
 	"strings"
 	"sync"
@@ -48,9 +49,37 @@ func tolerant(name string, field any, damaged *[]string) any {
 		if strict.Decode(text, null) == nil {
 			return nil
 		}
-		*damaged = append(*damaged, name[strings.IndexByte(name, '.')+1:])
+		*damaged = append(*damaged, unqualified(name))
 		return strict.Decode("", true)
 	}}
+}
+
+func unqualified(column string) string { return column[strings.IndexByte(column, '.')+1:] }
+
+// A check reports whether a column of the current row is sound. field is its scan destination.
+type check func(tx Tx, column int, field any) bool
+
+// isNumber is for a column whose zero value would grant access or lose data.
+func isNumber(tx Tx, column int, _ any) bool { return !tx.Mistyped(column) }
+
+// isJSON is for a document that responses include as it is. It may be empty.
+func isJSON(_ Tx, _ int, field any) bool {
+	text := *field.(*[]byte)
+	return len(text) == 0 || json.Valid(text)
+}
+
+// failedChecks returns the names of the current row's columns that fail the source's checks.
+func (s source[T]) failedChecks(tx Tx, all columns) (damaged []string) {
+	if s.checks == nil {
+		return nil
+	}
+	for i, c := range all {
+		name := unqualified(c.name)
+		if sound := s.checks[name]; sound != nil && !sound(tx, i, c.field) {
+			damaged = append(damaged, name)
+		}
+	}
+	return damaged
 }
 
 // noteDamage passes the damaged columns of a value to the source's hook, and logs them.

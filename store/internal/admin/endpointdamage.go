@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/row"
@@ -9,6 +10,9 @@ import (
 
 func endpointDamaged(e *surehook.Endpoint, column string) string {
 	e.Damaged = append(e.Damaged, column)
+	if column == "enabled" {
+		e.Enabled = true // so that its deliveries are held, and not ended or left out
+	}
 	return e.ID
 }
 
@@ -22,7 +26,7 @@ func remainingDamage(old, updated *surehook.Endpoint) []string {
 	return slices.DeleteFunc(slices.Clone(old.Damaged), func(name string) bool { return before[name] != after[name] })
 }
 
-// storedValues returns the stored form of an endpoint's encoded columns by name.
+// storedValues returns the stored form of an endpoint's columns that can be damaged, by name.
 func storedValues(e *surehook.Endpoint) map[string]string {
 	plain := *e
 	plain.Profile = "" // its marker is not a value of success_statuses
@@ -37,6 +41,8 @@ func storedValues(e *surehook.Endpoint) map[string]string {
 			values[c.name], _ = field.Encode() // writing the row reports the error
 		case *[]string:
 			values[c.name] = row.List(*field)
+		case *bool:
+			values[c.name] = strconv.FormatBool(*field)
 		}
 	}
 	return values

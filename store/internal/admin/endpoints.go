@@ -28,6 +28,7 @@ var endpoints = source[surehook.Endpoint]{
 	},
 	join:    attachProfiles,
 	damaged: endpointDamaged,
+	checks:  map[string]check{"enabled": isNumber, "ordered": isNumber},
 }
 
 // EndpointByKey reads an endpoint, even a deleted one.

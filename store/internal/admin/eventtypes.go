@@ -13,11 +13,22 @@ var eventTypes = source[surehook.EventType]{from: `event_types`, damaged: eventT
 		{"validate", &t.Validate}, {"requires", &t.Requires}, {"created_at", &t.CreatedAt}, {"updated_at", &t.UpdatedAt},
 		{"attributes", asJSON(&t.Attributes)},
 	}
-}}
+}, checks: map[string]check{"example": isJSON, "schema": isJSON}}
 
-// eventTypeDamaged archives the type, because its lost feature flags may have hidden it from tenants.
-func eventTypeDamaged(t *surehook.EventType, _ string) string {
-	t.Attributes = &surehook.EventTypeAttributes{Archived: true}
+// eventTypeDamaged archives the type, because its lost feature flags may have hidden it
+// from tenants, and its lost schema the write-only fields of its examples.
+func eventTypeDamaged(t *surehook.EventType, column string) string {
+	switch column {
+	case "example":
+		t.Example = nil
+	case "schema":
+		t.Schema = nil
+		t.Validate = false
+	}
+	if t.Attributes == nil {
+		t.Attributes = &surehook.EventTypeAttributes{}
+	}
+	t.Attributes.Archived = true
 	return t.Name
 }
 

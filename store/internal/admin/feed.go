@@ -44,7 +44,7 @@ func (f feed) pager(visit func([]*surehook.Endpoint)) endpointPager {
 }
 
 // tenantSettings reads only the columns that the feed needs.
-var tenantSettings = source[surehook.Tenant]{from: `tenants`, columns: func(t *surehook.Tenant) columns {
+var tenantSettings = source[surehook.Tenant]{from: `tenants`, damaged: tenantDamaged, checks: tenantChecks, columns: func(t *surehook.Tenant) columns {
 	return columns{{"key", &t.Key}, {"id", &t.ID}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}}
 }}
 

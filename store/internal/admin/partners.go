@@ -8,7 +8,12 @@ import (
 
 var partners = source[surehook.Partner]{what: "partner", from: `partners`, columns: func(p *surehook.Partner) columns {
 	return append(columns{{"key", &p.Key}, {"id", &p.ID}, {"created_at", &p.CreatedAt}}, partnerColumns(p)...)
-}}
+}, damaged: partnerDamaged, checks: map[string]check{"suspended": isNumber}}
+
+func partnerDamaged(p *surehook.Partner, _ string) string {
+	p.Suspended = true
+	return p.ID
+}
 
 // partnerColumns lists the columns that an update writes.
 func partnerColumns(p *surehook.Partner) columns {
@@ -67,5 +72,5 @@ func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEn
 // Suspended lists the IDs of suspended partners in order.
 func (s Store) Suspended(ctx context.Context) ([]string, error) {
 	ids := source[string]{from: `partners`, columns: func(id *string) columns { return columns{{"id", id}} }}
-	return values(ids.listOnce(ctx, s.db, `WHERE suspended = true ORDER BY id`))
+	return values(ids.listOnce(ctx, s.db, `WHERE suspended <> false ORDER BY id`))
 }

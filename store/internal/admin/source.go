@@ -16,6 +16,8 @@ type source[T any] struct {
 	// damaged is optional. If it is set, a column that cannot be decoded does not fail the query:
 	// its field stays empty, and damaged makes the value safe to use and returns the row's ID.
 	damaged func(v *T, column string) (id string)
+	// checks needs damaged. It names the plain columns that are damaged if their check fails.
+	checks map[string]check
 }
 
 // query runs a complete statement that returns the source's columns.
@@ -28,7 +30,8 @@ func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T
 	var scanned T
 	var dest []any
 	var damaged []string
-	for _, c := range s.columns(&scanned) {
+	all := s.columns(&scanned)
+	for _, c := range all {
 		if s.damaged != nil {
 			c.field = tolerant(c.name, c.field, &damaged)
 		}
@@ -36,6 +39,7 @@ func (s source[T]) scan(tx Tx, query func(dest []any, visit func()) error) ([]*T
 	}
 	blank, out := scanned, []*T{}
 	err := query(dest, func() {
+		damaged = append(damaged, s.failedChecks(tx, all)...)
 		v := scanned
 		if s.finish != nil {
 			s.finish(tx, &v)

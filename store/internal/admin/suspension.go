@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"strconv"
 
 	"github.com/surehook/surehook"
@@ -25,8 +26,12 @@ func tenantStatus(t *surehook.Tenant) Encoded {
 		},
 		Decode: func(text string, _ bool) error {
 			t.Suspended = nil
-			if text == suspended {
+			switch text {
+			case "":
+			case suspended:
 				t.Suspended = new(true)
+			default:
+				return errors.New("unknown tenant status")
 			}
 			return nil
 		},
@@ -105,7 +110,7 @@ func (x tenantAccess) Suspended(ctx context.Context, known storage.SuspendedTena
 	// The list may be newer than the stamp, which only makes the next call read it again.
 	ids := source[string]{from: `tenants`, columns: func(id *string) columns { return columns{{"id", id}} }}
 	current.Stamp = string(stamp)
-	current.IDs, err = values(ids.list(ctx, x.db, `WHERE status = 'suspended'`))
+	current.IDs, err = values(ids.list(ctx, x.db, `WHERE status <> ''`)) // see tenantDamaged
 	return current, err
 }
 

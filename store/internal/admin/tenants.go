@@ -10,10 +10,20 @@ import (
 
 var tenants = source[surehook.Tenant]{what: "tenant", from: `tenants`, damaged: tenantDamaged, columns: func(t *surehook.Tenant) columns {
 	return append(columns{{"key", &t.Key}, {"id", &t.ID}, {"created_at", &t.CreatedAt}}, tenantColumns(t)...)
-}}
+}, checks: tenantChecks}
 
-// tenantDamaged leaves the setting empty, so that the server's default applies.
-func tenantDamaged(t *surehook.Tenant, _ string) string { return t.ID }
+var tenantChecks = map[string]check{"events_days": isNumber}
+
+// tenantDamaged leaves a setting empty, unless the server's default could end a suspension or delete events.
+func tenantDamaged(t *surehook.Tenant, column string) string {
+	switch column {
+	case "status":
+		t.Suspended = new(true)
+	case "events_days":
+		t.EventsDays = surehook.MaxEventsDays
+	}
+	return t.ID
+}
 
 // tenantColumns lists the columns that an update writes.
 func tenantColumns(t *surehook.Tenant) columns {
