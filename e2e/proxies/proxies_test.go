@@ -120,9 +120,7 @@ func (s *sender) isRefused(to *receivertest.Receiver, message, reason string) {
 
 func port(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 
-// squidConfig has Squid's default restriction of CONNECT, and the manual's rule with a
-// receiver's port in place of 80. The rule comes last, as it does in conf.d.
-const squidConfig = `http_port %s
+const squidBase = `http_port %s
 udp_incoming_address 127.0.0.1
 dns_nameservers 127.0.0.1
 visible_hostname localhost
@@ -131,7 +129,11 @@ pid_filename none
 access_log none
 cache_log /dev/null
 shutdown_lifetime 0 seconds
+`
 
+// squidConfig has Squid's default restriction of CONNECT, and the manual's rule with a
+// receiver's port in place of 80. The rule comes last, as it does in conf.d.
+const squidConfig = squidBase + `
 acl SSL_ports port 443
 http_access deny CONNECT !SSL_ports
 http_access allow localhost
@@ -147,6 +149,39 @@ func TestSquidTunnelsPlainHTTPOnlyToListedPorts(t *testing.T) {
 	s := startSender(t, "SUREHOOK_EGRESS_PROXY=http://"+addr)
 	s.delivers(listed)
 	s.isRefused(unlisted, "the proxy refused the tunnel with 403", "ERR_ACCESS_DENIED")
+}
+
+// squidLoginConfig takes a rule that comes before the login. Its helper accepts any password.
+const squidLoginConfig = squidBase + `
+auth_param basic program /usr/lib/squid/basic_fake_auth
+acl login proxy_auth REQUIRED
+acl allowlist dst -n 127.0.0.1
+%s
+http_access allow login
+http_access deny all
+`
+
+func TestSquidsDemandForALoginUsesNoAttempt(t *testing.T) {
+	squid := testkit.Program(t, "squid", "/usr/sbin/squid")
+	for name, rule := range map[string]string{"login first": "", "allowlist first": "http_access deny !allowlist"} {
+		t.Run(name, func(t *testing.T) {
+			addr := testkit.FreeAddr(t)
+			startProxy(t, addr, squid, "-N", "-d1", "-n", "surehook"+port(addr), "-f", writeFile(t, fmt.Sprintf(squidLoginConfig, addr, rule)))
+			startSender(t, "SUREHOOK_EGRESS_PROXY=http://user:password@"+addr).delivers(receivertest.New(t, nil))
+
+			s := startSender(t, "SUREHOOK_EGRESS_PROXY=http://"+addr)
+			endpoint, err := s.api.CreateWebhook(t.Context(), client.WebhookInput{URL: receivertest.New(t, nil).URL})
+			check(t, err)
+			_, err = s.api.Publish(t.Context(), client.Event{Type: "a.b", Data: json.RawMessage(`{}`)})
+			check(t, err)
+			testkit.WaitFor(t, time.Minute, "the problem in the log", func() bool { return strings.Contains(s.log.String(), "the egress proxy refuses the login") })
+			endpoint, err = s.api.Webhook(t.Context(), endpoint.ID)
+			check(t, err)
+			if n := endpoint.ConsecutiveFailures; n != 0 {
+				t.Errorf("the endpoint has %d failures, want none", n)
+			}
+		})
+	}
 }
 
 func installSmokescreen(t *testing.T) string {

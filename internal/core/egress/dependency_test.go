@@ -115,6 +115,27 @@ func TestOnlyAnUnreachableProxyIsBlamed(t *testing.T) {
 	}
 }
 
+func TestADeniedTargetIsNoRefusedLogin(t *testing.T) {
+	var h loginHistory
+	for i, step := range []struct {
+		note    func(string)
+		target  string
+		refused bool
+	}{
+		{h.noteDemand, "a:443", true},
+		{h.noteAccepted, "a:443", false},
+		{h.noteDemand, "denied:443", false},
+		{h.noteDemand, "a:443", true},
+		{h.noteDemand, "denied:443", true},
+		{h.noteAccepted, "b:443", false},
+	} {
+		step.note(step.target)
+		if got := h.isRefused(); got != step.refused {
+			t.Errorf("after step %d, the login counts as refused: %t, want %t", i+1, got, step.refused)
+		}
+	}
+}
+
 func TestFailedRequestsShareChecks(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var outage error

@@ -141,6 +141,7 @@ type proxyDialer struct {
 	useTLS func() *tls.Config
 	auth   string
 	log    *slog.Logger
+	logins loginHistory
 }
 
 const maxProxyReason = 300 // bytes
@@ -218,10 +219,12 @@ func (p *proxyDialer) connect(ctx context.Context, nc net.Conn, t *Target) (net.
 			"target", to, "status", resp.StatusCode)
 		refusal := &proxyRefusal{phaseError{text: fmt.Sprintf("the proxy refused the tunnel with %d", resp.StatusCode)}}
 		if demandsLogin(resp) {
+			p.logins.noteDemand(to)
 			return nil, &tunnelError{refusal}
 		}
 		return nil, refusal
 	}
+	p.logins.noteAccepted(to)
 	if br.Buffered() > 0 {
 		return nil, &phaseError{"the proxy sent data before the tunnel was used", nil}
 	}

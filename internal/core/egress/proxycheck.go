@@ -44,9 +44,11 @@ func (p *proxyDialer) checkTunnels(ctx context.Context) error {
 	if greeting != nil && !errors.Is(greeting, errProxyCloses) {
 		return greeting
 	}
-	login, err := p.ask(ctx, p.connectRequest(checkDomain+":443"))
+	reply, err := p.ask(ctx, p.connectRequest(checkDomain+":443"))
 	switch {
-	case login:
+	case reply.demandsLogin:
+		return errProxyLogin
+	case reply.forbidden && p.logins.isRefused(): // an allowlist may come before the login
 		return errProxyLogin
 	case errors.Is(err, errProxyCloses):
 		return greeting
@@ -59,8 +61,11 @@ func (p *proxyDialer) greet(ctx context.Context) error {
 	return err
 }
 
-// ask sends a request on a new connection, and reports whether the response demands a login.
-func (p *proxyDialer) ask(ctx context.Context, request string) (login bool, err error) {
+// proxyReply is what a check needs to know of a response.
+type proxyReply struct{ demandsLogin, forbidden bool }
+
+// ask sends a request on a new connection.
+func (p *proxyDialer) ask(ctx context.Context, request string) (reply proxyReply, err error) {
 	err = withProxy(ctx, p.open, p.addr, func(nc net.Conn) error {
 		if p.useTLS != nil {
 			tc := tls.Client(nc, p.useTLS())
@@ -75,10 +80,10 @@ func (p *proxyDialer) ask(ctx context.Context, request string) (login bool, err 
 		if err != nil {
 			return noResponse(err)
 		}
-		login = demandsLogin(resp)
+		reply = proxyReply{demandsLogin: demandsLogin(resp), forbidden: resp.StatusCode == http.StatusForbidden}
 		return nil
 	})
-	return login, err
+	return reply, err
 }
 
 // socksCheck goes through the steps of RFC 1928 and RFC 1929 that come before a target is named.
