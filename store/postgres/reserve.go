@@ -175,7 +175,7 @@ func (r *reserve) check(ctx context.Context) {
 func (r *reserve) warn(err error) {
 	switch {
 	case err == nil, r.s.closed.Load(), errors.Is(err, pgx.ErrNoRows):
-	case broken(err), pgconn.SafeToRetry(err), gone(err), sqlState(err) == readOnlyState:
+	case broken(err), pgconn.SafeToRetry(err), gone(err), sqlState(err) == readOnlyState, errors.Is(wrap(err), errOtherStore):
 	default:
 		r.s.jobs.reserve.Note(wrap(err))
 		r.s.log.Warn("cannot reserve space on the database's disk; retrying", "error", wrap(err))
