@@ -53,6 +53,7 @@ func (e *Engine) addJobs() {
 		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.refreshRegistry)})
 	}
 	add(background.Job{Name: "stalled deliveries", Every: progress.Every, Run: once(e.stalls.Check)})
+	add(background.Job{Name: "usage counts", Every: 10 * time.Second, Run: once(e.meter.Check)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})

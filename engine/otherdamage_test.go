@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -136,6 +137,29 @@ func TestTextInANumberColumnGrantsAndLosesNothing(t *testing.T) {
 	}
 	b.restartAfter(`UPDATE endpoints SET enabled = 1`)
 	b.until("the held event's attempt", func() bool { return len(b.attempts(ep)) > 0 })
+}
+
+func TestADamagedUsageRowAffectsOnlyItsTenant(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		b.restartAfter(fmt.Sprintf(`INSERT INTO surehook.usage_days (day, tenant, partner, events, bytes, deliveries, attempts)
+			VALUES (%[1]d, 'damaged', '', %[2]d, 0, 0, 0), (%[1]d + 1, 'damaged', '', %[2]d, 0, 0, 0)`, storage.DayOf(b.now()), int64(math.MaxInt64)))
+		b.publishFor("damaged", "a")
+		sound := storage.TenantDay{Tenant: "sound", Day: storage.DayOf(b.now())}
+		b.publishFor(sound.Tenant, "a")
+		nextDay := storage.TenantDay{Tenant: sound.Tenant, Day: sound.Day + 1} // midnight may have passed
+
+		parts := engineparts.Of(b.Engine)
+		b.until("the other tenant's count", func() bool {
+			totals, err := parts.Capabilities.Usage.Totals(t.Context(), []storage.TenantDay{sound, nextDay})
+			b.require(err)
+			return totals[sound].Events+totals[nextDay].Events == 1
+		})
+		b.until("the job to name the tenant", func() bool {
+			err := enginetest.TryJob(t, b.Engine, "usage counts")
+			return err != nil && strings.Contains(err.Error(), `"damaged"`)
+		})
+	})
 }
 
 func TestADamagedKeySettingIsNamedAndCanBeReplaced(t *testing.T) {

@@ -37,7 +37,7 @@ type Meter struct {
 	unsaved  map[storage.TenantDay][]storage.UsageRow // one row for each partner
 	notices  []storage.QuotaNotice                    // unsaved too
 	batch    *storage.UsageBatch                      // sent to the store, and not confirmed yet
-	locked   []storage.TenantDay                      // whose rows another session had locked at the last save
+	refused  []refusedKey                             // in the last save
 	sequence int64
 	timer    *time.Timer // nil unless a save is scheduled or running
 	closed   bool

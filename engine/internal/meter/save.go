@@ -58,54 +58,88 @@ func (m *Meter) Close() error {
 	if err := m.save(); !storage.IsLocked(err) {
 		return err
 	}
-	free, locked := m.unsavedKeys()
-	return m.saveKeys(context.Background(), append(free, locked...)) // the last save waits for the lock
+	free, refused := m.unsavedKeys()
+	return m.saveKeys(context.Background(), append(free, refused...)) // the last save waits for the lock
 }
 
-// errLocked means that a batch was not stored, and that its counts are unsaved again.
-var errLocked = storage.Locked(errors.New("another database session has locked a tenant's usage"))
+// refusedError is for a batch that was certainly not stored, perhaps because of one of its rows.
+// Its counts are unsaved again.
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
+
+// isRefusal excludes an outage, after which it is unknown whether the batch was stored.
+func isRefusal(err error) bool {
+	if storage.IsLocked(err) {
+		return true
+	}
+	known, ok := errors.AsType[*surehook.Error](err)
+	return ok && known.Code == surehook.Internal
+}
+
+// Check fails while the store refuses a tenant's counts. The store itself reports a lock.
+func (m *Meter) Check(context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, key := range m.refused {
+		if !key.locked {
+			return surehook.Errorf(surehook.Unavailable, "the store refuses the usage counts of the tenant %q; check its rows in the table usage_days", key.Tenant)
+		}
+	}
+	return nil
+}
+
+// refusedKey is a key that the store has refused in a batch of its own.
+type refusedKey struct {
+	storage.TenantDay
+	locked bool
+}
 
 // save stores the counts that exist when it starts, and the notices that they cause.
 func (m *Meter) save() error {
-	free, locked := m.unsavedKeys()
-	groups := slices.AppendSeq([][]storage.TenantDay{free}, slices.Chunk(locked, 1))
-	return m.saveAroundLocks(groups...)
-}
-
-// unsavedKeys separates the keys that met a lock in the last save, and forgets that they did.
-func (m *Meter) unsavedKeys() (free, locked []storage.TenantDay) {
+	free, refused := m.unsavedKeys()
+	groups := slices.AppendSeq([][]storage.TenantDay{free}, slices.Chunk(refused, 1))
+	var found []refusedKey
+	err := m.saveGroups(&found, groups...)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.refused = found
+	return err
+}
+
+// unsavedKeys separates the keys that the store refused in the last save.
+func (m *Meter) unsavedKeys() (free, refused []storage.TenantDay) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, key := range m.refused {
+		refused = append(refused, key.TenantDay)
+	}
 	for key := range m.unsaved {
-		if !slices.Contains(m.locked, key) {
+		if !slices.Contains(refused, key) {
 			free = append(free, key)
 		}
 	}
-	locked = m.locked
-	m.locked = nil
-	return free, locked
+	return free, refused
 }
 
-// saveAroundLocks saves each group by itself, and finds the locked keys by bisection.
-func (m *Meter) saveAroundLocks(groups ...[]storage.TenantDay) (locked error) {
+// saveGroups saves each group by itself, and finds the refused keys by bisection.
+func (m *Meter) saveGroups(found *[]refusedKey, groups ...[]storage.TenantDay) (refusal error) {
 	for _, keys := range groups {
 		err := m.saveKeys(storage.Impatient(context.Background()), keys)
 		switch {
-		case !errors.Is(err, errLocked):
+		case !errors.As(err, new(refusedError)):
 		case len(keys) > 1:
-			err = m.saveAroundLocks(keys[:len(keys)/2], keys[len(keys)/2:])
-		default:
-			m.mu.Lock()
-			m.locked = append(m.locked, keys...)
-			m.mu.Unlock()
+			err = m.saveGroups(found, keys[:len(keys)/2], keys[len(keys)/2:])
+		case len(keys) == 1:
+			*found = append(*found, refusedKey{TenantDay: keys[0], locked: storage.IsLocked(err)})
 		}
-		if errors.Is(err, errLocked) {
-			locked = err
+		if errors.As(err, new(refusedError)) {
+			refusal = err
 		} else if err != nil {
 			return err
 		}
 	}
-	return locked
+	return refusal
 }
 
 func (m *Meter) saveKeys(ctx context.Context, keys []storage.TenantDay) error {
@@ -134,9 +168,9 @@ func (m *Meter) saveBatch(ctx context.Context, keys []storage.TenantDay) (rest [
 		batch.Notices[i].Partner = m.opt.Partner(batch.Notices[i].Tenant)
 	}
 	totals, err := m.opt.Store.Add(ctx, batch) // the store limits the time of a write
-	if storage.IsLocked(err) && !repeated {
+	if isRefusal(err) && !repeated {
 		m.returnBatch()
-		return nil, false, errLocked
+		return nil, false, refusedError{err}
 	}
 	if err != nil {
 		return nil, false, err
