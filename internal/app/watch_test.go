@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
 )
 
@@ -170,6 +171,7 @@ func TestMetrics(t *testing.T) {
 // counting is a store that only counts.
 type counting struct {
 	surehook.Store
+	storage.Backlog
 	asked *int
 }
 
