@@ -75,6 +75,21 @@ func (h *hearing) next(what string, kind func(surehook.Change) bool) {
 	}
 }
 
+// awaitNotification changes the configuration until a notification of that arrives. One change
+// is not enough, because a store also polls before it has connected again.
+func (h *hearing) awaitNotification(other *Store) {
+	h.t.Helper()
+	testkit.WaitFor(h.t, time.Minute, "a notification over the new connection", func() bool {
+		must(h.t, other.CreateEndpoint(h.t.Context(), &surehook.Endpoint{ID: newAttemptID(time.Now().UnixMilli())}, 0, nil))
+		for len(h.heard) > 0 {
+			if onlyConfig(<-h.heard) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
 // everything is what a store says when something may have been missed.
 func everything(c surehook.Change) bool { return c.Config && c.Outbox && c.Rows }
 
@@ -92,10 +107,7 @@ func TestN08_AListenerThatWasEnded(t *testing.T) {
 	for range 2 {
 		exec(t, dsn, endListeners)
 		h.next("a look at everything", everything)
-		if err := other.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: newAttemptID(time.Now().UnixMilli())}, 0, nil); err != nil {
-			t.Fatal(err)
-		}
-		h.next("a notice over the new connection", onlyConfig)
+		h.awaitNotification(other)
 	}
 }
 
@@ -186,10 +198,7 @@ func TestN08_ALineThatFellSilent(t *testing.T) {
 	h.next("the start", everything)
 	ln.cut.Store(true)
 	h.next("a look at everything", everything)
-	if err := other.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_1"}, 0, nil); err != nil {
-		t.Fatal(err)
-	}
-	h.next("a notice over the new connection", onlyConfig)
+	h.awaitNotification(other)
 }
 
 // N-09: a pooler in transaction mode takes the LISTEN and swallows the notices. That
