@@ -31,6 +31,9 @@ type Schema string
 // the error is that an event is invalid. For events with a DeliverAt, the role must
 // be allowed to call the function enqueue_at, and for events with Headers,
 // enqueue_with_headers.
+//
+// In a serializable transaction, an ID is not checked until the event leaves the
+// outbox. An event whose ID has other content then becomes dead letters.
 func EnqueueTx(ctx context.Context, tx pgx.Tx, events ...surehook.Event) ([]string, error) {
 	return Schema("").EnqueueTx(ctx, tx, events...)
 }

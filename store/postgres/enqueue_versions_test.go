@@ -27,6 +27,19 @@ func releasedEnqueue(t *testing.T) string {
 	return "CREATE OR REPLACE" + strings.Replace(definition, "WHEN type IN (", reserved, 1)
 }
 
+// releasedWrappers returns the definitions of enqueue_at and enqueue_with_headers in version 1.1.0.
+func releasedWrappers(t *testing.T) (sql string) {
+	t.Helper()
+	for _, name := range []string{"00018_scheduled_events.sql", "00033_enqueue_with_headers.sql"} {
+		file, err := migrations.ReadFile("migrations/" + name)
+		must(t, err)
+		_, definition, _ := strings.Cut(string(file), "CREATE FUNCTION")
+		definition, _, _ = strings.Cut(definition, "-- +goose StatementEnd")
+		sql += "CREATE OR REPLACE FUNCTION" + definition
+	}
+	return sql
+}
+
 // enqueueArgument lists SQL expressions for one argument.
 type enqueueArgument struct {
 	name           string
@@ -96,7 +109,7 @@ func enqueueOutcome(t *testing.T, conn *pgx.Conn, call string) string {
 
 func TestEnqueueBehavesLikeTheReleasedFunction(t *testing.T) {
 	released, current := connect(t, migrated(t)), connect(t, migrated(t))
-	for conn, sql := range map[*pgx.Conn]string{released: releasedEnqueue(t), current: ""} {
+	for conn, sql := range map[*pgx.Conn]string{released: releasedWrappers(t) + releasedEnqueue(t), current: ""} {
 		if _, err := conn.Exec(t.Context(), `CREATE SEQUENCE ids; SET synchronous_commit = off; `+sql); err != nil {
 			t.Fatal(err)
 		}
