@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/compression"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -331,6 +332,13 @@ func (s *Store) takeOut(ctx context.Context, tx *terseTx, batch *pgx.Batch, take
 	return nil
 }
 
+// ownersInOutboxSQL returns the owners among a list that have events in the outbox.
+var ownersInOutboxSQL = `SELECT x.tenant, x.owner
+	FROM (SELECT o.*, ARRAY[` + admin.TenantNamesSQL(`o.tenant`) + `] AS names FROM unnest($1::text[], $2::text[]) o(tenant, owner) OFFSET 0) x
+	WHERE EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(x.names) AND b.owner = x.owner AND b.owner <> '' ORDER BY b.tenant OFFSET 0)
+	OR EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(x.names) AND b.identity = x.owner AND b.owner = '' AND b.identity <> ''
+		ORDER BY b.tenant OFFSET 0)`
+
 // lockOwners locks the rows of a batch's owners, and gives their last sequences
 // and the events that must join the outbox.
 func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (map[[2]string]int64, []*ref, error) {
@@ -355,10 +363,7 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 		})
 		return err
 	})
-	batch.Queue(s.q(`SELECT x.tenant, x.owner FROM unnest($1::text[], $2::text[]) x(tenant, owner)
-		WHERE EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(ARRAY[x.tenant]) AND b.owner = x.owner AND b.owner <> '' ORDER BY b.tenant OFFSET 0)
-		OR EXISTS (SELECT FROM surehook.outbox b WHERE b.tenant = ANY(ARRAY[x.tenant]) AND b.identity = x.owner AND b.owner = '' AND b.identity <> ''
-			ORDER BY b.tenant OFFSET 0)`), tenants, owners).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(ownersInOutboxSQL), tenants, owners).Query(func(rows pgx.Rows) error {
 		var o [2]string
 		_, err := pgx.ForEachRow(rows, []any{&o[0], &o[1]}, func() error {
 			waiting[o] = true

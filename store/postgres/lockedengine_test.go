@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
@@ -77,6 +78,21 @@ func TestALockedOwnerDoesNotHoldUpTheOutbox(t *testing.T) {
 	if ordered != backlog {
 		t.Errorf("%d of the owner's events kept their place, want %d", ordered, backlog)
 	}
+}
+
+func TestALockedOwnerUnderAUIDDoesNotHoldUpTheOutbox(t *testing.T) {
+	t.Parallel()
+	n := startLockedNode(t)
+	app := svixid.New(svixid.App)
+	_, err := n.SaveApplication(t.Context(), app, engine.ApplicationPatch{Create: true, UID: new("initech")}, engine.Actor{})
+	check(t, err)
+	n.run(`INSERT INTO surehook.owners (tenant, owner, last) VALUES ('` + app + `', 'locked', 0)`)
+	n.run(`BEGIN; SELECT FROM surehook.owners FOR UPDATE`)
+	_, err = session(t, n.dsn).Exec(t.Context(), `SELECT surehook.enqueue('a.locked', '1', 'initech', owner => 'locked') FROM generate_series(1, 300);
+		SELECT surehook.enqueue('a.free', '1')`) // after more than one read of the outbox
+	check(t, err)
+	n.free.Wait(t, 1)
+	n.run(`ROLLBACK`)
 }
 
 func TestANodeStartsWhileTheRegistryIsLocked(t *testing.T) {

@@ -218,8 +218,8 @@ func (l *lockedKeys) beginRefresh() bool {
 	return true
 }
 
-// notLockedInOutbox is true for the outbox rows whose lockKey is not in the lists $1 to $3.
-const notLockedInOutbox = ` AND (tenant, CASE WHEN deliver_at > 0 THEN '' ELSE coalesce(nullif(owner, ''), identity) END,
+// notLockedInOutbox is true for the outbox rows b whose lockKey is not in the lists $1 to $3.
+var notLockedInOutbox = ` AND (` + outboxTenant + `, CASE WHEN deliver_at > 0 THEN '' ELSE coalesce(nullif(owner, ''), identity) END,
 	CASE WHEN deliver_at > 0 OR owner || identity = '' THEN event_id ELSE '' END) NOT IN (SELECT * FROM unnest($1::text[], $2::text[], $3::text[]))`
 
 // outboxFilter returns a condition that leaves the waiting events in the outbox, where they

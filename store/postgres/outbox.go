@@ -9,19 +9,25 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
+
+// outboxTenant is the ID of the tenant that the outbox row b names by ID or uid. Surehook's
+// own events about an endpoint always have the ID.
+var outboxTenant = `CASE WHEN b.about = '' THEN ` + admin.TenantIDSQL(`b.tenant`) + ` ELSE b.tenant END`
 
 // outboxSQL reads the oldest events, each with the endpoints that were created after its
 // commit, and with the registered node that polls quickly. It has no parameters besides
 // those of filter, which is usually empty, so that PostgreSQL plans it only once.
 func outboxSQL(limit int, filter string) string {
 	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers,
+	%s,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in)),
 	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
 	FROM (SELECT *, sum(length(data) + octet_length(headers)) OVER (ORDER BY id) - length(data) - octet_length(headers) AS before
-		FROM (SELECT * FROM surehook.outbox WHERE retry_at <= (SELECT surehook.clock())%s ORDER BY id LIMIT %d) x) b
-	WHERE b.before < %d ORDER BY b.id`, filter, limit, row.OutboxBytes)
+		FROM (SELECT * FROM surehook.outbox b WHERE retry_at <= (SELECT surehook.clock())%s ORDER BY id LIMIT %d) x) b
+	WHERE b.before < %d ORDER BY b.id`, outboxTenant, filter, limit, row.OutboxBytes)
 }
 
 // Outbox implements surehook.Appender. It also arranges the next read; see outboxPacer.
@@ -78,10 +84,12 @@ func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error)
 	e := &surehook.Event{}
 	o := surehook.OutboxEvent{Event: e}
 	var hash []byte
+	var tenantID string
 	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, intoSubjects{e}, intoTime{&e.OccurredAt}, &e.Trace, &e.About, &e.Partner, &e.Data,
-		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, &o.NotFor, &read.poller)
+		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, &tenantID, &o.NotFor, &read.poller)
 	if err == nil {
-		restoreHash(e, hash)
+		restoreHash(e, hash) // the stored hash covers the name that the caller gave
+		e.Tenant = tenantID
 	}
 	return o, err
 }

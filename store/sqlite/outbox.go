@@ -85,6 +85,17 @@ func (s *Store) putOutbox(c *conn, e *surehook.Event) error {
 	return err
 }
 
+var tenantIDSQL = `SELECT ` + admin.TenantIDSQL(`$1`)
+
+// resolveTenant replaces an application's uid with its ID. The writer sees every commit,
+// so this can happen before the event enters the outbox.
+func (s *Store) resolveTenant(c *conn, e *surehook.Event) error {
+	if e.Tenant == "" {
+		return nil
+	}
+	return s.adminTx(c).Query(tenantIDSQL, []any{e.Tenant}, []any{&e.Tenant}, func() {})
+}
+
 // enqueue leaves an event for the fan-out, unless its id is there or waits: then
 // the answer is as that of an append.
 func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.Appended) error {

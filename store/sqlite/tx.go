@@ -169,7 +169,7 @@ func (tx *Tx) use(foreign bool, f func(c *conn) error) error {
 
 // Enqueue adds events, and gives their ids. They are accepted with the commit,
 // and delivered from then on. All are added or none. An id that is there already,
-// with the same content, is the same event.
+// with the same content, is the same event. A Tenant may be an application's uid.
 func (tx *Tx) Enqueue(events ...surehook.Event) ([]string, error) {
 	accepted, err := accept.Events(events, tx.s.now())
 	if err != nil || len(accepted) == 0 {
@@ -180,6 +180,9 @@ func (tx *Tx) Enqueue(events ...surehook.Event) ([]string, error) {
 	err = tx.use(false, func(c *conn) (err error) {
 		refused, err = c.savepoint(func() error {
 			for i, e := range accepted {
+				if err := tx.s.resolveTenant(c, e); err != nil {
+					return err
+				}
 				h := e.ContentHash()
 				var out surehook.Appended
 				if err := tx.s.enqueue(c, e, h[:], &out); err != nil {

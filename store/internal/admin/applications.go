@@ -22,12 +22,10 @@ func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Ten
 	return t, err
 }
 
-const hasEndpoints = `EXISTS (SELECT 1 FROM surehook.endpoints WHERE tenant = $1 AND deleted = false)`
-
 // TenantID resolves a tenant's name.
 func (s Applications) TenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
 	err = s.DB.ReadOnce(ctx, func(tx Tx) error {
-		return tx.Query(`SELECT coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> '' AND NOT `+hasEndpoints+`), $1),
+		return tx.Query(`SELECT `+TenantIDSQL(`$1`)+`,
 			(SELECT min(uid) FROM surehook.tenants WHERE uid <> '') IS NOT NULL`, []any{name}, []any{&id, &anyUID}, func() {})
 	})
 	return id, anyUID, err
@@ -94,7 +92,7 @@ func claimApplicationUID(tx Tx, t *surehook.Tenant) error {
 	if t.UID == t.ID {
 		return nil
 	}
-	taken, err := scalar[bool](tx, "result", `SELECT `+hasEndpoints, t.UID)
+	taken, err := scalar[bool](tx, "result", `SELECT `+hasEndpoints(`$1`), t.UID)
 	if err != nil {
 		return err
 	}

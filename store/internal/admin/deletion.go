@@ -120,7 +120,7 @@ func (s *deletionStep) remaining(keys []int64) (events []int64, skipped bool, er
 func (s *deletionStep) deleteFromOutbox(tenant string) (bool, error) {
 	var ids []int64
 	var id, size, total int64
-	err := s.tx.Query(`SELECT id, length(data) FROM surehook.outbox WHERE tenant = $1 ORDER BY id LIMIT $2 FOR UPDATE SKIP LOCKED`,
+	err := s.tx.Query(`SELECT id, length(data) FROM surehook.outbox WHERE tenant IN (`+TenantNamesSQL(`$1`)+`) ORDER BY id LIMIT $2 FOR UPDATE SKIP LOCKED`,
 		[]any{tenant, deletionEvents}, []any{&id, &size}, func() {
 			if total < maxStepBytes {
 				ids = append(ids, id)

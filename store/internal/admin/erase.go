@@ -71,7 +71,7 @@ func inOutbox(sel surehook.Erasure, ids []string) Query {
 		q.Add(`event_id = ANY(?::text[])`, TextArray(ids))
 	}
 	if len(ids) == 0 || sel.Tenant != "" {
-		q.Add(`tenant = ?`, sel.Tenant)
+		q.Add(`tenant IN (` + TenantNamesSQL(q.Arg(sel.Tenant)) + `)`)
 	}
 	q.filter(`identity = ?`, sel.Identity)
 	return q

@@ -54,7 +54,7 @@ func eraseEndedAccess(tx Tx, tenant string) error {
 	if _, err := tx.Exec(`UPDATE surehook.api_keys SET name = '' WHERE tenant = $1 AND revoked_at > 0 AND name <> ''`, tenant); err != nil {
 		return err
 	}
-	active, err := scalar[bool](tx, "result", `SELECT `+hasEndpoints, tenant)
+	active, err := scalar[bool](tx, "result", `SELECT `+hasEndpoints(`$1`), tenant)
 	if err != nil || active {
 		return err
 	}

@@ -71,7 +71,7 @@ func endSuspensionByDeletion(tx Tx, deleted *surehook.Tenant) error {
 	if err := refuseLiveKeys(tx, deleted); err != nil {
 		return err
 	}
-	if err := refuseReactivation(tx, hasEndpoints, deleted.ID); err != nil {
+	if err := refuseReactivation(tx, hasEndpoints(`$1`), deleted.ID); err != nil {
 		return err
 	}
 	return recordSuspension(tx, &surehook.Tenant{ID: deleted.ID})
