@@ -110,6 +110,9 @@ find_missing() {
 		have apache2 /usr/sbin/apache2 httpd /usr/sbin/httpd || apt="$apt apache2-bin"
 		have rabbitmq-server /usr/lib/rabbitmq/bin/rabbitmq-server || apt="$apt rabbitmq-server"
 		have redis-server || apt="$apt redis-server"
+		# The core packages have no service or database. mariadb-install-db needs a program of the client.
+		have mariadbd /usr/sbin/mariadbd || apt="$apt mariadb-server-core"
+		have my_print_defaults || apt="$apt mariadb-client-core"
 		have squid /usr/sbin/squid || apt="$apt squid"
 		have java || apt="$apt default-jre-headless"
 		have mvn || apt="$apt maven"

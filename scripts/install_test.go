@@ -47,7 +47,7 @@ func newMachine(t *testing.T, changes programs) machine {
 		"apt-get":  `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp bin/git bin/node`,
 		"postgres": server(pgserver.MinVersion),
 	}
-	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server squid java mvn systemd-analyze zip install rm true") {
+	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server mariadbd my_print_defaults squid java mvn systemd-analyze zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)
@@ -156,6 +156,7 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		{programs{"apt-get": "exit 100"}, "test-all", "apt-get install failed", "nodejs"},
 		{programs{"cc": ""}, "test-all", "still missing", "gcc libc6-dev"},
 		{nil, "--check test-all", "programs are missing", "nodejs"},
+		{programs{"mariadbd": "", "my_print_defaults": ""}, "--check test-all", "programs are missing", "mariadb-server-core mariadb-client-core nodejs"},
 		{programs{"traefik": "", "gh": ""}, "test-all", "micromamba is not available", "traefik gh"},
 		{programs{"buildah": ":"}, "test-install", "micromamba is not available", "kubernetes-helm docker-compose kubernetes-server etcd postgresql=18"},
 	} {
