@@ -25,6 +25,7 @@ type listPage struct {
 	Days    int  // events are kept; 0: for ever, or nobody knows
 
 	MoreTenants bool // more tenants share the ID than are listed
+	Elsewhere   *display.Elsewhere
 }
 
 func list(v *session.Visit) error {
@@ -43,10 +44,11 @@ func list(v *session.Visit) error {
 		return err
 	}
 	status := http.StatusBadRequest
+	in := service.ListEventsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
+		WebhookID: shown.Get("webhook_id"), Status: forms.Choice(shown.Get("status")), Since: times.Since, Until: times.Until, Search: shown.Get("search")}
 	if p.Problem == "" {
 		status = http.StatusOK
-		p.List, err = display.ListEvents(v, service.ListEventsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
-			WebhookID: shown.Get("webhook_id"), Status: forms.Choice(shown.Get("status")), Since: times.Since, Until: times.Until, Search: shown.Get("search")})
+		p.List, err = display.ListEvents(v, in)
 		if refused, ok := errors.AsType[*forms.Problem](err); ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
 			p.Problem, status = refused.Detail, refused.Status // the latter of an endpoint
 		} else if err != nil {
@@ -61,6 +63,11 @@ func list(v *session.Visit) error {
 		}
 		if len(found) > 0 {
 			return showFound(v, shown.Get("search"), found, more)
+		}
+		if in.TenantID != "" && in.Cursor == "" { // an earlier page may have had matches
+			if p.Elsewhere, err = display.SearchElsewhere(v, in); err != nil {
+				return err
+			}
 		}
 	}
 	p.More = tables.More(shown, p.Next)
@@ -132,5 +139,5 @@ func showMissing(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p listPage) TenantIDs() []string {
-	return display.EventTenants(p.Items)
+	return append(display.EventTenants(p.Items), p.Elsewhere.TenantIDs()...)
 }

@@ -42,6 +42,7 @@ type searchPage struct {
 	InData    []dataMatches
 	// Candidates is set if the first words match too many tenants to search the events of each.
 	Candidates *tenantCandidates
+	Elsewhere  *display.Elsewhere
 }
 
 // dataMatches is the first page of events that contain a text.
@@ -68,7 +69,7 @@ func (m dataMatches) query() url.Values {
 
 // Empty reports that the search is complete and found nothing.
 func (p searchPage) Empty() bool {
-	return !p.Named() && len(p.InData) == 0 && p.Candidates == nil && !p.MoreTenants()
+	return !p.Named() && len(p.InData) == 0 && p.Candidates == nil && p.Elsewhere == nil && !p.MoreTenants()
 }
 
 // Named reports that the text names a tenant, an endpoint or an event. The page then
@@ -148,9 +149,10 @@ func searchTenants(v *session.Visit, text string, limit int) (service.List[servi
 // searchData searches events for the text. It also reads "Blue Yonder Air order A-17" as a
 // search for the last word in the events of the tenants that the first words name.
 func (p *searchPage) searchData(v *session.Visit) error {
+	var c tenantCandidates
+	var err error
 	if words := strings.Fields(p.Text); len(words) > 1 {
-		c, err := findCandidates(v, words)
-		if err != nil {
+		if c, err = findCandidates(v, words); err != nil {
 			return err
 		}
 		if len(c.Items) > maxSearchTenants || c.Next != "" {
@@ -167,7 +169,18 @@ func (p *searchPage) searchData(v *session.Visit) error {
 			}
 		}
 	}
-	return p.addMatches(v, dataMatches{Text: p.Text})
+	if err := p.addMatches(v, dataMatches{Text: p.Text}); err != nil {
+		return err
+	}
+	if p.foundNothingFor(c) {
+		p.Elsewhere, err = display.SearchElsewhere(v, service.ListEventsRequest{TenantID: c.Name, Search: c.Text})
+	}
+	return err
+}
+
+// foundNothingFor reports whether all the tenants that the first words name were searched in vain.
+func (p searchPage) foundNothingFor(c tenantCandidates) bool {
+	return len(c.Items) > 0 && p.Candidates == nil && len(p.events()) == 0
 }
 
 // addMatches runs a search, and keeps it unless it is complete and found nothing.
@@ -186,5 +199,5 @@ func (p *searchPage) addMatches(v *session.Visit, m dataMatches) (err error) {
 
 // TenantIDs lists the tenants that the page names.
 func (p searchPage) TenantIDs() []string {
-	return append(display.EndpointTenants(p.Endpoints.Items), display.EventTenants(p.events())...)
+	return slices.Concat(display.EndpointTenants(p.Endpoints.Items), display.EventTenants(p.events()), p.Elsewhere.TenantIDs())
 }
