@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/row"
 )
 

@@ -188,6 +188,9 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	if err == nil && !opt.migrated {
 		err = s.checkNotDropped(ctx, first)
 	}
+	if err == nil && !opt.migrated {
+		err = s.checkNotEmptied(ctx, first)
+	}
 	_ = first.Close(context.WithoutCancel(ctx)) // nothing was written
 	if err != nil {
 		return nil, fmt.Errorf("postgres: %w", err)
