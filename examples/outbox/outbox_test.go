@@ -30,12 +30,16 @@ func TestPython(t *testing.T) {
 	run(t, dir, nil, testkit.Python(t), "-m", "venv", ".venv")
 	run(t, dir, nil, ".venv/bin/python", "-m", "pip", "install", "--quiet", "--requirement", "requirements.txt")
 	check(t, dir, ".venv/bin/python", "order.py")
+	run(t, dir, nil, ".venv/bin/python", "-m", "pip", "install", "--quiet", "--no-compile", "Django==5.2.20", "asgiref==3.14.0", "sqlparse==0.6.1", "SQLAlchemy==2.1.10")
+	checkDrivers(t, dir, "drivers.py", []string{"psycopg", "Django", "SQLAlchemy"}, ".venv/bin/python")
 }
 
 func TestTypeScript(t *testing.T) {
 	dir := copied(t, "typescript", "order.ts", "package.json", "package-lock.json")
 	run(t, dir, nil, testkit.Program(t, "npm"), "ci", "--no-audit", "--no-fund", "--loglevel=error")
 	check(t, dir, "node", "--import", "tsx", "order.ts")
+	run(t, dir, nil, "npm", "install", "--no-save", "--no-audit", "--no-fund", "--loglevel=error", "postgres@4.4.0", "drizzle-orm@0.45.4")
+	checkDrivers(t, dir, "drivers.mjs", []string{"node-postgres", "postgres.js", "Drizzle"}, "node")
 }
 
 // copied gives a folder with an example's files, where what is installed leaves
@@ -62,11 +66,11 @@ func check(t *testing.T, dir string, program ...string) {
 	dsn := pgserver.Database(t)
 	e := enginetest.Start(t, engine.Options{Store: enginetest.Postgres(t, dsn), AllowNetworks: enginetest.Loopback()})
 	r := receivertest.New(t, nil)
-	if _, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL + "/in", EventTypes: []string{"order.paid"}}, engine.Actor{}); err != nil {
+	if _, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: r.URL + "/in", EventTypes: []string{"order.paid"}}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	env := []string{"DATABASE_URL=" + application(t, dsn)}
-	args := append(slices.Clone(program[1:]), "A-17", "12.50")
+	args := append(slices.Clone(program[1:]), "acme", "A-17", "12.50")
 	id := strings.TrimSpace(run(t, dir, env, program[0], args...))
 	if out, err := command(t, dir, env, program[0], args...).CombinedOutput(); err == nil {
 		t.Errorf("the same order was stored twice: %s", out)
