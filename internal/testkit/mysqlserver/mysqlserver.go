@@ -154,12 +154,15 @@ func (s *Server) URL(database string) string {
 	return u.String()
 }
 
-// Open returns the administrator's connections to a database, or to none if the name is empty.
-// They accept several statements in one call.
-func (s *Server) Open(database string) (*sql.DB, error) {
+// Open is Connect for this server.
+func (s *Server) Open(database string) (*sql.DB, error) { return Connect(s.Addr, database) }
+
+// Connect returns the administrator's connections to a database, or to none if the name is
+// empty. They accept several statements in one call.
+func Connect(addr, database string) (*sql.DB, error) {
 	config := mysql.NewConfig()
 	config.Net = "tcp"
-	config.Addr = s.Addr
+	config.Addr = addr
 	config.User = User
 	config.Passwd = Password
 	config.DBName = database

@@ -64,6 +64,23 @@ func New(t testing.TB, kind string) *Database {
 	return nil
 }
 
+// Connect opens the database at another Database's URL, for example in a child process.
+func Connect(t testing.TB, rawURL string) *Database {
+	t.Helper()
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	switch u.Scheme {
+	case MySQL:
+		d := &Database{t: t, Kind: MySQL, URL: rawURL, Name: strings.TrimPrefix(u.Path, "/")}
+		return d.use(mysqlserver.Connect(u.Host, d.Name))
+	case SQLite:
+		return OnSQLite(t, u.Path)
+	}
+	return OnPostgres(t, rawURL)
+}
+
 // OnPostgres connects to an existing database.
 func OnPostgres(t testing.TB, dsn string) *Database {
 	t.Helper()
@@ -77,9 +94,7 @@ func OnPostgres(t testing.TB, dsn string) *Database {
 // OnMySQL creates an empty database on a server.
 func OnMySQL(t testing.TB, server *mysqlserver.Server) *Database {
 	t.Helper()
-	name := server.Database(t)
-	d := &Database{t: t, Kind: MySQL, URL: server.URL(name), Name: name}
-	return d.use(server.Open(name))
+	return Connect(t, server.URL(server.Database(t)))
 }
 
 // OnSQLite opens or creates a file as the manual asks of an application: with WAL, a busy
