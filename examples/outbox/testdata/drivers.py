@@ -16,7 +16,7 @@ url = os.environ["DATABASE_URL"]
 
 def enqueue(**names):
     for tenant in 42, uuid.UUID(int=7):
-        exec(snippet, {"json": json, "data": {"order": 17, "note": "100% 'é'"}, "tenant": tenant, "order": 17, **names})
+        exec(snippet, {"json": json, "data": {"order": 17, "note": "100% 'é'"}, "tenant": tenant, "order": 17, **names})  # noqa: S102 (the snippet is the code under test)
 
 
 if driver == "psycopg":
