@@ -276,7 +276,7 @@ func TestNothingIsForgotten(t *testing.T) {
 	defer func() { _ = conn.Close(context.Background()) }()
 	rows, err := conn.Query(t.Context(), `SELECT c.relname || '.' || a.attname FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE n.nspname = 'other' AND c.relkind IN ('r', 'p') AND NOT c.relispartition AND a.attnum > 0 AND NOT a.attisdropped
-		AND c.relname NOT IN ('counters', 'nodes', 'schema_versions', 'priority_retries', 'sessions', 'source_nodes', 'usage_writers')`) // whoever is signed in signs in again
+		AND c.relname NOT IN ('counters', 'nodes', 'schema_versions', 'priority_retries', 'sessions', 'source_nodes', 'source_readers', 'usage_writers')`) // whoever is signed in signs in again
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -314,7 +314,7 @@ func sqliteColumns(t *testing.T, path string) (out []string) {
 	}
 	defer func() { _ = c.Close() }()
 	st, _, err := c.Prepare(`SELECT m.name || '.' || i.name FROM sqlite_schema m, pragma_table_info(m.name) i
-		WHERE m.type = 'table' AND m.name NOT IN ('counters', 'goose_db_version', 'sqlite_sequence', 'priority_retries', 'sessions', 'source_nodes', 'usage_writers')`)
+		WHERE m.type = 'table' AND m.name NOT IN ('counters', 'goose_db_version', 'sqlite_sequence', 'priority_retries', 'sessions', 'source_nodes', 'source_readers', 'usage_writers')`)
 	if err != nil {
 		t.Fatal(err)
 	}

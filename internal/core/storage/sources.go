@@ -32,6 +32,9 @@ type Sources interface {
 	EraseRefusals(ctx context.Context, tenant string) error
 	// ErasedTenants returns the erasures that came after a source's refusals.
 	ErasedTenants(ctx context.Context, source string) (ErasedTenants, error)
+	// TakeLease gives a node the lease with a name for a duration, unless another node has it.
+	// It reports whether the node has it now. A duration of 0 releases it.
+	TakeLease(ctx context.Context, name, node string, duration time.Duration) (bool, error)
 	// Expire deletes old rows.
 	Expire(ctx context.Context, keep SourceRetention) error
 }
@@ -85,8 +88,15 @@ type SourceNode struct {
 	State   string
 	Warning string
 	Lag     int64        // negative if unknown
+	Outbox  OutboxRows   // zero unless the process reads an outbox table
 	Counts  SourceCounts // since the process started, without those that Refuse counted
 	Silent  bool         // set by List: the last report is older than nodeTimeout
+}
+
+// OutboxRows describes the rows of an application's outbox table.
+type OutboxRows struct {
+	LagMillis int64 // the age of the first waiting row
+	Refused   int64 // rows with an error
 }
 
 // SourceReport is what one process knows about a source.

@@ -33,6 +33,7 @@ var (
 		return append(sourceCountColumns(&n.Counts), columns{
 			{"source", &n.Source}, {"node", &n.ID}, {"name", &n.Name}, {"state", &n.State},
 			{"warning", &n.Warning}, {"lag", &n.Lag}, {"seen_at", &n.seenAt},
+			{"lag_millis", &n.Outbox.LagMillis}, {"refused_rows", &n.Outbox.Refused},
 		}...)
 	}}
 )
@@ -123,6 +124,21 @@ func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests [
 	})
 }
 
+// maxSourceLease is further ahead than any lease can end, unless the clock has gone back.
+const maxSourceLease = 15 * time.Second
+
+func (s eventSources) TakeLease(ctx context.Context, name, node string, duration time.Duration) (held bool, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
+		n, err := tx.Exec(`INSERT INTO surehook.source_readers (name, node, expires_at) VALUES ($1, $2, surehook.clock() + $3)
+			ON CONFLICT (name) DO UPDATE SET node = excluded.node, expires_at = excluded.expires_at
+			WHERE source_readers.node = $2 OR source_readers.expires_at <= surehook.clock() OR source_readers.expires_at > surehook.clock() + $4`,
+			name, node, duration.Milliseconds(), maxSourceLease.Milliseconds())
+		held = n > 0
+		return err
+	})
+	return held, err
+}
+
 func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) error {
 	known, err := sourceTotals.list(ctx, s.db, `LIMIT 1`) // spares a store without sources a write
 	if err != nil {
@@ -136,6 +152,9 @@ func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) 
 			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM surehook.source_nodes WHERE seen_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`DELETE FROM surehook.source_readers WHERE expires_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1
