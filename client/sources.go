@@ -7,10 +7,10 @@ import (
 	"net/http"
 )
 
-// Source is the status of a broker subscription or an inbound webhook on all nodes.
+// Source is the status of a broker subscription, an outbox table or an inbound webhook on all nodes.
 type Source struct {
 	Name          string       `json:"name"`
-	Type          string       `json:"type"` // webhook, kafka, rabbitmq or sqs
+	Type          string       `json:"type"` // webhook, kafka, rabbitmq, sqs or outbox
 	TenantID      *string      `json:"tenant_id"`
 	State         string       `json:"state"`      // connecting, running, disconnected, blocked or stopped
 	LastError     *string      `json:"last_error"` // it remains after the source recovers
@@ -23,6 +23,10 @@ type Source struct {
 	Lag           *int64       `json:"lag"`     // messages waiting in the broker; nil if unknown
 	LastMessageAt *string      `json:"last_message_at"`
 	Nodes         []SourceNode `json:"nodes"`
+
+	// Only an outbox source has these. They are nil if unknown.
+	LagSeconds  *int64 `json:"lag_seconds"`  // how long the first waiting row has waited
+	RefusedRows *int64 `json:"refused_rows"` // rows that have an error now
 }
 
 // SourceNode is a source's state on one node.
@@ -112,6 +116,8 @@ type ReprocessResult struct {
 	Remaining []RemainingRefusal `json:"remaining"` // these stay in the list
 
 	Erased int64 `json:"erased"` // events that were dropped, because their tenants have been erased
+
+	Retried int64 `json:"retried"` // rows of an outbox table that will be read again; the other counts are then 0
 }
 
 // RemainingRefusal is a message that reprocessing did not turn into an event.

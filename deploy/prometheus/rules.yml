@@ -208,6 +208,14 @@ groups:
           summary: "The refused messages of source {{ $labels.source }} have used {{ $value | humanizePercentage }} of their {{ $labels.limit }} limit"
           description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
 
+      - alert: SurehookOutboxRowsRefused
+        expr: max by (source) (surehook_source_refused_rows) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The outbox table of source {{ $labels.source }} has refused rows: {{ $value }}"
+          description: "Their events are not delivered. surehook sources refusals gives the reasons. Delete the rows, or correct them and run surehook sources reprocess."
+
       - alert: SurehookSourceStalled
         expr: |
           (

@@ -487,6 +487,22 @@ tests:
               description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
       - {eval_time: 11m, alertname: SurehookSourceRefusalsAtRisk}
 
+  - name: an outbox table has refused rows until they are corrected
+    interval: 1m
+    input_series:
+      - {series: 'surehook_source_refused_rows{instance="reader",source="shop"}', values: '0x4 3x4 0x4'}
+      - {series: 'surehook_source_refused_rows{instance="standby",source="shop"}', values: '0x14'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SurehookOutboxRowsRefused}
+      - eval_time: 7m
+        alertname: SurehookOutboxRowsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, source: shop}
+            exp_annotations:
+              summary: "The outbox table of source shop has refused rows: 3"
+              description: "Their events are not delivered. surehook sources refusals gives the reasons. Delete the rows, or correct them and run surehook sources reprocess."
+      - {eval_time: 11m, alertname: SurehookOutboxRowsRefused}
+
   - name: a source has the wrong password
     interval: 1m
     input_series:

@@ -28,6 +28,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/server/inbound"
 	"github.com/surehook/surehook/internal/service"
 )
@@ -169,16 +170,15 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	sources := a.trackSources(ctx, cfg, e, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
 		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil,
-		EmailFailure: a.emailFailure, Stopping: a.stopping.Load, Sources: sources, DecodeWebhook: inbound.Decode})
+		EmailFailure: a.emailFailure, Stopping: a.stopping.Load, Sources: sources, RefusedRows: outbox.NewRefusals(maxMessageBytes(cfg)), DecodeWebhook: inbound.Decode})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)
 		return nil
 	})
 	a.reportProblems(ctx, m, h.Service())
 	m.watchBudgets(h.Service())
-	statuses := sources.Statuses()
-	a.startBrokers(ctx, cfg, h.Service(), statuses)
-	webhooks, err := a.inboundWebhooks(cfg, h.Service(), statuses)
+	a.startBrokers(ctx, cfg, h.Service(), sources)
+	webhooks, err := a.inboundWebhooks(cfg, h.Service(), sources.Statuses())
 	if err != nil {
 		return err
 	}

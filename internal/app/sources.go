@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/server/broker/kafka"
+	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/server/broker/rabbitmq"
 	"github.com/surehook/surehook/internal/server/broker/sqs"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -16,14 +17,14 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// startBrokers consumes the sources that are brokers. statuses has every source's status, by name.
-func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.Service, statuses map[string]*source.Status) {
+// startBrokers consumes the sources that are brokers or outbox tables.
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.Service, tracker *source.Tracker) {
 	var intakes []*broker.Intake
 	for i := range cfg.Sources {
 		c := &cfg.Sources[i]
-		if open := brokerOpener(c, svc); open != nil {
-			intakes = append(intakes, broker.Start(ctx, broker.Options{Source: c, Open: open, Service: svc, Status: statuses[c.Name],
-				Logger: a.log, MaxBytes: int(cfg.MaxEventBytes) + eventjson.Overhead}))
+		if open := a.brokerOpener(cfg, c, svc, tracker); open != nil {
+			intakes = append(intakes, broker.Start(ctx, broker.Options{Source: c, Open: open, Service: svc, Status: tracker.Statuses()[c.Name],
+				Logger: a.log, MaxBytes: maxMessageBytes(cfg)}))
 		}
 	}
 	a.workers.push("the broker sources", func(ctx context.Context) error {
@@ -41,8 +42,10 @@ func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses 
 		PublicURL: cfg.PublicURL, MaxBytes: int(cfg.MaxEventBytes)})
 }
 
-// brokerOpener returns nil for a source that is not a broker.
-func brokerOpener(c *source.Config, svc *service.Service) broker.Open {
+func maxMessageBytes(cfg config.Config) int { return int(cfg.MaxEventBytes) + eventjson.Overhead }
+
+// brokerOpener returns nil for a webhook source.
+func (a *App) brokerOpener(cfg config.Config, c *source.Config, svc *service.Service, tracker *source.Tracker) broker.Open {
 	switch c.Type {
 	case source.TypeKafka:
 		return kafka.Opener(c.Kafka, svc)
@@ -50,6 +53,8 @@ func brokerOpener(c *source.Config, svc *service.Service) broker.Open {
 		return rabbitmq.Opener(c.RabbitMQ)
 	case source.TypeSQS:
 		return sqs.Opener(c.SQS)
+	case source.TypeOutbox:
+		return outbox.Opener(outbox.Options{Source: c, Service: svc, Lease: tracker.Lease(c), Logger: a.log.With("source", c.Name), MaxBytes: maxMessageBytes(cfg)})
 	}
 	return nil
 }

@@ -31,13 +31,17 @@ var (
 	sourceStateMetric = prometheus.NewDesc("surehook_source_state",
 		"1 for a source's state on this node, and 0 for the others: connecting, running, disconnected or blocked.", []string{"source", "state"}, nil)
 	sourceFailureMetric = prometheus.NewDesc("surehook_source_failure",
-		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, store, transform, messages or signature.",
+		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, setup, store, transform, messages or signature.",
 		[]string{"source", "reason"}, nil)
 	sourceBudgetMetric = prometheus.NewDesc("surehook_source_refusal_budget_ratio",
 		"The share of a limit that a source's refused messages have used: space, or the age of the oldest webhook. Every node reports the total, so use max.",
 		[]string{"source", "limit"}, nil)
 	sourceLagMetric = prometheus.NewDesc("surehook_source_lag_messages",
-		"Messages waiting in a source's broker, or -1 if unknown. Every node reports the whole lag, so use max.", []string{"source"}, nil)
+		"Messages waiting in a source's broker or outbox table, or -1 if unknown. Every node that knows reports the whole lag, so use max.", []string{"source"}, nil)
+	sourceLagAgeMetric = prometheus.NewDesc("surehook_source_lag_seconds",
+		"How long the first waiting row of an outbox table has waited. Nodes that do not read the table report 0, so use max.", []string{"source"}, nil)
+	sourceRefusedRowsMetric = prometheus.NewDesc("surehook_source_refused_rows",
+		"Rows of an outbox table that have an error. Nodes that do not read the table report 0, so use max.", []string{"source"}, nil)
 )
 
 // sourceMetrics collects the statuses of this node's sources, by name.
@@ -50,6 +54,8 @@ func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
 	out <- sourceFailureMetric
 	out <- sourceBudgetMetric
 	out <- sourceLagMetric
+	out <- sourceLagAgeMetric
+	out <- sourceRefusedRowsMetric
 }
 
 func oneIfEqual[T comparable](a, b T) float64 {
@@ -77,5 +83,9 @@ func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Space, name, "space")
 		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Age, name, "age")
 		out <- prometheus.MustNewConstMetric(sourceLagMetric, prometheus.GaugeValue, float64(max(lag, -1)), name)
+		if rows, ok := status.Outbox(); ok {
+			out <- prometheus.MustNewConstMetric(sourceLagAgeMetric, prometheus.GaugeValue, float64(rows.LagMillis)/1000, name)
+			out <- prometheus.MustNewConstMetric(sourceRefusedRowsMetric, prometheus.GaugeValue, float64(rows.Refused), name)
+		}
 	}
 }

@@ -194,7 +194,7 @@ Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 		&cobra.Group{ID: "tools", Title: "Tools:"})
 	add(root, "run", c.serveCmd(), c.healthcheckCmd(), c.relayCmd(), c.demoCmd(), c.listenCmd(), c.mcpCmd(), c.backupCmd(), c.restoreCmd(), c.compactCmd(), c.migrateStoreCmd(), c.secretsCmd(), c.recoverAdminKeyCmd())
 	add(root, "client", c.clientCmds()...)
-	add(root, "tools", c.signCmd(), c.verifyCmd(), c.conformanceCmd(), c.guardCmd(), c.emailCmd(), c.versionCmd())
+	add(root, "tools", c.outboxCmd(), c.signCmd(), c.verifyCmd(), c.conformanceCmd(), c.guardCmd(), c.emailCmd(), c.versionCmd())
 	root.SetCompletionCommandGroupID("tools")
 	root.SetHelpCommandGroupID("tools")
 	wrapFlags(root)

@@ -150,7 +150,9 @@ func (c *cmd) sourceReprocessCmd() *cobra.Command {
 		Short: "Turn a source's refused messages into events",
 		Long: `Run the refused messages that were kept whole through the source's current settings, oldest
 first. Those that are accepted or skipped leave the list. Repeating the command creates no
-second event. Requires an admin key. The exit code is 1 if a message remains refused.`,
+second event. Requires an admin key. The exit code is 1 if a message remains refused.
+
+For an outbox table, it clears the errors of the refused rows, and the source reads them again.`,
 		Example: "  surehook sources reprocess orders\n  surehook sources reprocess orders --refusal ID",
 		Args:    exactly("NAME"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -174,6 +176,10 @@ second event. Requires an admin key. The exit code is 1 if a message remains ref
 func (c *cmd) showReprocessed(r client.ReprocessResult) error {
 	if c.json {
 		return c.out.value(r)
+	}
+	if r.Retried > 0 {
+		c.out.line("rows that the source will read again: %d", r.Retried)
+		return nil
 	}
 	c.out.line("%d accepted, %d duplicate, %d skipped, %d still refused", r.Accepted, r.Duplicate, r.Skipped, len(r.Remaining))
 	if r.Erased > 0 {

@@ -2,17 +2,21 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // bodyColumn is the width of a refused message in a table, in characters.
 const bodyColumn = 60
 
 func (c *cmd) sourcesCmd() *cobra.Command {
-	sources := &cobra.Command{Use: "sources", Short: "Monitor and test brokers and inbound webhooks", RunE: group}
+	sources := &cobra.Command{Use: "sources", Short: "Monitor and test outbox tables, brokers and inbound webhooks", RunE: group}
 	all := &cobra.Command{
 		Use:   "list",
 		Short: "List sources with their state, counts and lag",
@@ -23,7 +27,7 @@ func (c *cmd) sourcesCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return list(c, each(items), listing[client.Source]{none: "no sources; start the server with --sources FILE", row: sourceRow,
+			return list(c, each(items), listing[client.Source]{none: "no sources; start the server with --outbox URL or --sources FILE", row: sourceRow,
 				head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
@@ -43,15 +47,25 @@ func sourceRow(s client.Source) []cell {
 	if s.Lag != nil {
 		lag = count(*s.Lag)
 	}
-	notes := deref(s.Warning)
-	if s.LastError != nil {
-		if notes != "" {
-			notes += "; "
-		}
-		notes += "last error at " + moment(deref(s.LastErrorAt)) + ": " + *s.LastError
-	}
 	return []cell{text(s.Name), text(s.Type), status, count(s.Accepted), count(s.Duplicate), count(s.Refused), count(s.Skipped),
-		lag, stamp(s.LastMessageAt), optional(printable(notes))}
+		lag, stamp(s.LastMessageAt), optional(printable(sourceNotes(s)))}
+}
+
+func sourceNotes(s client.Source) string {
+	var notes []string
+	if s.LagSeconds != nil && *s.LagSeconds > 0 {
+		notes = append(notes, "the first row has waited "+parse.FormatDuration(time.Duration(*s.LagSeconds)*time.Second))
+	}
+	if s.RefusedRows != nil && *s.RefusedRows > 0 {
+		notes = append(notes, fmt.Sprintf("refused rows in the table: %d", *s.RefusedRows))
+	}
+	if s.Warning != nil {
+		notes = append(notes, *s.Warning)
+	}
+	if s.LastError != nil {
+		notes = append(notes, "last error at "+moment(deref(s.LastErrorAt))+": "+*s.LastError)
+	}
+	return strings.Join(notes, "; ")
 }
 
 func (c *cmd) sourceRefusalsCmd() *cobra.Command {

@@ -115,7 +115,8 @@ type Config struct {
 	NotifyURL     string
 
 	SourcesFile string
-	Sources     []source.Config // from SourcesFile, if Source.ReadSources is set
+	Outbox      *source.Outbox  // nil: not set
+	Sources     []source.Config // from SourcesFile and Outbox, if Source.ReadSources is set
 
 	SMTP             *mail.Server // nil: no email
 	SMTPHelo         string

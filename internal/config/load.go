@@ -76,6 +76,9 @@ func Load(src Source) (Config, error) {
 	if src.ReadSources && c.SourcesFile != "" {
 		l.readSources(&c)
 	}
+	if src.ReadSources && c.Outbox != nil {
+		l.addOutboxSource(&c)
+	}
 	for _, name := range l.unknown {
 		l.warn("%s is not a setting and is ignored%s", name, didYouMean(closestVariable(name)))
 	}
@@ -146,6 +149,8 @@ func (l *loader) checkEmpty(o Option, from string, c *Config) {
 		}
 	case "database":
 		l.warn("%s is empty, so the store is SQLite", from)
+	case "outbox":
+		l.warn("%s is empty, so it declares no outbox table", from)
 	case "data", "database-schema":
 		l.warn("%s is empty, so the default applies: %s", from, cmp.Or(l.Defaults[o.Name], o.Default))
 	}

@@ -35,6 +35,21 @@ func (l *loader) readSources(c *Config) {
 	}
 }
 
+// outboxSource is the name of the source that the setting outbox declares. Event IDs depend on it.
+const outboxSource = "outbox"
+
+func (l *loader) addOutboxSource(c *Config) {
+	from := l.values["outbox"].from
+	for _, s := range c.Sources {
+		if c.Outbox.SameTable(s.Outbox) {
+			l.refuse("outbox", from, fmt.Sprintf("names the same table as source %q in %s, which would split and double its events", s.Name, c.SourcesFile))
+		} else if s.Name == outboxSource {
+			l.refuse("outbox", from, fmt.Sprintf("declares a source named %s, and %s already has one; add the database to that file instead", s.Name, c.SourcesFile))
+		}
+	}
+	c.Sources = append(c.Sources, source.Config{Name: outboxSource, Type: source.TypeOutbox, Outbox: c.Outbox})
+}
+
 // checkWebhookURLs reports webhook sources that cannot work with the public URL.
 func (l *loader) checkWebhookURLs(c *Config) {
 	for i, s := range c.Sources {

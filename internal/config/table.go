@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // Prefix begins the name of every setting in the environment.
@@ -215,8 +216,10 @@ var options = []Option{
 	{Name: "notify-url", Value: "url", Secret: true, Help: "URL to POST a JSON notification to when an endpoint is disabled; the SSRF guard does not apply",
 		set: func(c *Config, v string) error { c.NotifyURL = v; _, err := httpURL(v); return err }},
 
-	{Name: "sources", Value: "file", Help: "YAML file that lists the brokers and inbound webhooks to take events from",
+	{Name: "sources", Value: "file", Help: "YAML file that lists the outbox tables, brokers and inbound webhooks to take events from",
 		set: func(c *Config, v string) error { c.SourcesFile = v; return nil }},
+	{Name: "outbox", Value: "url", Secret: true, Help: "application database whose table surehook_outbox is drained, as the source named outbox: postgres://…, mysql://… or sqlite:///path. Prefer the environment variable, which keeps the password out of the process list",
+		set: func(c *Config, v string) (err error) { c.Outbox, err = source.ParseOutboxURL(v); return err }},
 
 	{Name: "github-webhook-path", Default: "/providers/webhook/github", Value: "path", Help: "path that receives GitHub webhooks when a GitHub webhook secret is set",
 		set: func(c *Config, v string) error { c.GitHubWebhookPath = v; return hookPath(v) }},

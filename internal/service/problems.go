@@ -24,6 +24,7 @@ const (
 	ProblemEmailFailing      = "email_failing"
 	ProblemSourceFailing     = "source_failing"
 	ProblemRefusalsAtRisk    = "refusals_at_risk"
+	ProblemOutboxRowsRefused = "outbox_rows_refused"
 	ProblemJobFailing        = "job_failing"
 	ProblemClockUntrusted    = "clock_untrusted"
 	ProblemSettingsDiffer    = "settings_differ"
@@ -44,9 +45,9 @@ var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoD
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
+	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
-	Source  NullString `json:"source" doc:"The source's name, for source_failing and refusals_at_risk."`
+	Source  NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
@@ -71,11 +72,25 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 		problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(view.Name),
 			Message: fmt.Sprintf("The source %s is %s: %s", view.Name, view.State, view.LastError)})
 	}
+	problems = append(problems, refusedRowProblems(summaries)...)
 	atRisk, err := refusalProblems(ctx, s.opt.Sources, summaries)
 	if err != nil {
 		return nil, err
 	}
 	return &List[ServerProblem]{Items: append(problems, atRisk...)}, nil
+}
+
+// refusedRowProblems names the outbox tables that have refused rows.
+func refusedRowProblems(summaries []*source.Summary) []ServerProblem {
+	var problems []ServerProblem
+	for _, s := range summaries {
+		if s.Outbox.Refused > 0 {
+			problems = append(problems, ServerProblem{Code: ProblemOutboxRowsRefused, Source: NullString(s.Name), Message: fmt.Sprintf(
+				`The outbox table of source %s has refused rows (%d). See why with "surehook sources refusals %[1]s", then delete them, or correct them and run "surehook sources reprocess %[1]s"`,
+				s.Name, s.Outbox.Refused)})
+		}
+	}
+	return problems
 }
 
 // refusalProblems names the sources that will soon lose refused messages.

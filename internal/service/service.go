@@ -47,6 +47,8 @@ type Options struct {
 	Sources *source.Tracker  // nil: there are none
 	Now     func() time.Time // time.Now
 
+	// RefusedRows is required if Sources has an outbox source.
+	RefusedRows source.RefusedRows
 	// DecodeMessage returns the events of a source's message, or none if the source skips it.
 	// Previewing and reprocessing messages require it.
 	DecodeMessage func(*source.Config, *source.Message) (SourceMessage, error)

@@ -62,7 +62,7 @@ func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePrev
 	if err != nil {
 		return nil, err
 	}
-	message, refusalKey, err := s.previewedMessage(ctx, &in)
+	message, refusalKey, err := s.previewedMessage(ctx, &in, config.Outbox)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePrev
 		return refusedPreview(err), nil
 	}
 	p := sourcePublisher{s: s, tenant: config.Tenant}
-	if in.RefusalID != "" {
+	if in.RefusalID != "" && config.Outbox == nil {
 		erased, err := s.opt.Sources.ErasedTenants(ctx, in.Source)
 		if err != nil {
 			return nil, err
@@ -137,8 +137,8 @@ func (s *Service) previewedSource(in *SourcePreviewInput) (config source.Config,
 	return config, nil
 }
 
-// previewedMessage also returns the key of a refusal.
-func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput) (*source.Message, int64, error) {
+// previewedMessage also returns the key of a listed refusal. table is nil unless the source is an outbox.
+func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput, table *source.Outbox) (*source.Message, int64, error) {
 	switch {
 	case in.RefusalID == "" && in.Message == nil:
 		return nil, 0, surehook.Invalid("message", "is required unless refusal_id is given")
@@ -149,6 +149,9 @@ func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput) 
 		return message, 0, err
 	case in.Source == "":
 		return nil, 0, surehook.Invalid("source", "is required with refusal_id")
+	case table != nil:
+		message, err := s.opt.RefusedRows.Message(ctx, table, in.RefusalID)
+		return message, 0, err
 	}
 	ids, err := s.listedRefusals(ctx, in.Source, []string{in.RefusalID})
 	if err != nil {

@@ -31,6 +31,7 @@ type ReprocessResult struct {
 	Duplicate int64              `json:"duplicate" doc:"Messages whose events already existed."`
 	Skipped   int64              `json:"skipped" doc:"Messages for which the transform returned null, or whose events all belong to erased tenants."`
 	Erased    int64              `json:"erased" doc:"Events that were dropped, because their tenants were erased after the messages arrived."`
+	Retried   int64              `json:"retried" doc:"Rows of an outbox table whose error was cleared. The source reads them again shortly, so the other counts are 0."`
 	Remaining []RemainingRefusal `json:"remaining" doc:"The messages that stay in the list, oldest first."`
 }
 
@@ -55,6 +56,9 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 	if err != nil {
 		return nil, err
 	}
+	if config.Outbox != nil {
+		return s.retryRows(ctx, c, &config, in.Body.IDs)
+	}
 	ids, err := s.listedRefusals(ctx, in.Name, in.Body.IDs)
 	if err != nil {
 		return nil, err
@@ -70,6 +74,22 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 		}
 	}
 	return &r.result, nil
+}
+
+// retryRows hands an outbox table's refused rows back to its reader, which alone publishes them.
+func (s *Service) retryRows(ctx context.Context, c *Principal, config *source.Config, ids []string) (*ReprocessResult, error) {
+	details := `{"rows":"all"}`
+	if len(ids) > 0 {
+		details = fmt.Sprintf(`{"refusals":%d}`, len(ids))
+	}
+	if err := s.caps.Applications.Audit(ctx, s.audit(c, "source.reprocess", config.Name, details)); err != nil {
+		return nil, err
+	}
+	retried, err := s.opt.RefusedRows.Retry(ctx, config.Outbox, ids)
+	if err != nil {
+		return nil, err
+	}
+	return &ReprocessResult{Retried: int64(retried), Remaining: []RemainingRefusal{}}, nil
 }
 
 // A step of reprocessing ends at either limit, which bounds its memory.

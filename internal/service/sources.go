@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
@@ -13,10 +14,10 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// SourceView is the status of a broker subscription or an inbound webhook.
+// SourceView is the status of a broker subscription, an outbox table or an inbound webhook.
 type SourceView struct {
 	Name          string           `json:"name" doc:"The source's name in the sources file."`
-	Type          string           `json:"type" doc:"One of webhook, kafka, rabbitmq and sqs."`
+	Type          string           `json:"type" doc:"One of webhook, kafka, rabbitmq, sqs and outbox."`
 	TenantID      NullString       `json:"tenant_id" doc:"The tenant of all its events, if the sources file sets one."`
 	State         string           `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored, many of them are bad, or no signature is valid. stopped: no node runs the source."`
 	LastError     NullString       `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
@@ -26,7 +27,9 @@ type SourceView struct {
 	Duplicate     int64            `json:"duplicate" doc:"Messages whose events already existed."`
 	Refused       int64            `json:"refused" doc:"Bad messages, including requests with a bad signature."`
 	Skipped       int64            `json:"skipped" doc:"Messages for which the transform returned null."`
-	Lag           *int64           `json:"lag" doc:"Messages waiting in the broker, or null if unknown."`
+	Lag           *int64           `json:"lag" doc:"Messages waiting in the broker or the outbox table, or null if unknown."`
+	LagSeconds    *int64           `json:"lag_seconds" doc:"How long the first waiting row of an outbox table has waited. Null if unknown, and for other types."`
+	RefusedRows   *int64           `json:"refused_rows" doc:"The rows of an outbox table that have an error now. Null if unknown, and for other types."`
 	LastMessageAt Timestamp        `json:"last_message_at" doc:"When the latest message arrived."`
 	Nodes         []SourceNodeView `json:"nodes" doc:"The nodes that run the source. A node that crashed is listed for 30 seconds."`
 }
@@ -67,6 +70,10 @@ func sourceView(s *source.Summary) SourceView {
 	if s.Lag >= 0 {
 		v.Lag = &s.Lag
 	}
+	if s.Lag >= 0 && s.Type == source.TypeOutbox {
+		v.LagSeconds = new(s.Outbox.LagMillis / 1000)
+		v.RefusedRows = &s.Outbox.Refused
+	}
 	for i, n := range s.Nodes {
 		v.Nodes[i] = SourceNodeView{Name: NullString(n.Name), Here: n.Here, State: string(n.State)}
 	}
@@ -89,7 +96,7 @@ type SourceRefusalView struct {
 	Truncated bool      `json:"truncated" doc:"Whether the message is longer than body."`
 	Whole     bool      `json:"whole" doc:"Whether the message was kept in full, with its key and headers, so that it can be previewed and reprocessed."`
 	Size      int64     `json:"size" doc:"The size of the whole message in bytes."`
-	CreatedAt Timestamp `json:"created_at" doc:"When it was first refused."`
+	CreatedAt Timestamp `json:"created_at" doc:"When it was first refused. For an outbox row, its created_at."`
 }
 
 // ListSourceRefusals lists a source's bad messages, newest first.
@@ -103,16 +110,33 @@ func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListS
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(summaries, func(known *source.Summary) bool { return known.Name == in.Name }) {
+	i := slices.IndexFunc(summaries, func(known *source.Summary) bool { return known.Name == in.Name })
+	if i < 0 {
 		return nil, surehook.Errorf(surehook.NotFound, "no such source")
 	}
-	rows, err := s.opt.Sources.Refusals(ctx, in.Name, p)
+	rows, err := s.refusals(ctx, summaries[i].SourceID, p)
 	if err != nil {
 		return nil, err
 	}
 	return paged(kind, p, rows, func(r storage.SourceRefusal) int64 { return r.Key }, func(r storage.SourceRefusal) (SourceRefusalView, bool) {
 		return refusalView(c, &r), true
 	}), nil
+}
+
+// listRowsTimeout keeps an unreachable database from holding up the source's page.
+const listRowsTimeout = 10 * time.Second
+
+func (s *Service) refusals(ctx context.Context, id storage.SourceID, p surehook.Page) ([]storage.SourceRefusal, error) {
+	if id.Type != source.TypeOutbox {
+		return s.opt.Sources.Refusals(ctx, id.Name, p)
+	}
+	config, _ := s.opt.Sources.Config(id.Name)
+	if config.Outbox == nil {
+		return nil, surehook.Errorf(surehook.Unavailable, "this node does not have the source's settings, so it cannot read the outbox table")
+	}
+	ctx, cancel := context.WithTimeout(ctx, listRowsTimeout)
+	defer cancel()
+	return s.opt.RefusedRows.List(ctx, config.Outbox, p)
 }
 
 func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {

@@ -142,8 +142,16 @@ func (r *reader) rabbitMQ(v yamlfile.Value, get fields) *RabbitMQ {
 	return q
 }
 
-// parseAMQPURL returns nil instead of an error, which would quote the password.
 func parseAMQPURL(text string) *url.URL {
+	u := parseServerURL(text)
+	if u == nil || u.Scheme != "amqp" && u.Scheme != "amqps" {
+		return nil
+	}
+	return u
+}
+
+// parseServerURL returns nil instead of an error, which would quote the password.
+func parseServerURL(text string) *url.URL {
 	u, err := url.Parse(text)
 	if err != nil {
 		return nil
@@ -151,7 +159,7 @@ func parseAMQPURL(text string) *url.URL {
 	// An unescaped / # or ? in a password ends the host early, and errors would then show part of the password.
 	misplaced := strings.Contains(u.EscapedPath()+u.RawQuery, "@") && u.User == nil
 	switch {
-	case u.Scheme != "amqp" && u.Scheme != "amqps", u.Hostname() == "", misplaced, strings.ContainsAny(text, "# "):
+	case u.Hostname() == "", misplaced, strings.ContainsAny(text, "# "):
 		return nil
 	case u.Port() != "" && !isPort(u.Port()):
 		return nil

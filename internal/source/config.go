@@ -1,6 +1,6 @@
 // Package source describes where events come from besides the API: broker
-// subscriptions and inbound webhooks. It reads their configuration and tracks their
-// status. Packages broker and inbound in internal/server receive the messages.
+// subscriptions, outbox tables and inbound webhooks. It reads their configuration and tracks
+// their status. Packages broker and inbound in internal/server receive the messages.
 package source
 
 import (
@@ -15,9 +15,10 @@ const (
 	TypeKafka    = "kafka"
 	TypeRabbitMQ = "rabbitmq"
 	TypeSQS      = "sqs"
+	TypeOutbox   = "outbox"
 )
 
-// Config is one entry of the sources file. Exactly one of the last four fields is set.
+// Config is one entry of the sources file. Exactly one of the last five fields is set.
 type Config struct {
 	Name      string
 	Type      string
@@ -30,6 +31,7 @@ type Config struct {
 	Kafka    *Kafka
 	RabbitMQ *RabbitMQ
 	SQS      *SQS
+	Outbox   *Outbox
 }
 
 // Secret is a value from a variable or a file. It prints as a placeholder.

@@ -85,6 +85,7 @@ func (r *reader) sources(root yamlfile.Value) []Config {
 				break // an incomplete entry could cause false conflicts
 			}
 			checkKafkaPair(entry, c.Kafka, &earlier)
+			checkOutboxPair(entry, c.Outbox, &earlier)
 		}
 		sources = append(sources, c)
 	}
@@ -96,7 +97,7 @@ func (r *reader) source(v yamlfile.Value) Config {
 		return Config{}
 	}
 	get := uncheckedFields(v) // until the type says which fields are known
-	c := Config{Type: requiredChoice(v, get("type"), TypeWebhook, TypeKafka, TypeRabbitMQ, TypeSQS)}
+	c := Config{Type: requiredChoice(v, get("type"), TypeWebhook, TypeKafka, TypeRabbitMQ, TypeSQS, TypeOutbox)}
 	switch c.Type {
 	case TypeWebhook:
 		get = entryFields(v, append([]string{"forward_headers"}, webhookFields...)...)
@@ -111,6 +112,9 @@ func (r *reader) source(v yamlfile.Value) Config {
 	case TypeSQS:
 		get = entryFields(v, "queue_url", "region")
 		c.SQS = readSQS(v, get)
+	case TypeOutbox:
+		get = entryFields(v, "url_env", "url_file", "table", "tls")
+		c.Outbox = r.outbox(v, get)
 	}
 	c.Name = required(v, get("name"))
 	if c.Name != "" && (len(c.Name) > MaxNameLength || !validName.MatchString(c.Name)) {

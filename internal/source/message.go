@@ -20,6 +20,7 @@ type Envelope struct {
 	Identity         string    // the same for every delivery; empty if the broker has none
 	ProducerIdentity bool      // the producer chose Identity, and may have used it twice
 	Time             time.Time // optional; it starts the event ID
+	Block            string    // optional, and not stored; messages with the same Time and Block get adjacent event IDs
 	Key              []byte
 	Headers          map[string]string
 }

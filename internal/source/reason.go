@@ -10,8 +10,9 @@ const (
 	ReasonBroker      Reason = "broker"      // the broker is unreachable, or fails in another way
 	ReasonCredentials Reason = "credentials" // the password or the key is missing or wrong
 	ReasonPermission  Reason = "permission"  // the login may not read or acknowledge messages
-	ReasonNotFound    Reason = "not_found"   // the topic or the queue does not exist
+	ReasonNotFound    Reason = "not_found"   // the topic, queue or table does not exist
 	ReasonQueueType   Reason = "queue_type"  // the queue is a RabbitMQ stream
+	ReasonSetup       Reason = "setup"       // the outbox table or its server is unsuitable
 	ReasonStore       Reason = "store"       // Surehook's database fails
 	ReasonTransform   Reason = "transform"   // the transform fails for many messages
 	ReasonMessages    Reason = "messages"    // many messages are not valid events
@@ -19,7 +20,7 @@ const (
 )
 
 // Reasons lists all reasons.
-var Reasons = []Reason{ReasonBroker, ReasonCredentials, ReasonPermission, ReasonNotFound, ReasonQueueType,
+var Reasons = []Reason{ReasonBroker, ReasonCredentials, ReasonPermission, ReasonNotFound, ReasonQueueType, ReasonSetup,
 	ReasonStore, ReasonTransform, ReasonMessages, ReasonSignature}
 
 type reasonError struct {

@@ -91,9 +91,21 @@ func (s *Status) Warn(text string) {
 
 // SetLag reports how many messages wait in the broker. A negative number means unknown.
 func (s *Status) SetLag(messages int64) {
+	s.SetBacklog(messages, storage.OutboxRows{})
+}
+
+// SetBacklog is SetLag with the further figures of an outbox table.
+func (s *Status) SetBacklog(messages int64, rows storage.OutboxRows) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Node.Lag = messages
+	s.report.Node.Outbox = rows
+}
+
+// Outbox returns the figures of an outbox source, and false for another type.
+func (s *Status) Outbox() (storage.OutboxRows, bool) {
+	r := s.snapshot()
+	return r.Node.Outbox, r.Type == TypeOutbox
 }
 
 // Count adds to the counts. Refusals that are only counted may come from anyone, so they

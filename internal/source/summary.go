@@ -16,6 +16,7 @@ type Summary struct {
 	State   State
 	Warning string
 	Lag     int64 // negative if unknown
+	Outbox  storage.OutboxRows
 	Nodes   []NodeState
 }
 
@@ -71,6 +72,8 @@ func (s *Summary) addNode(n *storage.SourceNode, here bool) {
 	}
 	s.Warning = cmp.Or(n.Warning, s.Warning)
 	s.Lag = max(s.Lag, n.Lag)
+	s.Outbox.LagMillis = max(s.Outbox.LagMillis, n.Outbox.LagMillis)
+	s.Outbox.Refused = max(s.Outbox.Refused, n.Outbox.Refused)
 }
 
 // addOwn adds what this node has not stored yet.
@@ -87,5 +90,6 @@ func (s *Summary) addOwn(r *storage.SourceReport) {
 	s.addNode(&r.Node, true)
 	if r.Node.Lag >= 0 { // every node measures the whole source's lag, and ours is the freshest
 		s.Lag = r.Node.Lag
+		s.Outbox = r.Node.Outbox
 	}
 }

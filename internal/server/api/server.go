@@ -46,6 +46,7 @@ type Options struct {
 	EmailFailure  func() string
 	Stopping      func() bool
 	Sources       *source.Tracker
+	RefusedRows   source.RefusedRows // required if Sources has an outbox source
 	Now           func() time.Time
 
 	// DecodeWebhook previews and reprocesses webhooks. It is required if Sources has a webhook source.
@@ -92,7 +93,7 @@ func New(opt Options) *Handler {
 	opt.MaxEventBytes = cmp.Or(opt.MaxEventBytes, 1<<20)
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
 		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email,
-		EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources, Now: opt.Now,
+		EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources, RefusedRows: opt.RefusedRows, Now: opt.Now,
 		DecodeMessage: func(c *source.Config, m *source.Message) (service.SourceMessage, error) {
 			if c.Webhook != nil {
 				return opt.DecodeWebhook(c, m, opt.MaxEventBytes)

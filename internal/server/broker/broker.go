@@ -18,6 +18,8 @@ type Message struct {
 	ProducerIdentity bool
 	// Time is optional, and the same for every delivery. It starts the event ID.
 	Time time.Time
+	// Block is optional, and the same for every delivery. It groups the IDs of messages that share a Time.
+	Block string
 	// Partition groups the messages whose order matters. Different ones are stored concurrently.
 	Partition int32
 	Position  string // for people
@@ -33,6 +35,9 @@ type Message struct {
 	skipped  bool   // by the transform
 	tenant   string // of all its events, if they were refused
 }
+
+// Stored reports whether the events of a message that is being settled are in the store.
+func (m Message) Stored() bool { return m.Refusal == nil && !m.skipped }
 
 // Keep says which refused messages a consumer leaves in the broker, so that a source with
 // corrected settings reads them again.
@@ -73,10 +78,21 @@ type AheadReader interface {
 	ReadAhead(ctx, stored context.Context) ([]Message, error)
 }
 
+// RefusalKeeper is a Consumer whose Settle records each refusal with its message. The intake
+// does not list these refusals, and no number of them blocks the source.
+type RefusalKeeper interface {
+	// Paused returns why Settle does not record refusals at present, or nil if it does.
+	Paused() error
+}
+
 // Report is what a broker says about a subscription.
 type Report struct {
 	Lag     int64  // messages that are waiting; negative if unknown
 	Warning string // about the setup
+
+	// Only an outbox table has these.
+	LagAge      time.Duration // of the first waiting message
+	RefusedRows int64
 }
 
 // Open connects to a broker. The consumer must outlive ctx.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -142,7 +143,7 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 		if err != nil {
 			in.opt.Status.SetLag(-1)
 		} else {
-			in.opt.Status.SetLag(report.Lag)
+			in.opt.Status.SetBacklog(report.Lag, storage.OutboxRows{LagMillis: report.LagAge.Milliseconds(), Refused: report.RefusedRows})
 			in.health.warn(report.Warning)
 		}
 		if !wait(ctx, inspectEvery) {
@@ -153,9 +154,37 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 
 // settle records and acknowledges a batch whose events are stored.
 func (in *Intake) settle(ctx context.Context, consumer Consumer, batch []Message) error {
-	if err := in.recordRefusals(ctx, batch); err != nil {
+	keeper, keepsRefusals := consumer.(RefusalKeeper)
+	if !keepsRefusals {
+		if err := in.recordRefusals(ctx, batch); err != nil {
+			return err
+		}
+		return in.acknowledge(ctx, consumer, batch)
+	}
+	if err := in.acknowledge(ctx, consumer, batch); err != nil {
 		return err
 	}
+	in.countKept(batch, keeper.Paused())
+	return nil
+}
+
+// countKept reports the refusals of a RefusalKeeper. While it is paused, they are read again and again.
+func (in *Intake) countKept(batch []Message, paused error) {
+	in.health.report(decoding, paused)
+	if paused != nil {
+		return
+	}
+	var counts source.Counts
+	for i := range batch {
+		if batch[i].Refusal != nil {
+			counts.Refused++
+		}
+	}
+	in.opt.Status.Count(counts)
+	in.health.logRefusals(batch)
+}
+
+func (in *Intake) acknowledge(ctx context.Context, consumer Consumer, batch []Message) error {
 	if len(batch) == 0 {
 		return nil
 	}

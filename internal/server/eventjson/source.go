@@ -3,6 +3,8 @@ package eventjson
 import (
 	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base32"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,8 +23,8 @@ import (
 // FromSource returns the events of a broker's message, or none if the source's transform
 // skips it. Intake, previews and reprocessing all use it, so they cannot disagree.
 func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.SourceMessage, error) {
-	if len(m.Body) > maxBytes {
-		return nil, fmt.Errorf("the message is larger than %d bytes, which is max-event-bytes and 64 KiB", maxBytes)
+	if err := CheckMessageSize(len(m.Body), maxBytes); err != nil {
+		return nil, err
 	}
 	body := withoutFrame(m.Body)
 	out, err := decodeContent(c.Transform, expr.Message{Body: body, Key: withoutFrame(m.Key), Headers: m.Headers})
@@ -40,6 +42,14 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.Sour
 		}
 	}
 	return out, nil
+}
+
+// CheckMessageSize refuses a message that is too large for FromSource.
+func CheckMessageSize(size, maxBytes int) error {
+	if size > maxBytes {
+		return fmt.Errorf("the message is larger than %d bytes, which is max-event-bytes and 64 KiB", maxBytes)
+	}
+	return nil
 }
 
 func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessage, error) {
@@ -128,14 +138,15 @@ func deriveID(out *service.SourceEvent, sourceName string, m *source.Message) {
 	}
 	out.DeriveID(sourceName, identity)
 	if !m.Time.IsZero() {
-		out.Event.ID = timeOrdered(out.Event.ID, m.Time)
+		out.Event.ID = timeOrdered(out.Event.ID, m.Time, m.Block)
 	}
 	out.Redelivery = !m.ProducerIdentity
 }
 
 // timeOrdered replaces the start of a derived ID's digest with a time, so that the store
-// appends to its index of IDs instead of writing all over it. The format must never change.
-func timeOrdered(id string, at time.Time) string {
+// appends to its index of IDs instead of writing all over it. A block does the same for the
+// rows of one bulk insert, which have the same time. The format must never change.
+func timeOrdered(id string, at time.Time, block string) string {
 	const digits = 12
 	prefix, digest, _ := strings.Cut(id, "_")
 	const hexDigits = "0123456789ABCDEF"
@@ -145,5 +156,10 @@ func timeOrdered(id string, at time.Time) string {
 		stamp[i] = hexDigits[millis&15]
 		millis >>= 4
 	}
-	return prefix + "_" + string(stamp[:]) + digest[digits:]
+	start := string(stamp[:])
+	if block != "" {
+		sum := sha256.Sum256([]byte(block))
+		start += base32.HexEncoding.EncodeToString(sum[:3])[:4]
+	}
+	return prefix + "_" + start + digest[len(start):]
 }

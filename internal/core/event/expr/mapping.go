@@ -39,6 +39,9 @@ func CompileMapping(source string) (*Mapping, error) {
 	return &Mapping{p}, nil
 }
 
+// Source returns the expression's text.
+func (m *Mapping) Source() string { return m.program.source }
+
 // Apply evaluates the mapping. Its errors never contain the message's data.
 func (m *Mapping) Apply(message Message) ([]byte, error) {
 	body := &document{node: node{raw: string(message.Body)}}

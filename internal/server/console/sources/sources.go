@@ -1,9 +1,13 @@
 package sources
 
 import (
+	"errors"
 	"net/url"
 	"slices"
 
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/console/kit/format"
+	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
@@ -14,6 +18,7 @@ type sourcePage struct {
 	service.SourceView
 	Refusals []service.SourceRefusalView
 	More     string
+	Unlisted string // why an outbox table's refused rows cannot be listed
 }
 
 func list(v *session.Visit) error {
@@ -35,10 +40,21 @@ func show(v *session.Visit) error {
 		return session.ErrNoPage
 	}
 	refusals, err := session.Call(v, v.Service.ListSourceRefusals, service.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: name})
-	if err != nil {
+	page := sourcePage{SourceView: l.Items[i], Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)}
+	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Code == surehook.Unavailable {
+		page.Unlisted = p.Detail // the page is needed most while the application's database fails
+	} else if err != nil {
 		return err
 	}
-	return v.Show("source.html", sourcePage{SourceView: l.Items[i], Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)})
+	return v.Show("source.html", page)
+}
+
+// LagAge is how long the first row of an outbox table has waited, or "" if none waits.
+func (p sourcePage) LagAge() string {
+	if format.ValueOrZero(p.Lag) == 0 || p.LagSeconds == nil {
+		return ""
+	}
+	return format.Delay(max(*p.LagSeconds, 1) * 1000)
 }
 
 // TenantIDs lists the tenants that the page names.

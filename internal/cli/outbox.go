@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/server/broker/outbox"
+	"github.com/surehook/surehook/internal/source"
+)
+
+func (c *cmd) outboxCmd() *cobra.Command {
+	parent := &cobra.Command{Use: "outbox", Short: "Set up the outbox table in an application's database", RunE: group}
+	var table string
+	schema := &cobra.Command{
+		Use:   "schema DATABASE",
+		Short: "Print the SQL that creates the outbox table",
+		Long: `Print the SQL that creates the outbox table, for your application's own migration.
+DATABASE is postgres, mysql (also for MariaDB) or sqlite. It needs no running server.
+Then give the database's URL to serve, with --outbox or in the sources file.`,
+		Example: "  surehook outbox schema postgres\n  surehook outbox schema mysql --table billing_outbox",
+		Args:    exactly("DATABASE"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			database, err := parse.Choice(args[0], source.Postgres, source.MySQL, source.SQLite)
+			if err != nil {
+				return usage("DATABASE %s", err)
+			}
+			sql, err := outbox.Schema(database, table)
+			if err != nil {
+				return usage("%s", err)
+			}
+			if c.json {
+				return c.out.value(map[string]string{"sql": sql})
+			}
+			_, err = io.WriteString(c.out.w, sql)
+			return err
+		},
+	}
+	schema.Flags().StringVar(&table, "table", source.DefaultTable, "name of the table, optionally after a schema and a dot")
+	parent.AddCommand(schema)
+	return parent
+}

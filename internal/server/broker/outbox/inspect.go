@@ -1,0 +1,164 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook/internal/server/broker"
+)
+
+const (
+	// maxCount bounds the rows that a count reads.
+	maxCount = 1_000_000
+	// A count is repeated only after these multiples of its duration, but at least once a minute.
+	waitingRest = 20
+	refusedRest = 500
+	maxRest     = time.Minute
+	// vanishedWarning is how long the warning about vanished rows lasts.
+	vanishedWarning = time.Hour
+)
+
+// gauges has the latest measurements of a table.
+type gauges struct {
+	waiting      int64
+	waitingSince time.Time
+	waitingDue   time.Time
+
+	refused    int64
+	refusedDue time.Time
+	polled     bool // since refused was counted; otherwise the table is unchanged, or the source is blocked
+}
+
+// Inspect implements broker.Consumer.
+func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	report := broker.Report{Lag: -1, Warning: c.warning()}
+	if !c.reading {
+		return report, nil
+	}
+	if err := c.countWaiting(ctx); err != nil {
+		return report, err
+	}
+	if err := c.countRefused(ctx); err != nil {
+		return report, err
+	}
+	report.Lag = c.gauges.waiting
+	report.RefusedRows = c.gauges.refused
+	if report.Lag > 0 {
+		report.LagAge = time.Since(c.gauges.waitingSince)
+	}
+	return report, nil
+}
+
+func (c *consumer) warning() string {
+	warnings := slices.Clone(c.warnings)
+	if len(c.held.locked) > 0 {
+		warnings = append(warnings, "some rows cannot be deleted or marked yet, because another transaction has locked them or a trigger keeps them")
+	}
+	if time.Since(c.vanishedAt) < vanishedWarning {
+		warnings = append(warnings, "rows vanished while they were being read; if another source or Surehook installation reads this table, "+
+			"events are split and doubled between them")
+	}
+	return strings.Join(warnings, ". Also, ")
+}
+
+func dueAfter(started time.Time, rest time.Duration) time.Time {
+	return time.Now().Add(min(rest*time.Since(started), maxRest))
+}
+
+func (c *consumer) countWaiting(ctx context.Context) error {
+	g := &c.gauges
+	started := time.Now()
+	if c.empty {
+		g.waiting = 0
+		g.waitingDue = time.Time{}
+		c.arrivals.clear()
+		return nil
+	}
+	if started.Before(g.waitingDue) {
+		return nil
+	}
+	b, err := c.table.backlog(ctx)
+	if err != nil {
+		return err
+	}
+	g.waiting = b.rows
+	g.waitingSince = c.arrivals.observe(b, started)
+	if created := started.Add(-b.age); created.Before(g.waitingSince) {
+		g.waitingSince = created
+	}
+	g.waitingDue = dueAfter(started, waitingRest)
+	return nil
+}
+
+func (c *consumer) countRefused(ctx context.Context) error {
+	g := &c.gauges
+	started := time.Now()
+	if g.refusedCounted(started) {
+		return nil
+	}
+	t := c.table
+	if err := t.query(ctx, fmt.Sprintf(t.countRefused, t.indexed, maxCount), func(values [][]byte) { g.refused = number(values[0]) }); err != nil {
+		return err
+	}
+	g.polled = false
+	g.refusedDue = dueAfter(started, refusedRest)
+	return nil
+}
+
+// refusedCounted reports whether the count of refused rows is recent enough.
+func (g *gauges) refusedCounted(now time.Time) bool {
+	if g.refusedDue.IsZero() {
+		return false
+	}
+	return !g.polled || now.Before(g.refusedDue)
+}
+
+// backlog describes the waiting rows.
+type backlog struct {
+	rows        int64
+	first, last int64         // their lowest and highest numbers
+	age         time.Duration // of the first; 0 if the database cannot tell
+}
+
+func (t *table) backlog(ctx context.Context) (b backlog, err error) {
+	sql := fmt.Sprintf(`SELECT count(*), min(id), max(id), %s, (SELECT %s %s) FROM (SELECT id %s) waiting`,
+		t.now, t.created, t.pendingRows(1), t.pendingRows(maxCount))
+	err = t.query(ctx, sql, func(values [][]byte) {
+		b = backlog{rows: number(values[0]), first: number(values[1]), last: number(values[2])}
+		now := parseTime(string(values[3]))
+		created := parseTime(string(values[4]))
+		if !now.IsZero() && !created.IsZero() {
+			b.age = now.Sub(created)
+		}
+	})
+	return b, err
+}
+
+// maxArrivals bounds the memory of a source that is blocked for days.
+const maxArrivals = 10_000
+
+// arrivals remembers when waiting rows were first counted. That is their age on MySQL,
+// where created_at has an unknown time zone.
+type arrivals struct{ counts []arrival }
+
+// arrival says that the rows up to a number existed at a time.
+type arrival struct {
+	last int64
+	at   time.Time
+}
+
+func (a *arrivals) clear() { a.counts = nil }
+
+// observe returns when the first row of a backlog was first counted.
+func (a *arrivals) observe(b backlog, now time.Time) time.Time {
+	a.counts = slices.DeleteFunc(a.counts, func(c arrival) bool { return b.rows == 0 || c.last < b.first })
+	if len(a.counts) < maxArrivals {
+		a.counts = append(a.counts, arrival{last: b.last, at: now})
+	}
+	return a.counts[0].at
+}

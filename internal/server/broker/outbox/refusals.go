@@ -1,0 +1,143 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"strconv"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/server/eventjson"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// maxRequests bounds the connections that the API and the console open to applications' databases.
+const maxRequests = 4
+
+// Refusals implements source.RefusedRows. Each call has its own connection, so it works on a node that does not read.
+type Refusals struct {
+	maxBytes int
+	requests *semaphore.Weighted
+}
+
+// NewRefusals returns the refused rows of all tables. maxBytes is as in Options.
+func NewRefusals(maxBytes int) *Refusals {
+	return &Refusals{maxBytes: maxBytes, requests: semaphore.NewWeighted(maxRequests)}
+}
+
+// use runs f on a connection, and shows the caller why the database failed.
+func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) error) error {
+	if err := r.requests.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer r.requests.Release(1)
+	t, err := openTable(ctx, o)
+	if err == nil {
+		defer t.conn.close()
+		err = f(t)
+	}
+	if err != nil {
+		return surehook.Errorf(surehook.Unavailable, "%s", err.Error())
+	}
+	return nil
+}
+
+// List implements source.RefusedRows.
+func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) ([]storage.SourceRefusal, error) {
+	condition := `error IS NOT NULL`
+	if p.Cursor != 0 {
+		condition += fmt.Sprintf(` AND id < %d`, p.Cursor)
+	}
+	var rows []row
+	err := r.use(ctx, o, func(t *table) (err error) {
+		start := fmt.Sprintf(`substr(%s, 1, %d)`, t.eventUpTo(r.maxBytes), storage.RefusalStart)
+		rows, err = t.rows(ctx, start, fmt.Sprintf(`substr(error, 1, %d)`, maxReason),
+			fmt.Sprintf(`FROM %s WHERE %s ORDER BY id DESC LIMIT %d`, t.name, condition, p.Limit))
+		return err
+	})
+	refusals := make([]storage.SourceRefusal, len(rows))
+	for i, row := range rows {
+		refusals[i] = storage.SourceRefusal{Key: row.id, Digest: strconv.FormatInt(row.id, 10), Position: position(o.Table, row.id), Reason: row.reason,
+			Body: row.event[:min(len(row.event), storage.RefusalStart)], Size: int64(row.size), Whole: true, CreatedAt: parseTime(row.created)}
+	}
+	return refusals, err
+}
+
+// Message implements source.RefusedRows.
+func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*source.Message, error) {
+	rows, err := r.find(ctx, o, []string{id}, r.maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	if err := eventjson.CheckMessageSize(rows[0].size, r.maxBytes); err != nil {
+		return nil, surehook.Invalid("refusal_id", "cannot be previewed, because "+err.Error())
+	}
+	return &source.Message{Envelope: rows[0].envelope(), Body: rows[0].event}, nil
+}
+
+// find returns the refused rows with some IDs, or an error if one of them is missing.
+func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, maxBytes int) ([]row, error) {
+	wanted := make([]row, len(ids))
+	for i, id := range ids {
+		wanted[i].id = number([]byte(id))
+	}
+	var rows []row
+	err := r.use(ctx, o, func(t *table) (err error) {
+		rows, err = t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.byID(wanted)+` AND error IS NOT NULL`)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]bool{}
+	for _, row := range rows {
+		found[strconv.FormatInt(row.id, 10)] = true
+	}
+	for _, id := range ids {
+		if !found[id] {
+			return nil, surehook.Errorf(surehook.NotFound, "the table has no refused row with the ID %.64q", id)
+		}
+	}
+	return rows, nil
+}
+
+// Retry implements source.RefusedRows.
+func (r *Refusals) Retry(ctx context.Context, o *source.Outbox, ids []string) (retried int, err error) {
+	if len(ids) == 0 {
+		err = r.use(ctx, o, func(t *table) (err error) {
+			retried, err = t.unmarkAll(ctx)
+			return err
+		})
+		return retried, err
+	}
+	rows, err := r.find(ctx, o, ids, 0)
+	if err != nil {
+		return 0, err
+	}
+	err = r.use(ctx, o, func(t *table) (err error) {
+		retried, err = t.apply(ctx, t.unmark, rows)
+		return err
+	})
+	return retried, err
+}
+
+// unmarkAll passes each row once, although the reader may mark it again meanwhile. One UPDATE
+// would lock too much, and on MySQL it would wait for the application's open transactions.
+func (t *table) unmarkAll(ctx context.Context) (total int, err error) {
+	for after := int64(math.MinInt64 + 1); ; {
+		rows, err := t.rows(ctx, `NULL`, `NULL`,
+			fmt.Sprintf(t.selectByID+` WHERE id > %d AND error IS NOT NULL ORDER BY id LIMIT %d`, t.name, after, batchRows))
+		if err != nil || len(rows) == 0 {
+			return total, err
+		}
+		n, err := t.apply(ctx, t.unmark, rows)
+		total += n
+		if err != nil || len(rows) < batchRows {
+			return total, err
+		}
+		after = rows[len(rows)-1].id
+	}
+}

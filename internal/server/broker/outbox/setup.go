@@ -1,0 +1,80 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/surehook/surehook/internal/source"
+)
+
+// check is a mistake in the setup, and its remedy.
+type check struct {
+	when    string // an SQL condition
+	text    string
+	warning bool // the table can be read nevertheless
+}
+
+const (
+	idRemedy    = `the column id of {name} is not an integer; create the table with the SQL from "surehook outbox schema"`
+	errorRemedy = `the column error of {name} must allow NULL and 500 characters, and have no default; see "surehook outbox schema"`
+	indexRemedy = `{name} lacks its index of waiting rows, so each poll reads all refused rows; add the index from "surehook outbox schema"`
+)
+
+// missingTable explains that the table or one of its columns does not exist.
+func missingTable(o *source.Outbox, cause error) error {
+	return source.WithReason(source.ReasonNotFound, fmt.Errorf(
+		`%w; add the SQL from "surehook outbox schema %s" to the application's migrations, or correct the source's URL or table`, cause, o.Database))
+}
+
+// verify returns an error unless rows can be read, deleted and marked safely. Otherwise it
+// returns the warnings about the setup. It reads and changes no row.
+func (t *table) verify(ctx context.Context) (warnings []string, err error) {
+	if err := t.query(ctx, `SELECT id, event, created_at, error FROM `+t.name+` WHERE 1 = 0`, func([][]byte) {}); err != nil {
+		return nil, err
+	}
+	if warnings, err = t.runChecks(ctx); err != nil {
+		return nil, err
+	}
+	for _, probe := range []string{fmt.Sprintf(t.deleteByID, t.name), fmt.Sprintf(t.updateByID, t.name) + ` SET error = NULL`} {
+		if _, err := t.change(ctx, probe+` WHERE 1 = 0`); err != nil {
+			return nil, err
+		}
+	}
+	if t.findIndex == "" {
+		return warnings, nil
+	}
+	return warnings, t.query(ctx, t.expand(t.findIndex), func(values [][]byte) {
+		t.indexed = t.name + ` FORCE INDEX (` + t.quoteName(string(values[0])) + `)`
+		t.pendingOrder = `error, id`
+	})
+}
+
+func (t *table) runChecks(ctx context.Context) (warnings []string, err error) {
+	conditions := make([]string, len(t.checks))
+	for i, c := range t.checks {
+		conditions[i] = `CASE WHEN ` + c.when + ` THEN 1 ELSE 0 END`
+	}
+	var failures []string
+	err = t.query(ctx, `SELECT `+t.expand(strings.Join(conditions, ", ")), func(values [][]byte) {
+		for i, c := range t.checks {
+			switch {
+			case string(values[i]) != "1":
+			case c.warning:
+				warnings = append(warnings, t.expand(c.text))
+			default:
+				failures = append(failures, t.expand(c.text))
+			}
+		}
+	})
+	if len(failures) > 0 {
+		return nil, source.WithReason(source.ReasonSetup, errors.New(strings.Join(failures, ". Also, ")))
+	}
+	return warnings, err
+}
+
+// expand fills in the table's names, which source.ParseTable has made safe for a literal.
+func (t *table) expand(text string) string {
+	return strings.NewReplacer("{table}", t.name, "{name}", t.cfg.Table.Name, "{schema}", t.cfg.Table.Schema).Replace(text)
+}

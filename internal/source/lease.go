@@ -1,0 +1,103 @@
+package source
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+const (
+	leaseDuration = 10 * time.Second
+	leaseInterval = 3 * time.Second // between renewals, and between another node's attempts
+	leaseTimeout  = 2 * time.Second // of a request to the store
+)
+
+// Lease elects the node that reads an outbox table. It only saves the application's database
+// from needless polls: two readers create no duplicates. It is not safe for concurrent use.
+type Lease struct {
+	store storage.Sources // nil if there is no other node
+	name  string
+	node  string
+	log   *slog.Logger
+
+	held         bool
+	askedAt      time.Time
+	renewedAt    time.Time
+	failingSince time.Time // zero while the store responds
+}
+
+// Lease returns the lease of an outbox source. Nodes that give the source different tables
+// have different leases, so neither table is left unread.
+func (t *Tracker) Lease(c *Config) *Lease {
+	if !t.opt.Shared {
+		return &Lease{}
+	}
+	host := ""
+	if c.Outbox.Database == SQLite {
+		host, _ = os.Hostname() // another host has another file at that path
+	}
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %s", c.Outbox.Location(), host))
+	return &Lease{store: t.opt.Store, name: fmt.Sprintf("%s/%x", c.Name, digest[:8]), node: t.node, log: t.opt.Logger.With("source", c.Name)}
+}
+
+// Hold takes or renews the lease if that is due, and reports whether this node should read.
+// The reader calls it before each poll, so a reader that is stuck loses the lease.
+func (l *Lease) Hold(ctx context.Context) bool {
+	if l.store == nil {
+		return true
+	}
+	if time.Since(l.askedAt) < leaseInterval {
+		return l.held
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	started := time.Now()
+	held, err := l.store.TakeLease(ctx, l.name, l.node, leaseDuration)
+	l.askedAt = time.Now()
+	if err != nil {
+		l.fail(err)
+		return l.held
+	}
+	l.failingSince = time.Time{}
+	l.held = held
+	l.renewedAt = started
+	return held
+}
+
+// fail keeps this node's role for a while, and then lets it read. If only the lease's row is
+// locked, no node could take it, and the table would not be read at all.
+func (l *Lease) fail(err error) {
+	if l.failingSince.IsZero() {
+		l.failingSince = time.Now()
+	}
+	if l.held || time.Since(l.failingSince) < leaseDuration {
+		return
+	}
+	l.log.Warn("cannot elect the reader of an outbox table; reading it on this node", "error", err)
+	l.held = true
+}
+
+// Lapsed reports whether another node may have started to read since Hold returned true.
+func (l *Lease) Lapsed() bool {
+	if l.store == nil {
+		return false
+	}
+	return !l.failingSince.IsZero() || time.Since(l.renewedAt) >= leaseDuration
+}
+
+// Release lets another node take over without waiting for the lease to expire.
+func (l *Lease) Release() {
+	if !l.held {
+		return
+	}
+	l.held = false
+	l.askedAt = time.Time{}
+	ctx, cancel := context.WithTimeout(context.Background(), leaseTimeout)
+	defer cancel()
+	_, _ = l.store.TakeLease(ctx, l.name, l.node, 0) // otherwise it expires
+}

@@ -1,0 +1,147 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/yamlfile"
+)
+
+// The databases that can hold an outbox table.
+const (
+	Postgres = "postgres"
+	MySQL    = "mysql"
+	SQLite   = "sqlite"
+)
+
+// DefaultTable is the name of an outbox table unless its source gives another.
+const DefaultTable = "surehook_outbox"
+
+// A table's name leaves room for its index's suffix within PostgreSQL's 63 bytes.
+var validTable = regexp.MustCompile(`^(?:([A-Za-z_]\w{0,62})\.)?([A-Za-z_]\w{0,54})$`)
+
+// Outbox is a table in an application's database.
+type Outbox struct {
+	Database string // Postgres, MySQL or SQLite
+	Table    Table
+	TLS      *tls.Config // nil: as the URL says
+
+	URL      Secret // PostgreSQL only
+	Address  string // host:port, or the path of a socket or of SQLite's file
+	Name     string // of the database on its server
+	User     string // MySQL only, like the next two
+	Password Secret
+	SSLMode  string
+
+	defaultSchema string // where an unqualified table is looked up
+}
+
+// Table is the name of a table.
+type Table struct {
+	Schema string // optional
+	Name   string
+}
+
+// ParseTable reads "name" or "schema.name". An error reads as a predicate.
+func ParseTable(text string) (Table, error) {
+	parts := validTable.FindStringSubmatch(text)
+	if parts == nil {
+		return Table{}, errors.New("must be a name of at most 55 letters, digits and _ that does not start with a digit, optionally after a schema and a dot")
+	}
+	return Table{Schema: parts[1], Name: parts[2]}, nil
+}
+
+// String returns the name as ParseTable reads it.
+func (t Table) String() string {
+	if t.Schema == "" {
+		return t.Name
+	}
+	return t.Schema + "." + t.Name
+}
+
+// Location identifies the table as far as the settings can. It contains no password.
+func (o *Outbox) Location() string {
+	address := o.Address
+	if o.Database == SQLite {
+		if resolved, err := filepath.EvalSymlinks(address); err == nil {
+			address = resolved
+		}
+		return fmt.Sprintf("%q %q", address, strings.ToLower(o.Table.Name))
+	}
+	if host, port, err := net.SplitHostPort(address); err == nil && isLoopback(host) {
+		address = net.JoinHostPort("localhost", port)
+	}
+	database := o.Name
+	if o.Database == MySQL {
+		database = "" // its schemas are its databases
+	}
+	return fmt.Sprintf("%q %q %q %q", strings.ToLower(address), database, cmp.Or(o.Table.Schema, o.defaultSchema), o.Table.Name)
+}
+
+func isLoopback(host string) bool { return host == "127.0.0.1" || host == "::1" }
+
+// SameTable reports whether two sources would share the rows of a table. Either may be nil.
+func (o *Outbox) SameTable(other *Outbox) bool {
+	if o == nil || other == nil {
+		return false
+	}
+	return o.Location() == other.Location()
+}
+
+// RefusedRows gives access to the refused rows of outbox tables. They are not in the store's
+// list of refusals, so that the table alone says what remains to be done.
+type RefusedRows interface {
+	// List returns a page of them, highest number first. Each has only the start of its body.
+	List(ctx context.Context, o *Outbox, p surehook.Page) ([]storage.SourceRefusal, error)
+	// Message returns one of them as the reader would see it.
+	Message(ctx context.Context, o *Outbox, id string) (*Message, error)
+	// Retry clears the errors of the rows with some IDs, or of all, and returns their number.
+	// If an ID has no refused row, it changes nothing, and the error has the code NotFound.
+	Retry(ctx context.Context, o *Outbox, ids []string) (int, error)
+}
+
+// outbox returns nil after a problem with the URL.
+func (r *reader) outbox(v yamlfile.Value, get fields) *Outbox {
+	table, tableErr := ParseTable(cmp.Or(optional(get("table")), DefaultTable))
+	if tableErr != nil {
+		get("table").Fault("%s", tableErr)
+	}
+	config := r.tls(get("tls"))
+	url := r.secret(v, get, "url", true)
+	if url == "" {
+		return nil
+	}
+	o, err := ParseOutboxURL(string(url))
+	if err != nil {
+		secretField(get, "url").Fault("names a value that %s", err)
+		return nil
+	}
+	o.Table = table
+	o.TLS = config
+	if o.Database != SQLite {
+		return o
+	}
+	if config != nil {
+		get("tls").Fault("does not apply to SQLite")
+	}
+	if table.Schema != "" {
+		get("table").Fault("cannot have a schema on SQLite")
+	}
+	return o
+}
+
+// checkOutboxPair refuses a second source of a table.
+func checkOutboxPair(entry yamlfile.Value, o *Outbox, earlier *Config) {
+	if o.SameTable(earlier.Outbox) {
+		entry.Fault("reads the same table as source %q, which would split and double its events", earlier.Name)
+	}
+}
