@@ -41,16 +41,14 @@ type uidOutbox struct {
 	receiver *receivertest.Receiver
 }
 
-func eachUIDOutbox(t *testing.T, test func(t *testing.T, u *uidOutbox)) {
+func startUIDOutbox(t *testing.T, dsn string) *uidOutbox {
 	t.Helper()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		u := &uidOutbox{t: t, dsn: dsn, store: &heldOutbox{Store: enginetest.Open(t, dsn)}, app: svixid.New(svixid.App)}
-		u.Engine = enginetest.Start(t, engine.Options{Store: u.store, AllowNetworks: enginetest.Loopback()})
-		_, err := u.SaveApplication(t.Context(), u.app, engine.ApplicationPatch{Create: true, UID: new("initech")}, engine.Actor{})
-		u.check(err)
-		u.receiver = u.endpoint(u.app)
-		test(t, u)
-	})
+	u := &uidOutbox{t: t, dsn: dsn, store: &heldOutbox{Store: enginetest.Open(t, dsn)}, app: svixid.New(svixid.App)}
+	u.Engine = enginetest.Start(t, engine.Options{Store: u.store, AllowNetworks: enginetest.Loopback()})
+	_, err := u.SaveApplication(t.Context(), u.app, engine.ApplicationPatch{Create: true, UID: new("initech")}, engine.Actor{})
+	u.check(err)
+	u.receiver = u.endpoint(u.app)
+	return u
 }
 
 func (u *uidOutbox) check(err error) {
@@ -118,7 +116,8 @@ func (u *uidOutbox) expectStored(tenant string, want ...string) {
 }
 
 func TestOutboxEventsForAUIDReachItsApplication(t *testing.T) {
-	eachUIDOutbox(t, func(t *testing.T, u *uidOutbox) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		u := startUIDOutbox(t, dsn)
 		scheduled := orderEvent("initech", "scheduled")
 		scheduled.DeliverAt = time.Now().Add(time.Hour)
 		u.commit(orderEvent("initech", "now"), scheduled, orderEvent("globex", "other"))
@@ -132,7 +131,8 @@ func TestOutboxEventsForAUIDReachItsApplication(t *testing.T) {
 }
 
 func TestOutboxPrefersATenantWithEndpointsToAUID(t *testing.T) {
-	eachUIDOutbox(t, func(_ *testing.T, u *uidOutbox) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		u := startUIDOutbox(t, dsn)
 		u.endpoint("initech")
 		u.commit(orderEvent("initech", "own"))
 		u.drain()
@@ -152,7 +152,8 @@ func TestOutboxKeepsOneOrderUnderAUIDAndItsID(t *testing.T) {
 				}
 				return ev
 			}
-			eachUIDOutbox(t, func(t *testing.T, u *uidOutbox) {
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				u := startUIDOutbox(t, dsn)
 				u.commit(event("initech", "first"))
 				_, err := u.Publish(t.Context(), event(u.app, "second"))
 				u.check(err)
@@ -171,7 +172,8 @@ func TestOutboxKeepsOneOrderUnderAUIDAndItsID(t *testing.T) {
 }
 
 func TestARepeatUnderAUIDAndItsIDIsOneEvent(t *testing.T) {
-	eachUIDOutbox(t, func(t *testing.T, u *uidOutbox) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		u := startUIDOutbox(t, dsn)
 		publish := func() engine.Receipt {
 			receipt, err := u.Publish(t.Context(), orderEvent(u.app, "once"))
 			u.check(err)
@@ -191,7 +193,8 @@ func TestARepeatUnderAUIDAndItsIDIsOneEvent(t *testing.T) {
 }
 
 func TestErasingAnApplicationCoversOutboxEventsForItsUID(t *testing.T) {
-	eachUIDOutbox(t, func(t *testing.T, u *uidOutbox) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		u := startUIDOutbox(t, dsn)
 		u.commit(orderEvent("initech", "personal"), orderEvent("globex", "other"))
 		for _, ids := range [][]string{nil, {"personal"}} {
 			n, _, err := u.store.ErasureWaits(t.Context(), surehook.Erasure{Tenant: u.app}, ids, 0)
