@@ -6,6 +6,7 @@
 //	go run ./bench --traffic  # the real binary against slow and failing receivers
 //	go run ./bench --aged     # the real binary on a large, old store
 //	go run ./bench --kafka    # Kafka intake against POST /v1/events/batch
+//	go run ./bench --outbox-table    # an outbox table in PostgreSQL, MariaDB and SQLite
 //	go run ./bench --against COMMIT  # the working tree and a commit, side by side
 //	go run ./bench --retention       # size and latency while retention deletes as fast as events arrive
 //	go run ./bench --soak            # two nodes for half an hour: nothing grows, and nothing is lost
@@ -74,7 +75,7 @@ func main() {
 	switch {
 	case role != "":
 		err = child(ctx, role, arg)
-	case *trafficMode || trafficOptions.Aged || trafficOptions.Kafka:
+	case *trafficMode || trafficOptions.Aged || trafficOptions.Kafka || trafficOptions.Table:
 		err = runTraffic(ctx, trafficOptions, o.json)
 	default:
 		err = run(ctx, o)

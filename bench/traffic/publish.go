@@ -55,9 +55,12 @@ func (r *rig) publish(ctx context.Context, l load) *stream {
 	for i := range cmp.Or(len(r.outbox), publishers) {
 		wg.Go(func() {
 			var err error
-			if len(r.outbox) > 0 {
+			switch {
+			case r.table != nil:
+				err = r.table.insertAll(ctx, next)
+			case len(r.outbox) > 0:
 				err = enqueueAll(ctx, r.outbox[i], next)
-			} else {
+			default:
 				p := publisher{addr: r.nodes[i%len(r.nodes)].addr, key: cmp.Or(l.key, r.adminKey)}
 				err = p.run(ctx, next)
 			}

@@ -35,7 +35,8 @@ type rig struct {
 	masterKey   [32]byte
 	nodeCount   int // 0 is the number that the trial's store implies
 	nodes       []*node
-	outbox      []*pgx.Conn // if there are any, publishers use them instead of REST
+	outbox      []*pgx.Conn  // if there are any, publishers use them instead of REST
+	table       *appDatabase // if set, publishers insert into its outbox table instead
 	receivers   []*http.Server
 	ledger      ledger
 	connections atomic.Int64 // accepted by all receivers

@@ -78,8 +78,8 @@ var scenarios = []scenario{
 	{"abuse", abuse, Params{Rate: 50, Count: 100, Workers: 64, Duration: time.Second}},
 }
 
-func scenarioNames() (names []string) {
-	for _, s := range scenarios {
+func namesOf(list []scenario) (names []string) {
+	for _, s := range list {
 		names = append(names, s.name)
 	}
 	return names

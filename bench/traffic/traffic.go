@@ -35,6 +35,7 @@ type Options struct {
 	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
 	Aged      bool   // run only the scenario of a large, old installation
 	Kafka     bool   // run only the comparison of Kafka intake with the REST API
+	Table     bool   // choose among the scenarios of an outbox table
 	HTTP2     bool   // receivers speak only HTTP/2
 	Logs      string // directory that keeps the servers' logs
 	Routes    string // a regular expression that selects the calls of abuse; empty selects all
@@ -43,12 +44,13 @@ type Options struct {
 
 // RegisterFlags binds the options to command-line flags.
 func (o *Options) RegisterFlags(fs *flag.FlagSet) {
-	fs.StringVar(&o.Scenarios, "scenario", "", "traffic: any of "+strings.Join(scenarioNames(), ",")+" (default all)")
+	fs.StringVar(&o.Scenarios, "scenario", "", "traffic: any of "+strings.Join(namesOf(scenarios), ",")+" (default all)")
 	fs.StringVar(&o.Stores, "store", "", "traffic: any of sqlite,postgres,cluster (default all)")
 	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
 	fs.StringVar(&o.Baseline, "baseline", "d35415f", "traffic: binary or git revision that burst compares CPU time with, or none")
 	fs.BoolVar(&o.Aged, "aged", false, "run the real binary on a large, old store; takes the traffic flags")
 	fs.BoolVar(&o.Kafka, "kafka", false, "compare Kafka intake with POST /v1/events/batch on the real binary; takes the traffic flags")
+	fs.BoolVar(&o.Table, "outbox-table", false, "measure an outbox table on the real binary; takes the traffic flags, and the scenarios "+strings.Join(namesOf(tableScenarios()), ","))
 	fs.BoolVar(&o.HTTP2, "http2", false, "traffic: receivers speak only HTTP/2")
 	fs.StringVar(&o.Logs, "logs", "", "traffic: keep the servers' logs in this directory")
 	fs.StringVar(&o.Routes, "routes", "", "traffic: regular expression that selects the calls of abuse (default all)")
@@ -76,7 +78,11 @@ type environment struct {
 // the scenarios that finished.
 func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err error) {
 	available := scenarios
-	names, nameErr := choose("scenario", o.Scenarios, scenarioNames())
+	if o.Table {
+		available = tableScenarios()
+		o.Stores = cmp.Or(o.Stores, storeSQLite)
+	}
+	names, nameErr := choose("scenario", o.Scenarios, namesOf(available))
 	if o.Aged {
 		available = []scenario{agedScenario}
 		names = []string{agedScenario.name}
