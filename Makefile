@@ -141,9 +141,9 @@ cost: ## print the CPU time of each of PACKAGES (all) in make test, or in TEST_T
 	TEST_TIER=$${TEST_TIER:-standard} $(GO) run ./scripts/testcost $(TESTFLAGS) -p 4 $(PACKAGES)
 
 .PHONY: test-install
-test-install: ## check the .deb, Helm chart, Compose files, image and PostgreSQL 18 (needs root, but no Docker engine)
+test-install: ## check the .deb, Helm chart, Compose files, image, PostgreSQL 18 and MySQL (needs root, but no Docker engine)
 	@scripts/install-test-deps.sh test-install
-	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 20m ./deploy/installtest
+	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 30m ./deploy/installtest
 
 SLOWEST_IN_PROOF = ./internal/testkit/modeltest ./store/postgres ./examples/profiles ./engine
 

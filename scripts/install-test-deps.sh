@@ -134,6 +134,7 @@ find_missing() {
 		have kube-apiserver || conda="$conda kubernetes-server"
 		have etcd || conda="$conda etcd"
 		have "$tools/conda/postgresql/bin/postgres" || conda="$conda postgresql=18"
+		have "$tools/conda/mysql-server/bin/mysqld" || conda="$conda mysql-server"
 	fi
 }
 
@@ -232,7 +233,7 @@ install_from_conda() {
 		micromamba create -q -y -p "$tools/conda/$name" --override-channels -c conda-forge "$package" ||
 			fail "micromamba failed"
 		case $name in
-		postgresql) ;; # not on the PATH, so that the other tests use the system's version
+		postgresql | mysql-server) ;; # not on the PATH, so that the other tests use the system's version
 		kubernetes-server) ln -sf "conda/$name/bin/kube-apiserver" "$tools/" ;;
 		*) ln -sf "conda/$name/bin/${name#kubernetes-}" "$tools/" ;;
 		esac

@@ -158,7 +158,7 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		{nil, "--check test-all", "programs are missing", "nodejs"},
 		{programs{"mariadbd": "", "my_print_defaults": ""}, "--check test-all", "programs are missing", "mariadb-server-core mariadb-client-core nodejs"},
 		{programs{"traefik": "", "gh": ""}, "test-all", "micromamba is not available", "traefik gh"},
-		{programs{"buildah": ":"}, "test-install", "micromamba is not available", "kubernetes-helm docker-compose kubernetes-server etcd postgresql=18"},
+		{programs{"buildah": ":"}, "test-install", "micromamba is not available", "kubernetes-helm docker-compose kubernetes-server etcd postgresql=18 mysql-server"},
 	} {
 		out, err := install(t, c.changes, strings.Fields(c.arg)...)
 		if err == nil || !strings.Contains(out, c.reason) || !strings.Contains(out, "packages: "+c.missing+"\n") {
