@@ -3,6 +3,8 @@ package outbox_test
 import (
 	"net/http"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const (
@@ -50,7 +52,7 @@ func TestTransformMarksNothingUntilItHasProducedAnEvent(t *testing.T) {
 
 func TestNewTransformLooksPastItsFailures(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
-		const count = 1200 // more than a batch
+		count := testkit.Size(1200, 10_000) // more than a batch, and the limit
 		db.insertMany(count, "event", "'{}'")
 		s := newServer(t, db.URL)
 		s.fields = rightTransform
