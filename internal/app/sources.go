@@ -54,7 +54,7 @@ func (a *App) brokerOpener(cfg config.Config, c *source.Config, svc *service.Ser
 	case source.TypeSQS:
 		return sqs.Opener(c.SQS)
 	case source.TypeOutbox:
-		return outbox.Opener(outbox.Options{Source: c, Service: svc, Lease: tracker.Lease(c), Logger: a.log.With("source", c.Name), MaxBytes: maxMessageBytes(cfg)})
+		return outbox.Opener(outbox.Options{Source: c, Service: svc, Lease: tracker.Lease(c.Name), Logger: a.log.With("source", c.Name), MaxBytes: maxMessageBytes(cfg)})
 	}
 	return nil
 }

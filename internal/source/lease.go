@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"os"
 	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
@@ -20,10 +19,11 @@ const (
 // Lease elects the node that reads an outbox table. It only saves the application's database
 // from needless polls: two readers create no duplicates. It is not safe for concurrent use.
 type Lease struct {
-	store storage.Sources // nil if there is no other node
-	name  string
-	node  string
-	log   *slog.Logger
+	store  storage.Sources // nil if there is no other node
+	source string
+	name   string
+	node   string
+	log    *slog.Logger
 
 	held         bool
 	askedAt      time.Time
@@ -31,18 +31,25 @@ type Lease struct {
 	failingSince time.Time // zero while the store responds
 }
 
-// Lease returns the lease of an outbox source. Nodes that give the source different tables
-// have different leases, so neither table is left unread.
-func (t *Tracker) Lease(c *Config) *Lease {
+// Lease returns the lease of an outbox source. Call Cover before Hold.
+func (t *Tracker) Lease(source string) *Lease {
 	if !t.opt.Shared {
 		return &Lease{}
 	}
-	host := ""
-	if c.Outbox.Database == SQLite {
-		host, _ = os.Hostname() // another host has another file at that path
+	return &Lease{store: t.opt.Store, source: source, node: t.node, log: t.opt.Logger.With("source", source)}
+}
+
+// Cover names the table that this node reaches, as its database identifies it. Nodes can
+// reach one table at different addresses, or different tables at the same address.
+func (l *Lease) Cover(table string) {
+	digest := sha256.Sum256([]byte(table))
+	name := fmt.Sprintf("%s/%x", l.source, digest[:8])
+	if name == l.name {
+		return
 	}
-	digest := sha256.Sum256(fmt.Appendf(nil, "%s %s", c.Outbox.Location(), host))
-	return &Lease{store: t.opt.Store, name: fmt.Sprintf("%s/%x", c.Name, digest[:8]), node: t.node, log: t.opt.Logger.With("source", c.Name)}
+	l.Release()
+	l.name = name
+	l.askedAt = time.Time{}
 }
 
 // Hold takes or renews the lease if that is due, and reports whether this node should read.

@@ -68,8 +68,8 @@ func (t Table) String() string {
 	return t.Schema + "." + t.Name
 }
 
-// Location identifies the table as far as the settings can. It contains no password.
-func (o *Outbox) Location() string {
+// location identifies the table as far as the settings can.
+func (o *Outbox) location() string {
 	address := o.Address
 	if o.Database == SQLite {
 		if resolved, err := filepath.EvalSymlinks(address); err == nil {
@@ -94,7 +94,7 @@ func (o *Outbox) SameTable(other *Outbox) bool {
 	if o == nil || other == nil {
 		return false
 	}
-	return o.Location() == other.Location()
+	return o.location() == other.location()
 }
 
 // RefusedRows gives access to the refused rows of outbox tables. They are not in the store's

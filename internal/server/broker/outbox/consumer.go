@@ -78,10 +78,15 @@ func (c *consumer) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.warnings, err = t.verify(ctx); err != nil {
+	identity := ""
+	if c.warnings, err = t.verify(ctx); err == nil {
+		identity, err = t.identity(ctx)
+	}
+	if err != nil {
 		t.conn.close()
 		return err
 	}
+	c.opt.Lease.Cover(identity)
 	c.reader = reader{
 		table:   t,
 		batcher: batcher{maxBytes: c.opt.MaxBytes, limit: batchRows},
@@ -100,7 +105,13 @@ func (c *consumer) disconnect() {
 
 // followLease starts or stops reading when the lease has moved.
 func (c *consumer) followLease(ctx context.Context) error {
-	if !c.opt.Lease.Hold(ctx) {
+	takesOver := c.table == nil && c.opt.Lease.Hold(ctx)
+	if takesOver {
+		if err := c.connect(ctx); err != nil {
+			return err
+		}
+	}
+	if c.table == nil || !c.opt.Lease.Hold(ctx) { // connecting can change the lease
 		if c.table != nil {
 			c.opt.Logger.Info("another node reads the outbox table; standing by")
 		}
@@ -111,10 +122,7 @@ func (c *consumer) followLease(ctx context.Context) error {
 	if c.reading {
 		return nil
 	}
-	if c.table == nil {
-		if err := c.connect(ctx); err != nil {
-			return err
-		}
+	if takesOver {
 		c.opt.Logger.Info("taking over the outbox table")
 	}
 	c.reading = true

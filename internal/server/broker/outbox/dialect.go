@@ -40,6 +40,9 @@ type dialect struct {
 	// findIndex, if set, returns the name of the index that a statement must force.
 	findIndex string
 
+	// identify returns a row that is the same for all connections to a table, by any address.
+	identify string
+
 	// Expressions.
 	event   string // as text
 	created string // as text that does not depend on a session's settings

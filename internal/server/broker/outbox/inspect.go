@@ -13,9 +13,9 @@ import (
 const (
 	// maxCount bounds the rows that a count reads.
 	maxCount = 1_000_000
-	// A count is repeated only after these multiples of its duration, but at least once a minute.
-	waitingRest = 20
-	refusedRest = 500
+	// A count is repeated only after this time for each row that it reads, but at least once a minute.
+	waitingRest = 20 * time.Microsecond
+	refusedRest = 500 * time.Microsecond
 	maxRest     = time.Minute
 	// vanishedWarning is how long the warning about vanished rows lasts.
 	vanishedWarning = time.Hour
@@ -25,11 +25,11 @@ const (
 type gauges struct {
 	waiting      int64
 	waitingSince time.Time
-	waitingDue   time.Time
+	waitingAt    time.Time // when they were counted
 
-	refused    int64
-	refusedDue time.Time
-	polled     bool // since refused was counted; otherwise the table is unchanged, or the source is blocked
+	refused   int64
+	refusedAt time.Time
+	polled    bool // since refused was counted; otherwise the table is unchanged, or the source is blocked
 }
 
 // Inspect implements broker.Consumer.
@@ -66,8 +66,9 @@ func (c *consumer) warning() string {
 	return strings.Join(warnings, ". Also, ")
 }
 
-func dueAfter(started time.Time, rest time.Duration) time.Time {
-	return time.Now().Add(min(rest*time.Since(started), maxRest))
+// recent reports whether a count of some rows need not be repeated yet.
+func recent(countedAt time.Time, rows int64, rest time.Duration) bool {
+	return time.Since(countedAt) < min(time.Duration(rows)*rest, maxRest)
 }
 
 func (c *consumer) countWaiting(ctx context.Context) error {
@@ -75,11 +76,10 @@ func (c *consumer) countWaiting(ctx context.Context) error {
 	started := time.Now()
 	if c.empty {
 		g.waiting = 0
-		g.waitingDue = time.Time{}
 		c.arrivals.clear()
 		return nil
 	}
-	if started.Before(g.waitingDue) {
+	if recent(g.waitingAt, g.waiting, waitingRest) {
 		return nil
 	}
 	b, err := c.table.backlog(ctx)
@@ -91,14 +91,13 @@ func (c *consumer) countWaiting(ctx context.Context) error {
 	if created := started.Add(-b.age); created.Before(g.waitingSince) {
 		g.waitingSince = created
 	}
-	g.waitingDue = dueAfter(started, waitingRest)
+	g.waitingAt = started
 	return nil
 }
 
 func (c *consumer) countRefused(ctx context.Context) error {
 	g := &c.gauges
-	started := time.Now()
-	if g.refusedCounted(started) {
+	if g.refusedCurrent() {
 		return nil
 	}
 	t := c.table
@@ -106,16 +105,16 @@ func (c *consumer) countRefused(ctx context.Context) error {
 		return err
 	}
 	g.polled = false
-	g.refusedDue = dueAfter(started, refusedRest)
+	g.refusedAt = time.Now()
 	return nil
 }
 
-// refusedCounted reports whether the count of refused rows is recent enough.
-func (g *gauges) refusedCounted(now time.Time) bool {
-	if g.refusedDue.IsZero() {
+// refusedCurrent reports whether the refused rows need not be counted. That count can read the waiting rows too.
+func (g *gauges) refusedCurrent() bool {
+	if g.refusedAt.IsZero() {
 		return false
 	}
-	return !g.polled || now.Before(g.refusedDue)
+	return !g.polled || recent(g.refusedAt, g.waiting+g.refused, refusedRest)
 }
 
 // backlog describes the waiting rows.

@@ -21,6 +21,7 @@ var mysql = dialect{
 	quote:        "`",
 	checks:       mysqlChecks,
 	findIndex:    mysqlIndex + ` LIMIT 1`,
+	identify:     `SELECT @@hostname, @@server_id, @@datadir, coalesce(nullif('{schema}', ''), database()), '{name}'`,
 	event:        `event`,
 	created:      `coalesce(CAST(created_at AS char), '')`,
 	key:          `concat(id, ' ', coalesce(CAST(created_at AS char), ''))`,

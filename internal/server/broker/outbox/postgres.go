@@ -20,6 +20,7 @@ var postgres = dialect{
 	schema:       postgresSchema,
 	quote:        `"`,
 	checks:       postgresChecks,
+	identify:     `SELECT pg_postmaster_start_time(), current_database(), relnamespace, relname FROM pg_class WHERE oid = '{table}'::regclass`,
 	event:        `event::text`,
 	created:      `coalesce(created_at::text, '')`,
 	key:          `id || ' ' || coalesce(created_at::text, '')`,

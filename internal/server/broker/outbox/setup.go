@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/surehook/surehook/internal/source"
@@ -72,6 +73,16 @@ func (t *table) runChecks(ctx context.Context) (warnings []string, err error) {
 		return nil, source.WithReason(source.ReasonSetup, errors.New(strings.Join(failures, ". Also, ")))
 	}
 	return warnings, err
+}
+
+// identity tells the table from any other. It can change when its server restarts.
+func (t *table) identity(ctx context.Context) (identity string, err error) {
+	host := ""
+	if t.cfg.Database == source.SQLite {
+		host, _ = os.Hostname() // another host has another file at that path
+	}
+	err = t.query(ctx, t.expand(t.identify), func(values [][]byte) { identity = fmt.Sprintf("%q %q", host, values) })
+	return identity, err
 }
 
 // expand fills in the table's names, which source.ParseTable has made safe for a literal.

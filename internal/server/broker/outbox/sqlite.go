@@ -16,6 +16,7 @@ var sqlite = dialect{
 	schema:       sqliteSchema,
 	quote:        "`", // in double quotes, an unknown name could be taken for a string
 	checks:       sqliteChecks,
+	identify:     `SELECT file, lower('{name}') FROM pragma_database_list WHERE name = 'main'`,
 	event:        `event`,
 	created:      `coalesce(CAST(created_at AS text), '')`,
 	key:          `id || ' ' || coalesce(CAST(created_at AS text), '')`,

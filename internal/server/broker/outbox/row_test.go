@@ -1,0 +1,91 @@
+package outbox
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook/internal/server/eventjson"
+	"github.com/surehook/surehook/internal/source"
+)
+
+func eventID(t *testing.T, r row) string {
+	t.Helper()
+	events, err := eventjson.FromSource(&source.Config{Name: "shop"}, &source.Message{Envelope: r.envelope(), Body: r.event}, 1000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return events[0].Event.ID
+}
+
+// A changed derivation would repeat the events of rows that are stored but not deleted during an upgrade.
+func TestTheIDOfARowNeverChanges(t *testing.T) {
+	first := row{id: 512, created: "2001-02-03 04:05:06.789012+00", event: []byte(`{"type":"a","data":1}`)}
+	const want = "evt_00E472797865CMGHITICISKM032GTJCI"
+	if got := eventID(t, first); got != want {
+		t.Errorf("the ID is %s, want %s", got, want)
+	}
+	const prefix = len("evt_") + 16
+	for name, c := range map[string]struct {
+		row      row
+		adjacent bool
+	}{
+		"the next number":   {row{id: 513, created: first.created, event: first.event}, true},
+		"another block":     {row{id: 768, created: first.created, event: first.event}, false},
+		"a reused number":   {row{id: 512, created: "2001-02-03 04:05:06.789013+00", event: first.event}, false},
+		"other content":     {row{id: 512, created: first.created, event: []byte(`{"type":"a","data":2}`)}, true},
+		"an arbitrary time": {row{id: 512, created: "infinity", event: first.event}, false},
+	} {
+		got := eventID(t, c.row)
+		if got == want || (got[:prefix] == want[:prefix]) != c.adjacent {
+			t.Errorf("%s has the ID %s; want another than %s, and the same prefix: %t", name, got, want, c.adjacent)
+		}
+	}
+}
+
+func TestReasonsFitAnyColumn(t *testing.T) {
+	storable := regexp.MustCompile(`^[ -~]{1,500}$`)
+	for _, text := range []string{"a\x00b\xff\n", "größe 🙂", strings.Repeat("é", 499), strings.Repeat("a", 500), strings.Repeat("a", 501)} {
+		if got := storableReason(errors.New(text)); !storable.MatchString(got) || got[0] != text[0] && got[0] != '\\' {
+			t.Errorf("%.20q became %q, want its start in at most 500 ASCII characters", text, got)
+		}
+	}
+}
+
+func TestPollsSlowDown(t *testing.T) {
+	const ms = time.Millisecond
+	started := time.Now()
+	for _, c := range []struct{ quiet, duration, want time.Duration }{
+		{quiet: 10 * ms, duration: ms, want: 20 * ms},
+		{quiet: 500 * ms, duration: ms, want: 100 * ms},
+		{quiet: time.Hour, duration: ms, want: 280 * ms},
+		{quiet: 0, duration: 200 * ms, want: 800 * ms},
+		{quiet: 0, duration: 20 * time.Second, want: 25 * time.Second},
+	} {
+		if got := nextPoll(started, started.Add(c.duration), started.Add(-c.quiet)).Sub(started); got != c.want {
+			t.Errorf("after %s without a row and a poll of %s, polls are %s apart, want %s", c.quiet, c.duration, got, c.want)
+		}
+	}
+}
+
+func TestRowsAgeFromTheirFirstCount(t *testing.T) {
+	var a arrivals
+	start := time.Now()
+	for i, c := range []struct {
+		backlog backlog
+		since   int
+	}{
+		{backlog{rows: 5, first: 1, last: 5}, 0},
+		{backlog{rows: 9, first: 1, last: 9}, 0},
+		{backlog{rows: 9, first: 6, last: 14}, 1},
+		{backlog{}, 3},
+		{backlog{rows: 1, first: 1, last: 1}, 4}, // after a TRUNCATE
+	} {
+		at := func(step int) time.Time { return start.Add(time.Duration(step) * time.Second) }
+		if got := a.observe(c.backlog, at(i)); !got.Equal(at(c.since)) {
+			t.Errorf("count %d: the first row has waited since %s, want count %d", i, got.Sub(start), c.since)
+		}
+	}
+}
