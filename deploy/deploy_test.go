@@ -114,6 +114,11 @@ func exposition(t *testing.T) string {
 	t.Helper()
 	cfg := config.Default()
 	cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
+	table, err := source.ParseOutboxURL("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.Sources = append(cfg.Sources, source.Config{Name: "shop", Type: source.TypeOutbox, Outbox: table})
 	a := apptest.Start(t, cfg, app.Options{})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
 	if err != nil {

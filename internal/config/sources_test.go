@@ -40,3 +40,23 @@ func TestWebhookSourcesNeedASuitablePublicURL(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOutboxSettingDeclaresASource(t *testing.T) {
+	const url = "mysql://shop:planted@db/shop"
+	for entry, want := range map[string]string{
+		"{name: other, type: outbox, url_env: DB, table: other}":  "",
+		"{name: other, type: outbox, url_env: DB}":                `SUREHOOK_OUTBOX: names the same table as source "other"`,
+		"{name: outbox, type: outbox, url_env: DB, table: other}": "SUREHOOK_OUTBOX: declares a source named outbox",
+	} {
+		c, err := Load(Source{ReadSources: true, Environ: []string{"SUREHOOK_OUTBOX=" + url, "DB=" + url, "SUREHOOK_SOURCES=" + file(t, "sources: ["+entry+"]")}})
+		if want != "" {
+			if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, "planted") {
+				t.Errorf("%s: got %q, want %q without the password", entry, got, want)
+			}
+			continue
+		}
+		if err != nil || len(c.Sources) != 2 || c.Sources[1].Name != "outbox" || c.Sources[1].Outbox.Table.Name != "surehook_outbox" {
+			t.Errorf("%s: got %+v and %v, want a second source named outbox", entry, c.Sources, err)
+		}
+	}
+}

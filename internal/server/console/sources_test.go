@@ -3,10 +3,14 @@ package console_test
 import (
 	"errors"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -45,6 +49,22 @@ func TestSourcesPages(t *testing.T) {
 	}
 	portal := s.portal("acme", "read")
 	portal.sees(portal.get("/portal/sources"), http.StatusNotFound)
+}
+
+func TestAnOutboxPageOpensWithoutItsDatabase(t *testing.T) {
+	s := lite(t)
+	table, err := source.ParseOutboxURL("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Capabilities.Sources,
+		Sources: []source.Config{{Name: "shop", Type: source.TypeOutbox, Outbox: table}}})
+	tracker.Statuses()["shop"].SetBacklog(4200, storage.OutboxRows{LagMillis: 42_000, Refused: 1234})
+	s.serveAPI(api.Options{Sources: tracker, RefusedRows: outbox.NewRefusals(1 << 20)})
+	b := s.signIn(adminKey)
+	b.sees(b.get("/console/"), http.StatusOK, "has refused rows (1234)")
+	b.sees(b.get("/console/sources"), http.StatusOK, "Refused rows in the table: 1,234")
+	b.sees(b.get("/console/sources/shop"), http.StatusOK, "4,200", "42 s", "1,234", "They cannot be listed", "absent.db does not exist")
 }
 
 func TestBrowserSourcesAreAccessible(t *testing.T) {

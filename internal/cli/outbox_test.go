@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestOutboxSchema(t *testing.T) {
+	for _, c := range []struct {
+		args string
+		code int
+		want string
+	}{
+		{"postgres", exitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
+		{"MySQL --table shop.order", exitOK, "CREATE TABLE `shop`.`order` ("},
+		{"sqlite --json", exitOK, `{"sql":"CREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
+		{"oracle", exitUsage, "mysql"},
+		{"postgres --table a;b", exitUsage, "the table must be a name"},
+		{"sqlite --table main.outbox", exitUsage, "cannot have a schema"},
+		{"", exitUsage, "missing argument DATABASE"},
+	} {
+		code, out, errs := run(t, nil, "", strings.Fields("outbox schema "+c.args)...)
+		if code != c.code || !strings.Contains(out+errs, c.want) {
+			t.Errorf("%s: exit %d, want %d and %q in\n%s%s", c.args, code, c.code, c.want, out, errs)
+		}
+	}
+}
