@@ -142,6 +142,9 @@ func (c *cmd) eventListCmd() *cobra.Command {
 			if f != (client.EventFilter{Page: f.Page}) {
 				none = "no events match the filters"
 			}
+			if f.TenantID != "" && f.Search != "" {
+				none += "; to find an event with another tenant or none, search without --tenant"
+			}
 			return list(c, api.Events(ctx, f), listing[client.Event]{limit: limit, none: none,
 				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, row: func(e client.Event) []cell {
 					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(cmp.Or(scheduleSummary(e), fate(e.Deliveries))),
