@@ -14,6 +14,7 @@ const (
 	// maxWriters bounds the concurrent writes of a source, and so its database connections.
 	maxWriters = 4
 	// writeSize is small enough that some writers decode while others wait for the store.
+	// A batch's only writer has no such help, and saves commits instead.
 	writeSize = 500
 )
 
@@ -21,6 +22,7 @@ const (
 type writer struct {
 	after <-chan struct{} // done of the previous batch's writer for these partitions, if any
 	done  chan struct{}   // closed when all its messages are stored
+	size  int             // of a write, in messages
 
 	undecoded []*Message
 	events    []service.SourceMessage // decoded, but not stored yet
@@ -51,12 +53,15 @@ func (l *lanes) assign(batch []Message) []*writer {
 		}
 		w := byLane[lane]
 		if w == nil {
-			w = &writer{after: l.last[lane], done: make(chan struct{})}
+			w = &writer{after: l.last[lane], done: make(chan struct{}), size: writeSize}
 			l.last[lane] = w.done
 			byLane[lane] = w
 			writers = append(writers, w)
 		}
 		w.undecoded = append(w.undecoded, m)
+	}
+	if len(writers) == 1 {
+		writers[0].size = service.MaxBatch
 	}
 	return writers
 }
@@ -79,6 +84,7 @@ func (w *writer) remaining() int { return len(w.undecoded) + len(w.events) }
 // drain stores a writer's messages. After an error, it can be called again for the rest.
 func (in *Intake) drain(ctx context.Context, w *writer) error {
 	if w.after != nil {
+		in.decodeMore(w) // while the previous batch is being stored
 		select {
 		case <-w.after:
 		case <-ctx.Done():
@@ -98,7 +104,7 @@ func (in *Intake) drain(ctx context.Context, w *writer) error {
 
 func (in *Intake) decodeMore(w *writer) {
 	var counts source.Counts
-	n := min(len(w.undecoded), writeSize-len(w.events))
+	n := min(len(w.undecoded), w.size-len(w.events))
 	w.events = slices.Grow(w.events, n)
 	for _, m := range w.undecoded[:n] {
 		switch events, err := decode(in.opt.Source, m, in.opt.MaxBytes); {

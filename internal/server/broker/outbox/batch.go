@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	batchRows  = 1000
+	// MariaDB turns a list of 1,000 values into a join, which is slower.
+	batchRows  = 999
 	batchBytes = 8 << 20
 	// inlineBytes is the size of the events that a poll returns. Larger ones need a second query.
 	inlineBytes = batchBytes / batchRows
@@ -18,14 +19,14 @@ type batcher struct {
 	limit    int // of rows; it shrinks for large events, because MySQL reads an event to measure it
 }
 
-// read returns the first waiting rows that are not held, and whether more may wait.
-func (b *batcher) read(ctx context.Context, t *table, held *heldRows) (rows []row, more bool, err error) {
+// read returns the first waiting rows that are neither held nor unsettled, and whether more may wait.
+func (b *batcher) read(ctx context.Context, t *table, held *heldRows, unsettled []row) (rows []row, more bool, err error) {
 	inline := min(inlineBytes, b.maxBytes)
 	if held.count() > 0 {
 		inline = 0
 	}
 	limit := b.limit + min(held.count(), maxHeld)
-	rows, err = t.pending(ctx, limit, inline)
+	rows, err = t.pending(ctx, limit, unsettled, inline)
 	if err != nil {
 		return nil, false, err
 	}
@@ -75,7 +76,7 @@ func (b *batcher) complete(ctx context.Context, t *table, rows []row) ([]row, er
 	for _, r := range rows {
 		found := true
 		if b.incomplete(r) {
-			r, found = current[r.key()]
+			r, found = current[r.key]
 		}
 		if found {
 			complete = append(complete, r)

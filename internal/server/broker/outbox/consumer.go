@@ -62,11 +62,12 @@ type reader struct {
 	batcher batcher
 	held    heldRows
 	gauges  gauges
-	batch   []row // of the last call of Next
+	batches [][]row // that are not settled, oldest first
 
 	proven bool  // the source has no transform, or it has produced an event
 	paused error // why refused rows are not marked
 
+	more       bool // the last poll left rows unread
 	empty      bool // the last poll found no waiting row
 	next       time.Time
 	settledAt  time.Time
@@ -144,41 +145,54 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 	if err := c.retryHeld(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.poll(ctx); err != nil {
-		return nil, err
+	if c.empty && c.table.conn.unchanged() {
+		c.next = time.Now().Add(idleInterval)
+		return nil, nil
 	}
-	messages := make([]broker.Message, len(c.batch))
-	for i := range c.batch {
-		messages[i] = c.message(&c.batch[i])
-	}
-	return messages, nil
+	return c.poll(ctx, nil)
 }
 
-func (c *consumer) poll(ctx context.Context) (err error) {
+// ReadAhead implements broker.AheadReader. It applies only to a plain backlog, and leaves the rest to Next.
+func (c *consumer) ReadAhead(ctx, _ context.Context) ([]broker.Message, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ctx.Err() != nil || !c.more || c.held.count() > 0 {
+		return nil, nil //nolint:nilerr // Next reports the end
+	}
+	if !c.opt.Lease.Hold(ctx) {
+		return nil, nil
+	}
+	return c.poll(ctx, c.batches[0])
+}
+
+func (c *consumer) poll(ctx context.Context, unsettled []row) ([]broker.Message, error) {
 	started := time.Now()
-	c.batch = nil
-	if c.empty && c.table.conn.unchanged() {
-		c.next = started.Add(idleInterval)
-		return nil
+	rows, more, err := c.batcher.read(ctx, c.table, &c.held, unsettled)
+	if err != nil {
+		return nil, err
 	}
-	more := false
-	if c.batch, more, err = c.batcher.read(ctx, c.table, &c.held); err != nil {
-		return err
-	}
+	c.more = more
 	c.gauges.polled = true
-	c.empty = !more && len(c.batch)+c.held.count() == 0
+	c.empty = !more && len(rows)+len(unsettled)+c.held.count() == 0
 	if c.empty {
 		c.paused = nil
 	}
-	if more {
-		return nil
-	}
 	active := c.settledAt
-	if len(c.batch) > 0 && c.paused == nil {
+	if len(rows) > 0 && c.paused == nil {
 		active = started
 	}
-	c.next = nextPoll(started, time.Now(), active)
-	return nil
+	if !more {
+		c.next = nextPoll(started, time.Now(), active)
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	c.batches = append(c.batches, rows)
+	messages := make([]broker.Message, len(rows))
+	for i := range rows {
+		messages[i] = c.message(&rows[i])
+	}
+	return messages, nil
 }
 
 // message puts all rows into one partition, which keeps their order.

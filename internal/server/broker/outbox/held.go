@@ -20,11 +20,8 @@ type heldRows struct {
 func (h *heldRows) count() int { return len(h.locked) + len(h.unmarked) }
 
 func (h *heldRows) has(r row) bool {
-	if h.count() == 0 {
-		return false
-	}
-	_, locked := h.locked[r.key()]
-	_, unmarked := h.unmarked[r.key()]
+	_, locked := h.locked[r.key]
+	_, unmarked := h.unmarked[r.key]
 	return locked || unmarked
 }
 
@@ -35,7 +32,7 @@ func (h *heldRows) add(set map[string]row, rows []row) {
 	}
 	for _, r := range rows {
 		r.event = nil
-		set[r.key()] = r
+		set[r.key] = r
 	}
 }
 

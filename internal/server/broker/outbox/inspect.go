@@ -126,7 +126,7 @@ type backlog struct {
 
 func (t *table) backlog(ctx context.Context) (b backlog, err error) {
 	sql := fmt.Sprintf(`SELECT count(*), min(id), max(id), %s, (SELECT %s %s) FROM (SELECT id %s) waiting`,
-		t.now, t.created, t.pendingRows(1), t.pendingRows(maxCount))
+		t.now, t.created, t.pendingRows(1, nil), t.pendingRows(maxCount, nil))
 	err = t.query(ctx, sql, func(values [][]byte) {
 		b = backlog{rows: number(values[0]), first: number(values[1]), last: number(values[2])}
 		now := parseTime(string(values[3]))

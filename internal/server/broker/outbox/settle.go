@@ -21,8 +21,10 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.
 			return err
 		}
 	}
+	read := c.batches[0]
+	c.batches = slices.Delete(c.batches, 0, 1)
 	var rows []row
-	for i, r := range c.batch {
+	for i, r := range read {
 		m := &batch[i]
 		switch {
 		case m.Refusal == nil:

@@ -48,7 +48,6 @@ func (t *table) verify(ctx context.Context) (warnings []string, err error) {
 	}
 	return warnings, t.query(ctx, t.expand(t.findIndex), func(values [][]byte) {
 		t.indexed = t.name + ` FORCE INDEX (` + t.quoteName(string(values[0])) + `)`
-		t.pendingOrder = `error, id`
 	})
 }
 

@@ -18,9 +18,8 @@ type table struct {
 	conn connection
 	cfg  *source.Outbox
 
-	name         string // quoted
-	indexed      string // name, with a hint to use the index of waiting rows
-	pendingOrder string // by id, in the form that this index serves
+	name    string // quoted
+	indexed string // name, with a hint to use the index of waiting rows
 }
 
 // openTable connects. Call verify before reading rows.
@@ -33,7 +32,7 @@ func openTable(ctx context.Context, o *source.Outbox) (*table, error) {
 		return nil, fmt.Errorf("connecting to the application's database: %w", err)
 	}
 	name := d.quoteTable(o.Table)
-	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name, pendingOrder: `id`}, nil
+	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name}, nil
 }
 
 func (t *table) query(ctx context.Context, sql string, each func([][]byte), args ...string) error {
@@ -71,21 +70,28 @@ func (t *table) rows(ctx context.Context, event, reason, from string) ([]row, er
 	var rows []row
 	sql := fmt.Sprintf(`SELECT id, %s, octet_length(%s), %s, %s %s`, t.created, t.event, event, reason, from)
 	err := t.query(ctx, sql, func(values [][]byte) {
-		rows = append(rows, row{id: number(values[0]), created: string(values[1]), size: int(number(values[2])),
-			event: bytes.Clone(values[3]), reason: string(values[4])})
+		r := newRow(number(values[0]), string(values[1]))
+		r.size = int(number(values[2]))
+		r.event = bytes.Clone(values[3])
+		r.reason = string(values[4])
+		rows = append(rows, r)
 	})
 	return rows, err
 }
 
-// pendingRows is a query from FROM on, for the first waiting rows. It has no cursor, because
-// a lower number can commit later.
-func (t *table) pendingRows(limit int) string {
-	return fmt.Sprintf(`FROM %s WHERE error IS NULL ORDER BY %s LIMIT %d`, t.indexed, t.pendingOrder, limit)
+// pendingRows is a query from FROM on, for the first waiting rows besides some. It has no
+// cursor, because a lower number can commit later.
+func (t *table) pendingRows(limit int, besides []row) string {
+	condition := `error IS NULL`
+	if len(besides) > 0 {
+		condition += ` AND id + 0 NOT IN ` + idList(besides) // the sum keeps a planner from making a range of each gap
+	}
+	return fmt.Sprintf(`FROM %s WHERE %s ORDER BY id LIMIT %d`, t.indexed, condition, limit)
 }
 
-// pending returns the first waiting rows, with the events that have at most maxBytes.
-func (t *table) pending(ctx context.Context, limit, maxBytes int) ([]row, error) {
-	return t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.pendingRows(limit))
+// pending returns the first waiting rows besides some, with the events that have at most maxBytes.
+func (t *table) pending(ctx context.Context, limit int, besides []row, maxBytes int) ([]row, error) {
+	return t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.pendingRows(limit, besides))
 }
 
 // reread returns those of some rows that still wait, by key, with the events that have at most maxBytes.
@@ -97,7 +103,7 @@ func (t *table) reread(ctx context.Context, rows []row, maxBytes int) (map[strin
 func byKey(rows []row) map[string]row {
 	keyed := make(map[string]row, len(rows))
 	for _, r := range rows {
-		keyed[r.key()] = r
+		keyed[r.key] = r
 	}
 	return keyed
 }
@@ -105,17 +111,17 @@ func byKey(rows []row) map[string]row {
 // among returns the rows whose keys are in a set.
 func among(rows []row, set map[string]row) []row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row) bool {
-		_, found := set[r.key()]
+		_, found := set[r.key]
 		return !found
 	})
 }
 
 func (t *table) byID(rows []row) string {
-	return fmt.Sprintf(t.selectByID, t.name) + ` WHERE ` + idIn(rows)
+	return fmt.Sprintf(t.selectByID, t.name) + ` WHERE id IN ` + idList(rows)
 }
 
-func idIn(rows []row) string {
-	list := []byte(`id IN (`)
+func idList(rows []row) string {
+	list := []byte(`(`)
 	for _, r := range rows {
 		list = append(strconv.AppendInt(list, r.id, 10), ',')
 	}
@@ -127,10 +133,10 @@ func idIn(rows []row) string {
 func (t *table) changeRows(ctx context.Context, statement string, args []string, rows []row) (int, error) {
 	keys := make([]string, len(rows))
 	for i := range rows {
-		args = append(args, rows[i].key())
+		args = append(args, rows[i].key)
 		keys[i] = t.placeholder(len(args))
 	}
-	return t.change(ctx, statement+` WHERE `+idIn(rows)+` AND `+t.key+` IN (`+strings.Join(keys, ",")+`)`, args...)
+	return t.change(ctx, statement+` WHERE id IN `+idList(rows)+` AND `+t.key+` IN (`+strings.Join(keys, ",")+`)`, args...)
 }
 
 // action changes some rows, at least one, and returns how many it found.
