@@ -28,7 +28,8 @@ func TestOneNodeReadsAndAnotherTakesOver(t *testing.T) {
 		db.Insert(event("first"), badRow)
 		db.awaitRows(0, 1)
 
-		standby := newNode(t, network.url, dsn).start()
+		otherAddress := newProxy(t, db.URL)
+		standby := newNode(t, otherAddress.url, dsn).start()
 		standby.awaitOwnState("running")
 		standby.await("refused_rows", 1)
 		reader.awaitMetric("surehook_source_refused_rows", 1)
@@ -39,7 +40,7 @@ func TestOneNodeReadsAndAnotherTakesOver(t *testing.T) {
 		db.Exec("UPDATE surehook_outbox SET event = ?", event("corrected"))
 		standby.call(http.MethodPost, "/v1/sources/shop/reprocess", "{}")
 		db.awaitEmpty()
-		testkit.WaitFor(t, patience, "only the reader should keep a connection", func() bool { return network.connections() == 1 })
+		testkit.WaitFor(t, patience, "only the reader should keep a connection", func() bool { return network.connections()+otherAddress.connections() == 1 })
 
 		reader.stop()
 		db.Insert(event("second"))

@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/ncruces/go-sqlite3"
+
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/outboxtest"
 )
@@ -199,4 +201,37 @@ func TestReaderWaitsForTheApplicationsWriteTransaction(t *testing.T) {
 	check(t, abandoned.Rollback())
 	db.awaitEmpty()
 	s.expectEvents("committed", "open")
+}
+
+// With a rollback journal, a writer that waits for one reader locks out every new reader.
+func TestLongReadDoesNotLockOutOtherReaders(t *testing.T) {
+	t.Parallel()
+	db := newFile(t)
+	db.Insert(event("waiting"))
+	db.closeFile()
+	connect := func(pragmas string) *sqlite3.Conn {
+		conn, err := sqlite3.Open(db.Name)
+		check(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		check(t, conn.Exec(pragmas))
+		return conn
+	}
+	report := connect("PRAGMA journal_mode = delete")
+	other := connect("PRAGMA busy_timeout = 0")
+	reads := func() bool { return other.Exec("SELECT count(*) FROM surehook_outbox") == nil }
+
+	s := newServer(t, db.URL)
+	s.store.set(holdWrites)
+	s.start()
+	s.store.awaitWrites(t, 1)
+	check(t, report.Exec("PRAGMA busy_timeout = 60000; BEGIN; SELECT count(*) FROM surehook_outbox"))
+	s.store.release()
+	testkit.WaitFor(t, patience, "the source should try to delete the row", func() bool { return !reads() })
+	testkit.WaitFor(t, patience, "the source should let other readers in", reads)
+	if failure := s.status().Get("last_error").Str; failure != "" {
+		t.Errorf("other readers were locked out until the source gave up with %q", failure)
+	}
+	check(t, report.Exec("COMMIT"))
+	s.await("lag", 0)
+	s.expectEvents("waiting")
 }

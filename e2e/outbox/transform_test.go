@@ -25,6 +25,10 @@ func TestTransformMarksNothingUntilItHasProducedAnEvent(t *testing.T) {
 		restartWith(wrongTransform)
 		s.awaitFailure("blocked", "transform", "knid")
 		s.awaitProblems("source_failing")
+		preview := s.call(http.MethodPost, "/v1/sources/preview", `{"source":"shop","refusal_id":"1","transform":"{'type':body.kind,'data':1}"}`)
+		if got := preview.Get("event.type").Str; got != "paid" {
+			t.Errorf("a correction of the first row gives %s, want the type paid", preview.Raw)
+		}
 		s.stop()
 		db.expectRows(3, 0)
 

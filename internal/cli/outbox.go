@@ -22,11 +22,11 @@ Then give the database's URL to serve, with --outbox or in the sources file.`,
 		Example: "  surehook outbox schema postgres\n  surehook outbox schema mysql --table billing_outbox",
 		Args:    exactly("DATABASE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			database, err := parse.Choice(args[0], source.Postgres, source.MySQL, source.SQLite)
+			database, err := parse.Choice(args[0], source.Postgres, "postgresql", source.MySQL, "mariadb", source.SQLite)
 			if err != nil {
 				return usage("DATABASE %s", err)
 			}
-			sql, err := outbox.Schema(database, table)
+			sql, err := outbox.Schema(source.DatabaseNames[database], table)
 			if err != nil {
 				return usage("%s", err)
 			}

@@ -12,7 +12,7 @@ func TestOutboxSchema(t *testing.T) {
 		want string
 	}{
 		{"postgres", exitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
-		{"MySQL --table shop.order", exitOK, "CREATE TABLE `shop`.`order` ("},
+		{"MariaDB --table shop.order", exitOK, "CREATE TABLE `shop`.`order` ("},
 		{"sqlite --json", exitOK, `{"sql":"CREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
 		{"oracle", exitUsage, "mysql"},
 		{"postgres --table a;b", exitUsage, "the table must be a name"},

@@ -23,6 +23,9 @@ const (
 	SQLite   = "sqlite"
 )
 
+// DatabaseNames maps the schemes of URLs to those databases.
+var DatabaseNames = map[string]string{Postgres: Postgres, "postgresql": Postgres, MySQL: MySQL, "mariadb": MySQL, SQLite: SQLite}
+
 // DefaultTable is the name of an outbox table unless its source gives another.
 const DefaultTable = "surehook_outbox"
 
@@ -102,7 +105,7 @@ func (o *Outbox) SameTable(other *Outbox) bool {
 type RefusedRows interface {
 	// List returns a page of them, highest number first. Each has only the start of its body.
 	List(ctx context.Context, o *Outbox, p surehook.Page) ([]storage.SourceRefusal, error)
-	// Message returns one of them as the reader would see it.
+	// Message returns a row, even one without an error, as the reader would see it.
 	Message(ctx context.Context, o *Outbox, id string) (*Message, error)
 	// Retry clears the errors of the rows with some IDs, or of all, and returns their number.
 	// If an ID has no refused row, it changes nothing, and the error has the code NotFound.

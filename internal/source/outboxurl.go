@@ -39,12 +39,12 @@ func ParseOutboxURL(text string) (*Outbox, error) {
 	}
 	o := &Outbox{Table: Table{Name: DefaultTable}}
 	var err error
-	switch scheme, _, _ := strings.Cut(text, ":"); scheme {
-	case "postgres", "postgresql":
+	switch scheme, _, _ := strings.Cut(text, ":"); DatabaseNames[scheme] {
+	case Postgres:
 		err = o.readPostgresURL(text)
-	case "mysql", "mariadb":
+	case MySQL:
 		err = o.readMySQLURL(text)
-	case "sqlite":
+	case SQLite:
 		err = o.readSQLiteURL(text)
 	default:
 		err = errors.New("must start with postgres://, mysql:// or sqlite:///")

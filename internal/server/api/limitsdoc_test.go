@@ -90,6 +90,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Messages to SQS and EventBridge", "see [Destinations](destinations.md#limits)", "", "dead letter"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
+		{"A row of an [outbox table](outbox.md#refused-rows)", "the event data's limit and 64 KiB", "`max-event-bytes`", "it stays, with an `error`"},
 		{"[Refused messages](sources.md#how-refused-messages-are-kept) that a source keeps whole", refusalBudget, "`retain`, if shorter", "they cannot be reprocessed, and a webhook gets 503"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {

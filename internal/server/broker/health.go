@@ -29,8 +29,8 @@ var failures = [activities]struct {
 	message string
 }{
 	storing:    {source.Blocked, "cannot store a source's messages; retrying"},
-	consuming:  {source.Disconnected, "cannot consume from a source's broker; retrying"},
-	inspecting: {source.Disconnected, "cannot consume from a source's broker; retrying"},
+	consuming:  {source.Disconnected, "cannot read from a source; retrying"},
+	inspecting: {source.Disconnected, "cannot read from a source; retrying"},
 	decoding:   {source.Blocked, "a source refuses many of its messages; check its settings"},
 }
 

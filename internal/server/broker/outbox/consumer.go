@@ -16,8 +16,12 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// standbyInterval is how often a node that does not read consults the lease.
-const standbyInterval = 500 * time.Millisecond
+const (
+	// standbyInterval is how often a node that does not read consults the lease.
+	standbyInterval = 500 * time.Millisecond
+	// checkInterval is how often the reader looks for changes of the setup.
+	checkInterval = time.Minute
+)
 
 // Options configure a reader. All are required.
 type Options struct {
@@ -70,6 +74,7 @@ type reader struct {
 	more       bool // the last poll left rows unread
 	empty      bool // the last poll found no waiting row
 	next       time.Time
+	checkedAt  time.Time
 	settledAt  time.Time
 	vanishedAt time.Time
 }
@@ -89,9 +94,10 @@ func (c *consumer) connect(ctx context.Context) error {
 	}
 	c.opt.Lease.Cover(identity)
 	c.reader = reader{
-		table:   t,
-		batcher: batcher{maxBytes: c.opt.MaxBytes, limit: batchRows},
-		held:    heldRows{locked: map[string]row{}, unmarked: map[string]row{}},
+		table:     t,
+		checkedAt: time.Now(),
+		batcher:   batcher{maxBytes: c.opt.MaxBytes, limit: batchRows},
+		held:      heldRows{locked: map[string]row{}, unmarked: map[string]row{}},
 	}
 	return nil
 }
@@ -149,7 +155,19 @@ func (c *consumer) Next(ctx context.Context) ([]broker.Message, error) {
 		c.next = time.Now().Add(idleInterval)
 		return nil, nil
 	}
+	if err := c.recheck(ctx); err != nil {
+		return nil, err
+	}
 	return c.poll(ctx, nil)
+}
+
+func (c *consumer) recheck(ctx context.Context) (err error) {
+	if time.Since(c.checkedAt) < checkInterval {
+		return nil
+	}
+	c.checkedAt = time.Now()
+	c.warnings, err = c.table.runChecks(ctx)
+	return err
 }
 
 // ReadAhead implements broker.AheadReader. It applies only to a plain backlog, and leaves the rest to Next.
@@ -198,7 +216,7 @@ func (c *consumer) poll(ctx context.Context, unsettled []row) ([]broker.Message,
 // message puts all rows into one partition, which keeps their order.
 func (c *consumer) message(r *row) broker.Message {
 	e := r.envelope()
-	m := broker.Message{Identity: e.Identity, Time: e.Time, Block: e.Block, Position: position(c.opt.Source.Outbox.Table, r.id), Body: r.event}
+	m := broker.Message{Identity: e.Identity, Time: e.Time, Block: e.Block, Position: r.position(c.opt.Source.Outbox.Table), Body: r.event}
 	m.Refusal = eventjson.CheckMessageSize(r.size, c.opt.MaxBytes)
 	return m
 }

@@ -17,6 +17,9 @@ const (
 // errLocked means that a statement gave up waiting for another transaction.
 var errLocked = errors.New("another transaction holds a lock on it")
 
+// violationError means that a constraint or a trigger has refused the change of some row.
+type violationError struct{ error }
+
 // connection runs each statement in a transaction of its own, at READ COMMITTED. Its
 // errors contain no secret, and name a remedy if one is known.
 type connection interface {

@@ -51,7 +51,7 @@ var mysqlChecks = []check{
 	{when: `NOT EXISTS (SELECT 1 FROM information_schema.tables WHERE ` + mysqlTable + ` AND engine = 'InnoDB')`,
 		text: `{name} is not an InnoDB table, and MyISAM and similar engines keep the rows of a transaction that rolls back; run ALTER TABLE {table} ENGINE=InnoDB`},
 	{when: mysqlColumn("id", `data_type NOT IN ('bigint', 'int')`), text: idRemedy},
-	{when: mysqlColumn("id", `column_key <> 'PRI'`), text: `the column id of {name} must be its primary key`},
+	{when: mysqlColumn("id", `column_key <> 'PRI'`), text: keyRemedy},
 	{when: mysqlColumn("error", `is_nullable = 'NO' OR character_maximum_length < 500`), text: errorRemedy},
 	{when: mysqlColumn("event", `data_type NOT IN ('longtext', 'mediumtext', 'longblob') OR character_set_name <> 'utf8mb4'`), warning: true,
 		text: `the column event of {name} can cut or rewrite events; run ALTER TABLE {table} MODIFY event longtext CHARACTER SET utf8mb4 NOT NULL`},
@@ -178,7 +178,13 @@ func (c *mysqlConn) explain(err error) error {
 	switch e.Number {
 	case 1205, 1213: // a lock wait's timeout, a deadlock
 		return errLocked
-	case 1049, 1054, 1146: // no such database, column or table
+	case 1217, 1451, 1644: // a foreign key, or SIGNAL in a trigger
+		return violationError{cause}
+	case 1049:
+		return missingDatabase(cause)
+	case 1054:
+		return missingColumn(c.cfg, cause)
+	case 1146:
 		return missingTable(c.cfg, cause)
 	case 1045, 1130, 1698: // the login or its host is refused
 		return source.WithReason(source.ReasonCredentials, fmt.Errorf("%w; correct the user and password in the source's URL", cause))

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -40,6 +41,9 @@ func postgresColumn(name, condition string) string {
 var postgresChecks = []check{
 	{when: `pg_is_in_recovery()`, text: `the server is a read-only replica; put the primary in the source's URL`},
 	{when: postgresColumn("id", `atttypid NOT IN ('bigint'::regtype, 'integer'::regtype)`), text: idRemedy},
+	{when: `NOT ` + postgresColumn("id", `EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisunique AND attnum = ANY(indkey))`), text: keyRemedy},
+	{when: postgresColumn("event", `atttypid NOT IN ('text'::regtype, 'varchar'::regtype, 'json'::regtype, 'jsonb'::regtype)`),
+		text: `the column event of {name} must have the type text`},
 	{when: postgresColumn("error", `attnotnull OR atttypmod BETWEEN 0 AND 503`), text: errorRemedy},
 	{when: postgresColumn("event", `atttypid = 'jsonb'::regtype`), warning: true,
 		text: `the column event of {name} is jsonb, which reorders and rewrites the data; change its type to text`},
@@ -149,19 +153,40 @@ func (c *postgresConn) close() {
 	_ = c.conn.Close(ctx) // it closes the socket in any case
 }
 
+// postgresName quotes a table's name for a remedy if its case must be kept.
+func postgresName(t source.Table) string {
+	name := t.String()
+	if name == strings.ToLower(name) {
+		return name
+	}
+	return `"` + strings.ReplaceAll(name, ".", `"."`) + `"`
+}
+
 func (c *postgresConn) explain(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return err
 	}
 	cause := errors.New(e.Message)
-	name := c.cfg.Table.String()
+	name := postgresName(c.cfg.Table)
+	if strings.HasPrefix(e.Code, "23") || strings.HasPrefix(e.Code, "P0") { // a constraint, or RAISE in a trigger
+		return violationError{cause}
+	}
 	switch e.Code {
 	case "55P03", "40P01":
 		return errLocked
 	case "57014":
 		return fmt.Errorf("%w; a migration or another transaction may hold a lock on the table", cause)
-	case "42P01", "42703", "3F000", "3D000":
+	case "42704", "08P01":
+		if c.conn == nil && strings.Contains(e.Message, "parameter") {
+			return source.WithReason(source.ReasonSetup, fmt.Errorf(
+				"%w; remove it from the source's URL, because only an ORM knows it. To choose a schema, set the source's table", cause))
+		}
+	case "3D000":
+		return missingDatabase(cause)
+	case "42703":
+		return missingColumn(c.cfg, cause)
+	case "42P01", "3F000":
 		return missingTable(c.cfg, cause)
 	case "28000", "28P01":
 		return source.WithReason(source.ReasonCredentials, fmt.Errorf("%w; correct the user and password in the source's URL, or the server's pg_hba.conf", cause))

@@ -3,8 +3,6 @@ package outbox
 import (
 	"context"
 	"fmt"
-	"math"
-	"strconv"
 
 	"golang.org/x/sync/semaphore"
 
@@ -60,7 +58,7 @@ func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) 
 	})
 	refusals := make([]storage.SourceRefusal, len(rows))
 	for i, row := range rows {
-		refusals[i] = storage.SourceRefusal{Key: row.id, Digest: strconv.FormatInt(row.id, 10), Position: position(o.Table, row.id), Reason: row.reason,
+		refusals[i] = storage.SourceRefusal{Key: row.id, Digest: row.number, Position: row.position(o.Table), Reason: row.reason,
 			Body: row.event[:min(len(row.event), storage.RefusalStart)], Size: int64(row.size), Whole: true, CreatedAt: parseTime(row.created)}
 	}
 	return refusals, err
@@ -68,7 +66,7 @@ func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) 
 
 // Message implements source.RefusedRows.
 func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*source.Message, error) {
-	rows, err := r.find(ctx, o, []string{id}, r.maxBytes)
+	rows, err := r.find(ctx, o, []string{id}, r.maxBytes, `1 = 1`) // a row that pauses the source has no error
 	if err != nil {
 		return nil, err
 	}
@@ -78,15 +76,15 @@ func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*s
 	return &source.Message{Envelope: rows[0].envelope(), Body: rows[0].event}, nil
 }
 
-// find returns the refused rows with some IDs, or an error if one of them is missing.
-func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, maxBytes int) ([]row, error) {
+// find returns the rows with some IDs, or an error unless all of them exist and meet a condition.
+func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, maxBytes int, condition string) ([]row, error) {
 	wanted := make([]row, len(ids))
 	for i, id := range ids {
-		wanted[i].id = number([]byte(id))
+		wanted[i] = newRow(id, "")
 	}
 	var rows []row
 	err := r.use(ctx, o, func(t *table) (err error) {
-		rows, err = t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.byID(wanted)+` AND error IS NOT NULL`)
+		rows, err = t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.byID(wanted)+` AND `+condition)
 		return err
 	})
 	if err != nil {
@@ -94,7 +92,7 @@ func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, max
 	}
 	found := map[string]bool{}
 	for _, row := range rows {
-		found[strconv.FormatInt(row.id, 10)] = true
+		found[row.number] = true
 	}
 	for _, id := range ids {
 		if !found[id] {
@@ -113,7 +111,7 @@ func (r *Refusals) Retry(ctx context.Context, o *source.Outbox, ids []string) (r
 		})
 		return retried, err
 	}
-	rows, err := r.find(ctx, o, ids, 0)
+	rows, err := r.find(ctx, o, ids, 0, `error IS NOT NULL`)
 	if err != nil {
 		return 0, err
 	}
@@ -127,9 +125,9 @@ func (r *Refusals) Retry(ctx context.Context, o *source.Outbox, ids []string) (r
 // unmarkAll passes each row once, although the reader may mark it again meanwhile. One UPDATE
 // would lock too much, and on MySQL it would wait for the application's open transactions.
 func (t *table) unmarkAll(ctx context.Context) (total int, err error) {
-	for after := int64(math.MinInt64 + 1); ; {
+	for after := ""; ; {
 		rows, err := t.rows(ctx, `NULL`, `NULL`,
-			fmt.Sprintf(t.selectByID+` WHERE id > %d AND error IS NOT NULL ORDER BY id LIMIT %d`, t.name, after, batchRows))
+			fmt.Sprintf(t.selectByID+` WHERE error IS NOT NULL%s ORDER BY id LIMIT %d`, t.name, after, batchRows))
 		if err != nil || len(rows) == 0 {
 			return total, err
 		}
@@ -138,6 +136,6 @@ func (t *table) unmarkAll(ctx context.Context) (total int, err error) {
 		if err != nil || len(rows) < batchRows {
 			return total, err
 		}
-		after = rows[len(rows)-1].id
+		after = ` AND id > ` + rows[len(rows)-1].number
 	}
 }

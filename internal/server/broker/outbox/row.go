@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +21,8 @@ const (
 
 // row is a row of an outbox table.
 type row struct {
-	id      int64
+	number  string // the column id, which is safe to put into SQL
+	id      int64  // number, but at most MaxInt64; MySQL's can be unsigned
 	created string // opaque
 	key     string // tells the row from a later one that has reused its number
 	size    int    // of the event, in bytes
@@ -28,22 +30,34 @@ type row struct {
 	reason  string // for the column error; empty if the row is to be deleted
 }
 
-func newRow(id int64, created string) row {
-	return row{id: id, created: created, key: strconv.FormatInt(id, 10) + " " + created}
+var validNumber = regexp.MustCompile(`^-?\d{1,20}$`)
+
+// newRow takes an invalid number for 0. The setup checks ensure that a table has none.
+func newRow(number, created string) row {
+	id, err := strconv.ParseInt(number, 10, 64)
+	if err != nil && !validNumber.MatchString(number) {
+		number = "0"
+	}
+	return row{number: number, id: id, created: created, key: number + " " + created}
 }
 
 // envelope determines the ID of the row's event, so it must never change. The digest
 // covers a number that a restore has reused together with its time. It need not be
 // cryptographic for that, and SHA-256 would take a tenth of a row's CPU time.
 func (r *row) envelope() source.Envelope {
+	at := parseTime(r.created)
+	created := r.created
+	if !at.IsZero() {
+		created = at.Format(time.RFC3339Nano) // the same after a migration to another type
+	}
 	return source.Envelope{
-		Identity: r.key + " " + strconv.FormatUint(xxhash.Sum64(r.event), 16),
-		Time:     parseTime(r.created),
-		Block:    r.created + " " + strconv.FormatInt(r.id/blockRows, 10),
+		Identity: r.number + " " + created + " " + strconv.FormatUint(xxhash.Sum64(r.event), 16),
+		Time:     at,
+		Block:    created + " " + strconv.FormatInt(r.id/blockRows, 10),
 	}
 }
 
-func position(t source.Table, id int64) string { return t.String() + "/" + strconv.FormatInt(id, 10) }
+func (r *row) position(t source.Table) string { return t.String() + "/" + r.number }
 
 // parseTime reads a time of any of the databases as UTC. It returns zero for other text.
 func parseTime(text string) time.Time {

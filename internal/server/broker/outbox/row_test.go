@@ -22,25 +22,29 @@ func eventID(t *testing.T, r row) string {
 
 // A changed derivation would repeat the events of rows that are stored but not deleted during an upgrade.
 func TestTheIDOfARowNeverChanges(t *testing.T) {
-	first := row{id: 512, created: "2001-02-03 04:05:06.789012+00", event: []byte(`{"type":"a","data":1}`)}
-	const want = "evt_00E472797865CMGHITICISKM032GTJCI"
-	if got := eventID(t, first); got != want {
-		t.Errorf("the ID is %s, want %s", got, want)
-	}
-	const prefix = len("evt_") + 16
+	const (
+		created = "2001-02-03 04:05:06.789+00"
+		event   = `{"type":"a","data":1}`
+		want    = "evt_00E4727978652F556SVI6USL43BSLJD6"
+		prefix  = len("evt_") + 16
+	)
 	for name, c := range map[string]struct {
-		row      row
-		adjacent bool
+		number, created, event string
+		same, adjacent         bool
 	}{
-		"the next number":   {row{id: 513, created: first.created, event: first.event}, true},
-		"another block":     {row{id: 768, created: first.created, event: first.event}, false},
-		"a reused number":   {row{id: 512, created: "2001-02-03 04:05:06.789013+00", event: first.event}, false},
-		"other content":     {row{id: 512, created: first.created, event: []byte(`{"type":"a","data":2}`)}, true},
-		"an arbitrary time": {row{id: 512, created: "infinity", event: first.event}, false},
+		"the row":                {"512", created, event, true, true},
+		"another type of column": {"512", "2001-02-03 04:05:06.789000", event, true, true},
+		"the next number":        {"513", created, event, false, true},
+		"another block":          {"768", created, event, false, false},
+		"a reused number":        {"512", "2001-02-03 04:05:06.789001+00", event, false, false},
+		"other content":          {"512", created, `{"type":"a","data":2}`, false, true},
+		"an arbitrary time":      {"512", "infinity", event, false, false},
 	} {
-		got := eventID(t, c.row)
-		if got == want || (got[:prefix] == want[:prefix]) != c.adjacent {
-			t.Errorf("%s has the ID %s; want another than %s, and the same prefix: %t", name, got, want, c.adjacent)
+		r := newRow(c.number, c.created)
+		r.event = []byte(c.event)
+		got := eventID(t, r)
+		if (got == want) != c.same || (got[:prefix] == want[:prefix]) != c.adjacent {
+			t.Errorf("%s has the ID %s; want it to equal %s: %t, and to share its prefix: %t", name, got, want, c.same, c.adjacent)
 		}
 	}
 }

@@ -19,11 +19,19 @@ type check struct {
 
 const (
 	idRemedy    = `the column id of {name} is not an integer; create the table with the SQL from "surehook outbox schema"`
+	keyRemedy   = `the column id of {name} must be its primary key`
 	errorRemedy = `the column error of {name} must allow NULL and 500 characters, and have no default; see "surehook outbox schema"`
 	indexRemedy = `{name} lacks its index of waiting rows, so each poll reads all refused rows; add the index from "surehook outbox schema"`
 )
 
-// missingTable explains that the table or one of its columns does not exist.
+func missingDatabase(cause error) error {
+	return source.WithReason(source.ReasonNotFound, fmt.Errorf("%w; correct the database in the source's URL", cause))
+}
+
+func missingColumn(o *source.Outbox, cause error) error {
+	return source.WithReason(source.ReasonNotFound, fmt.Errorf(`%w; the table needs the columns that "surehook outbox schema %s" prints`, cause, o.Database))
+}
+
 func missingTable(o *source.Outbox, cause error) error {
 	return source.WithReason(source.ReasonNotFound, fmt.Errorf(
 		`%w; add the SQL from "surehook outbox schema %s" to the application's migrations, or correct the source's URL or table`, cause, o.Database))
@@ -43,10 +51,16 @@ func (t *table) verify(ctx context.Context) (warnings []string, err error) {
 			return nil, err
 		}
 	}
+	return warnings, nil
+}
+
+// chooseIndex makes the polls use the index of waiting rows, if the planner needs a hint.
+func (t *table) chooseIndex(ctx context.Context) error {
 	if t.findIndex == "" {
-		return warnings, nil
+		return nil
 	}
-	return warnings, t.query(ctx, t.expand(t.findIndex), func(values [][]byte) {
+	t.indexed = t.name
+	return t.query(ctx, t.expand(t.findIndex), func(values [][]byte) {
 		t.indexed = t.name + ` FORCE INDEX (` + t.quoteName(string(values[0])) + `)`
 	})
 }
@@ -71,7 +85,10 @@ func (t *table) runChecks(ctx context.Context) (warnings []string, err error) {
 	if len(failures) > 0 {
 		return nil, source.WithReason(source.ReasonSetup, errors.New(strings.Join(failures, ". Also, ")))
 	}
-	return warnings, err
+	if err != nil {
+		return nil, err
+	}
+	return warnings, t.chooseIndex(ctx)
 }
 
 // identity tells the table from any other. It can change when its server restarts.

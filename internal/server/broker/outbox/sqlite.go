@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -54,23 +55,52 @@ func connectSQLite(_ context.Context, o *source.Outbox) (connection, error) {
 	return &sqliteConn{file: file, cfg: o}, nil
 }
 
+// Without a write-ahead log, a writer that waits for one reader locks out all others. So a
+// statement waits only briefly, and pauses for longer than SQLite's own retries are apart.
+const (
+	sqliteBusyTimeout = 50 * time.Millisecond
+	sqliteBusyPause   = 150 * time.Millisecond
+)
+
 func (c *sqliteConn) query(ctx context.Context, sql string, each func([][]byte), args ...string) error {
+	for started := time.Now(); ; {
+		err := c.attempt(ctx, sql, each, args)
+		if !errors.Is(err, sqlite3.BUSY) || time.Since(started) > serverTimeout {
+			return c.explain(err)
+		}
+		select {
+		case <-ctx.Done():
+			return errLocked
+		case <-time.After(sqliteBusyPause):
+		}
+	}
+}
+
+// attempt has returned no row and changed nothing if its error is BUSY.
+func (c *sqliteConn) attempt(ctx context.Context, sql string, each func([][]byte), args []string) error {
 	if err := c.file.verify(); err != nil {
 		return err
 	}
 	if c.conn == nil {
-		conn, err := sqlite3.OpenFlags(c.file.path, sqlite3.OPEN_READWRITE)
-		if err != nil {
-			return c.explain(err)
+		if err := c.open(); err != nil {
+			c.close()
+			return err
 		}
-		c.conn = conn
-		defer c.file.copyModeToLog() // the first statement creates the log
-	}
-	if err := c.conn.BusyTimeout(serverTimeout); err != nil {
-		return c.explain(err)
 	}
 	defer c.conn.SetInterrupt(c.conn.SetInterrupt(ctx))
-	return c.explain(c.step(sql, each, args))
+	return c.step(sql, each, args)
+}
+
+func (c *sqliteConn) open() (err error) {
+	if c.conn, err = sqlite3.OpenFlags(c.file.path, sqlite3.OPEN_READWRITE); err != nil {
+		return err
+	}
+	defer c.file.copyModeToLog() // the first read creates the log
+	if err := c.conn.BusyTimeout(sqliteBusyTimeout); err != nil {
+		return err
+	}
+	// Each spill of the cache would wait for the readers again.
+	return c.conn.Exec(`PRAGMA cache_spill = off; SELECT 1 FROM sqlite_schema LIMIT 1`)
 }
 
 func (c *sqliteConn) step(sql string, each func([][]byte), args []string) (err error) {
@@ -124,7 +154,11 @@ func (c *sqliteConn) explain(err error) error {
 		return c.file.notWritable(err)
 	case errors.Is(err, sqlite3.NOTADB):
 		return source.WithReason(source.ReasonSetup, fmt.Errorf("%s is not an unencrypted SQLite database; correct the source's URL", c.file.path))
-	case strings.Contains(err.Error(), "no such table"), strings.Contains(err.Error(), "no such column"):
+	case errors.Is(err, sqlite3.CONSTRAINT):
+		return violationError{err}
+	case strings.Contains(err.Error(), "no such column"):
+		return missingColumn(c.cfg, err)
+	case strings.Contains(err.Error(), "no such table"):
 		return missingTable(c.cfg, err)
 	}
 	return err

@@ -29,7 +29,7 @@ func openTable(ctx context.Context, o *source.Outbox) (*table, error) {
 	d := dialects[o.Database]
 	conn, err := d.connect(ctx, o)
 	if err != nil {
-		return nil, fmt.Errorf("connecting to the application's database: %w", err)
+		return nil, fmt.Errorf("connecting to the application's database: %w", explainTimeout(ctx, err))
 	}
 	name := d.quoteTable(o.Table)
 	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name}, nil
@@ -39,7 +39,7 @@ func (t *table) query(ctx context.Context, sql string, each func([][]byte), args
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	if err := t.conn.query(ctx, sql, each, args...); err != nil {
-		return fmt.Errorf("reading the table %s: %w", t.cfg.Table, err)
+		return fmt.Errorf("reading the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
 	}
 	return nil
 }
@@ -49,9 +49,17 @@ func (t *table) change(ctx context.Context, sql string, args ...string) (int, er
 	defer cancel()
 	n, err := t.conn.change(ctx, sql, args...)
 	if err != nil {
-		return 0, fmt.Errorf("changing the table %s: %w", t.cfg.Table, err)
+		return 0, fmt.Errorf("changing the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
 	}
 	return n, nil
+}
+
+// explainTimeout replaces the drivers' various errors for a deadline.
+func explainTimeout(ctx context.Context, err error) error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return errors.New("the database did not respond in time; check its address, and that it is running")
+	}
+	return err
 }
 
 // number parses a count, size or ID, and takes NULL for 0.
@@ -70,7 +78,7 @@ func (t *table) rows(ctx context.Context, event, reason, from string) ([]row, er
 	var rows []row
 	sql := fmt.Sprintf(`SELECT id, %s, octet_length(%s), %s, %s %s`, t.created, t.event, event, reason, from)
 	err := t.query(ctx, sql, func(values [][]byte) {
-		r := newRow(number(values[0]), string(values[1]))
+		r := newRow(string(values[0]), string(values[1]))
 		r.size = int(number(values[2]))
 		r.event = bytes.Clone(values[3])
 		r.reason = string(values[4])
@@ -123,7 +131,7 @@ func (t *table) byID(rows []row) string {
 func idList(rows []row) string {
 	list := []byte(`(`)
 	for _, r := range rows {
-		list = append(strconv.AppendInt(list, r.id, 10), ',')
+		list = append(append(list, r.number...), ',')
 	}
 	return string(list[:len(list)-1]) + `)`
 }
@@ -142,8 +150,24 @@ func (t *table) changeRows(ctx context.Context, statement string, args []string,
 // action changes some rows, at least one, and returns how many it found.
 type action func(ctx context.Context, rows []row) (int, error)
 
+// delete marks a row that a foreign key or a trigger protects, because it would fail every batch.
 func (t *table) delete(ctx context.Context, rows []row) (int, error) {
-	return t.changeRows(ctx, fmt.Sprintf(t.deleteByID, t.name), nil, rows)
+	n, err := t.changeRows(ctx, fmt.Sprintf(t.deleteByID, t.name), nil, rows)
+	violation, violated := errors.AsType[violationError](err)
+	if !violated {
+		return n, err
+	}
+	if len(rows) == 1 {
+		r := rows[0]
+		r.reason = storableReason(fmt.Errorf("the event is stored, but the row cannot be deleted: %w", violation))
+		return t.mark(ctx, []row{r})
+	}
+	half := len(rows) / 2
+	if n, err = t.delete(ctx, rows[:half]); err != nil {
+		return n, err
+	}
+	rest, err := t.delete(ctx, rows[half:])
+	return n + rest, err
 }
 
 // mark writes each row's reason.
@@ -152,7 +176,7 @@ func (t *table) mark(ctx context.Context, rows []row) (int, error) {
 	reasons := make([]string, len(rows))
 	for i, r := range rows {
 		reasons[i] = r.reason
-		fmt.Fprintf(&cases, ` WHEN %d THEN %s`, r.id, t.placeholder(i+1))
+		fmt.Fprintf(&cases, ` WHEN %s THEN %s`, r.number, t.placeholder(i+1))
 	}
 	return t.changeRows(ctx, fmt.Sprintf(t.updateByID, t.name)+` SET error = CASE id`+cases.String()+` END`, reasons, rows)
 }
@@ -164,10 +188,11 @@ func (t *table) unmark(ctx context.Context, rows []row) (int, error) {
 // apply runs an action, and leaves out the rows that another transaction has locked.
 func (t *table) apply(ctx context.Context, act action, rows []row) (int, error) {
 	n, err := act(ctx, rows)
-	if errors.Is(err, errLocked) && t.rowLocks {
-		return t.applyUnlocked(ctx, act, rows)
+	if !errors.Is(err, errLocked) || !t.rowLocks {
+		return n, err
 	}
-	return n, err
+	rest, err := t.applyUnlocked(ctx, act, rows)
+	return n + rest, err
 }
 
 // applyUnlocked is apply for rows that are probably locked. It does not wait for them first.
