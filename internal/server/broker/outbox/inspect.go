@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,16 +15,15 @@ const (
 	// maxCount bounds the rows that a count reads.
 	maxCount = 1_000_000
 	// A count is repeated only after this time for each row that it reads, but at least once a minute.
-	waitingRest = 20 * time.Microsecond
-	refusedRest = 500 * time.Microsecond
-	maxRest     = time.Minute
+	restPerRow = 500 * time.Microsecond
+	maxRest    = time.Minute
 	// vanishedWarning is how long the warning about vanished rows lasts.
 	vanishedWarning = time.Hour
 )
 
 // gauges has the latest measurements of a table.
 type gauges struct {
-	waiting      int64
+	waiting      int64 // less the rows that were settled since the count
 	waitingSince time.Time
 	waitingAt    time.Time // when they were counted
 
@@ -67,8 +67,8 @@ func (c *consumer) warning() string {
 }
 
 // recent reports whether a count of some rows need not be repeated yet.
-func recent(countedAt time.Time, rows int64, rest time.Duration) bool {
-	return time.Since(countedAt) < min(time.Duration(rows)*rest, maxRest)
+func recent(countedAt time.Time, rows int64) bool {
+	return time.Since(countedAt) < min(time.Duration(rows)*restPerRow, maxRest)
 }
 
 func (c *consumer) countWaiting(ctx context.Context) error {
@@ -79,19 +79,22 @@ func (c *consumer) countWaiting(ctx context.Context) error {
 		c.arrivals.clear()
 		return nil
 	}
-	if recent(g.waitingAt, g.waiting, waitingRest) {
-		return nil
-	}
-	b, err := c.table.backlog(ctx)
+	first, err := c.table.firstWaiting(ctx)
 	if err != nil {
 		return err
 	}
-	g.waiting = b.rows
-	g.waitingSince = c.arrivals.observe(b, started)
-	if created := started.Add(-b.age); created.Before(g.waitingSince) {
+	if !recent(g.waitingAt, g.waiting) {
+		var last int64
+		if g.waiting, last, err = c.table.countWaiting(ctx); err != nil {
+			return err
+		}
+		g.waitingAt = started
+		c.arrivals.add(last, started)
+	}
+	g.waitingSince = c.arrivals.since(first.id, started)
+	if created := started.Add(-first.age); created.Before(g.waitingSince) {
 		g.waitingSince = created
 	}
-	g.waitingAt = started
 	return nil
 }
 
@@ -114,50 +117,36 @@ func (g *gauges) refusedCurrent() bool {
 	if g.refusedAt.IsZero() {
 		return false
 	}
-	return !g.polled || recent(g.refusedAt, g.waiting+g.refused, refusedRest)
+	return !g.polled || recent(g.refusedAt, g.waiting+g.refused)
 }
 
-// backlog describes the waiting rows.
-type backlog struct {
-	rows        int64
-	first, last int64         // their lowest and highest numbers
-	age         time.Duration // of the first; 0 if the database cannot tell
+// settled keeps the figure of a large backlog current between its counts.
+func (g *gauges) settled(rows int) { g.waiting = max(g.waiting-int64(rows), 0) }
+
+// firstRow describes the first waiting row.
+type firstRow struct {
+	id  int64         // MaxInt64 if there is none
+	age time.Duration // 0 if the database cannot tell
 }
 
-func (t *table) backlog(ctx context.Context) (b backlog, err error) {
-	sql := fmt.Sprintf(`SELECT count(*), min(id), max(id), %s, (SELECT %s %s) FROM (SELECT id %s) waiting`,
-		t.now, t.created, t.pendingRows(1, nil), t.pendingRows(maxCount, nil))
-	err = t.query(ctx, sql, func(values [][]byte) {
-		b = backlog{rows: number(values[0]), first: number(values[1]), last: number(values[2])}
-		now := parseTime(string(values[3]))
-		created := parseTime(string(values[4]))
+func (t *table) firstWaiting(ctx context.Context) (firstRow, error) {
+	first := firstRow{id: math.MaxInt64}
+	err := t.query(ctx, fmt.Sprintf(`SELECT id, %s, %s %s`, t.now, t.created, t.pendingRows(1, nil)), func(values [][]byte) {
+		first.id = number(values[0])
+		now := parseTime(string(values[1]))
+		created := parseTime(string(values[2]))
 		if !now.IsZero() && !created.IsZero() {
-			b.age = now.Sub(created)
+			first.age = now.Sub(created)
 		}
 	})
-	return b, err
+	return first, err
 }
 
-// maxArrivals bounds the memory of a source that is blocked for days.
-const maxArrivals = 10_000
-
-// arrivals remembers when waiting rows were first counted. That is their age on MySQL,
-// where created_at has an unknown time zone.
-type arrivals struct{ counts []arrival }
-
-// arrival says that the rows up to a number existed at a time.
-type arrival struct {
-	last int64
-	at   time.Time
-}
-
-func (a *arrivals) clear() { a.counts = nil }
-
-// observe returns when the first row of a backlog was first counted.
-func (a *arrivals) observe(b backlog, now time.Time) time.Time {
-	a.counts = slices.DeleteFunc(a.counts, func(c arrival) bool { return b.rows == 0 || c.last < b.first })
-	if len(a.counts) < maxArrivals {
-		a.counts = append(a.counts, arrival{last: b.last, at: now})
-	}
-	return a.counts[0].at
+// countWaiting also returns the highest number among the counted rows.
+func (t *table) countWaiting(ctx context.Context) (rows, last int64, err error) {
+	err = t.query(ctx, `SELECT count(*), max(id) FROM (SELECT id `+t.pendingRows(maxCount, nil)+`) waiting`, func(values [][]byte) {
+		rows = number(values[0])
+		last = number(values[1])
+	})
+	return rows, last, err
 }

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"errors"
+	"math"
 	"regexp"
 	"strings"
 	"testing"
@@ -77,18 +78,19 @@ func TestPollsSlowDown(t *testing.T) {
 func TestRowsAgeFromTheirFirstCount(t *testing.T) {
 	var a arrivals
 	start := time.Now()
+	at := func(step int) time.Time { return start.Add(time.Duration(step) * time.Second) }
 	for i, c := range []struct {
-		backlog backlog
-		since   int
+		first, last int64
+		since       int
 	}{
-		{backlog{rows: 5, first: 1, last: 5}, 0},
-		{backlog{rows: 9, first: 1, last: 9}, 0},
-		{backlog{rows: 9, first: 6, last: 14}, 1},
-		{backlog{}, 3},
-		{backlog{rows: 1, first: 1, last: 1}, 4}, // after a TRUNCATE
+		{first: 1, last: 5, since: 0},
+		{first: 1, last: 9, since: 0},
+		{first: 6, last: 14, since: 1},
+		{first: math.MaxInt64, since: 3}, // none waits
+		{first: 1, last: 1, since: 4},    // after a TRUNCATE
 	} {
-		at := func(step int) time.Time { return start.Add(time.Duration(step) * time.Second) }
-		if got := a.observe(c.backlog, at(i)); !got.Equal(at(c.since)) {
+		a.add(c.last, at(i))
+		if got := a.since(c.first, at(i)); !got.Equal(at(c.since)) {
 			t.Errorf("count %d: the first row has waited since %s, want count %d", i, got.Sub(start), c.since)
 		}
 	}

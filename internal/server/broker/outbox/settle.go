@@ -42,6 +42,7 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.
 	if len(rows) > 0 {
 		c.settledAt = time.Now()
 	}
+	c.gauges.settled(len(rows))
 	found, err := c.finish(ctx, rows, c.table.apply)
 	if err == nil && found < len(rows) && !c.opt.Lease.Lapsed() { // readers overlap at a takeover
 		c.vanishedAt = time.Now()
