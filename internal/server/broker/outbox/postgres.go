@@ -60,11 +60,13 @@ var postgresChecks = []check{
 //
 // A table that was analyzed while empty would be scanned and sorted for each batch. Row
 // security must fail instead of hiding rows. A SQL_ASCII database can hold bytes that are
-// not UTF-8, and converting them would fail the whole batch.
+// not UTF-8, and converting them would fail the whole batch. A commit need not be awaited,
+// because a row that returns after a crash is only read again.
 const postgresSettings = `SELECT set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true),
 	set_config('enable_indexscan', 'on', true), set_config('jit', 'off', true), set_config('row_security', 'off', true),
 	set_config('TimeZone', 'UTC', true), set_config('DateStyle', 'ISO', true),
 	set_config('client_encoding', CASE current_setting('server_encoding') WHEN 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END, true),
+	set_config('synchronous_commit', 'off', true),
 	set_config('statement_timeout', $1, true), set_config('lock_timeout', $2, true)`
 
 // postgresLockTimeout is shorter than the default deadlock_timeout, so the application never loses a deadlock.
