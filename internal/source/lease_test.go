@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -46,13 +46,13 @@ func (lockedLeases) TakeLease(context.Context, string, string, time.Duration) (b
 }
 
 func TestATableIsReadAlthoughNoNodeCanTakeItsLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		lease := source.NewTracker(source.TrackerOptions{Store: lockedLeases{}, Shared: true, Logger: slog.New(slog.DiscardHandler)}).Lease("shop")
 		lease.Cover("table")
 		if lease.Hold(t.Context()) {
 			t.Error("one failure made a second reader")
 		}
-		time.Sleep(15 * time.Second)
+		<-time.After(15 * time.Second)
 		if !lease.Hold(t.Context()) {
 			t.Error("no node reads after the lease has failed for longer than it lasts")
 		}

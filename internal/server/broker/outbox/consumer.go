@@ -175,7 +175,7 @@ func (c *consumer) ReadAhead(ctx, _ context.Context) ([]broker.Message, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() != nil || !c.more || c.held.count() > 0 {
-		return nil, nil //nolint:nilerr // Next reports the end
+		return nil, nil
 	}
 	if !c.opt.Lease.Hold(ctx) {
 		return nil, nil

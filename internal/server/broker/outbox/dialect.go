@@ -24,7 +24,7 @@ type violationError struct{ error }
 // errors contain no secret, and name a remedy if one is known.
 type connection interface {
 	// query calls each for every row. The values are text, and valid only during the call.
-	query(ctx context.Context, sql string, each func(values [][]byte), args ...string) error
+	query(ctx context.Context, sql string, each func(values [][]byte)) error
 	// change returns the number of rows that a DELETE or UPDATE matched. It soon gives up
 	// on a locked row, with errLocked.
 	change(ctx context.Context, sql string, args ...string) (int, error)

@@ -120,8 +120,8 @@ func mysqlConfig(o *source.Outbox) *driver.Config {
 	return config
 }
 
-func (c *mysqlConn) query(ctx context.Context, statement string, each func([][]byte), args ...string) error {
-	rows, err := c.conn.QueryContext(ctx, statement, anys(args)...)
+func (c *mysqlConn) query(ctx context.Context, statement string, each func([][]byte)) error {
+	rows, err := c.conn.QueryContext(ctx, statement)
 	if err != nil {
 		return c.explain(err)
 	}

@@ -103,8 +103,8 @@ func tlsFor(config *tls.Config, host string) *tls.Config {
 	return config
 }
 
-func (c *postgresConn) query(ctx context.Context, sql string, each func([][]byte), args ...string) error {
-	_, err := c.run(ctx, sql, args, 0, each)
+func (c *postgresConn) query(ctx context.Context, sql string, each func([][]byte)) error {
+	_, err := c.run(ctx, sql, nil, 0, each)
 	return err
 }
 

@@ -62,7 +62,11 @@ const (
 	sqliteBusyPause   = 150 * time.Millisecond
 )
 
-func (c *sqliteConn) query(ctx context.Context, sql string, each func([][]byte), args ...string) error {
+func (c *sqliteConn) query(ctx context.Context, sql string, each func([][]byte)) error {
+	return c.run(ctx, sql, each, nil)
+}
+
+func (c *sqliteConn) run(ctx context.Context, sql string, each func([][]byte), args []string) error {
 	for started := time.Now(); ; {
 		err := c.attempt(ctx, sql, each, args)
 		if !errors.Is(err, sqlite3.BUSY) || time.Since(started) > serverTimeout {
@@ -125,7 +129,7 @@ func (c *sqliteConn) step(sql string, each func([][]byte), args []string) (err e
 }
 
 func (c *sqliteConn) change(ctx context.Context, sql string, args ...string) (int, error) {
-	if err := c.query(ctx, sql, nil, args...); err != nil {
+	if err := c.run(ctx, sql, nil, args); err != nil {
 		return 0, err
 	}
 	return int(c.conn.Changes()), nil

@@ -35,10 +35,10 @@ func openTable(ctx context.Context, o *source.Outbox) (*table, error) {
 	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name}, nil
 }
 
-func (t *table) query(ctx context.Context, sql string, each func([][]byte), args ...string) error {
+func (t *table) query(ctx context.Context, sql string, each func([][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
-	if err := t.conn.query(ctx, sql, each, args...); err != nil {
+	if err := t.conn.query(ctx, sql, each); err != nil {
 		return fmt.Errorf("reading the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
 	}
 	return nil
