@@ -20,16 +20,20 @@ func TestAnEmptySearchInOneTenantOffersMatchesElsewhereInTheKeysScope(t *testing
 	partner := s.signIn(s.rest("POST", "/v1/keys", `{"name":"north","partner_id":"north","permissions":["read"]}`)["key"].(string))
 	tenant := s.signIn(s.key("globex", "read"))
 
-	for _, path := range []string{"/console/search?q=globex+", "/console/events?tenant_id=globex&search="} {
-		platform.sees(platform.get(path+"A-17"), http.StatusOK, heading, withoutTenant, ofPartner, ofStranger)
+	const search, list = "/console/search?q=globex+", "/console/events?tenant_id=globex&search="
+	platform.sees(platform.get(search+"A-17"), http.StatusOK, heading, withoutTenant, ofPartner, ofStranger)
+	platform.lacks(platform.get(search+"A-19"), heading)
+	page := partner.get(search + "A-17")
+	partner.sees(page, http.StatusOK, heading, ofPartner)
+	partner.lacks(page, withoutTenant, ofStranger)
+
+	// A tenant's list only links to the wider search, which reads other tenants' events.
+	platform.sees(platform.get(list+"A-17"), http.StatusOK, heading, `href="/console/events?search=A-17"`)
+	platform.sees(platform.get("/console/events?search=A-17"), http.StatusOK, withoutTenant, ofPartner, ofStranger)
+
+	for _, path := range []string{search, list} {
 		platform.sees(platform.get(path+"paid-A-18"), http.StatusOK, heading, "/events/paid-A-18")
-		platform.lacks(platform.get(path+"A-19"), heading)
-
-		page := partner.get(path + "A-17")
-		partner.sees(page, http.StatusOK, heading, ofPartner)
-		partner.lacks(page, withoutTenant, ofStranger)
-		partner.lacks(partner.get(path+"paid-A-18"), heading)
-
+		partner.lacks(partner.get(path+"paid-A-18"), "/events/paid-A-18")
 		tenant.lacks(tenant.get(path+"A-17"), heading, withoutTenant, ofPartner, ofStranger)
 	}
 	portal := s.portal("globex", "read")

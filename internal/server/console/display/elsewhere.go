@@ -16,6 +16,8 @@ type Elsewhere struct {
 	Tenant string // as the visitor named it
 	Text   string
 	Events []Event
+
+	Searched bool // in the data of the newest events, and not only by ID
 }
 
 // Link returns the path of the search in the list of events.
@@ -29,23 +31,31 @@ func (e *Elsewhere) TenantIDs() []string {
 	return EventTenants(e.Events)
 }
 
-// SearchElsewhere repeats an empty search without its tenant, to find an event that was published
-// with a wrong tenant or with none. It returns nil if there is nothing to offer.
-func SearchElsewhere(v *session.Visit, in service.ListEventsRequest) (*Elsewhere, error) {
+// FindElsewhere follows an empty search in a tenant, because the event may have been published
+// with a wrong tenant or with none. It looks up only IDs, so its cost does not depend on
+// other tenants' events. It returns nil if the visitor sees no other tenant.
+func FindElsewhere(v *session.Visit, tenant, text string) (*Elsewhere, error) {
 	if v.Portal() || v.Key.Tenant != "" {
 		return nil, nil
 	}
-	found := &Elsewhere{Tenant: in.TenantID, Text: in.Search}
-	in.TenantID = ""
-	in.Listing = service.Listing{Limit: elsewhereRows}
-	inData, err := ListEvents(v, in)
+	events, _, err := FindEvents(v, text, "")
 	if err != nil {
 		return nil, err
 	}
-	found.Events, _, err = FindEvents(v, in.Search, "")
+	return &Elsewhere{Tenant: tenant, Text: text, Events: events}, nil
+}
+
+// SearchElsewhere is FindElsewhere that also searches the events' data. It returns nil if there is nothing to offer.
+func SearchElsewhere(v *session.Visit, tenant, text string) (*Elsewhere, error) {
+	found, err := FindElsewhere(v, tenant, text)
+	if found == nil {
+		return nil, err
+	}
+	inData, err := ListEvents(v, service.ListEventsRequest{Listing: service.Listing{Limit: elsewhereRows}, Search: text})
 	if err != nil {
 		return nil, err
 	}
+	found.Searched = true
 	for _, e := range inData.Items {
 		if !slices.ContainsFunc(found.Events, func(listed Event) bool { return listed.Reference() == e.Reference() }) {
 			found.Events = append(found.Events, e)

@@ -65,7 +65,7 @@ func list(v *session.Visit) error {
 			return showFound(v, shown.Get("search"), found, more)
 		}
 		if in.TenantID != "" && in.Cursor == "" { // an earlier page may have had matches
-			if p.Elsewhere, err = display.SearchElsewhere(v, in); err != nil {
+			if p.Elsewhere, err = display.FindElsewhere(v, in.TenantID, in.Search); err != nil {
 				return err
 			}
 		}

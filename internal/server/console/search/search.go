@@ -173,7 +173,7 @@ func (p *searchPage) searchData(v *session.Visit) error {
 		return err
 	}
 	if p.foundNothingFor(c) {
-		p.Elsewhere, err = display.SearchElsewhere(v, service.ListEventsRequest{TenantID: c.Name, Search: c.Text})
+		p.Elsewhere, err = display.SearchElsewhere(v, c.Name, c.Text)
 	}
 	return err
 }
