@@ -2,6 +2,7 @@ package outbox_test
 
 import (
 	"database/sql"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -25,6 +26,7 @@ func TestMySQLServerSettings(t *testing.T) {
 	}{
 		{"defaults", testMySQLDefaults},
 		{"read_only", testMySQLReadOnly},
+		{"retry on a replica", testMySQLRetryOnAReplica},
 		{"statement replication", testMySQLStatementReplication},
 		{"socket", testMySQLSocket},
 		{"idle", testIdleReaderDoesNotWrite},
@@ -54,6 +56,18 @@ func testMySQLReadOnly(t *testing.T, db *table) {
 	reader := db.readerURL(readerPrivileges...)
 	db.Exec("SET GLOBAL read_only = ON")
 	wrongSetup{url: reader, reason: "setup", remedy: "primary", correct: db.running("SET GLOBAL read_only = OFF")}.expectStopsUntilCorrected(t, db)
+}
+
+// The server would let an administrator write.
+func testMySQLRetryOnAReplica(t *testing.T, db *table) {
+	db.Exec("INSERT INTO surehook_outbox (event, error) VALUES ('', 'refused earlier')")
+	db.Exec("SET GLOBAL read_only = ON")
+	defer db.Exec("SET GLOBAL read_only = OFF")
+	s := newServer(t, db.URL).start()
+	if status, body := s.request(http.MethodPost, "/v1/sources/shop/reprocess", "{}"); status != http.StatusServiceUnavailable {
+		t.Errorf("reprocessing got %d and %s, want 503", status, body.Raw)
+	}
+	db.expectRows(0, 1)
 }
 
 func testMySQLStatementReplication(t *testing.T, db *table) {

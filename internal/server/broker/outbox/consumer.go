@@ -54,19 +54,19 @@ type consumer struct {
 	opt      Options
 	arrivals *arrivals
 
-	mu       sync.Mutex // Inspect shares the connection
-	warnings []string   // about the setup
-	reading  bool
+	mu      sync.Mutex // Inspect shares the connection
+	reading bool
 	reader
 }
 
 // reader is the state of one connection.
 type reader struct {
-	table   *table // nil without a connection
-	batcher batcher
-	held    heldRows
-	gauges  gauges
-	batches [][]row // that are not settled, oldest first
+	table    *table   // nil without a connection
+	warnings []string // about the setup
+	batcher  batcher
+	held     heldRows
+	gauges   gauges
+	batches  [][]row // that are not settled, oldest first
 
 	proven bool  // the source has no transform, or it has produced an event
 	paused error // why refused rows are not marked
@@ -85,7 +85,8 @@ func (c *consumer) connect(ctx context.Context) error {
 		return err
 	}
 	identity := ""
-	if c.warnings, err = t.verify(ctx); err == nil {
+	warnings, err := t.verify(ctx)
+	if err == nil {
 		identity, err = t.identity(ctx)
 	}
 	if err != nil {
@@ -95,6 +96,7 @@ func (c *consumer) connect(ctx context.Context) error {
 	c.opt.Lease.Cover(identity)
 	c.reader = reader{
 		table:     t,
+		warnings:  warnings,
 		checkedAt: time.Now(),
 		batcher:   batcher{maxBytes: c.opt.MaxBytes, limit: batchRows},
 		held:      heldRows{locked: map[string]row{}, unmarked: map[string]row{}},

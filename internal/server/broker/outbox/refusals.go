@@ -29,7 +29,7 @@ func NewRefusals(maxBytes int) *Refusals {
 // use runs f on a connection, and shows the caller why the database failed.
 func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) error) error {
 	if err := r.requests.Acquire(ctx, 1); err != nil {
-		return err
+		return surehook.Errorf(surehook.Unavailable, "other requests are still waiting for an application's database; try again")
 	}
 	defer r.requests.Release(1)
 	t, err := openTable(ctx, o)
@@ -104,19 +104,21 @@ func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, max
 
 // Retry implements source.RefusedRows.
 func (r *Refusals) Retry(ctx context.Context, o *source.Outbox, ids []string) (retried int, err error) {
-	if len(ids) == 0 {
-		err = r.use(ctx, o, func(t *table) (err error) {
-			retried, err = t.unmarkAll(ctx)
-			return err
-		})
-		return retried, err
-	}
-	rows, err := r.find(ctx, o, ids, 0, `error IS NOT NULL`)
-	if err != nil {
-		return 0, err
+	var rows []row
+	if len(ids) > 0 {
+		if rows, err = r.find(ctx, o, ids, 0, `error IS NOT NULL`); err != nil {
+			return 0, err
+		}
 	}
 	err = r.use(ctx, o, func(t *table) (err error) {
-		retried, err = t.apply(ctx, t.unmark, rows)
+		if _, err := t.verify(ctx); err != nil { // like the reader, it must not write to a replica
+			return err
+		}
+		if len(ids) == 0 {
+			retried, err = t.unmarkAll(ctx)
+		} else {
+			retried, err = t.apply(ctx, t.unmark, rows)
+		}
 		return err
 	})
 	return retried, err
