@@ -11,9 +11,10 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-func TestNewWatchesGetEveryType(t *testing.T) {
-	if got := sentinel.DefaultTypes("github:o/r#7"); !slices.Equal(got, Types) {
-		t.Errorf("the default types are %q, want %q", got, Types)
+func TestDefaultTypes(t *testing.T) {
+	want := []string{CheckSuite, WorkflowRun, Review, Closed, Synchronize, Comment, Status, Dequeued, ReviewComment, Archived, Deleted}
+	if got := sentinel.DefaultTypes("github:o/r#7"); !slices.Equal(got, want) {
+		t.Errorf("the default types are %q, want %q", got, want)
 	}
 }
 

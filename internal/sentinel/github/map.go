@@ -33,9 +33,6 @@ const (
 	Deleted       = "github.repository.deleted"
 )
 
-// Types lists every type that the GitHub providers produce.
-var Types = []string{CheckSuite, WorkflowRun, Review, Closed, Synchronize, Comment, Status, Dequeued, ReviewComment, Archived, Deleted}
-
 // Bounds of texts that people write, in bytes.
 const (
 	maxTitle   = 512

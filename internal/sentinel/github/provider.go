@@ -18,6 +18,11 @@ type Provider struct {
 	Repositories *Repositories // those of the route
 }
 
+var _ sentinel.TypeLister = Provider{}
+
+// EventTypes implements sentinel.TypeLister.
+func (p Provider) EventTypes() []sentinel.EventType { return sentinel.GitHubTypes(p.Slug()) }
+
 // Resolve implements sentinel.Resolver, with the renames that webhooks have revealed.
 func (p Provider) Resolve(ctx context.Context, w sentinel.Watch) ([]string, error) {
 	subjects, err := p.Repositories.resolve(ctx, w)

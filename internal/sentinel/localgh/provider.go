@@ -57,7 +57,10 @@ type Provider struct {
 	looking map[string]chan struct{} // subjects that this node looks at right now; closed when that is over
 }
 
-var _ sentinel.Provider = (*Provider)(nil)
+var (
+	_ sentinel.Provider   = (*Provider)(nil)
+	_ sentinel.TypeLister = (*Provider)(nil)
+)
 
 const (
 	atOnce    = 4 // looks of one node
@@ -112,6 +115,9 @@ func (p *Provider) Slug() string { return Slug }
 
 // DefaultTypes implements sentinel.Provider.
 func (p *Provider) DefaultTypes(subject string) []string { return sentinel.DefaultTypes(subject) }
+
+// EventTypes implements sentinel.TypeLister.
+func (p *Provider) EventTypes() []sentinel.EventType { return sentinel.GitHubTypes(Slug) }
 
 // Readiness implements sentinel.Provider. GitHub isn't asked.
 func (p *Provider) Readiness(ctx context.Context) sentinel.Readiness {
