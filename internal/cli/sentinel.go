@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
 )
@@ -31,6 +32,9 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 		}
 		if in.SessionID == "" {
 			return fail(exitUsage, "set the session that will pull the events with --session or "+sessionEnv, "missing session ID")
+		}
+		if in.Until == "closed" {
+			in.Until = "subject_terminal"
 		}
 		// It lives from now on, pulled or not yet.
 		if _, err := api.OpenSession(ctx, in.SessionID, false); err != nil {
@@ -78,15 +82,22 @@ octocat's repositories and their pull requests.`,
 
 func watchFlags(cc *cobra.Command, in *client.SentinelInput) {
 	f := cc.Flags()
+	f.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == "types" { // AgentProto's spelling
+			return "type"
+		}
+		return pflag.NormalizedName(name)
+	})
 	f.StringVar(&in.SessionID, "session", "", "session that pulls the events ["+sessionEnv+"]")
-	f.StringSliceVar(&in.Types, "type", nil, "event types to match, with * as a wildcard (default: the provider's types for the subject)")
+	f.StringSliceVar(&in.Types, "type", nil, "event types to match, with * as a wildcard; also spelled --types (default: the provider's types for the subject)")
 	f.StringVar(&in.Urgency, "urgency", "", "urgency passed to the session: fyi, next-turn (default), steer or interrupt")
-	f.StringVar(&in.Until, "until", "", "when the sentinel expires: subject_terminal (default), such as a pull request closing, or never")
+	f.StringVar(&in.Until, "until", "", "when the sentinel expires: subject_terminal (or closed), such as a pull request closing, or never "+
+		"(default: never for a subject that ends in *, otherwise subject_terminal)")
 	f.StringVar(&in.Provider, "provider", "", "event source: webhook (default) or local-gh; see surehook sentinel providers")
 	f.StringVar(&in.Group, "group", "", "group name for organizing sentinels")
 	f.StringVar(&in.Label, "label", "", "display name")
 	offer(cc, "urgency", "fyi", "next-turn", "steer", "interrupt")
-	offer(cc, "until", "subject_terminal", "never")
+	offer(cc, "until", "subject_terminal", "closed", "never")
 	offer(cc, "provider", "webhook", "local-gh")
 }
 
