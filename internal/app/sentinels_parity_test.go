@@ -193,6 +193,7 @@ func (c situation) run(t *testing.T, provider string) []githubEvent {
 		switch e.Name {
 		case github.Synchronize, github.CheckSuite, github.Archived: // the REST API does not name their sender
 			delete(e.Data, "sender")
+			delete(e.Data, "actor")
 			summary = strings.TrimSuffix(summary, " by "+githubtest.Author)
 			e.Data["summary"] = summary
 		}

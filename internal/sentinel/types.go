@@ -14,9 +14,9 @@ type githubType struct {
 }
 
 const (
-	commonFields     = "action repository url? sender?"
-	numberFields     = "numbers"
-	repositoryFields = "numbers?"
+	commonFields     = "action repository repo url? sender? actor?"
+	numberFields     = "numbers number"
+	repositoryFields = "numbers? number?"
 	pullFields       = numberFields + " title? head_sha? head_branch?"
 	reviewFields     = pullFields + " state? body? author?"
 	commentFields    = numberFields + " title? body? author?"

@@ -3,10 +3,12 @@ package github
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -15,6 +17,36 @@ func TestDefaultTypes(t *testing.T) {
 	want := []string{CheckSuite, WorkflowRun, Review, Closed, Synchronize, Comment, Status, Dequeued, ReviewComment, Archived, Deleted}
 	if got := sentinel.DefaultTypes("github:o/r#7"); !slices.Equal(got, want) {
 		t.Errorf("the default types are %q, want %q", got, want)
+	}
+}
+
+func TestEventsHaveAgentProtosFields(t *testing.T) {
+	ev, err := sampleEvent(t, Closed, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fields := fieldsOf(t, ev)
+	for name, want := range map[string]any{"repo": "o/r", "number": 7.0, "actor": "hubot"} {
+		if fields[name] != want {
+			t.Errorf("%s is %v, want %v", name, fields[name], want)
+		}
+	}
+}
+
+func TestRedeliveryAfterAnUpgradeIsADuplicate(t *testing.T) {
+	h, e := site(t)
+	h.opt.Store = e.Store()
+	old := surehook.Event{ID: "gh:1", Tenant: "acme", Type: Closed, Data: []byte(`{"action":"closed","repository":"o/r"}`)}
+	if _, err := e.Publish(t.Context(), old); err != nil {
+		t.Fatal(err)
+	}
+	kind, body := sample(t, Closed, true)
+	if w := post(t, h, kind, "1", body); !strings.Contains(w.Body.String(), `"duplicate":true`) {
+		t.Errorf("got %s, want a duplicate", w.Body)
+	}
+	post(t, h, kind, "2", body)
+	if w := post(t, h, kind, "2", change(t, body, map[string]any{"pull_request.merged": true})); w.Code != http.StatusConflict {
+		t.Errorf("got %s, want a conflict for another body with a known ID", w.Body)
 	}
 }
 

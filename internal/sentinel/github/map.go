@@ -134,8 +134,13 @@ type remark struct {
 	OriginalCommitID string `json:"original_commit_id"`
 }
 
-// data is what an event says, under GitHub's own names.
+// data is an event's content, mostly under GitHub's own names.
 type data struct {
+	// AgentProto's names for Repository, the first of Numbers, and Sender.
+	Repo   string `json:"repo"`
+	Number int    `json:"number,omitempty"`
+	Actor  string `json:"actor,omitempty"`
+
 	Action     string `json:"action"`
 	Repository string `json:"repository"`
 	Numbers    []int  `json:"numbers,omitempty"` // of the pull requests
@@ -349,6 +354,11 @@ func (m *mapped) event(subjects []string) (surehook.Event, error) {
 	about := strings.TrimPrefix(subjects[0], "github:")
 	m.data.Action, m.data.Repository, m.data.Sender = m.p.Action, name, m.p.Sender.Login
 	m.data.clip()
+	m.data.Repo = name
+	m.data.Actor = m.data.Sender
+	if len(m.data.Numbers) > 0 {
+		m.data.Number = m.data.Numbers[0]
+	}
 	content, err := json.Marshal(m.data)
 	if err != nil {
 		return surehook.Event{}, err

@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/text/upload"
@@ -165,7 +167,23 @@ func (h *Webhook) store(ctx context.Context, id string, ev surehook.Event) (answ
 	ev.ID = id
 	ev.Tenant = h.opt.Tenant
 	rc, err := h.opt.Publish(ctx, ev)
+	if surehook.CodeOf(err) == surehook.Conflict && h.storedByOlderVersion(ctx, ev) {
+		return answer{ID: id, Duplicate: true}, nil
+	}
 	return answer{ID: rc.ID, Duplicate: rc.Duplicate, Deliveries: rc.Deliveries}, err
+}
+
+// storedByOlderVersion reports whether version 1.1.0 or earlier stored the event. Its data
+// had fewer fields then, so a redelivery differs from it.
+func (h *Webhook) storedByOlderVersion(ctx context.Context, ev surehook.Event) bool {
+	if h.opt.Store == nil {
+		return false
+	}
+	stored, err := h.opt.Store.Event(ctx, &ev.Tenant, ev.ID)
+	if err != nil {
+		return false
+	}
+	return stored.Type == ev.Type && !gjson.GetBytes(stored.Content(), "repo").Exists()
 }
 
 // useCurrentName follows a rename that the payload reveals. If the payload is instead
