@@ -29,6 +29,11 @@ type Sentinel struct {
 	LastError   string // the provider's, for people; never a secret or a URL's path
 	CreatedAt   time.Time
 	EndedAt     time.Time // when it expired, or its session ended; zero: neither
+
+	// OpenClauses has bit i set until the subject of Match[i] has ended. A terminal event
+	// ends the sentinel if it leaves no bit set, so zero means the first such event. A store
+	// saves the value whenever See changes it.
+	OpenClauses int64
 }
 
 // Clause is one of the ways to match: a subject, and types. An event matches when
@@ -157,6 +162,9 @@ type Sighting struct {
 	Sentinel bool // the target is a sentinel's
 	Silent   bool // the event isn't of its types: it may end it, and isn't for it
 	Last     bool // the event is the last about what the sentinel watches
+
+	// OtherClauses goes with Last. It has bit i set if the event does not end the subject of Match[i].
+	OtherClauses int64
 }
 
 // Sighting gives what an event is to a sentinel; ok: it is something to it. terminal
@@ -167,16 +175,24 @@ func (s *Sentinel) Sighting(ev *Event, terminal func() bool) (_ Sighting, ok boo
 	if !ev.DeliverAt.IsZero() {
 		return out, false
 	}
-	for _, c := range s.Match {
+	var others int64
+	for n, c := range s.Match {
+		others |= 1 << n
 		for i, subject := range ev.Subjects {
 			if !c.MatchesSubject(subject) {
 				continue
 			}
-			out.Last = out.Last || i == 0 && s.Until.Kind == UntilTerminal
+			if i == 0 {
+				out.Last = s.Until.Kind == UntilTerminal
+				others &^= 1 << n
+			}
 			out.Silent = out.Silent && !c.MatchesType(ev.Type)
 		}
 	}
 	out.Last = out.Last && terminal()
+	if out.Last {
+		out.OtherClauses = others
+	}
 	return out, out.Last || !out.Silent
 }
 
@@ -190,7 +206,12 @@ func (s *Sentinel) See(what Sighting, now time.Time) (mine bool) {
 		s.Events++
 		s.LastEventAt = now
 	}
-	if s.Until.Kind == UntilTerminal && what.Last || s.Until.Kind == UntilCount && s.Events >= s.Until.Count {
+	ended := s.Until.Kind == UntilCount && s.Events >= s.Until.Count
+	if s.Until.Kind == UntilTerminal && what.Last {
+		s.OpenClauses &= what.OtherClauses
+		ended = s.OpenClauses == 0
+	}
+	if ended {
 		s.Status, s.Ended = SentinelExpired, s.Until.Kind
 	}
 	return mine

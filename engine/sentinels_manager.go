@@ -84,6 +84,9 @@ func (sn *sentinels) prepare(ctx context.Context, s *Sentinel) (*surehook.Endpoi
 	ep := sn.build(s.ID, w)
 	ep.Sentinel = &surehook.Sentinel{ID: s.ID, Match: s.Match, Until: s.Until, Status: surehook.SentinelActive, Provider: s.Provider, Watch: s.Watch, Plan: s.Plan,
 		Group: s.Group, Label: s.Label, Session: s.Session, Principal: s.Principal}
+	if s.Until.Kind == surehook.UntilTerminal {
+		ep.Sentinel.OpenClauses = ^0 // including clauses that a change adds
+	}
 	if err := sn.check(ep); err != nil {
 		return nil, err
 	}
@@ -221,7 +224,7 @@ func (sn *sentinels) trimQueues(ctx context.Context) error {
 }
 
 const (
-	maxClauses = 50
+	maxClauses = 50 // each has a bit in surehook.Sentinel.OpenClauses
 	maxTypes   = 50
 	maxSubject = 256
 	maxTypeLen = 128

@@ -84,7 +84,7 @@ var Tables = []Table{
 		of(Int, "expired_deliveries", "last_expired_at")),
 	table("endpoint_secrets", of(Int, "endpoint_key"), of(Text, "secret_enc", "prev_secret_enc", "credentials", "retired"), of(Int, "prev_until"), of(Bool, "readable")),
 	table("sentinels", of(Int, "endpoint_key"), of(Text, "clauses", "until_kind"), of(Int, "until_at", "until_count"), of(Text, "status", "ended"), of(Bool, "settled"),
-		of(Text, "provider", "watch"), of(Said, "grouping", "label"), of(Text, "session", "principal"), of(Int, "events", "last_event_at"), of(Said, "last_error"), of(Int, "created_at", "ended_at")),
+		of(Text, "provider", "watch"), of(Said, "grouping", "label"), of(Text, "session", "principal"), of(Int, "events", "last_event_at"), of(Said, "last_error"), of(Int, "created_at", "ended_at", "open_clauses")),
 	table("watch_cancels", of(Int, "key"), of(Text, "provider", "watch"), of(Int32, "tries"), of(Int, "retry_at")),
 	table("operational_windows", of(Int, "endpoint_key", "ends_at"), of(Text, "topic", "held"), of(Int32, "emitted")),
 	table("mail_notices", of(Int, "endpoint_key"), of(Text, "notice")),

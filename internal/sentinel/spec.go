@@ -70,7 +70,7 @@ type Short struct {
 	SessionID string   `json:"sessionId,omitempty"`
 	Types     []string `json:"types,omitempty"`
 	Urgency   string   `json:"urgency,omitempty"`
-	Until     string   `json:"until,omitempty"` // subject_terminal (default) or never
+	Until     string   `json:"until,omitempty"` // subject_terminal, or never (the default for a prefix)
 	Provider  string   `json:"provider,omitempty"`
 	Group     string   `json:"group,omitempty"`
 	Label     string   `json:"label,omitempty"`
@@ -112,6 +112,9 @@ func (s Short) Spec() (Spec, error) {
 	switch until.Kind {
 	case "":
 		until.Kind = string(surehook.UntilTerminal)
+		if strings.HasSuffix(subject, "*") { // a prefix has no last subject
+			until.Kind = string(surehook.UntilNever)
+		}
 	case string(surehook.UntilTerminal), string(surehook.UntilNever):
 	default:
 		return Spec{}, surehook.Invalid("until", "must be subject_terminal or never")

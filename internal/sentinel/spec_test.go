@@ -204,3 +204,12 @@ func TestViews(t *testing.T) {
 		t.Error("an end doesn't outlast the session's")
 	}
 }
+
+func TestAPrefixIsWatchedUntilRemovalByDefault(t *testing.T) {
+	for given, want := range map[string]string{"": "never", "subject_terminal": "subject_terminal"} {
+		spec, err := Short{Subject: "github:o/*", SessionID: "s", Until: given}.Spec()
+		if err != nil || spec.Until.Kind != want {
+			t.Errorf("until %q became %q (%v), want %q", given, spec.Until.Kind, err, want)
+		}
+	}
+}

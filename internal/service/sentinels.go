@@ -58,7 +58,7 @@ func (u SentinelUntil) MarshalJSON() ([]byte, error) {
 
 // Schema implements huma.SchemaProvider.
 func (SentinelUntil) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Description: "When to stop watching. The full form is an object whose kind is subject_terminal, at (with ms, in Unix milliseconds), count (with n) or never. The short form is the string subject_terminal (default) or never.",
+	return &huma.Schema{Description: "When to stop watching. The full form is an object whose kind is subject_terminal, at (with ms, in Unix milliseconds), count (with n) or never. The short form is the string subject_terminal or never; it defaults to never for a subject that ends in *, and otherwise to subject_terminal.",
 		OneOf: []*huma.Schema{
 			{Type: huma.TypeString, Enum: []any{"subject_terminal", "never"}},
 			{Type: huma.TypeObject, Properties: map[string]*huma.Schema{

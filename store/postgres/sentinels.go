@@ -91,8 +91,9 @@ func (s *Store) see(ctx context.Context, tx pgx.Tx, list []sighting, now int64, 
 		n, mine := had.rows[t.EndpointKey], false
 		if n != nil && (t.Sighting.Silent || !had.known[int32(i)]) {
 			was := n.Status
+			open := n.OpenClauses
 			mine = n.See(t.Sighting, at(now))
-			if mine || n.Status != was {
+			if mine || n.Status != was || n.OpenClauses != open {
 				changed[t.EndpointKey] = n
 			}
 			if n.Status != was {
@@ -126,12 +127,12 @@ func (s *Store) lockSeen(ctx context.Context, tx pgx.Tx, list []sighting) (seen,
 		id[i], tenant[i] = x.r.item.Event.ID, x.r.item.Event.Tenant
 	}
 	b := &pgx.Batch{}
-	b.Queue(s.q(`SELECT n.endpoint_key, n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at FROM surehook.sentinels n
+	b.Queue(s.q(`SELECT n.endpoint_key, n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at, n.open_clauses FROM surehook.sentinels n
 		WHERE n.endpoint_key = ANY($1) AND (SELECT e.enabled AND NOT e.deleted FROM surehook.endpoints e WHERE e.key = n.endpoint_key)
 		ORDER BY n.endpoint_key FOR UPDATE OF n`),
 		slices.Compact(slices.Sorted(slices.Values(endpoint)))).Query(func(rows pgx.Rows) error {
 		var n surehook.Sentinel
-		_, err := pgx.ForEachRow(rows, []any{&n.EndpointKey, &n.Until.Kind, intoTime{&n.Until.At}, &n.Until.Count, &n.Status, &n.Events, intoTime{&n.LastEventAt}}, func() error {
+		_, err := pgx.ForEachRow(rows, []any{&n.EndpointKey, &n.Until.Kind, intoTime{&n.Until.At}, &n.Until.Count, &n.Status, &n.Events, intoTime{&n.LastEventAt}, &n.OpenClauses}, func() error {
 			row := n
 			out.rows[n.EndpointKey] = &row
 			return nil
@@ -156,14 +157,16 @@ func (s *Store) queueSeen(then *pgx.Batch, now int64, changed map[int64]*surehoo
 	if len(changed) > 0 {
 		keys := slices.Sorted(maps.Keys(changed))
 		events, last, status, ended := make([]int64, len(keys)), make([]int64, len(keys)), make([]string, len(keys)), make([]string, len(keys))
+		open := make([]int64, len(keys))
 		for i, key := range keys {
 			n := changed[key]
+			open[i] = n.OpenClauses
 			events[i], last[i], status[i], ended[i] = n.Events, millis(n.LastEventAt), string(n.Status), string(n.Ended)
 		}
-		then.Queue(s.q(`UPDATE surehook.sentinels n SET events = x.events, last_event_at = x.last, status = x.status, ended = x.ended,
+		then.Queue(s.q(`UPDATE surehook.sentinels n SET events = x.events, last_event_at = x.last, status = x.status, ended = x.ended, open_clauses = x.open_clauses,
 			settled = n.settled AND x.ended = '', ended_at = CASE WHEN x.ended = '' THEN n.ended_at ELSE $6 END
-			FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::text[]) x(key, events, last, status, ended)
-			WHERE n.endpoint_key = ANY(ARRAY[x.key])`), keys, events, last, status, ended, now)
+			FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::text[], $7::bigint[]) x(key, events, last, status, ended, open_clauses)
+			WHERE n.endpoint_key = ANY(ARRAY[x.key])`), keys, events, last, status, ended, now, open)
 	}
 	if len(endpoint) > 0 {
 		then.Queue(s.q(`INSERT INTO surehook.sentinel_events (endpoint_key, event_key, event_id, tenant)

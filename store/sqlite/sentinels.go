@@ -27,10 +27,10 @@ func (t *adminTx) CancelWatches(endpoints []int64) error {
 // the event was its last.
 func see(c *conn, e *surehook.Event, t *surehook.Target, now time.Time) (mine, ended bool, err error) {
 	var n surehook.Sentinel
-	found, err := c.one(`SELECT n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at FROM sentinels n
+	found, err := c.one(`SELECT n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at, n.open_clauses FROM sentinels n
 		JOIN endpoints e ON e.key = n.endpoint_key WHERE n.endpoint_key = ? AND e.enabled = 1 AND e.deleted = 0`, []any{t.EndpointKey}, func(st *sqlite3.Stmt) error {
 		n = surehook.Sentinel{Until: surehook.Until{Kind: surehook.UntilKind(st.ColumnText(0)), At: at(st.ColumnInt64(1)), Count: st.ColumnInt64(2)},
-			Status: surehook.SentinelStatus(st.ColumnText(3)), Events: st.ColumnInt64(4), LastEventAt: at(st.ColumnInt64(5))}
+			Status: surehook.SentinelStatus(st.ColumnText(3)), Events: st.ColumnInt64(4), LastEventAt: at(st.ColumnInt64(5)), OpenClauses: st.ColumnInt64(6)}
 		return nil
 	})
 	if err != nil || !found {
@@ -44,12 +44,13 @@ func see(c *conn, e *surehook.Event, t *surehook.Target, now time.Time) (mine, e
 			return false, false, err // it had this one before
 		}
 	}
-	if n.Status == was.Status && !mine {
+	if n.Status == was.Status && n.OpenClauses == was.OpenClauses && !mine {
 		return false, false, nil
 	}
 	ended = n.Status == surehook.SentinelExpired
-	if _, err := c.exec(`UPDATE sentinels SET events = ?, last_event_at = ?, status = ?, ended = ?, settled = iif(?5, 0, settled), ended_at = iif(?5, ?6, ended_at) WHERE endpoint_key = ?7`,
-		n.Events, n.LastEventAt, string(n.Status), string(n.Ended), ended, now, t.EndpointKey); err != nil {
+	if _, err := c.exec(`UPDATE sentinels SET events = ?, last_event_at = ?, status = ?, ended = ?, settled = iif(?5, 0, settled), ended_at = iif(?5, ?6, ended_at),
+		open_clauses = ?8 WHERE endpoint_key = ?7`,
+		n.Events, n.LastEventAt, string(n.Status), string(n.Ended), ended, now, t.EndpointKey, n.OpenClauses); err != nil {
 		return false, false, err
 	}
 	if mine && n.Events%row.KnownEvents == 0 {

@@ -18,7 +18,7 @@ type watchInput struct {
 	SessionID string   `json:"sessionId,omitempty" jsonschema:"Session that receives the events. Defaults to the MCP server's session. Another session must first be opened with sentinel_wait."`
 	Types     []string `json:"types,omitempty" jsonschema:"Event types to match, with * as a wildcard. Omit it to get all events of the subject."`
 	Urgency   string   `json:"urgency,omitempty" jsonschema:"Urgency passed to the session with each event. Defaults to next-turn."`
-	Until     string   `json:"until,omitempty" jsonschema:"When the sentinel expires: when its subject ends (default), or never."`
+	Until     string   `json:"until,omitempty" jsonschema:"When the sentinel expires: when its subject ends (default), or never (default for a subject that ends in *)."`
 	Provider  string   `json:"provider,omitempty" jsonschema:"Event source: webhook (default) or local-gh. See list_sentinel_adapters."`
 	Group     string   `json:"group,omitempty" jsonschema:"Group name for organizing sentinels."`
 	Label     string   `json:"label,omitempty" jsonschema:"Display name."`

@@ -121,5 +121,6 @@ func fixedSentinelColumns(n *surehook.Sentinel) columns {
 		{"until_kind", (*string)(&n.Until.Kind)}, {"until_at", &n.Until.At}, {"until_count", &n.Until.Count},
 		{"provider", &n.Provider}, {"session", &n.Session}, {"principal", &n.Principal},
 		{"events", &n.Events}, {"last_event_at", &n.LastEventAt}, {"created_at", &n.CreatedAt}, {"ended_at", &n.EndedAt},
+		{"open_clauses", &n.OpenClauses},
 	}
 }
