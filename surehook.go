@@ -193,7 +193,7 @@ type Endpoint struct {
 	Damaged []string
 
 	// Sentinel chooses the endpoint's events, where it is there; EventTypes, Subjects
-	// and Identities are nothing to it then.
+	// and Identities are nothing to it then, unless it serves an MCP subscription.
 	Sentinel *Sentinel
 }
 

@@ -17,8 +17,8 @@ import (
 type jobs struct {
 	runner *background.Runner
 
-	config, outbox, sentinels, priority        *background.Handle
-	checkpoint, events, tenants, usages, audit *background.Handle
+	config, outbox, sentinels, subscriptions, priority *background.Handle
+	checkpoint, events, tenants, usages, audit         *background.Handle
 }
 
 func (j *jobs) wakeOutbox() { j.outbox.Wake() }
@@ -27,6 +27,8 @@ func (j *jobs) retryConfig() { j.config.WakeIn(configRetry) }
 
 // wakeSentinels waits a moment, because many sentinels may end together.
 func (j *jobs) wakeSentinels() { j.sentinels.WakeIn(250 * time.Millisecond) }
+
+func (j *jobs) wakeSubscriptions() { j.subscriptions.Wake() }
 
 func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
 
@@ -77,6 +79,8 @@ func (e *Engine) addJobs() {
 	j.sentinels = add(background.Job{Name: "sentinels", Every: sentinelEvery, Run: e.sentinels.endExpired})
 	add(background.Job{Name: "ended sentinels", Every: sentinelEvery, LeaderOnly: true, Run: e.sentinels.reap})
 	add(background.Job{Name: "sentinel queues", Every: sentinelEvery, LeaderOnly: true, Run: once(e.sentinels.trimQueues)})
+	// Every node runs it, because the leader may be an engine without a server.
+	j.subscriptions = add(background.Job{Name: "subscription access", Every: 30 * time.Second, Run: once(e.sentinels.subscriptions.checkAccess)})
 }
 
 func (e *Engine) delivers() bool { return !e.opt.APIOnly }

@@ -29,7 +29,7 @@ func (pm *profileManager) resolveNow(name string) (profiles.Profile, error) {
 
 // checkConfigured refuses an Options.DefaultProfile that does not exist.
 func (pm *profileManager) checkConfigured() error {
-	if !profiles.IsCustom(pm.Configured) {
+	if pm.Configured == "" {
 		return nil
 	}
 	_, err := pm.resolveNow(pm.Configured)

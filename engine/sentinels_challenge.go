@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -65,59 +66,78 @@ type challenger struct {
 }
 
 // verify sends a signed challenge, which the callback must echo, unless one has passed
-// recently. It makes ep's URL canonical. A refusal is a *ChallengeError.
-func (ch *challenger) verify(ctx context.Context, principal string, ep *surehook.Endpoint, given string) error {
+// recently. It makes ep's URL canonical. A refusal is a *ChallengeError, and comes with the
+// result of the request if one was made.
+func (ch *challenger) verify(ctx context.Context, principal string, ep *surehook.Endpoint, given string) (res egress.Result, err error) {
 	t, err := ch.client.ParseURL(ep.URL)
 	if err != nil {
-		return urlReason(err)
+		return res, urlReason(err)
 	}
 	ep.URL = t.URL()
 	secret, err := signing.ParseSecret(given)
 	if err != nil {
-		return &ChallengeError{Reason: ChallengeFailed, Detail: "the secret must be whsec_ followed by 24 to 64 bytes in base64", Secret: true}
+		return res, &ChallengeError{Reason: ChallengeFailed, Detail: "the secret must be whsec_ followed by 24 to 64 bytes in base64", Secret: true}
 	}
 	key := passedKey(principal, ep.URL, secret.Bytes())
 	if ch.passed.fresh(key, ch.now()) {
-		return nil
+		return res, nil
 	}
 	ctx, leave, err := ch.gate.EnterCancelable(ctx)
 	if err != nil {
-		return err
+		return res, err
 	}
 	defer leave()
-	if err := ch.challenge(ctx, ep.ID, t, secret); err != nil {
-		return err
+	if res, err = ch.challenge(ctx, cmp.Or(ep.UID, ep.ID), t, secret); err != nil {
+		return res, err
 	}
 	ch.passed.note(key, ch.now())
-	return nil
+	return res, nil
 }
 
-func (ch *challenger) challenge(ctx context.Context, id string, to *egress.Target, secret signing.Secret) error {
+func (ch *challenger) challenge(ctx context.Context, id string, to *egress.Target, secret signing.Secret) (res egress.Result, err error) {
 	var fresh [32]byte
 	if _, err := io.ReadFull(ch.entropy, fresh[:]); err != nil {
-		return err
+		return res, err
 	}
 	word := hex.EncodeToString(fresh[:])
-	signer, err := signing.NewSigner(secret)
-	if err != nil {
-		return err
-	}
 	body := []byte(`{"type":"verification","challenge":"` + word + `"}`)
-	p, now, msg := profile.Sentinel, ch.now().Unix(), ch.newID("msg_verification")
+	res, err = ch.post(ctx, controlMessage{id: ch.newID("msg_verification"), subscription: id, to: to, secret: secret, body: body})
+	if err != nil {
+		return res, err
+	}
+	return res, judge(res, word)
+}
+
+// controlMessage is a request to a callback that carries no event.
+type controlMessage struct {
+	id, subscription string
+	to               *egress.Target
+	secret           signing.Secret
+	body             []byte
+}
+
+// post signs and sends a message once. A failure of the callback is not an error.
+func (ch *challenger) post(ctx context.Context, m controlMessage) (res egress.Result, err error) {
+	signer, err := signing.NewSigner(m.secret)
+	if err != nil {
+		return res, err
+	}
+	p := profile.Sentinel
+	now := ch.now().Unix()
 	agent := ch.userAgent
 	if agent == "" {
 		agent = p.Agent(ch.version)
 	}
-	res := ch.client.Do(ctx, &egress.Request{Target: to, Answer: true, Body: body, Timeout: p.ChallengeTimeout, ConnectTimeout: p.ConnectTimeout, Header: []egress.Field{
-		{Name: "Content-Type", Value: "application/json"}, {Name: "User-Agent", Value: agent}, {Name: "Accept", Value: "*/*"}, {Name: p.SubscriptionHeader, Value: id},
-		{Name: p.IDHeader, Value: msg}, {Name: p.TimestampHeader, Value: strconv.FormatInt(now, 10)}, {Name: p.SignatureHeader, Value: signer.Sign(msg, now, body)}}})
+	res = ch.client.Do(ctx, &egress.Request{Target: m.to, Answer: true, Body: m.body, Timeout: p.ChallengeTimeout, ConnectTimeout: p.ConnectTimeout, Header: []egress.Field{
+		{Name: "Content-Type", Value: "application/json"}, {Name: "User-Agent", Value: agent}, {Name: "Accept", Value: "*/*"}, {Name: p.SubscriptionHeader, Value: m.subscription},
+		{Name: p.IDHeader, Value: m.id}, {Name: p.TimestampHeader, Value: strconv.FormatInt(now, 10)}, {Name: p.SignatureHeader, Value: signer.Sign(m.id, now, m.body)}}})
 	if res.Cancelled {
 		if ch.gate.Context().Err() != nil {
-			return lifecycle.ErrStopping
+			return res, lifecycle.ErrStopping
 		}
-		return context.Cause(ctx)
+		return res, context.Cause(ctx)
 	}
-	return judge(res, word)
+	return res, nil
 }
 
 // judge returns nil only if a response echoes the challenge.

@@ -16,8 +16,10 @@ import (
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/membership"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/system/clock"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -45,6 +47,8 @@ type sentinels struct {
 	newID      func(prefix string) string
 	now        func() time.Time
 	wakeEnding func() // schedules a call of endExpired
+
+	subscriptions *subscriptions
 
 	// A sentinel's endpoint is built, checked and given secrets like any other.
 	build       func(id string, w Webhook) *surehook.Endpoint
@@ -93,14 +97,22 @@ func (sn *sentinels) prepare(ctx context.Context, s *Sentinel) (*surehook.Endpoi
 	if s.Session != "" {
 		return ep, sn.checkPulled(ctx, ep, w)
 	}
-	return ep, sn.challenger.verify(ctx, s.Principal, ep, s.Secret)
+	_, err := sn.challenger.verify(ctx, s.Principal, ep, s.Secret)
+	return ep, err
 }
 
-func (sn *sentinels) create(ctx context.Context, ep *surehook.Endpoint, by Actor) (*surehook.Endpoint, error) {
+func (sn *sentinels) checkRoom(ep *surehook.Endpoint) error {
 	// Counting in the store would get slower with each sentinel. Counting here may admit
 	// a few too many if several nodes create them at once.
 	if most := sn.maxSentinels; most > 0 && sn.index.Watches(ep) >= most {
-		return nil, surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels has been reached; remove one first", most)
+		return surehook.Errorf(surehook.LimitReached, "the limit of %d sentinels has been reached; remove one first", most)
+	}
+	return nil
+}
+
+func (sn *sentinels) create(ctx context.Context, ep *surehook.Endpoint, by Actor) (*surehook.Endpoint, error) {
+	if err := sn.checkRoom(ep); err != nil {
+		return nil, err
 	}
 	err := sn.writer.Create(ctx, ep, 0, sn.audit(by, "sentinel.create", ep.ID, ep.Tenant, ""))
 	if err != nil {
@@ -115,6 +127,10 @@ func (sn *sentinels) create(ctx context.Context, ep *surehook.Endpoint, by Actor
 func (sn *sentinels) RemoveSentinel(ctx context.Context, id string, by Actor) error {
 	ep, err := sn.find(ctx, id)
 	if err != nil {
+		return err
+	}
+	if mcpevents.Is(ep) {
+		_, err := sn.subscriptions.End(ctx, []*surehook.Endpoint{ep}, mcpevents.Forbidden("an administrator ended the subscription"), engineparts.Actor(by))
 		return err
 	}
 	return sn.writer.Delete(ctx, id, sn.audit(by, "sentinel.remove", id, ep.Tenant, ""))
@@ -150,7 +166,7 @@ func (sn *sentinels) ChangeSentinelSecret(ctx context.Context, principal, id, se
 	if s, err := signing.ParseSecret(secret); err == nil && sn.secrets.IsCurrent(ep, s.Bytes()) {
 		return ep, nil
 	}
-	if err := sn.challenger.verify(ctx, principal, ep, secret); err != nil {
+	if _, err := sn.challenger.verify(ctx, principal, ep, secret); err != nil {
 		return nil, err
 	}
 	changed, _, err := sn.rotate(ctx, id, secret, profile.Sentinel.OverlapDefault, by)

@@ -27,6 +27,7 @@ type tenants struct {
 	now           func() time.Time
 	closeSessions func(ctx context.Context, tenant string, by Actor) error
 	wakeRetention func()
+	prepareEnd    func(tenant string) (announce func()) // of its MCP subscriptions
 }
 
 func (tn *tenants) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {
@@ -109,6 +110,7 @@ func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (Off
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
+	announce := tn.prepareEnd(id)
 	var receipt OffboardReceipt
 	err = tn.config.Change(func() error {
 		ended, err := access.Offboard(ctx, id, uid, tn.audit(by, "tenant.offboard", id, id, ""))
@@ -118,6 +120,7 @@ func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (Off
 	if err != nil {
 		return OffboardReceipt{}, err
 	}
+	announce()
 	if err := tn.closeSessions(ctx, id, by); err != nil {
 		return OffboardReceipt{}, fmt.Errorf("closing the tenant's pull sessions: %w", err)
 	}
@@ -169,11 +172,16 @@ func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) e
 	if err != nil {
 		return err
 	}
-	return tn.config.Change(func() error {
+	announce := tn.prepareEnd(id)
+	err = tn.config.Change(func() error {
 		return tn.config.WriteTenant(id, func() (string, error) {
 			return "", apps.Delete(ctx, id, tn.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
 		})
 	})
+	if err == nil {
+		announce()
+	}
+	return err
 }
 
 func (tn *tenants) PutPartner(ctx context.Context, p *surehook.Partner, by Actor) error {

@@ -88,7 +88,8 @@ func (e *Engine) wire() error {
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
-		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention}
+		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
+		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd}
 	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
 		Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
@@ -138,7 +139,7 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
 		DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled, Gone: e.config.Tombstone, Held: e.suspensions.Held, Refresh: e.config.Reload,
 		Window: e.window, Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
-		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay, Verdict: e.meter.Verdict})
+		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay, Verdict: e.meter.Verdict, ReadEndpoint: e.store.Endpoint})
 	e.config.Init(e.disp)
 }
 
@@ -194,7 +195,7 @@ func (e *Engine) wireServerParts() {
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
-		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged}
+		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions}
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }
 
@@ -205,6 +206,8 @@ func (e *Engine) wireSentinels() {
 		build: e.editor.build, checkPulled: e.editor.checkPulled, rotate: e.rotator.rotate,
 		challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
 		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, limits: e.member.Limits, ended: e.opt.Ended}
+	e.sentinels.subscriptions = &subscriptions{sentinels: e.sentinels, store: e.caps.Subscriptions, reload: e.config.Reload, storeNow: e.storeNow,
+		wakeCheck: e.jobs.wakeSubscriptions}
 }
 
 func (e *Engine) wireReplay() {

@@ -66,6 +66,8 @@ type Options struct {
 	OnDisabled func([]*surehook.Endpoint)
 	// Gone gives the tombstone of an unknown endpoint; nil: it isn't a deleted one. It may call Update.
 	Gone func(ctx context.Context, key int64) *surehook.Endpoint
+	// ReadEndpoint is surehook.Store.Endpoint. Only MCP subscriptions need it.
+	ReadEndpoint func(ctx context.Context, id string) (*surehook.Endpoint, error)
 	// Held tells endpoints that nothing is sent to for a while, although they are
 	// enabled; nil: none. When it changes its mind, Regate is called.
 	Held   func(*surehook.Endpoint) bool

@@ -2,12 +2,14 @@ package dispatch
 
 import (
 	"cmp"
+	"context"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 const (
@@ -136,6 +138,9 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 		return surehook.EventDamaged, storage.DamageReason(ev)
 	}
 	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
+	if code == surehook.ExpiredSentinel && mayBeRenewed(d, p.Endpoint) {
+		return surehook.OK, ""
+	}
 	if code != surehook.EventUnavailable {
 		return code, reason
 	}
@@ -144,4 +149,23 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 		return surehook.OK, ""
 	}
 	return code, reason
+}
+
+// mayBeRenewed reads the end of an MCP subscription whose known end has passed, because renewals
+// are not announced. The lane keeps the new end. If the store fails, the delivery is still sent.
+func mayBeRenewed(d *Dispatcher, known *surehook.Endpoint) bool {
+	if !mcpevents.Is(known) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(d.ctx, throttleWait)
+	defer cancel()
+	stored, err := d.opt.ReadEndpoint(ctx, known.ID)
+	if err != nil {
+		return surehook.CodeOf(err) != surehook.NotFound
+	}
+	if stored.Sentinel == nil || !stored.Sentinel.Until.At.After(d.opt.StoreNow()) {
+		return false
+	}
+	d.Update(stored)
+	return true
 }

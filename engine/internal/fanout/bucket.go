@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // maxListed is the number of event type patterns up to which a scope is searched
@@ -16,10 +17,17 @@ type bucket struct {
 	listed  []*surehook.Endpoint
 	byType  *typeIndex // replaces listed in a large scope
 	watched *watched   // sentinels' endpoints, which are in neither; nil before the first
+
+	subscribed subscriptionIndex // likewise for the sentinels of MCP subscriptions
 }
 
 func (b *bucket) add(e *surehook.Endpoint) {
 	switch {
+	case mcpevents.Is(e):
+		if b.subscribed == nil {
+			b.subscribed = subscriptionIndex{}
+		}
+		b.subscribed.add(e)
 	case e.Sentinel != nil:
 		if b.watched == nil {
 			b.watched = newWatched()
@@ -56,10 +64,11 @@ func (b *bucket) remove(e *surehook.Endpoint) {
 	if b.watched != nil {
 		b.watched.remove(e)
 	}
+	b.subscribed.remove(e)
 }
 
 func (b *bucket) empty() bool {
-	return len(b.listed) == 0 && (b.byType == nil || b.byType.empty()) && (b.watched == nil || b.watched.empty())
+	return len(b.listed)+len(b.subscribed) == 0 && (b.byType == nil || b.byType.empty()) && (b.watched == nil || b.watched.empty())
 }
 
 func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook.Endpoint {
@@ -74,7 +83,7 @@ func (b *bucket) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehook
 	if b.watched != nil && !surehook.IsOperational(ev.Type) {
 		out = b.watched.match(ev, out)
 	}
-	return out
+	return b.subscribed.match(ev, out)
 }
 
 // typeIndex holds endpoints by the pattern that finds them, so that an event

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // Index holds the endpoints of one configuration version. It is safe for
@@ -25,6 +26,8 @@ type Index struct {
 	watches   map[scope]int     // how many sentinels each has, but for those that ended
 	sentinels map[surehook.SentinelStatus]int
 	damaged   map[int64]*surehook.Endpoint
+
+	subscriptions map[int64]*surehook.Endpoint // see Subscriptions
 }
 
 type scope struct{ tenant, partner string }
@@ -44,6 +47,7 @@ func New() *Index {
 		partner: make(map[string]string),
 		damaged: make(map[int64]*surehook.Endpoint),
 		watches: make(map[scope]int), sentinels: make(map[surehook.SentinelStatus]int),
+		subscriptions: make(map[int64]*surehook.Endpoint),
 	}
 }
 
@@ -88,6 +92,7 @@ func (x *Index) Replace(next *Index) {
 	x.watches = next.watches
 	x.sentinels = next.sentinels
 	x.damaged = next.damaged
+	x.subscriptions = next.subscriptions
 	x.moves++
 }
 
@@ -145,6 +150,9 @@ func (x *Index) PartnerOf(e *surehook.Endpoint) string {
 func (x *Index) add(e *surehook.Endpoint) {
 	x.byKey[e.Key] = e
 	x.count(e, 1)
+	if mcpevents.Is(e) && e.Sentinel.Status != surehook.SentinelExpired {
+		x.subscriptions[e.Key] = e
+	}
 	if len(e.Damaged) > 0 {
 		x.damaged[e.Key] = e
 	}
@@ -162,6 +170,7 @@ func (x *Index) add(e *surehook.Endpoint) {
 func (x *Index) remove(e *surehook.Endpoint) {
 	delete(x.byKey, e.Key)
 	delete(x.damaged, e.Key)
+	delete(x.subscriptions, e.Key)
 	x.count(e, -1)
 	b := x.scopes[scopeOf(e)]
 	if b == nil {
@@ -279,7 +288,7 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 		return false
 	}
 	if e.Sentinel != nil {
-		what, _ := e.Sentinel.Sighting(ev, ev.Terminal)
+		what, _ := Sighting(e, ev, ev.Terminal)
 		return !what.Silent && !surehook.IsOperational(ev.Type)
 	}
 	return accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)

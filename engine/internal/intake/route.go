@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 )
 
@@ -101,7 +102,7 @@ func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, ta
 			terminal = sync.OnceValue(ev.Terminal)
 		}
 		t := &targets[i]
-		if t.Sighting, _ = ep.Sentinel.Sighting(ev, terminal); t.Sighting.Silent && t.Owned {
+		if t.Sighting, _ = fanout.Sighting(ep, ev, terminal); t.Sighting.Silent && t.Owned {
 			ap.Lanes.Cancel(targets[i : i+1])
 			t.Owned = false
 		}

@@ -226,9 +226,11 @@ func (w *Wide) set(j *wideJob, keys []int64) {
 // failed. The deliveries of sentinels share one write.
 func (w *Wide) writePart(keys []int64, event int64) ([]int64, error) {
 	keys, sentinels := w.splitSentinels(keys)
-	if err := w.writeSentinels(sentinels, event); err != nil {
+	ordinary, err := w.writeSentinels(sentinels, event)
+	if err != nil {
 		return slices.Sorted(slices.Values(slices.Concat(keys, sentinels))), err
 	}
+	keys = append(keys, ordinary...)
 	next := make(chan int64)
 	var mu sync.Mutex
 	var failed []int64
@@ -272,16 +274,17 @@ func (w *Wide) splitSentinels(keys []int64) (others, sentinels []int64) {
 	return others, sentinels
 }
 
-// writeSentinels continues the fan-out of a stored event at sentinels.
-func (w *Wide) writeSentinels(endpoints []int64, event int64) error {
+// writeSentinels continues the fan-out of a stored event at sentinels. It returns those that
+// need an ordinary delivery instead; see fanout.Sighting.
+func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64, err error) {
 	if len(endpoints) == 0 {
-		return nil
+		return nil, nil
 	}
 	ev, err := w.Store.EventByKey(w.Gate.Context(), event)
 	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
 	terminal := sync.OnceValue(ev.Terminal)
 	targets := make([]surehook.Target, 0, len(endpoints))
@@ -290,13 +293,16 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) error {
 		if ep == nil || ep.Sentinel == nil {
 			continue // removed meanwhile
 		}
-		if what, ok := ep.Sentinel.Sighting(ev, terminal); ok {
+		what, ok := fanout.Sighting(ep, ev, terminal)
+		if !what.Sentinel {
+			ordinary = append(ordinary, key)
+		} else if ok {
 			targets = append(targets, surehook.Target{EndpointKey: key, Inbox: ep.Inbox, Sighting: what, Remote: true})
 		}
 	}
 	out, err := w.Store.Sight(w.Gate.Context(), ev, targets)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, d := range out.Deliveries {
 		if d.ID != 0 {
@@ -304,5 +310,5 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) error {
 		}
 	}
 	w.Retire(out.Ended)
-	return nil
+	return ordinary, nil
 }

@@ -57,6 +57,8 @@ type Common struct {
 	Router  Router
 	Signers Signers
 	Keys    credential.Opener
+
+	Subscriptions Subscriptions
 }
 
 // Signers rebuilds requests with the endpoints' secrets. It changes nothing.

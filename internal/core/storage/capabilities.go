@@ -41,6 +41,8 @@ type Capabilities struct {
 	Credentials  *credential.Store
 	// EndpointBatches serves imports.
 	EndpointBatches EndpointBatches
+	// Subscriptions serves MCP Events.
+	Subscriptions Subscriptions
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
 	// Jobs runs the store's own periodic work.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -45,7 +46,11 @@ func builtInHeaders(p *profiles.Profile, scope surehook.Scope) []header {
 		}
 	}
 	add(p.SchemaHeader, schema)
-	add(p.SubscriptionHeader, endpointID)
+	if mcpevents.IsProfile(p.Name) {
+		add(p.SubscriptionHeader, profiles.Endpoint) // the uid
+	} else {
+		add(p.SubscriptionHeader, endpointID)
+	}
 	add(p.IDHeader, profiles.ID)
 	add(p.DeliveryHeader, profiles.AttemptID)
 	add(p.AttemptHeader, attemptNumber)

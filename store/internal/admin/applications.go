@@ -117,7 +117,7 @@ func claimUID(tx Tx, kind, uid, holders string, args ...any) error {
 func uidLock(kind, uid string) string { return kind + " uid " + uid }
 
 func claimEndpointUID(tx Tx, e *surehook.Endpoint) error {
-	if e.UID == "" {
+	if e.UID == "" || e.Sentinel != nil { // subscriptions.Create claims a sentinel's, which never changes
 		return nil
 	}
 	return claimUID(tx, "endpoint", e.UID, `endpoints WHERE tenant = $2 AND partner = $4

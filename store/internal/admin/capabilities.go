@@ -28,5 +28,6 @@ func Capabilities(db DB) storage.Capabilities {
 		ExtraAttempts: true,
 
 		EndpointBatches: endpointBatches{db},
+		Subscriptions:   subscriptions{db},
 	}
 }

@@ -26,23 +26,27 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := requireApplication(tx, e); err != nil {
 			return err
 		}
-		if err := initEndpoint(tx, e); err != nil {
-			return err
-		}
-		// Reserve the ID with a blank row, which putEndpoint fills in.
-		blank := &surehook.Endpoint{Key: e.Key, ID: e.ID, Inbox: e.Inbox, Managed: e.Managed}
-		all := slices.Concat(fixedEndpointColumns(blank), endpointColumns(blank), columns{{"changed", new(0)}})
-		if err := all.create(tx, `endpoints`, "an endpoint with this ID"); err != nil {
-			return err
-		}
-		if err := putEndpoint(tx, e); err != nil {
-			return err
-		}
-		if err := emitCreated(tx, e); err != nil {
-			return err
-		}
-		return recordEndpointChange(tx, e.Key, a)
+		return createEndpoint(tx, e, a)
 	})
+}
+
+func createEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
+	if err := initEndpoint(tx, e); err != nil {
+		return err
+	}
+	// Reserve the ID with a blank row, which putEndpoint fills in.
+	blank := &surehook.Endpoint{Key: e.Key, ID: e.ID, Inbox: e.Inbox, Managed: e.Managed}
+	all := slices.Concat(fixedEndpointColumns(blank), endpointColumns(blank), columns{{"changed", new(0)}})
+	if err := all.create(tx, `endpoints`, "an endpoint with this ID"); err != nil {
+		return err
+	}
+	if err := putEndpoint(tx, e); err != nil {
+		return err
+	}
+	if err := emitCreated(tx, e); err != nil {
+		return err
+	}
+	return recordEndpointChange(tx, e.Key, a)
 }
 
 // initEndpoint sets the fields of a new endpoint that the store owns.

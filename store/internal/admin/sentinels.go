@@ -86,31 +86,37 @@ func (s Store) ReapSentinels(ctx context.Context, ended time.Duration, limit int
 		if err != nil || len(keys) == 0 {
 			return err
 		}
-		var key int64
-		var entries []surehook.AuditEntry
-		entry := *a
-		err = tx.Query(`SELECT key, id, tenant FROM surehook.endpoints WHERE key = ANY($1::bigint[]) AND deleted = false ORDER BY key FOR NO KEY UPDATE`,
-			[]any{keys}, []any{&key, &entry.Target, &entry.Tenant}, func() {
-				reaped = append(reaped, key)
-				entries = append(entries, entry)
-			})
-		if err != nil || len(reaped) == 0 {
-			return err
-		}
-		for i := range entries {
-			if err := Audit(tx, &entries[i]); err != nil {
-				return err
-			}
-		}
-		if err := dropEndpoints(tx, reaped); err != nil {
-			return err
-		}
-		return tx.EndpointChanged(reaped...)
+		reaped, err = dropSentinels(tx, keys, a)
+		return err
 	})
 	if err != nil {
 		return 0, false, err
 	}
 	return len(reaped), len(reaped) == limit, nil
+}
+
+// dropSentinels deletes those of the sentinels that still exist, each with an audit entry like a.
+func dropSentinels(tx Tx, keys []int64, a *surehook.AuditEntry) (dropped []int64, err error) {
+	var key int64
+	var entries []surehook.AuditEntry
+	entry := *a
+	err = tx.Query(`SELECT key, id, tenant FROM surehook.endpoints WHERE key = ANY($1::bigint[]) AND deleted = false ORDER BY key FOR NO KEY UPDATE`,
+		[]any{keys}, []any{&key, &entry.Target, &entry.Tenant}, func() {
+			dropped = append(dropped, key)
+			entries = append(entries, entry)
+		})
+	if err != nil || len(dropped) == 0 {
+		return nil, err
+	}
+	for i := range entries {
+		if err := Audit(tx, &entries[i]); err != nil {
+			return nil, err
+		}
+	}
+	if err := dropEndpoints(tx, dropped); err != nil {
+		return nil, err
+	}
+	return dropped, tx.EndpointChanged(dropped...)
 }
 
 // TrimSentinel runs surehook.Sentinels.TrimSentinel. Usually a count shows that there is nothing to do.

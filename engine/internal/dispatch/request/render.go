@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // Parcel is an event on its way to any number of endpoints. Each envelope is
@@ -21,7 +22,7 @@ type Parcel struct {
 	tail   atomic.Pointer[[]byte] // of the purple-wolf envelope, whose head is another on each attempt
 }
 
-const forms = 7 // of bodies
+const forms = 8 // of bodies
 
 // NewParcel returns a parcel as a value, so that its owner can embed it.
 func NewParcel(e *surehook.Event) Parcel { return Parcel{event: e} }
@@ -67,6 +68,8 @@ func envelopeIndex(env surehook.Envelope) int {
 		return 5
 	case surehook.EnvelopeSvixOperational:
 		return 6
+	case mcpevents.Envelope:
+		return 7
 	}
 	return 0
 }
@@ -107,6 +110,8 @@ func Render(e *surehook.Event, env surehook.Envelope, id string) []byte {
 		return append(append(append(b, `,"data":`...), data...), '}')
 	case surehook.EnvelopeSentinel:
 		return sentinelBody(e, id, data)
+	case mcpevents.Envelope:
+		return subscriptionBody(b, e, id, data)
 	case surehook.EnvelopePylota:
 		return append(append(pylotaHead(b, e, id), data...), '}')
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/core/wire/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -105,6 +106,9 @@ const formatMarker = "@"
 // recordedProfile returns a built-in profile's name. A custom profile can be replaced, so it is
 // recorded as the ID of its wire format, and then the endpoint's uid if requests carry that.
 func (r *Route) recordedProfile() string {
+	if mcpevents.IsProfile(r.Profile) {
+		return r.Profile + " " + r.UID
+	}
 	if r.profile.Definition == nil {
 		return omitStandard(r.Profile)
 	}

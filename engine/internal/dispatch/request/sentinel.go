@@ -27,16 +27,33 @@ func sentinelBody(e *surehook.Event, id string, data []byte) []byte {
 		tail = sentinelTail(subject, gjson.GetBytes(data, "summary").Str)
 	}
 	b := make([]byte, 0, len(data)+len(tail)+len(id)+len(e.Type)+128)
-	b = rawjson.AppendMember(append(b, '{'), "eventId", id)
-	b = rawjson.AppendMember(append(b, ','), "name", e.Type)
-	b = rawjson.AppendMember(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
-	b = append(b, `,"data":{`...)
+	b = append(sentinelHead(b, e, id), '{')
 	head := len(b)
 	b = append(append(spread(b, data), tail...), '}')
 	if most := profile.Sentinel.MaxBody; len(b) > most {
 		b = append(append(b[:head], sentinelTail(subject, summary)...), `,"truncated":true}`...)
 	}
 	return b
+}
+
+// subscriptionBody is sentinelBody with the event's data unchanged, and never shortened. MCP
+// clients refuse data that is not an object, so any other value becomes one member.
+func subscriptionBody(b []byte, e *surehook.Event, id string, data []byte) []byte {
+	b = sentinelHead(b, e, id)
+	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("{")) {
+		b = append(b, data...)
+	} else {
+		b = append(append(append(b, `{"value":`...), data...), '}')
+	}
+	return append(b, `,"cursor":null}`...)
+}
+
+// sentinelHead appends the part of the body before the data.
+func sentinelHead(b []byte, e *surehook.Event, id string) []byte {
+	b = rawjson.AppendMember(append(b, '{'), "eventId", id)
+	b = rawjson.AppendMember(append(b, ','), "name", e.Type)
+	b = rawjson.AppendMember(append(b, ','), "timestamp", Timestamp(e.OccurredAt))
+	return append(b, `,"data":`...)
 }
 
 // sentinelTail returns the last members of data, and the rest of the body up to its closing brace.

@@ -7,11 +7,15 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // eventID returns an event's ID as the route sends it, and whether it was derived from an
 // ID that the profile does not allow.
 func (r *Route) eventID(ev *surehook.Event) (id string, derived bool) {
+	if r.Profile == mcpevents.ProfileSEP {
+		return mcpevents.MessageID(r.ID, ev), true
+	}
 	id = r.id(ev.WebhookID(r.Scope()))
 	if !r.profile.BareIDs || r.verbatimIDs || isULID(id) {
 		return id, false

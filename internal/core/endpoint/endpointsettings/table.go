@@ -17,13 +17,14 @@ const (
 	FormatDeliveryOptions  = 3 // batches, methods, body formats and scheduled events
 	FormatDestinations     = 4
 	FormatTenantSuspension = 5
-	FormatRequestTransform = 6 // and the method DELETE
-	FormatCustomProfiles   = 7 // needed to store a profile, and so before any endpoint has one; also limits.initial_concurrency
-	FormatCompressedEvents = 8 // adopted as soon as no older node is left
-	FormatNodeRegistry     = 9 // never adopted; it shows that a node registers its settings
+	FormatRequestTransform = 6  // and the method DELETE
+	FormatCustomProfiles   = 7  // needed to store a profile, and so before any endpoint has one; also limits.initial_concurrency
+	FormatCompressedEvents = 8  // adopted as soon as no older node is left
+	FormatNodeRegistry     = 9  // never adopted; it shows that a node registers its settings
+	FormatSubscriptions    = 10 // of MCP Events
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatNodeRegistry
+	NewestFormat = FormatSubscriptions
 )
 
 // The portal features that settings belong to.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -26,7 +27,9 @@ type Profile struct {
 }
 
 // IsCustom reports whether a name is not that of a built-in profile. The empty name means standard.
-func IsCustom(name string) bool { return name != "" && !slices.Contains(builtInNames, name) }
+func IsCustom(name string) bool {
+	return name != "" && !slices.Contains(builtInNames, name) && !mcpevents.IsProfile(name)
+}
 
 // Missing reports whether an endpoint names a custom profile that its store does not have.
 // Nothing may be sent to such an endpoint.
@@ -40,6 +43,9 @@ func Of(e *surehook.Endpoint) Profile { return New(e.Profile, e.ProfileDefinitio
 func New(name string, d *surehook.ProfileDefinition) Profile {
 	if builtIn, ok := profile.ByName(name); ok {
 		return Profile{Profile: builtIn}
+	}
+	if mcpevents.IsProfile(name) {
+		return Profile{Profile: subscription(name)}
 	}
 	d = cmp.Or(d, &surehook.ProfileDefinition{})
 	standard, _ := profile.ByName("")

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -32,6 +33,9 @@ func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
 	}
 	if name == "" {
 		return r.storedDefault(ctx)
+	}
+	if mcpevents.IsProfile(name) {
+		return Profile{}, errUnknown()
 	}
 	if d := pending.Definitions[name]; d != nil || !IsCustom(name) {
 		return New(name, d), nil
