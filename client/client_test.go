@@ -194,6 +194,10 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	if l := must[client.PortalLink](t)(c.CreatePortalLink(ctx, client.PortalLinkInput{TenantID: "acme"})); !strings.Contains(l.URL, "token=") {
 		t.Errorf("%+v", l)
 	}
+	list := client.MCPCall{Method: "events/list"}
+	must[client.MCPResponse](t)(c.CallMCP(ctx, list))
+	must[client.MCPResponse](t)(c.ForwardMCP(ctx, client.ForwardedMCPCall{MCPCall: list, TenantID: "acme", User: "u"}))
+	must[int](t)(c.EndMCPSubscriptions(ctx, "acme", "u"))
 	if p := must[[]client.SentinelProvider](t)(c.SentinelProviders(ctx)); len(p) == 0 || must[client.SentinelProvider](t)(c.SentinelProvider(ctx, p[0].Slug)).Slug != p[0].Slug {
 		t.Errorf("%+v", p)
 	}

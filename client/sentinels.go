@@ -78,6 +78,8 @@ type Sentinel struct {
 	DeliveryStatus *SentinelDelivered `json:"deliveryStatus,omitempty"` // where something was queued
 
 	Warnings []string `json:"warnings,omitempty"` // reasons why it may miss events; set only when it is created
+
+	Subscription *MCPSubscription `json:"subscription,omitempty"` // set if an MCP client created it
 }
 
 // SentinelDelivered sums up what became of a sentinel's events.

@@ -18,6 +18,7 @@ func requestLimits(cfg config.Config, m *metrics) service.RequestLimits {
 	m.registry.MustRegister(refused)
 	return service.RequestLimits{KeyRate: cfg.KeyRate, TenantRate: cfg.TenantRate, TestRate: cfg.TestRate,
 		InboxReaders: cfg.InboxReaders, KeyReaders: cfg.KeyReaders, ExpensiveRequests: cfg.ExpensiveRequests,
+		UserSubscriptions: cfg.MCPPerUser, SubscriptionTTL: cfg.MCPMaxTTL,
 		Refused: func(limit string) { refused.WithLabelValues(limit).Inc() }}
 }
 

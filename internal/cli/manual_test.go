@@ -157,9 +157,10 @@ func TestMigrationGuide(t *testing.T) {
 
 func TestWalkthroughs(t *testing.T) {
 	for name, section := range map[string]string{
-		"sentinels": "docs/sentinels.md#try-it",
-		"relay":     "docs/relay.md#try-it",
-		"pylota":    "docs/profiles.md#try-the-pylota-profile",
+		"sentinels":  "docs/sentinels.md#try-it",
+		"mcp events": "docs/mcp-events.md#try-it",
+		"relay":      "docs/relay.md#try-it",
+		"pylota":     "docs/profiles.md#try-the-pylota-profile",
 	} {
 		t.Run(name, func(t *testing.T) { newTutorial(t).follow(section) })
 	}

@@ -9,22 +9,25 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/server/mcp"
 )
 
 func (c *cmd) mcpCmd() *cobra.Command {
-	var session, listen string
+	var session, listen, dialect string
 	cc := &cobra.Command{
 		Use:   "mcp",
 		Short: "Run an MCP server that lets agents manage sentinels",
 		Long: `Run a Model Context Protocol server with the tools sentinel_watch, sentinel_wait,
 sentinel_list, sentinel_unwatch, sentinel_poll_now, list_sentinel_adapters and
-setup_sentinel_provider.
+setup_sentinel_provider. It also serves the experimental MCP Events methods
+events/list, events/subscribe and events/unsubscribe.
 
 By default it serves one agent over standard input and output, using SUREHOOK_KEY.
 With --http it serves streamable HTTP on any path, and each request must send
@@ -35,13 +38,20 @@ Authorization: Bearer KEY. Put a TLS proxy in front of it.`,
 	cc.Flags().StringVar(&session, "session", "", "default session ID for tool calls ["+sessionEnv+"]")
 	cc.Flags().StringVar(&listen, "http", "", "serve streamable HTTP at this address, host:port")
 	cc.Flags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
+	dialects := []string{string(mcpevents.SEP), string(mcpevents.Sketch)}
+	cc.Flags().StringVar(&dialect, "dialect", dialects[0], "MCP Events dialect for clients that name none: sep-3415 or sketch")
+	offer(cc, "dialect", dialects...)
 	cc.RunE = func(cc *cobra.Command, _ []string) error {
+		if !slices.Contains(dialects, dialect) {
+			return usage("--dialect must be sep-3415 or sketch")
+		}
 		if session == "" {
 			session = c.env.getenv(sessionEnv)
 		}
 		ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		opt := mcp.Options{URL: c.server(), Version: version(), Session: session, Logger: slog.New(slog.NewTextHandler(c.env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+		opt.Dialect = mcpevents.Dialect(dialect)
 		if listen != "" {
 			return c.mcpHTTP(ctx, opt, listen)
 		}

@@ -85,6 +85,8 @@ type Config struct {
 	MaxSentinels   int           // negative: unlimited
 	KeepSentinels  time.Duration // negative: for ever
 	SentinelQueue  int           // 0: unlimited
+	MCPPerUser     int           // negative: unlimited
+	MCPMaxTTL      time.Duration
 	APIVersion     string
 	DefaultProfile string
 	TextFields     []string

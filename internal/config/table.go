@@ -154,6 +154,13 @@ var options = []Option{
 		}},
 	{Name: "sentinel-queue", Default: "0", Value: "n", Help: "maximum pending deliveries per webhook sentinel, above which the oldest become dead letters; 0: unlimited",
 		set: func(c *Config, v string) (err error) { c.SentinelQueue, err = number(v, 0, 100_000_000); return err }},
+	{Name: "mcp-user-subscriptions", Default: "100", Value: "n", Help: "maximum live MCP subscriptions for each forwarded user and each API key; -1: unlimited",
+		set: func(c *Config, v string) (err error) { c.MCPPerUser, err = webhooks(v); return err }},
+	{Name: "mcp-max-ttl", Default: "24h", Value: "duration", Help: "the longest time that an MCP subscription lasts without a renewal, from 1s to 720h",
+		set: func(c *Config, v string) (err error) {
+			c.MCPMaxTTL, err = duration(v, time.Second, 720*time.Hour)
+			return err
+		}},
 
 	{Name: "inbox-events", Default: "100000", Value: "n", Help: "maximum events in a pull endpoint's or session's inbox, above which the oldest become dead letters; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.InboxEvents, err = inboxEvents(v); return err }},

@@ -28,6 +28,8 @@ type View struct {
 	DeliveryStatus *DeliveryStatus `json:"deliveryStatus,omitempty"` // where it was read, and something was queued
 
 	Warnings []string `json:"warnings,omitempty" doc:"Reasons why the sentinel may miss events. Only the response that creates it has them."`
+
+	Subscription *SubscriptionView `json:"subscription,omitempty" doc:"Present if an MCP client created the sentinel with events/subscribe."`
 }
 
 // TargetView is where events go. A URL's query may be the receiver's secret, so only
@@ -63,6 +65,7 @@ func view(c Caller, ep *surehook.Endpoint) View {
 		v.Target = TargetView{Kind: TargetSession, SessionID: s.Session, Urgency: ep.Urgency}
 		return v
 	}
+	v.Subscription = viewSubscription(ep)
 	url, _ := credential.Display(ep.URL, nil, c.Manages)
 	v.Target = TargetView{Kind: TargetWebhook, URL: url, HasSecret: ep.Secrets.Current != "", SecretRedacted: true}
 	return v

@@ -94,6 +94,11 @@ func (c *Principal) Attach(ctx context.Context) {
 // takeTurn waits until the caller may run a call of the given cost. The turn lasts until
 // the transport writes the response.
 func (s *Service) takeTurn(c *Principal, cost operation.Cost) error {
+	return s.takeTurnAs(c, c.Account(), cost)
+}
+
+// takeTurnAs is takeTurn for a call that the caller makes for another account.
+func (s *Service) takeTurnAs(c *Principal, account Account, cost operation.Cost) error {
 	if c.spending == nil {
 		return nil
 	}
@@ -104,7 +109,7 @@ func (s *Service) takeTurn(c *Principal, cost operation.Cost) error {
 	if cost == operation.Change {
 		c.spending.changed = true
 	}
-	err := c.spending.request.Enter(budget.Account(c.Account()), need)
+	err := c.spending.request.Enter(budget.Account(account), need)
 	if !errors.Is(err, budget.ErrBusy) {
 		return err
 	}

@@ -293,6 +293,11 @@ func (c *Principal) listsType(t *surehook.EventType) bool {
 	return c.seesType(t) && (c.Tenant() == "" || !catalog.AttributesOf(t).Archived)
 }
 
+// mayReceive reports whether the caller has the permission that a type requires of its subscribers.
+func (c *Principal) mayReceive(t *surehook.EventType) bool {
+	return t.Requires == "" || c.May(t.Requires) || c.May(surehook.PermAdmin)
+}
+
 // permitTypes fails if a pattern matches a type that requires a permission which the caller
 // lacks. An admin passes, because it could create a key with any permission.
 func (s *Service) permitTypes(ctx context.Context, c *Principal, patterns []string) error {
@@ -305,7 +310,7 @@ func (s *Service) permitTypes(ctx context.Context, c *Principal, patterns []stri
 	}
 	var refused *PermissionError
 	for _, t := range current.Restricted {
-		if c.May(t.Requires) || !accept.MatchesType(patterns, t.Name) {
+		if c.mayReceive(t) || !accept.MatchesType(patterns, t.Name) {
 			continue
 		}
 		refused = cmp.Or(refused, &PermissionError{Required: t.Requires})

@@ -141,5 +141,6 @@ func (s *Service) RevokeKey(ctx context.Context, c *Principal, in ByID) error {
 	}
 	err := s.store.RevokeKey(ctx, in.ID, s.audit(c, "key.revoke", in.ID, ""))
 	s.keys.forget()
+	s.accessChanged(ctx, "")
 	return err
 }

@@ -20,7 +20,13 @@ type RequestLimits struct {
 	InboxReaders, KeyReaders int                // concurrent long polls and streams
 	ExpensiveRequests        int                // at once, for all callers; zero means DefaultExpensiveRequests
 	Refused                  func(limit string) // called with one of LimitNames; may be nil
+
+	UserSubscriptions int           // live MCP subscriptions of one user or key, on all nodes
+	SubscriptionTTL   time.Duration // their longest lifetime; zero means DefaultMaxSubscriptionTTL
 }
+
+// DefaultMaxSubscriptionTTL is the longest lifetime that the protocol advises.
+const DefaultMaxSubscriptionTTL = 24 * time.Hour
 
 // The names of the limits. Transports enforce LimitUploads.
 const (
@@ -57,7 +63,7 @@ func (c *Principal) Account() Account {
 
 // limiters holds the state of RequestLimits.
 type limiters struct {
-	keys, tenants, tests, lookups *rateLimiter
+	keys, tenants, tests, lookups, challenges *rateLimiter
 
 	mu             sync.Mutex
 	inboxReaders   map[int64]int
@@ -70,6 +76,7 @@ func newLimiters(l RequestLimits) *limiters {
 		tenants:        newRateLimiter(limitTenantRate, l.TenantRate, time.Second, "requests per second for this tenant or partner"),
 		tests:          newRateLimiter(limitTests, l.TestRate, time.Minute, "test deliveries per minute"),
 		lookups:        newRateLimiter(limitLookups, LookupsPerTest*l.TestRate, time.Minute, "URL checks and sentinel calls per minute"),
+		challenges:     newRateLimiter(limitLookups, l.TestRate, time.Minute, "new subscriptions and secrets per minute for each user"),
 		inboxReaders:   map[int64]int{},
 		accountReaders: map[Account]int{},
 	}

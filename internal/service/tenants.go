@@ -99,6 +99,7 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
 		return nil, err
 	}
+	s.accessChanged(ctx, id)
 	return s.tenant(ctx, c, id)
 }
 
@@ -140,6 +141,7 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 	if err != nil {
 		return nil, err
 	}
+	s.accessChanged(ctx, id)
 	return new(viewTenant(t)), nil
 }
 
@@ -180,6 +182,7 @@ func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error
 	if err != nil {
 		return err
 	}
+	defer s.accessChanged(ctx, t.ID) // the tenant leaves its partner
 	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
 		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
 	}

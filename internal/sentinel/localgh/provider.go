@@ -46,6 +46,8 @@ type Options struct {
 
 // Provider looks at GitHub. Start it, and stop it.
 type Provider struct {
+	readiness recentReadiness
+
 	opt    Options
 	gh     tool
 	log    *slog.Logger

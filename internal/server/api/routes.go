@@ -184,6 +184,17 @@ func (s *server) sentinels() {
 	route(s, op{method: "POST", path: "/sentinels/{id}/poll", spec: operation.PollSentinel, tag: tag, summary: "Poll a sentinel's provider now"}, s.svc.PollSentinel)
 	route(s, op{method: "GET", path: "/v1/sentinel-providers", spec: operation.ListSentinelProviders, tag: tag, summary: "List sentinel providers"}, s.svc.ListSentinelProviders)
 	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", spec: operation.GetSentinelProvider, tag: tag, summary: "Get a sentinel provider"}, s.svc.GetSentinelProvider)
+
+	const experimental = " MCP Events is an experimental protocol."
+	routeBody(s, op{method: "POST", path: "/v1/mcp/call", spec: operation.CallMCP, tag: tag, summary: "Call an MCP Events method",
+		about:   "The API key is the subscriber, with all of its rights. `surehook mcp` uses this route. A JSON-RPC error also has the status 200." + experimental,
+		example: `{"method":"events/list"}`}, s.svc.CallMCP)
+	routeBody(s, op{method: "POST", path: "/v1/mcp/forward", spec: operation.ForwardMCP, tag: tag, summary: "Forward a user's MCP Events call",
+		about:   "The call has only the tenant's rights, and counts against its limits. Return `result` or `error` to the MCP client unchanged; both have the status 200." + experimental,
+		example: `{"tenant_id":"acme","user":"user-17","method":"events/list"}`}, s.svc.ForwardMCP)
+	routeBody(s, op{method: "POST", path: "/v1/mcp/end", spec: operation.EndMCPSubscriptions, tag: tag, summary: "End a user's MCP subscriptions",
+		about:   "Pending deliveries become dead letters with `sentinel_removed`. The user can subscribe again if you forward the call.",
+		example: `{"tenant_id":"acme","user":"user-17"}`}, s.svc.EndMCPSubscriptions)
 }
 
 func (s *server) pulls() {

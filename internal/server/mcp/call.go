@@ -27,7 +27,7 @@ func tool[In, Out any](s *server, to *sdk.Server, t *sdk.Tool, run func(context.
 		if err := decodeArguments(r.Params.Arguments, input, &in); err != nil {
 			return nil, fmt.Errorf("invalid_request: %w", err)
 		}
-		api, err := s.api(r)
+		api, err := s.api(r.Extra)
 		if err != nil {
 			return nil, err
 		}

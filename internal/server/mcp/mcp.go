@@ -1,4 +1,4 @@
-// Package mcp offers sentinels to agents, as tools of the Model Context
+// Package mcp offers sentinels to agents, as tools and events of the Model Context
 // Protocol. It talks to a server through client/ alone, so an agent can do nothing
 // that its API key may not.
 //
@@ -20,6 +20,7 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // Options of an MCP server.
@@ -28,6 +29,7 @@ type Options struct {
 	Version string
 	Session string // that events are for when a tool's arguments name none
 	Logger  *slog.Logger
+	Dialect mcpevents.Dialect // of MCP Events, for clients that name none
 }
 
 const (
@@ -46,19 +48,19 @@ A sentinel expires when its subject ends, such as a pull request closing, unless
 type server struct {
 	running context.Context // its end cancels the calls in progress
 	opt     Options
-	api     func(*sdk.CallToolRequest) (*client.Client, error)
+	api     func(*sdk.RequestExtra) (*client.Client, error)
 }
 
 // newServer makes the tools.
-func newServer(running context.Context, opt Options, api func(*sdk.CallToolRequest) (*client.Client, error)) *sdk.Server {
+func newServer(running context.Context, opt Options, api func(*sdk.RequestExtra) (*client.Client, error)) (*sdk.Server, error) {
 	if opt.Logger == nil {
 		opt.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &server{running: running, opt: opt, api: api}
 	out := sdk.NewServer(&sdk.Implementation{Name: "surehook", Title: "Surehook sentinels", Version: opt.Version}, &sdk.ServerOptions{Instructions: instructions, Logger: opt.Logger,
-		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}}})
+		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Extensions: map[string]any{mcpevents.Extension: struct{}{}}}})
 	s.addTools(out)
-	return out
+	return out, s.addEvents(out)
 }
 
 // Stdio serves one agent, whose key is key, until in ends.
@@ -67,7 +69,10 @@ func Stdio(ctx context.Context, opt Options, key string, in io.ReadCloser, out i
 	if err != nil {
 		return err
 	}
-	srv := newServer(ctx, opt, func(*sdk.CallToolRequest) (*client.Client, error) { return api, nil })
+	srv, err := newServer(ctx, opt, func(*sdk.RequestExtra) (*client.Client, error) { return api, nil })
+	if err != nil {
+		return err
+	}
 	err = srv.Run(ctx, &sdk.IOTransport{Reader: in, Writer: out, MaxLineLength: maxMessage})
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return nil //nolint:nilerr // the agent has gone, or we were told to
@@ -81,16 +86,19 @@ func Handler(opt Options) (http.Handler, error) {
 	if _, err := client.New(opt.URL, "-"); err != nil {
 		return nil, err
 	}
-	srv := newServer(context.Background(), opt, func(r *sdk.CallToolRequest) (*client.Client, error) {
-		if r.Extra == nil {
+	srv, err := newServer(context.Background(), opt, func(extra *sdk.RequestExtra) (*client.Client, error) {
+		if extra == nil {
 			return nil, errNoKey
 		}
-		key := bearer(r.Extra.Header)
+		key := bearer(extra.Header)
 		if key == "" {
 			return nil, errNoKey
 		}
 		return client.New(opt.URL, key)
 	})
+	if err != nil {
+		return nil, err
+	}
 	// A page in a browser that a name leads here has no key to send, so which Host it
 	// names doesn't matter; a proxy in front may keep its own.
 	h := sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return srv }, &sdk.StreamableHTTPOptions{Stateless: true, JSONResponse: true, MaxRequestBodyBytes: maxMessage,
@@ -103,7 +111,7 @@ func Handler(opt Options) (http.Handler, error) {
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
 		}
-		h.ServeHTTP(w, r)
+		checkNameHeader(h).ServeHTTP(w, r)
 	})
 	return http.NewCrossOriginProtection().Handler(guarded), nil
 }

@@ -19,6 +19,8 @@ type Snapshot struct {
 	Types      []*surehook.EventType // sorted by name
 	Restricted []*surehook.EventType // the types that require a permission
 	Version    uint64                // changes whenever the types do; has no meaning on another node
+	// ByName has the same types as Types.
+	ByName map[string]*surehook.EventType
 	// Public returns the redacted types that anyone may see, without a login.
 	Public func() []*surehook.EventType
 
@@ -76,6 +78,7 @@ func (c *Catalog) Current(ctx context.Context) (*Snapshot, error) {
 // index builds the successor of c.last.
 func (c *Catalog) index(types []*surehook.EventType) Snapshot {
 	s := Snapshot{Types: types, Version: c.last.Version + 1, schemas: make(map[string]lazySchema), redactions: indexRedactions(types, c.last.redactions)}
+	s.ByName = ByName(types)
 	s.Public = sync.OnceValue(s.publicTypes)
 	for _, t := range types {
 		if t.Requires != "" {
@@ -99,4 +102,13 @@ func (c *Catalog) compile(t *surehook.EventType) *validator.Schema {
 		c.opt.Logger.Error("cannot compile a stored schema; events of this type are rejected until it is replaced", "event_type", t.Name, "error", err)
 	}
 	return schema
+}
+
+// ByName indexes types by their names.
+func ByName(types []*surehook.EventType) map[string]*surehook.EventType {
+	byName := make(map[string]*surehook.EventType, len(types))
+	for _, t := range types {
+		byName[t.Name] = t
+	}
+	return byName
 }

@@ -35,6 +35,8 @@ type Options struct {
 	CheckPermission func(path, name string) error
 	Now             func() time.Time
 	Logger          *slog.Logger
+	// Changed, if set, is called after each write.
+	Changed func(context.Context)
 }
 
 // Catalog is a node's access to the event types. It is safe for concurrent use.
@@ -83,7 +85,10 @@ func (c *Catalog) write(ctx context.Context, audit Auditor, writes ...storage.Ev
 		return err
 	}
 	c.reloading.Lock() // a reload that began before the change must not be cached after it
-	defer c.reloading.Unlock()
 	c.cached.Store(nil)
+	c.reloading.Unlock()
+	if c.opt.Changed != nil {
+		c.opt.Changed(ctx)
+	}
 	return nil
 }

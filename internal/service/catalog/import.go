@@ -136,10 +136,7 @@ func (c *Catalog) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 	if err != nil {
 		return nil, err
 	}
-	stored := make(map[string]*surehook.EventType, len(all))
-	for _, t := range all {
-		stored[t.Name] = t
-	}
+	stored := ByName(all)
 	var changes []*typeChange
 	var invalid accept.FieldErrors
 	listed := map[string]bool{}

@@ -129,6 +129,13 @@ var (
 	GetSentinelProvider   = declare(Spec{ID: "getSentinelProvider", Access: read, Cost: Change, Outbound: lookup})
 )
 
+// Operations of MCP Events. They count a challenge against the outbound limits only if they need one.
+var (
+	CallMCP             = declare(Spec{ID: "callMcp", Access: manage, Cost: Change})
+	ForwardMCP          = declare(Spec{ID: "forwardMcp", Access: manage, Cost: Change, RefusesNull: true, MayBeEmpty: []string{"restricted_types"}})
+	EndMCPSubscriptions = declare(Spec{ID: "endMcpSubscriptions", Access: manage, Cost: Change})
+)
+
 // Operations on inboxes and pull sessions.
 var (
 	PullEvents   = declare(Spec{ID: "pullEvents", Access: pull, Cost: Lookup})

@@ -20,7 +20,7 @@ type Spec struct {
 	MayBeEmpty []string
 	// RefusesEmptyText refuses an empty string even in inputs that other operations accept empty.
 	RefusesEmptyText bool
-	// RefusesNull is set where reading null as "none" would widen a deletion.
+	// RefusesNull is set where reading null as "none" would widen a deletion or a user's access.
 	RefusesNull bool
 }
 

@@ -1,0 +1,131 @@
+package service
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
+	"github.com/surehook/surehook/internal/service/catalog"
+)
+
+// This file decides which events an MCP subscriber may get. Listing, subscribing and the later
+// checks of access all ask here.
+
+// MCPAccess is what a forwarder allows its user.
+type MCPAccess struct {
+	Types           []string `json:"types,omitempty" maxItems:"1000" doc:"Limits the user to these event types: names, or prefixes such as order.*."`
+	Subjects        []string `json:"subjects,omitempty" maxItems:"50" doc:"Limits the user to events about these subjects. A trailing * matches a prefix."`
+	Identities      []string `json:"identities,omitempty" maxItems:"50" doc:"Limits the user to events of these identities."`
+	RestrictedTypes []string `json:"restricted_types,omitempty" maxItems:"1000" doc:"The exact names of types with a required permission or a feature flag that the user may get. The API key must have access to them."`
+}
+
+func (a MCPAccess) check() error {
+	var invalid accept.FieldErrors
+	each := func(field string, values []string, valid func(string) bool, rule string) {
+		for i, value := range values {
+			if !valid(value) {
+				invalid.Refuse(fmt.Sprintf("%s[%d]", field, i), rule)
+			}
+		}
+	}
+	each("types", a.Types, accept.ValidTypePattern, "must be an event type, or a prefix such as order.*")
+	each("subjects", a.Subjects, validSubject, subjectRule)
+	each("identities", a.Identities, validIdentity, identityRule)
+	each("restricted_types", a.RestrictedTypes, accept.ValidType, "must be the exact name of an event type")
+	return invalid.Err()
+}
+
+// narrow returns the subjects and identities of a subscription: those that its arguments
+// select, and otherwise all that the user may see.
+func (a MCPAccess) narrow(asked selection) (subjects, identities []string, err error) {
+	subjects = slices.Compact(slices.Sorted(slices.Values(a.Subjects)))
+	if len(subjects) == 0 {
+		subjects = []string{mcpevents.AnySubject}
+	}
+	if asked.subject != "" {
+		if !slices.ContainsFunc(subjects, func(allowed string) bool { return coversSubject(allowed, asked.subject) }) {
+			return nil, nil, mcpevents.Forbidden("you do not have access to this subject")
+		}
+		subjects = []string{asked.subject}
+	}
+	if asked.identity == "" {
+		return subjects, slices.Compact(slices.Sorted(slices.Values(a.Identities))), nil
+	}
+	if !accept.MatchesIdentity(a.Identities, asked.identity) {
+		return nil, nil, mcpevents.Forbidden("you do not have access to this identity")
+	}
+	return subjects, []string{asked.identity}, nil
+}
+
+// coversSubject reports whether the pattern allowed matches every subject that the pattern asked matches.
+func coversSubject(allowed, asked string) bool {
+	stem, isPrefix := strings.CutSuffix(asked, "*")
+	if isPrefix && !strings.HasSuffix(allowed, "*") {
+		return false
+	}
+	return surehook.Clause{Subject: allowed}.MatchesSubject(stem)
+}
+
+// subscriber is the caller of an MCP Events method.
+type subscriber struct {
+	mcpevents.Subscriber
+	caller *Principal // the API key, whose rights a forwarded call never exceeds
+	access MCPAccess
+}
+
+func keySubscriber(c *Principal) subscriber {
+	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: c.Tenant(), Partner: c.Partner(), Key: c.Key.ID}, caller: c}
+}
+
+func userSubscriber(c *Principal, user MCPUser) (subscriber, error) {
+	if !validIdentity(user.TenantID) {
+		return subscriber{}, surehook.Invalid("tenant_id", identityRule)
+	}
+	if strings.ContainsFunc(user.User, unicode.IsControl) {
+		return subscriber{}, surehook.Invalid("user", "must not contain control characters")
+	}
+	tenant, err := c.scope(user.TenantID)
+	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: tenant, User: user.User, Key: c.Key.ID}, caller: c}, err
+}
+
+func (who subscriber) forwarded() bool { return who.User != "" }
+
+func (who subscriber) actor() engineparts.Actor { return engineparts.Actor(who.caller.Actor()) }
+
+// account returns whose limits the call counts against.
+func (who subscriber) account() Account {
+	if who.forwarded() {
+		return Account{Tenant: who.Tenant}
+	}
+	return who.caller.Account()
+}
+
+// mayGet reports whether the subscriber may get the events of a type. A provider's type need
+// not be in the catalog, but if it is, the catalog's restrictions apply.
+func (who subscriber) mayGet(types mcpCatalog, name string, provided bool) bool {
+	if len(who.access.Types) > 0 && !accept.MatchesType(who.access.Types, name) {
+		return false
+	}
+	t := types.byName[name]
+	if t == nil {
+		return provided
+	}
+	if who.Tenant != "" || who.Partner != "" {
+		t = types.snapshot.Redacted(t) // a wholly private type appears as archived
+	}
+	attributes := catalog.AttributesOf(t)
+	switch {
+	case attributes.Archived, accept.ReservedType(name):
+		return false
+	case !who.caller.seesType(t), !who.caller.mayReceive(t):
+		return false
+	case t.Requires == "" && len(attributes.FeatureFlags) == 0:
+		return true
+	}
+	return !who.forwarded() || slices.Contains(who.access.RestrictedTypes, name)
+}

@@ -1,0 +1,155 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
+)
+
+// This file ends the MCP subscriptions whose subscribers have lost access.
+
+var (
+	errUserRevoked = mcpevents.Forbidden("the user's subscriptions were ended")
+	errKeyRevoked  = mcpevents.Forbidden("the API key that authorized the subscription has lost its access")
+	errEventHidden = mcpevents.NoEvent()
+)
+
+// accessChanged follows a change of a key, a type or a tenant's partner, so that no event
+// published after the response reaches a subscription that has lost access. An empty tenant
+// means all. After a failure or a crash, the engine's periodic check ends them.
+func (s *Service) accessChanged(ctx context.Context, tenant string) {
+	if err := s.endLostSubscriptions(context.WithoutCancel(ctx), tenant); err != nil {
+		s.log.Warn("cannot check the access of MCP subscriptions; retrying", "error", err)
+	}
+}
+
+func (s *Service) endLostSubscriptions(ctx context.Context, tenant string) error {
+	// The subscriptions are read first, so that their keys and types cannot be newer than the rights.
+	endpoints, err := s.parts.Subscriptions.List(ctx, func(ep *surehook.Endpoint) bool { return tenant == "" || ep.Tenant == tenant })
+	if err != nil || len(endpoints) == 0 {
+		return err
+	}
+	keys := map[string]bool{}
+	for _, ep := range endpoints {
+		keys[mcpevents.KeyOf(ep)] = true
+	}
+	rights, err := s.readRights(ctx, slices.Collect(maps.Keys(keys)))
+	if err != nil {
+		return err
+	}
+	lost := map[*mcpevents.Error][]*surehook.Endpoint{}
+	for _, ep := range endpoints {
+		if len(ep.Damaged) > 0 {
+			continue // its deliveries are held
+		}
+		if cause := rights.refusal(mcpevents.Of(ep)); cause != nil {
+			lost[cause] = append(lost[cause], ep)
+		}
+	}
+	for cause, ending := range lost {
+		_, endErr := s.parts.Subscriptions.End(ctx, ending, cause, engineparts.Actor{})
+		err = errors.Join(err, endErr)
+	}
+	return err
+}
+
+// storedRights is the current state of everything that a subscription's access depends on.
+type storedRights struct {
+	types   mcpCatalog
+	callers map[string]*Principal // by the IDs of valid keys
+}
+
+func (s *Service) readRights(ctx context.Context, keyIDs []string) (rights storedRights, err error) {
+	rights.callers = map[string]*Principal{}
+	for ids := range slices.Chunk(keyIDs, 1000) {
+		keys, err := s.caps.Subscriptions.ValidKeys(ctx, ids)
+		if err != nil {
+			return rights, err
+		}
+		for _, key := range keys {
+			rights.callers[key.ID] = &Principal{Key: key, tenants: s.e}
+		}
+	}
+	rights.types, err = s.storedCatalog(ctx)
+	return rights, err
+}
+
+// refusal returns why a subscription must end, or nil.
+func (r storedRights) refusal(sub mcpevents.Subscription) *mcpevents.Error {
+	who := subscriber{Subscriber: sub.Subscriber, caller: r.callers[sub.Subscriber.Key]}
+	if sub.Granted {
+		who.access.RestrictedTypes = []string{sub.Event}
+	}
+	switch {
+	case who.caller == nil:
+		return errKeyRevoked
+	case who.forwarded() && !who.caller.Sees(who.Tenant):
+		return errKeyRevoked
+	case !who.mayGet(r.types, sub.Event, sub.Provided):
+		return errEventHidden
+	}
+	return nil
+}
+
+func (s *Service) refuseSuspended(ctx context.Context, who subscriber) error {
+	if who.Tenant == "" {
+		return nil
+	}
+	suspended, err := s.e.TenantSuspended(ctx, who.Tenant)
+	if suspended {
+		return mcpevents.Forbidden(errTenantSuspended.Error())
+	}
+	return err
+}
+
+// revocationSetting, followed by a subscriber's ID, gets a new value whenever a forwarder ends
+// that user's subscriptions.
+const revocationSetting = "mcp_revocation:"
+
+func (s *Service) markRevocation(ctx context.Context, who subscriber) error {
+	_, err := s.store.PutSetting(ctx, revocationSetting+who.ID(), []byte(rand.Text()), true)
+	return err
+}
+
+// pendingSubscription notices if access ends while a new subscription waits for its challenge,
+// whose length the subscriber controls.
+type pendingSubscription struct {
+	service      *Service
+	who          subscriber
+	subscription mcpevents.Subscription
+	revocation   string // before the challenge
+}
+
+func (p *pendingSubscription) latestRevocation(ctx context.Context) (string, error) {
+	value, err := p.service.store.Setting(ctx, revocationSetting+p.who.ID())
+	return string(value), ignoreNotFound(err)
+}
+
+func (p *pendingSubscription) begin(ctx context.Context) (err error) {
+	p.revocation, err = p.latestRevocation(ctx)
+	return err
+}
+
+func (p *pendingSubscription) confirm(ctx context.Context) error {
+	latest, err := p.latestRevocation(ctx)
+	if err != nil {
+		return err
+	}
+	if latest != p.revocation {
+		return errUserRevoked
+	}
+	rights, err := p.service.readRights(ctx, []string{p.who.Key})
+	if err != nil {
+		return err
+	}
+	if cause := rights.refusal(p.subscription); cause != nil {
+		return cause
+	}
+	return p.service.refuseSuspended(ctx, p.who)
+}
