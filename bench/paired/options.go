@@ -35,6 +35,8 @@ const (
 	// maxNodes keeps the nodes' connections below PostgreSQL's default limit.
 	maxNodes    = 4
 	maxDistance = time.Second
+	// maxSubscriptions is a tenant's default limit.
+	maxSubscriptions = 100_000
 
 	payloadUsage = "filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files"
 	idsUsage     = "event IDs: generated, own, or shared (two tenants use the same IDs)"
@@ -52,6 +54,8 @@ type Options struct {
 	Idle     time.Duration // how long round trips are counted after each measurement
 	Payload  string        // see payload.Load
 	Workload traffic.Workload
+
+	Subscriptions int // of MCP Events, for the working tree
 }
 
 // Selected reports whether a command line asks for the paired benchmark.
@@ -75,6 +79,7 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
 	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
 	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
+	fs.IntVar(&o.Subscriptions, "subscriptions", 0, "MCP subscriptions for the working tree, which match no event and renew every ten minutes")
 	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
 	o.registerWorkload(fs)
 	err := parse(fs, args, help, "--against HEAD")
@@ -180,6 +185,9 @@ func (o Options) validate() error {
 		if float64(rate)*o.Duration.Seconds() > maxEvents {
 			return fmt.Errorf("--rate %d for --duration %v is more than %d events", rate, o.Duration, maxEvents)
 		}
+	}
+	if o.Subscriptions < 0 || o.Subscriptions > maxSubscriptions {
+		return fmt.Errorf("--subscriptions must be from 0 to %d, got %d", maxSubscriptions, o.Subscriptions)
 	}
 	if o.Idle < 0 {
 		return fmt.Errorf("--idle must not be negative, got %v", o.Idle)

@@ -22,8 +22,9 @@ type timing struct {
 
 // build is a binary and its name in messages.
 type build struct {
-	name, binary string
-	profile      []byte // see traffic.DeploymentConfig
+	name, binary  string
+	profile       []byte // see traffic.DeploymentConfig
+	subscriptions int
 }
 
 // pair is one simultaneous measurement of two builds. The first build receives
@@ -76,10 +77,11 @@ func (p *pair) start(ctx context.Context) error {
 			store = "" // an idle database server would count toward its cost
 		}
 		return s.start(ctx, store, traffic.DeploymentConfig{
-			Binary:       p.builds[i].binary,
-			Profile:      p.builds[i].profile,
-			Workload:     p.workload,
-			StallTimeout: p.timing.stall,
+			Binary:        p.builds[i].binary,
+			Profile:       p.builds[i].profile,
+			Subscriptions: p.builds[i].subscriptions,
+			Workload:      p.workload,
+			StallTimeout:  p.timing.stall,
 		})
 	})
 }

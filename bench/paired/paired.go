@@ -64,6 +64,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		workload: o.Workload,
 		progress: progress,
 	}
+	r.tree.subscriptions = o.Subscriptions
 	if o.Profile != "" {
 		if r.tree.profile, err = os.ReadFile(o.Profile); err != nil {
 			return report, err
@@ -73,7 +74,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
 		return report, err
 	}
-	report.Identical = report.Identical && o.Profile == "" // otherwise the ratios are more than noise
+	report.Identical = report.Identical && o.Profile == "" && o.Subscriptions == 0 // otherwise the ratios are more than noise
 	for _, store := range o.Stores {
 		for _, rate := range o.Rates {
 			c, err := r.compare(ctx, store, rate)

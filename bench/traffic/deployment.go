@@ -27,6 +27,8 @@ type DeploymentConfig struct {
 	Database string // a PostgreSQL connection string; empty selects SQLite
 	Profile  []byte // the endpoint's custom profile as JSON; empty selects standard
 	Workload Workload
+	// Subscriptions is the number of MCP subscriptions that match no event, and renew while Publish runs.
+	Subscriptions int
 	// StallTimeout is how long Publish waits for the next delivery before it
 	// counts the remaining events as missing.
 	StallTimeout time.Duration
@@ -39,6 +41,7 @@ type Deployment struct {
 	config DeploymentConfig
 	rig    *rig
 	proxy  *databaseProxy // nil if the workload has none
+	agents *agents        // nil without subscriptions
 }
 
 // Outcome describes the events of one call to Publish.
@@ -72,6 +75,9 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	if database != "" {
 		t.settings = []string{"SUREHOOK_DATABASE=" + database}
 	}
+	if config.Subscriptions > 0 {
+		t.settings = append(t.settings, "SUREHOOK_TEST_RATE=0") // creating them would take half an hour
+	}
 	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
 	d.rig = r
 	_, _ = rand.Read(r.masterKey[:]) // never fails
@@ -86,6 +92,9 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		origin := r.listen(respondAfter(0))
 		for _, tenant := range config.Workload.tenants() {
 			r.subscribe(ctx, tenant, origin)
+		}
+		if config.Subscriptions > 0 {
+			d.agents = r.startAgents(ctx, config.Subscriptions)
 		}
 		if config.Workload.Outbox {
 			r.connectOutbox(ctx, config.Database)
@@ -143,6 +152,9 @@ func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, dur
 	tenants := d.config.Workload.tenants()
 	inTurn := func(i int) string { return tenants[i%len(tenants)] }
 	err := d.run(ctx, func(ctx context.Context) {
+		if d.agents != nil {
+			defer d.agents.keepRenewing(ctx)()
+		}
 		s = d.rig.publish(ctx, load{tenant: inTurn, rate: rate, duration: duration, begin: begin, workload: d.config.Workload})
 		d.drain(ctx, s)
 	})
