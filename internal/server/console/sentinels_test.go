@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func (b *browser) sees(p answer, status int, texts ...string) {
@@ -145,4 +146,25 @@ func TestBrowserInboxesSentinelsSessions(t *testing.T) {
 		b.picture("sentinel-secret-refused")
 		b.quiet()
 	})
+}
+
+func TestTheConsoleAndThePortalListAndEndSubscriptions(t *testing.T) {
+	s := newSite(t, "")
+	s.rest("PUT", "/v1/event-types/order.paid", `{}`)
+	for base, b := range map[string]*browser{"/console": s.signIn(adminKey), "/portal": s.portal("acme", "read", "webhooks:manage")} {
+		callback := receivertest.New(t, receivertest.EchoChallenge)
+		s.rest("POST", "/v1/mcp/forward", `{"tenant_id":"acme","user":"<ann>","identities":["box-1"],"method":"events/subscribe",
+			"params":{"name":"order.paid","delivery":{"url":"`+callback.URL+`","secret":"`+watchSecret+`"}}}`)
+		event := s.publish(`{"type":"order.paid","tenant_id":"acme","identity_id":"box-1","data":{}}`)
+		callback.Wait(t, 2)
+		b.sees(b.get(base+"/events/"+event), 200, "order.paid")
+		list := b.get(base + "/sentinels")
+		b.sees(list, 200, "order.paid", "MCP subscription of &lt;ann&gt;")
+		path := regexp.MustCompile(`[\w/]+/sen_\w+`).FindString(list.Body)
+		b.sees(b.get(path), 200, "sub_", "box-1", "unless the agent renews it", "End subscription")
+		b.sees(b.post(path+"/delete", "sure", "yes"), 200, "No sentinels yet")
+		if body := string(callback.Wait(t, 3)[2].Body); !strings.Contains(body, `"terminated"`) {
+			t.Errorf("after %s ended the subscription, the agent got %s, want terminated", base, body)
+		}
+	}
 }
