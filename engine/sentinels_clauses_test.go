@@ -42,3 +42,28 @@ func TestChangedClausesAreCheckedAndStored(t *testing.T) {
 		}
 	})
 }
+
+func TestSeveralClausesEndWithTheLastSubject(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		r := receivertest.New(t, passing(nil))
+		three := func(s *engine.Sentinel) {
+			s.Until.Kind = surehook.UntilTerminal
+			s.Match = []surehook.Clause{{Subject: "pr#5"}, {Subject: "pr#6", Types: []string{"other"}}, {Subject: "pr#7"}}
+		}
+		released := b.sentinel(r, three)
+		b.alter(`UPDATE sentinels SET open_clauses = 0`, `UPDATE surehook.sentinels SET open_clauses = 0`)
+		current := b.sentinel(r, three)
+		terminal := surehook.CloudEvent{Source: "/ci", Content: []byte(`{}`), Extensions: map[string]any{"terminal": true}}
+		for _, subject := range []string{"pr#5", "pr#5", "pr#6", "pr#7"} {
+			_, err := b.Publish(t.Context(), surehook.Event{Type: "closed", Subjects: []string{subject}, Data: terminal.Form()})
+			b.require(err)
+			if got := b.endpoint(current.ID).Sentinel.Status; (got == surehook.SentinelExpired) != (subject == "pr#7") {
+				t.Errorf("after the end of %s, the sentinel is %s; want it to expire with pr#7", subject, got)
+			}
+			if got := b.endpoint(released.ID).Sentinel.Status; got != surehook.SentinelExpired {
+				t.Errorf("a sentinel of an earlier release is %s, want it to expire with its first subject", got)
+			}
+		}
+	})
+}

@@ -16,7 +16,7 @@ type watchInput struct {
 	Subject   string   `json:"subject,omitempty" jsonschema:"Subject to watch, such as github:octocat/hello-world#7. A trailing * matches a prefix. Set either subject or prUrl."`
 	PRURL     string   `json:"prUrl,omitempty" jsonschema:"Pull request URL: https://github.com/OWNER/REPO/pull/NUMBER, or the same on the server's GitHub Enterprise host. Set either subject or prUrl."`
 	SessionID string   `json:"sessionId,omitempty" jsonschema:"Session that receives the events. Defaults to the MCP server's session. Another session must first be opened with sentinel_wait."`
-	Types     []string `json:"types,omitempty" jsonschema:"Event types to match, with * as a wildcard. Omit it to get all events of the subject."`
+	Types     []string `json:"types,omitempty" jsonschema:"Event types to match, with * as a wildcard. Omit it to get the subject's default events."`
 	Urgency   string   `json:"urgency,omitempty" jsonschema:"Urgency passed to the session with each event. Defaults to next-turn."`
 	Until     string   `json:"until,omitempty" jsonschema:"When the sentinel expires: when its subject ends (default), or never (default for a subject that ends in *)."`
 	Provider  string   `json:"provider,omitempty" jsonschema:"Event source: webhook (default) or local-gh. See list_sentinel_adapters."`

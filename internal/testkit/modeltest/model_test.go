@@ -36,11 +36,14 @@ func TestRandomOperations(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			enginetest.EachStore(t, func(t *testing.T, dsn string) {
 				w := newWorld(t, dsn, seed)
+				agents := newAgents(w, seed)
 				for range operationsPerSequence {
 					w.step()
+					agents.step()
 				}
 				w.applyRareOperations()
 				w.awaitSchedule()
+				agents.check()
 				w.checkImport()
 				w.checkReads()
 				w.checkHiddenEvents()

@@ -75,6 +75,7 @@ func (w *world) move(t *tenant) {
 	t.partner = oneOf(w, partners...)
 	w.note("move %s to %s", t.uid, t.partner)
 	w.admin.call("PATCH", "/v1/tenants/"+w.name(t), `{"partner_id":%q}`, t.partner)
+	w.endSubscriptions((*subscription).lostAccess)
 }
 
 func (w *world) deleteTenant(t *tenant) {
@@ -83,6 +84,7 @@ func (w *world) deleteTenant(t *tenant) {
 	w.note("delete %s", t.uid)
 	w.admin.call("DELETE", "/api/v1/app/"+w.name(t), "")
 	t.deleted = true
+	w.endSubscriptions(func(s *subscription) bool { return s.tenant == t })
 	for _, ep := range w.endpoints {
 		ep.deleted = ep.deleted || ep.tenant == t
 	}

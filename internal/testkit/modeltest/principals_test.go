@@ -84,4 +84,5 @@ func (w *world) revoke(t *tenant) {
 	for _, p := range w.principals {
 		p.revoked = p.revoked || ends(p)
 	}
+	w.endSubscriptions((*subscription).lostAccess)
 }

@@ -39,6 +39,8 @@ type world struct {
 	principals  []*principal
 	partnerKeys []*principal    // one for each partner, with every permission
 	repeats     []func() string // each repeats a request with its idempotency key
+
+	subscriptions []*subscription
 }
 
 func newWorld(t *testing.T, dsn string, seed uint64) *world {
