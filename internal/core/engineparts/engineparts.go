@@ -49,6 +49,8 @@ type Common struct {
 	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
 	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.
 	DamagedEndpoints func() []*surehook.Endpoint
+	// Watched reports whether a sentinel's types ask for a new event, even if another node has just created it.
+	Watched func(ctx context.Context, ev surehook.Event) (bool, error)
 	// HadSecret is endpoint.History.Had, which recognizes an endpoint's earlier signing secrets.
 	HadSecret func(ctx context.Context, ep *surehook.Endpoint, secret string) (had, unknown bool, err error)
 
