@@ -37,6 +37,14 @@ var githubFields = map[string]fieldSchema{
 	"path":        {Type: "string", Description: "The file that the comment is about."},
 	"line":        {Type: "integer", Description: "The line that the comment is about."},
 	"review_id":   {Type: "integer", Description: "The review that contains the comment."},
+
+	"is_pull_request":    {Type: "boolean", Description: "False if the comment is on an issue."},
+	"draft":              {Type: "boolean", Description: "True if the pull request is a draft."},
+	"assignee":           {Type: "string", Description: "The user who was assigned or unassigned."},
+	"label":              {Type: "string", Description: "The label's name."},
+	"milestone":          {Type: "string", Description: "The milestone's title."},
+	"requested_reviewer": {Type: "string", Description: "The user who was asked for a review."},
+	"requested_team":     {Type: "string", Description: "The team that was asked for a review."},
 }
 
 // schema returns the JSON Schema of the type's data. It allows other fields, because an

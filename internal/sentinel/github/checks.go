@@ -137,8 +137,8 @@ func (m *mapped) status() bool {
 	return true
 }
 
-// resultKinds has the word for each type of result in a summary.
-var resultKinds = map[string]string{CheckSuite: "check suite", WorkflowRun: "workflow", Status: "status"}
+// resultKinds has the word for each kind of webhook in a summary.
+var resultKinds = map[string]string{"check_suite": "check suite", "workflow_run": "workflow", "status": "status"}
 
 // result attributes a check or a status to its pull requests, and summarizes it.
 func (m *mapped) result() {
@@ -150,12 +150,17 @@ func (m *mapped) result() {
 		m.data.Numbers = m.byHead.numbers
 		m.data.MergeQueue = m.byHead.queue
 	}
-	m.what = resultKinds[m.typ]
+	kind, _, _ := strings.Cut(strings.TrimPrefix(m.typ, "github."), ".")
+	m.what = resultKinds[kind]
 	if m.data.Name != "" {
 		m.what += " " + clip(m.data.Name, maxExcerpt)
 	}
 	if m.data.MergeQueue {
 		m.what += " in the merge queue"
+	}
+	if m.p.Action != "completed" { // a conclusion would be that of an earlier run
+		m.what += ": " + m.actionWords()
+		return
 	}
 	m.what += ": " + cmp.Or(m.data.Conclusion, "completed")
 }

@@ -73,6 +73,10 @@ func TestMap(t *testing.T) {
 		{file: "pull_request.closed", kind: "pull_request", typ: Closed, subjects: pr, terminal: true, summary: "Codertocat/Hello-World#2 merged by Codertocat", at: "2019-05-15T15:21:18Z",
 			to: map[string]any{"pull_request.merged": true}},
 		{file: "pull_request.synchronize", kind: "pull_request", typ: Synchronize, subjects: pr, summary: "Codertocat/Hello-World#2 new commits by Codertocat", at: "2019-05-15T15:20:33Z"},
+		{file: "pull_request.synchronize", kind: "pull_request", typ: "github.pull_request.labeled", subjects: pr, at: "2019-05-15T15:20:33Z",
+			summary: "Codertocat/Hello-World#2 labeled by Codertocat: bug", to: map[string]any{"action": "labeled", "label": map[string]any{"name": "bug"}}},
+		{file: "check_suite.requested", kind: "check_suite", typ: "github.check_suite.requested", subjects: pr[1:], at: "2019-05-15T15:20:33Z",
+			summary: "Codertocat/Hello-World check suite octocoders-linter: requested"},
 		{file: "issue_comment.created", kind: "issue_comment", typ: Comment, subjects: []string{hello + "#1", hello, "github:Codertocat"}, at: "2019-05-15T15:20:21Z",
 			summary: "Codertocat/Hello-World#1 comment by Codertocat: You are totally right! I'll get this fixed right away.", to: map[string]any{"issue.pull_request": link}},
 	} {
@@ -89,13 +93,13 @@ func TestMap(t *testing.T) {
 	}
 }
 
-func TestMapIgnoresWhatNobodyWatches(t *testing.T) {
-	for file, kind := range map[string]string{"check_suite.requested": "check_suite", "issue_comment.created": "issue_comment", "ping": "ping", "pull_request.closed": "push", "check_suite.completed": ""} {
+func TestMapIgnoresUnknownKindsAndActions(t *testing.T) {
+	for file, kind := range map[string]string{"ping": "ping", "pull_request.closed": "push", "check_suite.completed": ""} {
 		if ev, known, err := Map(kind, read(t, file)); known || err != nil {
 			t.Errorf("%s: %+v, %v", file, ev, err)
 		}
 	}
-	if _, known, err := Map("pull_request", change(t, read(t, "pull_request.closed"), map[string]any{"action": "labeled"})); known || err != nil {
+	if _, known, err := Map("pull_request", change(t, read(t, "pull_request.closed"), map[string]any{"action": "invented"})); known || err != nil {
 		t.Error(known, err)
 	}
 }

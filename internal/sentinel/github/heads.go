@@ -164,7 +164,7 @@ type owners struct {
 // owners returns the open pull requests of a check's or a status's commit.
 func (x *headIndex) owners(ctx context.Context, p *payload) (owners, error) {
 	var found owners
-	if p.Repository == nil || p.Action != "completed" {
+	if p.Repository == nil {
 		return found, nil
 	}
 	var keys, branches []string

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/sentinel"
 )
 
 // The types of the events.
@@ -31,6 +32,9 @@ const (
 	ReviewComment = "github.pull_request_review_comment.created"
 	Archived      = "github.repository.archived"
 	Deleted       = "github.repository.deleted"
+
+	// IssueComment has its own type because default watches list Comment, and are about pull requests.
+	IssueComment = "github.issue_comment.created_on_issue"
 )
 
 // Bounds of texts that people write, in bytes.
@@ -67,12 +71,8 @@ type payload struct {
 
 	// Other kinds of webhook use these names for other things, so decode reads them by kind.
 	status  *status
-	dequeue dequeue
+	details details
 	move    move
-}
-
-type dequeue struct {
-	Reason string `json:"reason"`
 }
 
 func decode(kind string, raw []byte) (*payload, error) {
@@ -86,8 +86,8 @@ func decode(kind string, raw []byte) (*payload, error) {
 		err = json.Unmarshal(raw, p.status)
 	case kind == "repository":
 		err = json.Unmarshal(raw, &p.move)
-	case p.Action == "dequeued":
-		err = json.Unmarshal(raw, &p.dequeue)
+	case kind == "pull_request":
+		err = json.Unmarshal(raw, &p.details)
 	}
 	if err != nil {
 		return nil, ErrPayload
@@ -105,6 +105,7 @@ type pull struct {
 	HTMLURL   string    `json:"html_url"`
 	State     string    `json:"state"`
 	Merged    bool      `json:"merged"`
+	Draft     bool      `json:"draft"`
 	UpdatedAt time.Time `json:"updated_at"`
 	ClosedAt  time.Time `json:"closed_at"`
 	Head      struct {
@@ -162,13 +163,21 @@ type data struct {
 	Path        string `json:"path,omitempty"`
 	Line        int    `json:"line,omitempty"`
 	ReviewID    int64  `json:"review_id,omitempty"`
+
+	IsPullRequest *bool  `json:"is_pull_request,omitempty"`
+	Draft         bool   `json:"draft,omitempty"`
+	Assignee      string `json:"assignee,omitempty"`
+	Label         string `json:"label,omitempty"`
+	Milestone     string `json:"milestone,omitempty"`
+	Reviewer      string `json:"requested_reviewer,omitempty"`
+	Team          string `json:"requested_team,omitempty"`
 }
 
 // ErrPayload is JSON that isn't what GitHub sends for this kind of webhook.
 var ErrPayload = errors.New("the payload does not match GitHub's format for this event")
 
 // Map gives the event that a webhook of a kind (X-GitHub-Event) stands for,
-// without its id; false for kinds and actions that nobody watches. The first
+// without its id; false for unsupported kinds and actions. The first
 // subject is what the event is about: terminal is said of that one alone. Names
 // are in GitHub's own case. A check or status that names no pull request belongs to numbers.
 func Map(kind string, raw []byte, numbers ...int) (surehook.Event, bool, error) {
@@ -212,13 +221,17 @@ func (p *payload) event(kind string, byHead owners) (surehook.Event, bool, error
 		m.typ = Synchronize
 		ok = m.pushed()
 	case "issue_comment.created":
-		if p.Issue != nil && (len(p.Issue.PullRequest) == 0 || string(p.Issue.PullRequest) == "null") {
-			return surehook.Event{}, false, nil // of an issue
-		}
 		m.typ = Comment
 		ok = m.comment()
+		if ok && !*m.data.IsPullRequest {
+			m.typ = IssueComment
+		}
 	default:
-		return surehook.Event{}, false, nil
+		m.typ = "github." + kind + "." + p.Action
+		if !sentinel.OnRequest(m.typ) {
+			return surehook.Event{}, false, nil
+		}
+		ok = m.requested(kind)
 	}
 	if !ok || !p.Repository.Valid() {
 		return surehook.Event{}, false, ErrPayload
@@ -279,7 +292,7 @@ func (m *mapped) dequeued() bool {
 	if !m.pull() {
 		return false
 	}
-	m.data.Reason = m.p.dequeue.Reason
+	m.data.Reason = m.p.details.Reason
 	m.what = "left the merge queue: " + cmp.Or(m.data.Reason, "no reason given")
 	return true
 }
@@ -322,6 +335,7 @@ func (m *mapped) comment() bool {
 		return false
 	}
 	m.data.Numbers, m.data.Title = []int{i.Number}, i.Title
+	m.data.IsPullRequest = new(len(i.PullRequest) > 0 && string(i.PullRequest) != "null")
 	m.remark(c, c.CreatedAt)
 	m.what = "comment" + m.by(c.User.Login) + ": " + excerpt(c.Body)
 	return true

@@ -39,6 +39,9 @@ func sample(t *testing.T, typ string, full bool) (kind string, body []byte) {
 		}[kind]
 	}
 	body = []byte(`{"repository":{"id":1,"full_name":"o/r"},"sha":"x","state":"failure",` + members + `}`)
+	if typ == IssueComment {
+		return kind, change(t, body, map[string]any{"action": "created", "issue.pull_request": nil})
+	}
 	return kind, change(t, body, map[string]any{"action": action})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/text/upload"
+	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )
@@ -29,7 +30,8 @@ type Options struct {
 	// Store holds the published events and the head commits of pull requests. Without it,
 	// statuses and checks from forks are not matched to their pull request.
 	Store surehook.Store
-	// Repositories follows renames. It must be for the same tenant, and may be nil.
+	// Repositories follows renames, and finds the watches that ask for further types.
+	// It must be for the same tenant, and may be nil.
 	Repositories *Repositories
 }
 
@@ -145,6 +147,9 @@ func (h *Webhook) publish(ctx context.Context, id, kind string, body []byte) (an
 	ev, known, err := p.event(kind, byHead)
 	if !known {
 		return answer{Ignored: "unsupported event or action"}, err
+	}
+	if sentinel.OnRequest(ev.Type) {
+		return h.publishRequested(ctx, id, ev)
 	}
 	response, err := h.store(ctx, id, ev)
 	// These events depend on what other deliveries revealed, so a redelivery can differ from the original.
