@@ -41,6 +41,11 @@ var sharedTypes = []githubType{
 	{"github.repository.deleted", "The repository was deleted, or is no longer accessible.", repositoryFields},
 }
 
+// polledTypes come only from local-gh, because GitHub has no webhook for them.
+var polledTypes = []githubType{
+	{"github.pull_request.conflicted", "A pull request has a new merge conflict.", pullFields + " base_branch?"},
+}
+
 // requestedTypes come only from webhooks, and only while a watch asks for them.
 var requestedTypes = []githubType{
 	{"github.pull_request.opened", "A pull request was opened.", changeFields},
@@ -78,7 +83,7 @@ var requestedTypes = []githubType{
 // producedBy has the types of each GitHub provider, by its slug.
 var producedBy = map[string][]githubType{
 	DefaultProvider: slices.Concat(sharedTypes, requestedTypes),
-	LocalGH:         sharedTypes,
+	LocalGH:         slices.Concat(sharedTypes, polledTypes),
 }
 
 // GitHubTypes describes the GitHub events that a provider produces.
@@ -98,6 +103,9 @@ func DefaultTypes(subject string) []string {
 	}
 	return typeNames(sharedTypes)
 }
+
+// LocalGHTypes returns the default types of local-gh, which are all that it produces.
+func LocalGHTypes() []string { return typeNames(producedBy[LocalGH]) }
 
 // OnRequest reports whether a GitHub type is produced only while a watch asks for it.
 func OnRequest(name string) bool {

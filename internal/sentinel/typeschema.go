@@ -25,6 +25,7 @@ var githubFields = map[string]fieldSchema{
 	"title":       {Type: "string", Description: "The title of the pull request or issue."},
 	"head_sha":    {Type: "string", Description: "The commit."},
 	"head_branch": {Type: "string", Description: "The commit's branch."},
+	"base_branch": {Type: "string", Description: "The branch that the pull request targets."},
 	"merged":      {Type: "boolean", Description: "Whether the pull request was merged."},
 	"reason":      {Type: "string", Description: "GitHub's reason for the action."},
 	"name":        {Type: "string", Description: "The workflow, the check suite's app or the status's context."},

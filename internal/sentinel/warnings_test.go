@@ -12,6 +12,8 @@ func TestTypeWarningsDependOnTheProvider(t *testing.T) {
 		{DefaultProvider, "github.pull_request.opened", ""},
 		{DefaultProvider, "github.issue_comment.*", ""},
 		{LocalGH, "github.pull_request.closed", ""},
+		{LocalGH, "github.pull_request.conflicted", ""},
+		{DefaultProvider, "github.pull_request.conflicted", "The provider webhook cannot produce events of type github.pull_request.conflicted. Use the provider local-gh for them."},
 		{LocalGH, "*", ""},
 		{LocalGH, "github.pull_request.opened", "The provider local-gh cannot produce events of type github.pull_request.opened. Use the provider webhook for them."},
 		{LocalGH, "github.issue_comment.*", "Of the types github.issue_comment.*, the provider local-gh produces only github.issue_comment.created. Use the provider webhook for the others."},

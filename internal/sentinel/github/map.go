@@ -35,6 +35,8 @@ const (
 
 	// IssueComment has its own type because default watches list Comment, and are about pull requests.
 	IssueComment = "github.issue_comment.created_on_issue"
+	// Conflicted comes from local-gh. GitHub has no such action.
+	Conflicted = "github.pull_request.conflicted"
 )
 
 // Bounds of texts that people write, in bytes.
@@ -114,6 +116,7 @@ type pull struct {
 		Repo Repository `json:"repo"`
 	} `json:"head"`
 	Base struct {
+		Ref  string     `json:"ref"`
 		Repo Repository `json:"repo"`
 	} `json:"base"`
 }
@@ -152,6 +155,7 @@ type data struct {
 	Merged     *bool  `json:"merged,omitempty"`
 	HeadSHA    string `json:"head_sha,omitempty"`
 	HeadBranch string `json:"head_branch,omitempty"`
+	BaseBranch string `json:"base_branch,omitempty"`
 	Body       string `json:"body,omitempty"` // cut to 8 KiB
 	Author     string `json:"author,omitempty"`
 	Sender     string `json:"sender,omitempty"`
@@ -205,6 +209,9 @@ func (p *payload) event(kind string, byHead owners) (surehook.Event, bool, error
 		}
 		m.typ = Status
 		ok = m.status()
+	case "pull_request.conflicted":
+		m.typ = Conflicted
+		ok = m.conflicted()
 	case "pull_request.dequeued":
 		m.typ = Dequeued
 		ok = m.dequeued()
@@ -285,6 +292,15 @@ func (m *mapped) pushed() bool {
 	}
 	m.data.HeadSHA = cmp.Or(m.p.After, m.data.HeadSHA)
 	m.what = "new commits" + m.by(m.p.Sender.Login)
+	return true
+}
+
+func (m *mapped) conflicted() bool {
+	if !m.pull() {
+		return false
+	}
+	m.data.BaseBranch = m.p.PullRequest.Base.Ref
+	m.what = "has a merge conflict with " + cmp.Or(m.data.BaseBranch, "its base branch")
 	return true
 }
 

@@ -10,7 +10,7 @@ import (
 func (d *data) clip() {
 	d.Body = clip(d.Body, maxBody)
 	d.URL = clip(d.URL, maxURL)
-	for _, text := range []*string{&d.Title, &d.Name, &d.HeadBranch, &d.Description, &d.Path, &d.Label, &d.Milestone} {
+	for _, text := range []*string{&d.Title, &d.Name, &d.HeadBranch, &d.BaseBranch, &d.Description, &d.Path, &d.Label, &d.Milestone} {
 		*text = clip(*text, maxTitle)
 	}
 	for _, word := range []*string{&d.Conclusion, &d.State, &d.HeadSHA, &d.Author, &d.Sender, &d.Reason, &d.Assignee, &d.Reviewer, &d.Team} {

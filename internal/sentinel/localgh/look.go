@@ -52,6 +52,7 @@ type pull struct {
 	ClosedAt  time.Time `json:"closed_at"`
 	UpdatedAt time.Time `json:"updated_at"`
 	MergedBy  *user     `json:"merged_by"`
+	Mergeable *bool     `json:"mergeable"` // nil until GitHub has computed it
 	Head      struct {
 		SHA string `json:"sha"`
 	} `json:"head"`
@@ -89,6 +90,7 @@ func begin(ctx context.Context, gh *tool, t target, terminal bool) (any, error) 
 	s.Comments = s.Start
 	s.Extended = s.Start
 	s.at(p.Head.SHA, s.Start)
+	s.Conflict.observe(p)
 	return s, nil
 }
 
@@ -162,6 +164,9 @@ func (l *look) all() (usable bool, err error) {
 			return false, err
 		}
 	}
+	if err := l.conflicted(p); err != nil {
+		return false, err
+	}
 	for _, h := range l.s.Heads[1:] {
 		errs = append(errs, l.results(commit{head: h})...)
 	}
@@ -209,11 +214,10 @@ func (l *look) push(p pull, results int) error {
 			at = result.OccurredAt
 		}
 	}
-	var described map[string]any
-	if err := json.Unmarshal(l.s.Pull, &described); err != nil {
-		return errAnswer
+	described, err := l.pullAt(at)
+	if err != nil {
+		return err
 	}
-	described["updated_at"] = at
 	id := fmt.Sprintf("gh:pull:%d:push:%.16s:%d", p.ID, p.Head.SHA, l.s.pushed(p.Head.SHA))
 	if err := l.add("pull_request", "synchronize", id, map[string]any{"pull_request": described}); err != nil {
 		return err
@@ -221,6 +225,16 @@ func (l *look) push(p pull, results int) error {
 	last := len(l.events) - 1
 	l.events = slices.Insert(l.events[:last], 0, l.events[last]) // sorting keeps it first among equal times
 	return nil
+}
+
+// pullAt returns the pull request for the payload of an event that occurred at the given time.
+func (l *look) pullAt(at time.Time) (map[string]any, error) {
+	var described map[string]any
+	if err := json.Unmarshal(l.s.Pull, &described); err != nil {
+		return nil, errAnswer
+	}
+	described["updated_at"] = at
+	return described, nil
 }
 
 func (l *look) closing(p pull) error {
@@ -323,7 +337,7 @@ func (l *look) pull() error {
 
 // shorten keeps of a pull request what events tell.
 func shorten(body []byte) (json.RawMessage, error) {
-	return only(body, "id", "number", "title", "html_url", "merged", "updated_at", "closed_at", "head", "base", "state", "merged_by")
+	return only(body, "id", "number", "title", "html_url", "merged", "updated_at", "closed_at", "head", "base", "state", "merged_by", "mergeable")
 }
 
 // only keeps some members of an object; of nested ones, their commit, branch or login.

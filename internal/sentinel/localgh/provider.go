@@ -116,7 +116,7 @@ var errOff = &trouble{message: "local-gh is disabled by --gh-command off", lasti
 func (p *Provider) Slug() string { return Slug }
 
 // DefaultTypes implements sentinel.Provider.
-func (p *Provider) DefaultTypes(subject string) []string { return sentinel.DefaultTypes(subject) }
+func (p *Provider) DefaultTypes(string) []string { return sentinel.LocalGHTypes() }
 
 // EventTypes implements sentinel.TypeLister.
 func (p *Provider) EventTypes() []sentinel.EventType { return sentinel.GitHubTypes(Slug) }

@@ -86,6 +86,8 @@ type state struct {
 	ReviewComments []int64   `json:"review_comments,omitempty"`
 	Closer         *user     `json:"closer,omitempty"`
 	Queue          queue     `json:"queue,omitzero"`
+
+	Conflict conflict `json:"conflict,omitzero"`
 }
 
 // extend upgrades a state of version 1.0.0, which did not store the time of its last poll.
