@@ -55,6 +55,9 @@ type Provider struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 
+	claiming  sync.Mutex                // orders the loop's claims with saves, and guards reclaimed; taken before mu
+	reclaimed map[string]*surehook.Poll // the loop's claims of subjects that this node was already polling
+
 	mu      sync.Mutex
 	looking map[string]chan struct{} // subjects that this node looks at right now; closed when that is over
 }
@@ -87,7 +90,7 @@ func New(opt Options) *Provider {
 		opt.Every = time.Minute
 	}
 	return &Provider{opt: opt, log: opt.Logger, wake: make(chan struct{}, 1), looking: make(map[string]chan struct{}),
-		gh: tool{command: opt.Command, environ: opt.Environ, now: opt.Now}}
+		reclaimed: make(map[string]*surehook.Poll), gh: tool{command: opt.Command, environ: opt.Environ, now: opt.Now}}
 }
 
 // Start begins to look, until Stop.
@@ -241,95 +244,20 @@ func (p *Provider) now(ctx context.Context, subject string) (int, error) {
 			return 0, ctx.Err()
 		}
 	}
-	defer p.end(subject)
+	defer p.poke()
+	defer p.end(ctx, subject)
 	polls, _, err := p.opt.Polls.ClaimPolls(ctx, Slug, []string{subject}, hold, 1)
 	if err != nil || len(polls) == 0 {
 		return 0, err
 	}
-	defer p.poke()
 	return p.look(ctx, polls[0])
-}
-
-// begin notes that this node looks at a subject; false: it does already.
-func (p *Provider) begin(subject string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.looking[subject] != nil {
-		return false
-	}
-	p.looking[subject] = make(chan struct{})
-	return true
-}
-
-func (p *Provider) end(subject string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	close(p.looking[subject])
-	delete(p.looking, subject)
-}
-
-func (p *Provider) poke() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
-
-// loop looks at what is due.
-func (p *Provider) loop(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		case <-p.wake:
-		}
-		timer.Reset(p.round(ctx))
-	}
-}
-
-// round looks at what is due, and tells when to come again.
-func (p *Provider) round(ctx context.Context) time.Duration {
-	for {
-		polls, next, err := p.opt.Polls.ClaimPolls(ctx, Slug, nil, hold, atOnce)
-		if err != nil {
-			if ctx.Err() == nil {
-				p.log.Error("cannot load local-gh watches", "error", err)
-			}
-			return idle
-		}
-		if len(polls) == 0 {
-			if next < 0 {
-				return idle
-			}
-			return max(min(next, idle), 100*time.Millisecond)
-		}
-		var all sync.WaitGroup
-		for _, poll := range polls {
-			if !p.begin(poll.Subject) { // it is being looked at by hand
-				continue
-			}
-			all.Go(func() {
-				defer p.end(poll.Subject)
-				_, err := p.look(ctx, poll)
-				if err != nil && ctx.Err() == nil {
-					p.log.Warn("local-gh poll failed", "subject", poll.Subject, "failures", poll.Failures, "error", err)
-				}
-			})
-		}
-		all.Wait()
-		if ctx.Err() != nil {
-			return idle
-		}
-	}
 }
 
 // look looks at one subject, publishes what is new, and stores how far it came, in
 // this order: what is lost by a crash between is read again, under the same ids.
 func (p *Provider) look(ctx context.Context, poll *surehook.Poll) (int, error) {
 	was := poll.Error
+	from := poll.State
 	result, err := p.try(ctx, poll)
 	if ctx.Err() != nil {
 		return result.events, ctx.Err() // the claim runs out
@@ -349,7 +277,7 @@ func (p *Provider) look(ctx context.Context, poll *surehook.Poll) (int, error) {
 	if err != nil && (!result.progressed || rateLimited(err)) {
 		wait = p.backOff(poll.Failures, err)
 	}
-	saved, serr := p.opt.Polls.SavePoll(ctx, poll, wait)
+	saved, serr := p.save(ctx, poll, from, wait)
 	if serr != nil {
 		return result.events, errors.Join(err, serr)
 	}
