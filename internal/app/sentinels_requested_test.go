@@ -36,7 +36,7 @@ func TestOnlyWatchesThatAskGetFurtherGitHubActions(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newGitHubSite(t, byWebhook, "github.com", func(c *config.Config) { c.Database = dsn })
 		s.hook()
-		unchanged := []*watch{s.watch(s.repo.Subject()), s.watch("*"), s.watchTypes(s.repo.Subject(), "github.issue_comment.created")}
+		unchanged := []*watch{s.watch(s.repo.Subject()), s.watch("github:*"), s.watchTypes(s.repo.Subject(), "github.issue_comment.created")}
 		pulls := s.watchTypes("github:ACME/*", "github.pull_request.opened")
 		comments := s.watchTypes(s.repo.Subject(), "github.issue_comment.*")
 

@@ -2,19 +2,13 @@ package github
 
 import (
 	"context"
-	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/engineparts"
 )
 
-// requestedPrefix starts the ID of an event that is stored only on request. By it,
-// surehook.Sentinel.Sighting keeps the event from clauses without types.
-const requestedPrefix = "gh:requested:"
-
 // publishRequested publishes an event only if a sentinel's types ask for it.
 func (h *Webhook) publishRequested(ctx context.Context, id string, ev surehook.Event) (answer, error) {
-	ev.ID = requestedPrefix + strings.TrimPrefix(id, "gh:")
 	watched, err := h.opt.Repositories.watched(ctx, ev)
 	if err != nil {
 		return answer{}, err
@@ -22,9 +16,9 @@ func (h *Webhook) publishRequested(ctx context.Context, id string, ev surehook.E
 	if !watched {
 		return answer{Ignored: "no watch asks for " + ev.Type}, nil
 	}
-	response, err := h.store(ctx, ev.ID, ev)
+	response, err := h.store(ctx, id, ev)
 	if surehook.CodeOf(err) == surehook.Conflict { // a redelivery, after a rename or a push
-		return answer{ID: ev.ID, Duplicate: true}, nil
+		return answer{ID: id, Duplicate: true}, nil
 	}
 	return response, err
 }
