@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-func (b *bed) trySubscribe(r *receivertest.Receiver, ttl time.Duration) (*surehook.Endpoint, error) {
+func (b *bed) trySubscribe(r *receivertest.Receiver, ttl time.Duration, identities ...string) (*surehook.Endpoint, error) {
 	parts := engineparts.Of(b.Engine)
 	who := mcpevents.Subscriber{Key: "key_1"}
 	id := who.SubscriptionID(r.URL, "a", "{}")
@@ -21,7 +21,7 @@ func (b *bed) trySubscribe(r *receivertest.Receiver, ttl time.Duration) (*sureho
 	b.require(err)
 	ep, _, err := parts.Subscriptions.Subscribe(b.t.Context(), engineparts.SubscribeRequest{
 		Subscription: mcpevents.Subscription{Subscriber: who, ID: id, Dialect: mcpevents.SEP, Event: "a"},
-		Existing:     existing, URL: r.URL, Secret: sentinelSecret, Subjects: []string{mcpevents.AnySubject}, TTL: ttl,
+		Existing:     existing, URL: r.URL, Secret: sentinelSecret, Subjects: []string{mcpevents.AnySubject}, Identities: identities, TTL: ttl,
 		AllowChallenge: func() error { return nil },
 		Watch:          func(*surehook.Endpoint) (func(), error) { return func() {}, nil },
 	})
@@ -29,9 +29,9 @@ func (b *bed) trySubscribe(r *receivertest.Receiver, ttl time.Duration) (*sureho
 }
 
 // subscribe creates or renews a receiver's subscription to the type a.
-func (b *bed) subscribe(r *receivertest.Receiver, ttl time.Duration) *surehook.Endpoint {
+func (b *bed) subscribe(r *receivertest.Receiver, ttl time.Duration, identities ...string) *surehook.Endpoint {
 	b.t.Helper()
-	ep, err := b.trySubscribe(r, ttl)
+	ep, err := b.trySubscribe(r, ttl, identities...)
 	b.require(err)
 	return ep
 }
@@ -99,7 +99,7 @@ func TestASubscriptionGetsAScheduledEventAtItsTime(t *testing.T) {
 		b := startOn(t, dsn)
 		ep := b.subscribe(receivertest.New(t, passing(nil)), 24*time.Hour)
 		due := b.now().Add(time.Hour)
-		b.publishEvent(surehook.Event{Type: "a", Data: []byte(`{}`), DeliverAt: due})
+		b.publishEvent(surehook.Event{Type: "a", DeliverAt: due})
 		if b.endpoint(ep.ID).Sentinel.Events != 0 {
 			t.Error("the sentinel's count reveals a scheduled event")
 		}
@@ -107,6 +107,25 @@ func TestASubscriptionGetsAScheduledEventAtItsTime(t *testing.T) {
 		b.restart()
 		if a := b.attempt(ep, 1); a.Code != surehook.OK || a.CreatedAt.Before(due) {
 			t.Errorf("the attempt ended with %q at %s, want a success after %s", a.Code, a.CreatedAt, due)
+		}
+	})
+}
+
+func TestANarrowedSubscriptionLosesItsPendingDeliveries(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		r := receivertest.New(t, passing(nil))
+		ep := b.subscribe(r, 24*time.Hour)
+		for _, identity := range []string{"kept", "lost"} {
+			b.publishEvent(surehook.Event{ID: identity, Type: "a", Identity: identity, DeliverAt: b.now().Add(time.Hour)})
+		}
+		b.subscribe(r, 24*time.Hour, "kept")
+		b.leap(2 * time.Hour)
+		b.restart()
+		b.attempt(ep, 2)
+		sent := events(r)
+		if len(sent) != 1 || !strings.Contains(string(sent[0].Body), "kept") || b.letter(ep) != surehook.RemovedSentinel {
+			t.Errorf("got %d requests and the dead letter %q, want one for kept, and sentinel_removed", len(sent), b.letter(ep))
 		}
 	})
 }

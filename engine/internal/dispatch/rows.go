@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"cmp"
-	"context"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -137,10 +136,10 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 		d.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", ev.ID, "tenant", ev.Tenant, "column", ev.Damaged, "webhook_id", p.ID)
 		return surehook.EventDamaged, storage.DamageReason(ev)
 	}
-	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
-	if code == surehook.ExpiredSentinel && mayBeRenewed(d, p.Endpoint) {
-		return surehook.OK, ""
+	if mcpevents.Is(p.Endpoint) {
+		return subscriptionRefusal(d, p.Endpoint, ev)
 	}
+	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
 	if code != surehook.EventUnavailable {
 		return code, reason
 	}
@@ -149,23 +148,4 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 		return surehook.OK, ""
 	}
 	return code, reason
-}
-
-// mayBeRenewed reads the end of an MCP subscription whose known end has passed, because renewals
-// are not announced. The lane keeps the new end. If the store fails, the delivery is still sent.
-func mayBeRenewed(d *Dispatcher, known *surehook.Endpoint) bool {
-	if !mcpevents.Is(known) {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(d.ctx, throttleWait)
-	defer cancel()
-	stored, err := d.opt.ReadEndpoint(ctx, known.ID)
-	if err != nil {
-		return surehook.CodeOf(err) != surehook.NotFound
-	}
-	if stored.Sentinel == nil || !stored.Sentinel.Until.At.After(d.opt.StoreNow()) {
-		return false
-	}
-	d.Update(stored)
-	return true
 }

@@ -22,6 +22,7 @@ func subscription(name string) profile.Profile {
 	p.Retry.Attempts = len(p.Retry.Waits) + 1
 	p.Retry.MaxWait = 5 * time.Minute
 	p.Retry.MaxRetryAfter = 5 * time.Minute
+	p.MaxAge = 0
 	p.FinalCodes = nil
 	p.FixedSchedule = false
 	p.OverloadRetries = true
