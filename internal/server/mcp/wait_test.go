@@ -195,7 +195,10 @@ func TestStoppingTheServerEndsAWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	serverEnd, clientEnd := sdk.NewInMemoryTransports()
-	server := newServer(running, Options{Session: "s1"}, func(*sdk.CallToolRequest) (*client.Client, error) { return api, nil })
+	server, err := newServer(running, Options{Session: "s1"}, func(*sdk.RequestExtra) (*client.Client, error) { return api, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
 	if _, err := server.Connect(t.Context(), serverEnd, nil); err != nil {
 		t.Fatal(err)
 	}
