@@ -73,6 +73,7 @@ func Stdio(ctx context.Context, opt Options, key string, in io.ReadCloser, out i
 	if err != nil {
 		return err
 	}
+	allowInitializeAfterDiscovery(srv)
 	err = srv.Run(ctx, &sdk.IOTransport{Reader: in, Writer: out, MaxLineLength: maxMessage})
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return nil //nolint:nilerr // the agent has gone, or we were told to
