@@ -10,8 +10,8 @@ import (
 type Filter struct {
 	Labels      map[string]string // each must be there with this value
 	SeverityMin Severity          // an event without a severity is below every minimum
-	// RulePattern is matched against the rule that blocked the request, or where it
-	// was allowed against any rule that would have. * stands for any characters, also
+	// RulePattern is matched against the rule that blocked the request, and against
+	// would_block_rules, which has the other findings. * stands for any characters, also
 	// none; nothing else is special. Empty: no such condition.
 	RulePattern string
 }
@@ -33,7 +33,7 @@ func (f *Filter) rule(ev *Event) bool {
 	if ev.Rule != "" && wild(f.RulePattern, ev.Rule) {
 		return true
 	}
-	return ev.Action == Allow && slices.ContainsFunc(ev.WouldBlock, func(r string) bool { return wild(f.RulePattern, r) })
+	return slices.ContainsFunc(ev.WouldBlock, func(r string) bool { return wild(f.RulePattern, r) })
 }
 
 // wild matches a whole text against a pattern, in which * stands for any

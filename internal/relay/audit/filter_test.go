@@ -22,7 +22,7 @@ func TestFilter(t *testing.T) {
 		{Filter{SeverityMin: Critical}, false, false},
 		{Filter{RulePattern: "injection/*"}, true, true},
 		{Filter{RulePattern: "injection/sqli"}, true, false},
-		{Filter{RulePattern: "reputation/*"}, false, false}, // a blocked request goes by the rule that blocked it
+		{Filter{RulePattern: "reputation/*"}, true, false}, // a second finding of a blocked request
 		{Filter{RulePattern: "*"}, true, true},
 		{Filter{RulePattern: "*header"}, false, true},
 		{Filter{RulePattern: "inject?on/sqli"}, false, false},
@@ -33,7 +33,7 @@ func TestFilter(t *testing.T) {
 		{Filter{Labels: map[string]string{"tenant": "acme"}, SeverityMin: Critical, RulePattern: "*"}, false, false},
 	} {
 		if got := c.f.Match(block); got != c.block {
-			t.Errorf("%d: block %v", i, got)
+			t.Errorf("%d: the blocked request matches: %v, want %v", i, got, c.block)
 		}
 		if got := c.f.Match(allow); got != c.allow {
 			t.Errorf("%d: allow %v", i, got)
