@@ -1,8 +1,10 @@
 package accept
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -17,7 +19,8 @@ const (
 )
 
 // Texts cuts long texts out of events' data: in fields that the operator names,
-// to a number of bytes of UTF-8, between two characters. All other bytes stay as
+// to a number of bytes of UTF-8, between two characters. Cutting X sets a boolean
+// X_truncated in the same object, if there is one. All other bytes stay as
 // they are: white space, order, numbers, escapes.
 type Texts struct {
 	root *field
@@ -76,19 +79,38 @@ func (t Texts) Cut(data []byte) []byte {
 	}
 	c := cutter{data: data, max: t.max}
 	c.value(t.root, true)
-	if len(c.out) == 0 {
+	if len(c.edits) == 0 {
 		return data
 	}
-	return append(c.out, data[c.kept:]...)
+	slices.SortFunc(c.edits, func(a, b edit) int { return a.from - b.from }) // a flag may precede its text
+	var out []byte
+	kept := 0
+	for _, e := range c.edits {
+		out = append(out, data[kept:e.from]...)
+		out = append(out, e.text...)
+		kept = e.to
+	}
+	return append(out, data[kept:]...)
+}
+
+// edit replaces a range of the data with a text.
+type edit struct {
+	from, to int
+	text     string
+}
+
+// truncatedFlag is a member X_truncated whose value is false.
+type truncatedFlag struct {
+	of  *field // X
+	set edit
 }
 
 // cutter walks along the fields and skips everything else.
 type cutter struct {
-	data []byte
-	i    int
-	max  int
-	out  []byte // what was kept before kept
-	kept int
+	data  []byte
+	i     int
+	max   int
+	edits []edit
 }
 
 func (c *cutter) peek() byte {
@@ -132,20 +154,50 @@ func (c *cutter) list(item func()) {
 }
 
 func (c *cutter) object(f *field) {
+	var cut []*field
+	var flags []truncatedFlag
 	c.list(func() {
 		start := c.i
 		c.skip()
-		name := c.data[start:c.i]
+		name := unquoted(c.data[start:c.i])
 		if c.peek() != ':' {
 			return
 		}
 		c.i++
-		if below := f.below[unquoted(name)]; below != nil {
-			c.value(below, true)
-		} else {
+		if flag, ok := c.flag(f, name); ok {
+			flags = append(flags, flag)
+		}
+		below := f.below[name]
+		if below == nil {
 			c.skip()
+			return
+		}
+		edits := len(c.edits)
+		c.value(below, true)
+		if len(c.edits) > edits && !slices.Contains(cut, below) {
+			cut = append(cut, below)
 		}
 	})
+	for _, flag := range flags {
+		if slices.Contains(cut, flag.of) {
+			c.edits = append(c.edits, flag.set)
+		}
+	}
+}
+
+// flag reports whether the value that begins here is the unset flag of one of an object's texts.
+func (c *cutter) flag(object *field, name string) (truncatedFlag, bool) {
+	textName, ok := strings.CutSuffix(name, "_truncated")
+	if !ok {
+		return truncatedFlag{}, false
+	}
+	of := object.below[textName]
+	if of == nil || !of.text {
+		return truncatedFlag{}, false
+	}
+	c.peek()
+	set := edit{from: c.i, to: c.i + len("false"), text: "true"}
+	return truncatedFlag{of: of, set: set}, bytes.HasPrefix(c.data[c.i:], []byte("false"))
 }
 
 // unquoted is the name that a receiver reads.
@@ -180,8 +232,7 @@ func (c *cutter) text() {
 		c.i = min(c.i+raw, len(c.data))
 	}
 	if cut > 0 {
-		c.out = append(c.out, c.data[c.kept:cut]...)
-		c.kept = c.i
+		c.edits = append(c.edits, edit{from: cut, to: c.i})
 	}
 	c.i = min(c.i+1, len(c.data))
 }

@@ -99,6 +99,9 @@ func FuzzTexts(f *testing.F) {
 		if bytes.ContainsAny(data, `\`) || bytes.Count(data, []byte(`"t"`)) > 1 {
 			return
 		}
+		if bytes.Contains(data, []byte(`"t_truncated"`)) {
+			return
+		}
 		if m, ok := a.(map[string]any); ok {
 			if s, ok := m["t"].(string); ok {
 				for len(s) > 5 || !utf8.ValidString(s) {
@@ -110,4 +113,22 @@ func FuzzTexts(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestCuttingATextSetsItsTruncatedFlag(t *testing.T) {
+	for _, c := range [][2]string{
+		{`{"t":"abcdef","t_truncated":false}`, `{"t":"abcde","t_truncated":true}`},
+		{`{"t_truncated" : false ,"m":{"t":"abcdef"},"t":"abcdef"}`, `{"t_truncated" : true ,"m":{"t":"abcde"},"t":"abcde"}`},
+		{`{"t":["a","abcdef"],"t\u005ftruncated":false}`, `{"t":["a","abcde"],"t\u005ftruncated":true}`},
+		{`{"t":"abcdef","t":"abcdef","t_truncated":false}`, `{"t":"abcde","t":"abcde","t_truncated":true}`},
+		{`{"m":[{"t":"abcdef","t_truncated":false},{"t":"a","t_truncated":false}]}`, `{"m":[{"t":"abcde","t_truncated":true},{"t":"a","t_truncated":false}]}`},
+		{`{"m":{"t":"abcdef"},"t_truncated":false,"m_truncated":false}`, `{"m":{"t":"abcde"},"t_truncated":false,"m_truncated":false}`},
+		{`{"t":"abcde","t_truncated":true}`, `{"t":"abcde","t_truncated":true}`},
+		{`{"t":"abcdef","t_truncated":"false"}`, `{"t":"abcde","t_truncated":"false"}`},
+		{`{"t":"abcdef","t_truncated":null}`, `{"t":"abcde","t_truncated":null}`},
+	} {
+		if got := string(texts(t, 5, "t", "m.t").Cut([]byte(c[0]))); got != c[1] {
+			t.Errorf("%s\n got %s\nwant %s", c[0], got, c[1])
+		}
+	}
 }
