@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,20 +29,17 @@ No API key or proxy is used, and redirects are not followed.
 
 Without a URL, the address comes from the same environment and file as for serve;
 a wildcard address means loopback. With tls-cert set, the request uses HTTPS and
-does not verify the certificate, which rarely names the listen address.
+does not verify the certificate, which rarely names the listen address. If nothing
+listens there, the relay that uses the data directory is asked instead.
 
 A URL without a path gets /readyz appended. Its certificate is verified.`,
 		Example: "  surehook healthcheck\n  surehook healthcheck http://127.0.0.1:9000/healthz",
 		Args:    upTo(1),
 	}
-	load := c.serverFlags(command, "listen", "tls-cert", "tls-key")
+	load := c.serverFlags(command, "listen", "tls-cert", "tls-key", "data")
 	command.RunE = func(cc *cobra.Command, args []string) error {
-		target, err := healthURL(args, load)
-		if err != nil {
+		if err := checkHealth(cc.Context(), args, load); err != nil {
 			return err // not a usage error: Docker reserves exit code 2
-		}
-		if err := probeHealth(cc.Context(), target, len(args) == 0); err != nil {
-			return fmt.Errorf("%s://%s is not ready: %w", target.Scheme, target.Host, err)
 		}
 		if c.json {
 			return c.out.value(map[string]string{"status": "ready"})
@@ -51,22 +50,49 @@ A URL without a path gets /readyz appended. Its certificate is verified.`,
 	return command
 }
 
-func healthURL(args []string, load func() (config.Config, error)) (*url.URL, error) {
+func checkHealth(ctx context.Context, args []string, load func() (config.Config, error)) error {
 	if len(args) == 0 {
 		cfg, err := load()
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return ownHealthURL(cfg)
+		return checkOwnHealth(ctx, cfg)
 	}
 	u, err := url.Parse(parse.Trim(args[0]))
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the URL must look like http://host:port or https://host:port/path")
+		return errors.New("the URL must look like http://host:port or https://host:port/path")
 	}
 	if u.Path == "" || u.Path == "/" {
 		u.Path = "/readyz"
 	}
-	return u, nil
+	return notReady(u, probeHealth(ctx, u, false))
+}
+
+// checkOwnHealth asks the server, or the relay of its data directory if no server listens.
+func checkOwnHealth(ctx context.Context, cfg config.Config) error {
+	err := checkListener(ctx, cfg)
+	if failed, ok := errors.AsType[*net.OpError](err); !ok || failed.Op != "dial" {
+		return err
+	}
+	if address, readErr := os.ReadFile(filepath.Join(cfg.Data, relayAddressFile)); readErr == nil {
+		return checkListener(ctx, config.Config{Listen: string(address)})
+	}
+	return err
+}
+
+func checkListener(ctx context.Context, cfg config.Config) error {
+	u, err := ownHealthURL(cfg)
+	if err != nil {
+		return err
+	}
+	return notReady(u, probeHealth(ctx, u, true))
+}
+
+func notReady(target *url.URL, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s://%s is not ready: %w", target.Scheme, target.Host, err)
 }
 
 func ownHealthURL(cfg config.Config) (*url.URL, error) {

@@ -3,6 +3,8 @@ package cli
 import (
 	"cmp"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,6 +27,10 @@ const (
 	relayConfigEnv = "PURPLE_WOLF_RELAY_CONFIG"
 	relayAddrEnv   = "PURPLE_WOLF_RELAY_ADMIN_ADDR"
 )
+
+// relayAddressFile, in the data directory, has the address of a running relay. A container's
+// health check shares the relay's environment, but not its flags.
+const relayAddressFile = "relay.address"
 
 func (c *cmd) relayCmd() *cobra.Command {
 	var file, adminAddr, sample string
@@ -142,9 +148,16 @@ func (c *cmd) relay(cc *cobra.Command, cfg config.Config, parsed *relayconfig.Co
 	}
 	opt := app.Options{Version: version(), Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: func(line string) { c.say("%s", line) },
 		Environ: func() []string { return c.env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.lookup, Stdin: c.env.Stdin}}
+	addressFile := filepath.Join(cfg.Data, relayAddressFile)
+	recorded := false
 	err := app.Run(cc.Context(), cfg, opt, func(a *app.App) {
+		// A failure is no error, because a relay on PostgreSQL needs no data directory.
+		recorded = os.WriteFile(addressFile, []byte(a.Addr.String()), 0o600) == nil
 		c.say("surehook relay %s listens on http://%s, data in %s", version(), a.Addr, where)
 	})
+	if recorded {
+		_ = os.Remove(addressFile) // nothing listens at a leftover address
+	}
 	if _, bad := errors.AsType[*relayconfig.Problems](err); bad {
 		return fail(exitUsage, "", "%w", err)
 	}
