@@ -78,6 +78,7 @@ type Profile struct {
 
 	// FixedSchedule means that the retry schedule is part of the contract with the
 	// receiver, so neither a circuit breaker nor adaptive concurrency postpones a retry.
+	// To avoid an overload, adaptive concurrency starts with one request.
 	FixedSchedule bool
 	// OverloadRetries allows attempts outside the retry schedule after a 429 or 503,
 	// while other deliveries to the endpoint succeed.

@@ -23,7 +23,7 @@ type Limits struct {
 	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second, up to 100,000."`
 	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
 
-	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. If omitted or 0, a burst starts with 32, or with the cap if there is one."`
+	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. If omitted or 0, a burst starts with the cap if there is one, and otherwise with 32, or with 1 if the profile has a fixed retry schedule."`
 }
 
 func (l *Limits) domain() surehook.Limits {

@@ -87,7 +87,7 @@ func TestFixedSchedulesDoNotSendABacklogAtOnce(t *testing.T) {
 			})
 			s.change(1, func(e *surehook.Endpoint) { e.Limits.Paused = false })
 			after(2 * time.Second)
-			want(s.t, "requests", s.w.count(host(1)), initialConcurrency)
+			want(s.t, "requests", s.w.count(host(1)), 1)
 		})
 	}
 }

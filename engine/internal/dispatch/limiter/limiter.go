@@ -8,6 +8,8 @@
 //   - Events that arrive at a steady rate extend the window instead of waiting for it.
 //   - If failures are more frequent above some concurrency or request rate, that load
 //     becomes a ceiling, which is probed from time to time.
+//   - With Config.SlowStart, the window applies only once the throughput has grown with the
+//     concurrency, from one request up to the initial window.
 //
 // The package has no clock, goroutines or locks.
 package limiter
@@ -66,6 +68,7 @@ const (
 type Config struct {
 	Initial, Maximum int           // requests in flight; if they are equal, the window is fixed
 	Adaptive         bool          // the window is not fixed, even if it starts at Maximum
+	SlowStart        bool          // start with one request, and reach Initial only if the throughput grows
 	Nodes            int           // nodes that send to the receiver, including this one
 	Secondary        bool          // another node can take over this node's requests
 	Timeout          time.Duration // the time after which a request fails
@@ -79,6 +82,8 @@ type Limiter struct {
 	history  history
 	capacity capacity
 	silence  silence
+	start    slowStart
+	down     bool // see Down
 
 	failures     int // requests that have failed so far
 	inFlight     int
@@ -105,6 +110,7 @@ func (l *Limiter) Configure(c Config) {
 	if c != l.config {
 		l.config = c
 		l.window = newWindow(c)
+		l.start = newSlowStart(c)
 		l.standbyUntil = time.Time{}
 	}
 }
@@ -115,8 +121,13 @@ func (l *Limiter) Limit() int {
 	// The first failure costs nothing, because healthy receivers also fail now and then.
 	limit -= min(max(math.Floor(l.backoff)-1, 0), limit*maxBackoff)
 	total := max(int(limit), 1) + l.history.stalled
+	if l.startingSlowly() {
+		total = min(total, l.start.limit(l.history.stalled))
+	}
 	return min(max(total, l.silence.limit), l.config.Maximum)
 }
+
+func (l *Limiter) startingSlowly() bool { return l.start.running() && !l.down }
 
 // Maximum returns the highest value that Limit can reach.
 func (l *Limiter) Maximum() int { return l.config.Maximum }
@@ -130,11 +141,19 @@ func (l *Limiter) allowance() float64 {
 func (l *Limiter) active() int { return l.inFlight - l.history.stalled }
 
 // Blocked notes that a delivery is waiting for the limit. If the requests in flight
-// may all be hanging, it raises the limit by one. It returns when to call it again,
-// or the zero time.
+// may all be hanging, or a slow start expects a response soon, it raises the limit by one.
+// It returns when to call it again, or the zero time.
 func (l *Limiter) Blocked(now time.Time) time.Time {
 	if l.inFlight == 0 || l.inFlight >= l.config.Maximum {
 		return time.Time{}
+	}
+	if l.startingSlowly() {
+		if l.silence.latency == 0 {
+			return time.Time{} // the receiver may need the whole timeout for one request
+		}
+		if next := l.start.blocked(now, l.silence.since); !next.IsZero() {
+			return next
+		}
 	}
 	return l.silence.blocked(now, l.inFlight)
 }
@@ -154,7 +173,7 @@ func (l *Limiter) Arrived(now time.Time) (steady bool) {
 
 // AdmitsSteady reports whether a steady event may start although the limit is reached.
 func (l *Limiter) AdmitsSteady() bool {
-	if l.inFlight >= l.config.Maximum {
+	if l.inFlight >= l.config.Maximum || l.startingSlowly() {
 		return false
 	}
 	return !l.capacity.concurrency().set() && !l.window.restrictsSteady()
@@ -183,6 +202,13 @@ func (l *Limiter) Unthrottle() {
 	l.Recovered()
 }
 
+// Down notes that the receiver fails at any load. It undoes the effects of all failures,
+// and suspends a slow start until the next success.
+func (l *Limiter) Down() {
+	l.Unthrottle()
+	l.down = true
+}
+
 // Expire forgets what an idle receiver's responses have shown, and frees its memory.
 func (l *Limiter) Expire(now time.Time) {
 	if l.inFlight > 0 {
@@ -195,6 +221,8 @@ func (l *Limiter) Expire(now time.Time) {
 	}
 	if idle > ceilingMemory {
 		l.window = newWindow(l.config)
+		l.start = newSlowStart(l.config)
+		l.down = false
 		l.history = history{}
 		l.capacity = capacity{}
 	}
@@ -212,7 +240,9 @@ func (l *Limiter) Start(now time.Time, steady bool) Request {
 	l.inFlight++
 	r := Request{started: now, concurrency: l.active(), steady: steady, failures: l.failures}
 	r.index = l.history.add(now, r.concurrency, l.capacity.accepted.add(now, 1))
-	l.window.started(r)
+	if !l.start.running() {
+		l.window.started(r)
+	}
 	l.pace(now)
 	return r
 }
@@ -242,6 +272,9 @@ func (l *Limiter) delayStart(until time.Time) {
 func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
 	l.inFlight--
 	l.history.finish(r, outcome, status)
+	if l.startingSlowly() {
+		l.advanceSlowStart(now, r, outcome, status)
+	}
 	l.silence.responded(now, r, outcome)
 	l.window.done(now, r, outcome, l.active())
 	switch outcome {
@@ -257,6 +290,21 @@ func (l *Limiter) Done(now time.Time, r Request, outcome Outcome, status int) {
 	l.considerStandby(now, r, outcome, status)
 }
 
+// advanceSlowStart passes an outcome to the slow start, and ends it at the initial window.
+func (l *Limiter) advanceSlowStart(now time.Time, r Request, outcome Outcome, status int) {
+	switch {
+	case status != 0:
+		failed := outcome == Failed || outcome == Ignored
+		l.start.responded(r, now.Sub(r.started), now.Sub(l.silence.since), failed)
+	case outcome == Failed:
+		l.start.unanswered(r.index < l.history.stalledBelow)
+	}
+	if l.start.size >= float64(l.config.Initial*l.config.Nodes) {
+		l.window.size = min(l.start.size, float64(l.config.Maximum))
+		l.start = slowStart{}
+	}
+}
+
 // reduceBackoff credits a response that shows no overload.
 func (l *Limiter) reduceBackoff() { l.backoff = max(l.backoff-backoffPerResponse, 0) }
 
@@ -264,7 +312,8 @@ func (l *Limiter) succeeded(now time.Time, r Request) {
 	latency := now.Sub(r.started)
 	l.history.stallBefore(r.started.Add(-l.silence.stallAfter(latency)))
 	l.capacity.succeeded(r)
-	if l.backoff < l.window.size/growthBackoffDivisor {
+	l.down = false
+	if !l.start.running() && l.backoff < l.window.size/growthBackoffDivisor {
 		l.window.grow(r, latency)
 	}
 }

@@ -32,7 +32,7 @@ func (l *Limiter) considerStandby(now time.Time, r Request, outcome Outcome, sta
 func (l *Limiter) showsLimit(r Request, outcome Outcome, status int) bool {
 	switch {
 	case outcome == Succeeded:
-		return l.capacity.confirmed.limited() || l.window.knee > 0
+		return l.capacity.confirmed.limited() || l.window.knee > 0 || l.start.foundQueue()
 	case outcome == Failed && Refusal(status):
 		// Other nodes may leave this one too few successes to find a knee.
 		_, strength := l.history.excess(r.index, 0, plausibleBackground)

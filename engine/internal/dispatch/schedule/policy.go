@@ -117,6 +117,8 @@ func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Confi
 	if p.adaptive {
 		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
+		// A fixed schedule's retries do not wait for the limiter, so an overload would use up the attempts.
+		c.SlowStart = p.profile.FixedSchedule && p.Limits.InitialConcurrency == 0
 	}
 	if initial := p.Limits.InitialConcurrency; initial > 0 && (p.adaptive || initial < p.concurrency) {
 		c.Initial = min(max(initial/nodes, 1), maximum)
