@@ -39,8 +39,8 @@ var relaySubscribers = []struct {
 		return a.labels["tenant"] == "acme" && (a.severity == "high" || a.severity == "critical")
 	}},
 	{"injection", `{blocked_rule_pattern: "injection/*"}`, func(a *auditLine) bool {
-		if a.action == "block" {
-			return strings.HasPrefix(a.rule, "injection/")
+		if strings.HasPrefix(a.rule, "injection/") {
+			return true
 		}
 		return slices.ContainsFunc(a.would, func(r string) bool { return strings.HasPrefix(r, "injection/") })
 	}},
