@@ -15,11 +15,16 @@ const (
 	minGCPercent     = 40
 	defaultGCPercent = 100
 	maxGCPercent     = 800
+
+	// A collection's cost grows with the objects that have pointers, such as endpoints.
+	// More headroom for them keeps the cost per event level, up to a bound.
+	headroomPerScanned = 4
+	maxHeapHeadroom    = 2 * heapHeadroom
 )
 
 var startGCTuning sync.Once
 
-// RaiseHeapFloor lets the heap grow by 36 MiB or 40% between collections,
+// RaiseHeapFloor lets the heap grow by 36 to 72 MiB or 40% between collections,
 // whichever is more. It does nothing if GOGC is set, or if the program has chosen
 // another target, as a test binary does.
 func RaiseHeapFloor() {
@@ -47,11 +52,14 @@ func tuneGC() {
 			live += s.Value.Uint64()
 		}
 	}
-	debug.SetGCPercent(gcPercent(live))
+	scanned := []runtimemetrics.Sample{{Name: "/gc/scan/heap:bytes"}}
+	runtimemetrics.Read(scanned)
+	debug.SetGCPercent(gcPercent(live, scanned[0].Value.Uint64()))
 	// Objects under 16 bytes can share an allocation and may never be cleaned up.
 	runtime.AddCleanup(new([32]byte), func(struct{}) { tuneGC() }, struct{}{})
 }
 
-func gcPercent(live uint64) int {
-	return int(min(max(100*heapHeadroom/max(live, 1), minGCPercent), maxGCPercent))
+func gcPercent(live, scanned uint64) int {
+	headroom := min(max(headroomPerScanned*scanned, heapHeadroom), maxHeapHeadroom)
+	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
 }

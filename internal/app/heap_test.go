@@ -8,8 +8,16 @@ import (
 
 func TestGCPercentKeepsTheHeadroomWithinBounds(t *testing.T) {
 	for live, want := range map[uint64]int{0: maxGCPercent, heapHeadroom / 2: 200, 2 * heapHeadroom: 50, 1 << 40: minGCPercent} {
-		if got := gcPercent(live); got != want {
+		if got := gcPercent(live, 0); got != want {
 			t.Errorf("%d live bytes: %d%%, want %d%%", live, got, want)
+		}
+	}
+}
+
+func TestAHeapOfPointersGetsMoreHeadroom(t *testing.T) {
+	for scanned, want := range map[uint64]int{heapHeadroom / 8: 100, heapHeadroom * 3 / 8: 150, heapHeadroom: 200} {
+		if got := gcPercent(heapHeadroom, scanned); got != want {
+			t.Errorf("%d bytes with pointers: %d%%, want %d%%", scanned, got, want)
 		}
 	}
 }
@@ -18,7 +26,7 @@ func TestGCTargetFollowsTheLiveHeap(t *testing.T) {
 	t.Setenv("GOGC", "")
 	debug.SetGCPercent(defaultGCPercent)
 	RaiseHeapFloor()
-	large := make([]byte, 3*heapHeadroom)
+	large := make([]byte, 3*maxHeapHeadroom)
 	defer runtime.KeepAlive(large)
 	for range 1000 {
 		runtime.GC()

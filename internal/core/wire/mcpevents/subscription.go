@@ -107,9 +107,11 @@ func (s Subscription) StoreIn(e *surehook.Endpoint) {
 	e.UID = s.ID
 	e.Profile = profilePrefix + string(s.Dialect)
 	e.EventTypes = []string{s.Event}
-	e.Metadata = map[string]string{
-		"key_id":   s.Subscriber.Key,
-		"granted":  strconv.FormatBool(s.Granted),
-		"provided": strconv.FormatBool(s.Provided),
+	e.Metadata = map[string]string{"key_id": s.Subscriber.Key}
+	if s.Granted {
+		e.Metadata["granted"] = "true"
+	}
+	if s.Provided {
+		e.Metadata["provided"] = "true"
 	}
 }
