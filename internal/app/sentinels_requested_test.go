@@ -72,7 +72,7 @@ func TestFurtherGitHubActionsAreNotStoredUnlessAWatchAsks(t *testing.T) {
 	s.wantResponse(issueComment("created"), "no watch asks for github.issue_comment.created_on_issue")
 
 	watchAs("acme")
-	s.wantResponse(issueComment("created"), `"duplicate":false,"deliveries":1`)
+	s.wantResponse(issueComment("created"), `"duplicate":false,"deliveries":2`) // the watch on * gets every stored event
 }
 
 func TestAForksWorkflowStartReachesItsPullRequest(t *testing.T) {
