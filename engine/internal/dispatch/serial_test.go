@@ -124,7 +124,7 @@ func TestASlowStartCostsAConcurrentReceiverFewRoundTrips(t *testing.T) {
 	const timeout = 15 * time.Second
 	type pool struct {
 		workerPool
-		roundTrips time.Duration
+		roundTrips int
 	}
 	for _, c := range lastUnderRace(t,
 		pool{workerPool{workers: 1024, service: 100 * ms, sigma: 0.3, timeout: timeout}, 20},
@@ -151,7 +151,7 @@ func TestASlowStartCostsAConcurrentReceiverFewRoundTrips(t *testing.T) {
 				took[initial] = result.lastSuccess.Sub(start)
 			})
 		}
-		if limit := took[reference] + c.roundTrips*c.service; took[0] > limit {
+		if limit := took[reference] + time.Duration(c.roundTrips)*c.service; took[0] > limit {
 			t.Errorf("%+v: the burst took %s, want at most %s", c.workerPool, took[0], limit)
 		}
 	}
