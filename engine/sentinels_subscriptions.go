@@ -155,7 +155,7 @@ func (su *subscriptions) expiry(r *engineparts.SubscribeRequest) time.Time {
 
 // live needs an endpoint from the store, because the index does not follow renewals.
 func (su *subscriptions) live(ep *surehook.Endpoint) bool {
-	return ep.Sentinel.Status != surehook.SentinelExpired && ep.Sentinel.Until.At.After(su.storeNow())
+	return mcpevents.Is(ep) && ep.Sentinel.Status != surehook.SentinelExpired && ep.Sentinel.Until.At.After(su.storeNow())
 }
 
 // verify challenges the callback. Its error has only the category of a failure, so that a

@@ -108,12 +108,14 @@ func (s *Service) refuseSuspended(ctx context.Context, who subscriber) error {
 	return err
 }
 
-// revocationSetting, followed by a subscriber's ID, gets a new value whenever a forwarder ends
-// that user's subscriptions.
-const revocationSetting = "mcp_revocation:"
+// revocationSetting names the setting that gets a new value whenever a forwarder ends the user's
+// subscriptions. A tenant's users share 256 of them, so that their number is bounded.
+func (who subscriber) revocationSetting() string {
+	return "mcp_revocation:" + who.ID()[:2] + ":" + who.Tenant
+}
 
 func (s *Service) markRevocation(ctx context.Context, who subscriber) error {
-	_, err := s.store.PutSetting(ctx, revocationSetting+who.ID(), []byte(rand.Text()), true)
+	_, err := s.store.PutSetting(ctx, who.revocationSetting(), []byte(rand.Text()), true)
 	return err
 }
 
@@ -127,7 +129,7 @@ type pendingSubscription struct {
 }
 
 func (p *pendingSubscription) latestRevocation(ctx context.Context) (string, error) {
-	value, err := p.service.store.Setting(ctx, revocationSetting+p.who.ID())
+	value, err := p.service.store.Setting(ctx, p.who.revocationSetting())
 	return string(value), ignoreNotFound(err)
 }
 
@@ -142,7 +144,8 @@ func (p *pendingSubscription) confirm(ctx context.Context) error {
 		return err
 	}
 	if latest != p.revocation {
-		return errUserRevoked
+		// It may have been another user. The forwarder decides again when the client retries.
+		return &mcpevents.Error{Code: mcpevents.CodeTemporary, Message: "access may have changed during the verification; try again"}
 	}
 	rights, err := p.service.readRights(ctx, []string{p.who.Key})
 	if err != nil {

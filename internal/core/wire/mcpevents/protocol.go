@@ -40,6 +40,7 @@ func (m RequestMeta) NamesExtension() bool { return m.Capabilities.Extensions[Ex
 // The JSON-RPC error codes, as the SEP numbers them.
 const (
 	CodeInvalidParams     = -32602
+	CodeTemporary         = -32603 // JSON-RPC's internal error, after which clients retry
 	CodeNotFound          = -32023
 	CodeForbidden         = -32024
 	CodeResourceExhausted = -32025
@@ -64,7 +65,7 @@ func (d Dialect) Code(code int) int {
 }
 
 // Error is a JSON-RPC error for the MCP client. Clients give up after most of them, so a
-// temporary failure must be an ordinary error instead.
+// temporary failure must have CodeTemporary, or be an ordinary error.
 type Error struct {
 	Code    int            `json:"code" doc:"The JSON-RPC error code."`
 	Message string         `json:"message" doc:"The cause, for people."`
