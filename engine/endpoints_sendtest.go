@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/core/schema/outline"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 )
@@ -55,6 +56,9 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	}
 	if err := requireSettings(ep); err != nil {
 		return nil, err
+	}
+	if mcpevents.Is(ep) {
+		return nil, surehook.Errorf(surehook.Conflict, "an MCP subscription cannot be tested, because its agent would take the test for a real event")
 	}
 	ownData := test.Data != nil
 	if test.Data == nil {

@@ -188,6 +188,7 @@ func subscribedClauses(r *engineparts.SubscribeRequest) []surehook.Clause {
 // applyTerms sets everything that a renewal can change, except the secret and the end.
 func applyTerms(r *engineparts.SubscribeRequest, ep *surehook.Endpoint) {
 	r.StoreIn(ep)
+	ep.Subjects = r.Allowed
 	ep.Identities = r.Identities
 	if !r.Provided { // a provider rewrites the subject after a rename
 		ep.Sentinel.Match = subscribedClauses(r)
@@ -195,7 +196,7 @@ func applyTerms(r *engineparts.SubscribeRequest, ep *surehook.Endpoint) {
 }
 
 func changesTerms(r *engineparts.SubscribeRequest, ep *surehook.Endpoint) bool {
-	if mcpevents.Of(ep) != r.Subscription || !slices.Equal(ep.Identities, r.Identities) {
+	if mcpevents.Of(ep) != r.Subscription || !slices.Equal(ep.Identities, r.Identities) || !slices.Equal(ep.Subjects, r.Allowed) {
 		return true
 	}
 	return !r.Provided && !reflect.DeepEqual(ep.Sentinel.Match, subscribedClauses(r))

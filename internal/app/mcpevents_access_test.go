@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -151,4 +152,29 @@ func TestMCPForwarderReplacesItsKey(t *testing.T) {
 	s.publish(client.Event{TenantID: "acme"}, 1)
 	s.check(nil, s.RevokeKey(t.Context(), newID))
 	s.publish(client.Event{TenantID: "acme"}, 0)
+}
+
+func TestMCPAccessDoesNotFollowARepositoryOutOfItsLimit(t *testing.T) {
+	s := newGitHubSite(t, byWebhook, "github.com", allowLoopback, func(c *config.Config) { c.GitHubWebhookTenant = "acme" })
+	s.hook()
+	pull := s.repo.Open("Add a cart")
+	params := object{"name": "github.pull_request.closed", "arguments": object{"repo": "acme/shop"}}
+	ann := newAgent(t, s.Client, "acme", "ann")
+	bob := newAgent(t, s.Client, "acme", "bob")
+	for _, a := range []*agent{ann, bob} {
+		a.Subjects = []string{"github:acme/*"}
+		a.subscribe(params)
+	}
+	s.repo.Transfer("other")
+	bob.Subjects = []string{"github:other/shop"}
+	bob.subscribe(params)
+	s.wantResponse(s.github.Delay(pull.Close)[0], `"deliveries":1`)
+	bob.received(1, "other/shop")
+	ann.expect("subscribe", params, -32024, "subject") // ends the subscription
+	ann.expect("subscribe", params, -32024, "subject") // creates none under the former name
+
+	ann.Identities = []string{"box-1"}
+	if names := ann.listed(); len(names) > 0 {
+		t.Errorf("a user who is limited to identities lists %q, want none of GitHub's types", names)
+	}
 }

@@ -33,6 +33,10 @@ func TestMCPDeliveriesInBothDialects(t *testing.T) {
 	older.subscribe(nil)
 	s.check(s.CreateWebhook(t.Context(), client.WebhookInput{TenantID: "acme", URL: older.url, EventTypes: []string{"other"}}))
 
+	if _, err := s.TestWebhook(t.Context(), s.sentinelsOf("bob")[0].ID); err == nil {
+		t.Error("a test event was sent to a subscription, want a refusal")
+	}
+
 	const data = `{"subject":"Re: hello","n":12345678901234567890}`
 	id := s.publish(client.Event{ID: "gh:1", TenantID: "acme", Subjects: []string{"order:1"}, Data: []byte(data)}, 3)
 	got := modern.received(2, `"data":`+data+`,"cursor":null}`)

@@ -54,8 +54,8 @@ func useCases(f fixture) []useCase {
 func setupUseCases(f fixture) []useCase {
 	return []useCase{
 		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
-		{"CallMCP", service.MCPCall{Method: "events/list"}, outcomes{ok, ok, ok, ok, denied}},
-		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/list"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
+		{"CallMCP", service.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
+		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/unsubscribe"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
 		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", service.ListUsageRequest{}, everyone},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},

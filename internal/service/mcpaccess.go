@@ -43,23 +43,32 @@ func (a MCPAccess) check() error {
 // narrow returns the subjects and identities of a subscription: those that its arguments
 // select, and otherwise all that the user may see.
 func (a MCPAccess) narrow(asked selection) (subjects, identities []string, err error) {
-	subjects = slices.Compact(slices.Sorted(slices.Values(a.Subjects)))
+	subjects = distinct(a.Subjects)
 	if len(subjects) == 0 {
 		subjects = []string{mcpevents.AnySubject}
 	}
 	if asked.subject != "" {
-		if !slices.ContainsFunc(subjects, func(allowed string) bool { return coversSubject(allowed, asked.subject) }) {
-			return nil, nil, mcpevents.Forbidden("you do not have access to this subject")
+		if !a.allowsSubject(asked.subject) {
+			return nil, nil, errSubjectForbidden
 		}
 		subjects = []string{asked.subject}
 	}
 	if asked.identity == "" {
-		return subjects, slices.Compact(slices.Sorted(slices.Values(a.Identities))), nil
+		return subjects, distinct(a.Identities), nil
 	}
 	if !accept.MatchesIdentity(a.Identities, asked.identity) {
 		return nil, nil, mcpevents.Forbidden("you do not have access to this identity")
 	}
 	return subjects, []string{asked.identity}, nil
+}
+
+// distinct sorts a list, so that its order does not make a renewal a change.
+func distinct(values []string) []string { return slices.Compact(slices.Sorted(slices.Values(values))) }
+
+var errSubjectForbidden = mcpevents.Forbidden("you do not have access to this subject")
+
+func (a MCPAccess) allowsSubject(asked string) bool {
+	return len(a.Subjects) == 0 || slices.ContainsFunc(a.Subjects, func(allowed string) bool { return coversSubject(allowed, asked) })
 }
 
 // coversSubject reports whether the pattern allowed matches every subject that the pattern asked matches.
@@ -110,6 +119,9 @@ func (who subscriber) account() Account {
 func (who subscriber) mayGet(types mcpCatalog, name string, provided bool) bool {
 	if len(who.access.Types) > 0 && !accept.MatchesType(who.access.Types, name) {
 		return false
+	}
+	if provided && len(who.access.Identities) > 0 {
+		return false // its events have no identity
 	}
 	t := types.byName[name]
 	if t == nil {

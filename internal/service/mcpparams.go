@@ -120,7 +120,7 @@ func (p *mcpParams) githubSelection() (selection, error) {
 	repo, _ := p.Arguments["repo"].(string)
 	subject, ok := sentinel.GitHubSubject(repo, int(number))
 	if !ok {
-		return selection{}, mcpevents.Invalid("arguments.repo is required, as OWNER/NAME")
+		return selection{}, mcpevents.Invalid("arguments.repo must name one repository, as OWNER/NAME")
 	}
 	return selection{subject: subject}, nil
 }

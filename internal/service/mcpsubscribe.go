@@ -107,7 +107,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 		if err := pending.confirm(ctx); err != nil {
 			return nil, err
 		}
-		return s.watchFor(ctx, provider, ep)
+		return s.watchFor(ctx, who, provider, ep)
 	}
 	ep, created, err := s.parts.Subscriptions.Subscribe(ctx, r)
 	if err != nil {
@@ -143,13 +143,21 @@ func (s *Service) authorizeSubscription(ctx context.Context, who subscriber, p *
 	if err != nil {
 		return "", err
 	}
+	if r.Provided && renews(r) && len(r.Existing.Sentinel.Match) > 0 {
+		asked.subject = r.Existing.Sentinel.Match[0].Subject // the repository's current name
+	}
+	r.Allowed = distinct(who.access.Subjects)
 	r.Subjects, r.Identities, err = who.access.narrow(asked)
 	return provider, err
 }
 
+func renews(r *engineparts.SubscribeRequest) bool {
+	return r.Existing != nil && r.Existing.Sentinel.Status != surehook.SentinelExpired
+}
+
 // providerOf keeps a live subscription's provider, so that a provider's outage does not end it.
 func (s *Service) providerOf(ctx context.Context, r *engineparts.SubscribeRequest) (string, error) {
-	if r.Existing == nil || r.Existing.Sentinel.Status == surehook.SentinelExpired {
+	if !renews(r) {
 		offers, err := s.opt.Sentinels.Offers(ctx, r.Subscriber.Tenant, r.Subscriber.Partner, r.Event)
 		return offers[r.Event].Provider, err
 	}
@@ -178,16 +186,28 @@ func (s *Service) requireEvent(ctx context.Context, who subscriber, sub mcpevent
 	return nil
 }
 
-func (s *Service) watchFor(ctx context.Context, provider string, ep *surehook.Endpoint) (abandon func(), err error) {
+// watchFor starts the provider's watch, which replaces a repository's former name with its current one.
+func (s *Service) watchFor(ctx context.Context, who subscriber, provider string, ep *surehook.Endpoint) (abandon func(), err error) {
 	abandon, err = s.opt.Sentinels.WatchFor(ctx, provider, ep)
+	if err != nil {
+		return nil, watchError(err)
+	}
+	if !slices.ContainsFunc(ep.Sentinel.Match, func(c surehook.Clause) bool { return who.access.allowsSubject(c.Subject) }) {
+		abandon()
+		return nil, errSubjectForbidden
+	}
+	return abandon, nil
+}
+
+func watchError(err error) error {
 	if surehook.CodeOf(err) != sentinel.ProviderCreateFailed {
-		return abandon, err
+		return err
 	}
 	cause := errors.Unwrap(err)
 	if surehook.CodeOf(cause) == surehook.Unavailable {
-		return nil, cause
+		return cause
 	}
-	return nil, mcpevents.Invalid("cannot watch this subject: %s", cause)
+	return mcpevents.Invalid("cannot watch this subject: %s", cause)
 }
 
 // limitChallenges charges the user first, so that one user cannot use up the tenant's share.
@@ -209,14 +229,18 @@ func (s *Service) limitChallenges(who subscriber) error {
 
 func (s *Service) mcpDeliveryStatus(ctx context.Context, ep *surehook.Endpoint) (*mcpDeliveryStatus, error) {
 	status := &mcpDeliveryStatus{Active: ep.Sentinel.Status == surehook.SentinelActive && !s.e.Held(ep), LastDeliveryAt: Timestamp(ep.Health.LastSuccessAt)}
-	if ep.Health.ConsecutiveFailures == 0 {
+	if ep.Health.ConsecutiveFailures == 0 && ep.Health.LastSuccessAt.IsZero() {
 		return status, nil
 	}
 	if since := ep.Health.FirstFailureAt; !since.IsZero() {
 		status.FailedSince = new(Timestamp(since))
 	}
 	deliveries, err := s.store.SentinelDeliveries(ctx, []int64{ep.Key})
-	if last := deliveries[ep.Key].Last; last != nil && last.Status != surehook.AttemptSucceeded {
+	switch last := deliveries[ep.Key].Last; {
+	case last == nil:
+	case last.Status == surehook.AttemptSucceeded:
+		status.LastDeliveryAt = Timestamp(last.CreatedAt) // the health has only the first of a run of successes
+	default:
 		status.LastError = NullString(mcpevents.Reason(last.Code, last.HTTPStatus))
 	}
 	return status, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // workerPool is a receiver with a fixed number of workers behind a listen backlog. With one
@@ -117,6 +118,18 @@ func TestASerialReceiverGetsEveryEventOnTheFirstAttempt(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestABurstDoesNotOverloadASerialMCPSubscriber(t *testing.T) {
+	simulate(t, "3 s each", func(s *traffic) {
+		result := s.serveWith(workerPool{workers: 1, service: 3 * time.Second, timeout: 15 * time.Second}, mcpevents.ProfileSketch)
+		s.send(1, 60, 1, 0, reply{})
+		after(4 * time.Minute)
+		want(s.t, "pending deliveries", s.left(), 0)
+		s.lock.Lock()
+		defer s.lock.Unlock()
+		want(s.t, "timeouts", result.timeouts, 0)
+	})
 }
 
 // An endpoint with its own initial concurrency has no slow start, so it serves as the reference.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
@@ -33,9 +32,9 @@ func subscriptionRefusal(d *Dispatcher, known *surehook.Endpoint, ev *surehook.E
 }
 
 // judgeSubscription matches the event again, because a renewal may have narrowed the user's
-// access since it was queued. A provider's subject changes only by a rename.
+// access since it was queued.
 func judgeSubscription(e *surehook.Endpoint, ev *surehook.Event, now time.Time) (surehook.Code, string) {
-	if !ev.Erased && !mcpevents.Of(e).Provided && !fanout.Wants(e, ev) {
+	if !ev.Erased && !mcpevents.Permits(e, ev) {
 		return surehook.RemovedSentinel, "the subscriber has no access to this event"
 	}
 	if !now.Before(e.Sentinel.Until.At) {

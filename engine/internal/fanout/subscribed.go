@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
@@ -14,20 +13,12 @@ func Sighting(e *surehook.Endpoint, ev *surehook.Event, terminal func() bool) (s
 	if !mcpevents.Is(e) {
 		return e.Sentinel.Sighting(ev, terminal)
 	}
-	if !subscribes(e, ev) {
+	selects := func(c surehook.Clause) bool { return mcpevents.HasSubject(ev, c.Subject) }
+	if !mcpevents.Permits(e, ev) || !slices.ContainsFunc(e.Sentinel.Match, selects) {
 		return surehook.Sighting{Sentinel: true, Silent: true}, false
 	}
 	// A scheduled event gets an ordinary delivery, because the sentinel's count would reveal it early.
 	return surehook.Sighting{Sentinel: ev.DeliverAt.IsZero()}, true
-}
-
-func subscribes(e *surehook.Endpoint, ev *surehook.Event) bool {
-	if !slices.Contains(e.EventTypes, ev.Type) || !accept.MatchesIdentity(e.Identities, ev.Identity) {
-		return false
-	}
-	return slices.ContainsFunc(e.Sentinel.Match, func(c surehook.Clause) bool {
-		return c.Subject == mcpevents.AnySubject || slices.ContainsFunc(ev.Subjects, c.MatchesSubject)
-	})
 }
 
 // subscribed holds one scope's MCP subscriptions to one event type, so that an event costs

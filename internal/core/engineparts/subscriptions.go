@@ -34,6 +34,7 @@ type SubscribeRequest struct {
 	URL        string             // canonical
 	Secret     string
 	Subjects   []string // not empty
+	Allowed    []string // the forwarder's limit on subjects, if any
 	Identities []string
 	TTL        time.Duration
 	Limit      int // of the subscriber's live subscriptions, if positive

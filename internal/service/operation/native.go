@@ -129,7 +129,8 @@ var (
 	GetSentinelProvider   = declare(Spec{ID: "getSentinelProvider", Access: read, Cost: Change, Outbound: lookup})
 )
 
-// Operations of MCP Events. They count a challenge against the outbound limits only if they need one.
+// Operations of MCP Events. They count a challenge against the outbound limits only if they need one,
+// and events/list waits for a Lookup's turn on the subscriber's account.
 var (
 	CallMCP             = declare(Spec{ID: "callMcp", Access: manage, Cost: Change})
 	ForwardMCP          = declare(Spec{ID: "forwardMcp", Access: manage, Cost: Change, RefusesNull: true, MayBeEmpty: []string{"restricted_types"}})

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -118,7 +119,9 @@ func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Confi
 		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
 		// A fixed schedule's retries do not wait for the limiter, so an overload would use up the attempts.
-		c.SlowStart = p.profile.FixedSchedule && p.Limits.InitialConcurrency == 0
+		// An MCP subscriber cannot set a cap, and its retries last only minutes.
+		fragile := p.profile.FixedSchedule || mcpevents.IsProfile(p.Profile)
+		c.SlowStart = fragile && p.Limits.InitialConcurrency == 0
 	}
 	if initial := p.Limits.InitialConcurrency; initial > 0 && (p.adaptive || initial < p.concurrency) {
 		c.Initial = min(max(initial/nodes, 1), maximum)

@@ -3,10 +3,12 @@ package mcpevents
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
 // A subscription's profile is named after its dialect. No custom profile's name has a colon.
@@ -27,6 +29,20 @@ func IsProfile(name string) bool { return name == ProfileSEP || name == ProfileS
 
 // Is reports whether an endpoint belongs to a subscription.
 func Is(e *surehook.Endpoint) bool { return e.Sentinel != nil && IsProfile(e.Profile) }
+
+// Permits reports whether a subscriber may get an event of its scope. The endpoint's Subjects
+// are the forwarder's limit, which stays in place when a rename rewrites the sentinel's clauses.
+func Permits(e *surehook.Endpoint, ev *surehook.Event) bool {
+	if !slices.Contains(e.EventTypes, ev.Type) || !accept.MatchesIdentity(e.Identities, ev.Identity) {
+		return false
+	}
+	return len(e.Subjects) == 0 || slices.ContainsFunc(e.Subjects, func(pattern string) bool { return HasSubject(ev, pattern) })
+}
+
+// HasSubject reports whether an event matches a subject, a prefix or AnySubject.
+func HasSubject(ev *surehook.Event, pattern string) bool {
+	return pattern == AnySubject || slices.ContainsFunc(ev.Subjects, surehook.Clause{Subject: pattern}.MatchesSubject)
+}
 
 // Subscriber is the protocol's principal: an API key, or a tenant's user whose calls a key forwards.
 type Subscriber struct {
@@ -74,8 +90,8 @@ func digest(parts ...string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Subscription is what a sentinel's endpoint stores about a subscription, besides the
-// subjects in its clauses and its Identities.
+// Subscription is what a sentinel's endpoint stores about a subscription, besides its
+// clauses, Subjects and Identities.
 type Subscription struct {
 	Subscriber Subscriber
 	ID         string
