@@ -10,7 +10,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
-	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -120,7 +119,7 @@ func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Confi
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
 		// A fixed schedule's retries do not wait for the limiter, so an overload would use up the attempts.
 		// An MCP subscriber cannot set a cap, and its retries last only minutes.
-		fragile := p.profile.FixedSchedule || mcpevents.IsProfile(p.Profile)
+		fragile := p.profile.FixedSchedule || p.profile.SubscriptionHeader != ""
 		c.SlowStart = fragile && p.Limits.InitialConcurrency == 0
 	}
 	if initial := p.Limits.InitialConcurrency; initial > 0 && (p.adaptive || initial < p.concurrency) {
