@@ -400,6 +400,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	cn := &conn{socket: pausableConn{Conn: d.nc}, tcp: d.nc, remote: d.at, host: h, born: at, proxied: c.proxy != nil}
 	cn.nc = &cn.socket
 	cn.abort = func() { _ = cn.tcp.SetDeadline(longAgo) }
+	c.pool.established(cn)
 	err := c.secure(ctx, a, cn, &at)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
@@ -408,7 +409,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 		err = c.speak(ctx, cn)
 	}
 	if err != nil {
-		_ = d.nc.Close()
+		c.pool.abandon(cn)
 		return nil, err
 	}
 	c.pool.opened(cn)

@@ -17,6 +17,7 @@
 //     of the response is, unless the header exceeds the time or size limit.
 //   - A connection carries one request at a time, so a stalled request delays no
 //     other. HTTP/2 is used only for origins that refuse HTTP/1.1.
+//   - A kept connection does not block a server that accepts one connection at a time.
 //   - One deadline covers resolving, connecting, TLS, writing and waiting. A
 //     response body, slow, endless or cut, never changes the outcome that the
 //     response head decided.

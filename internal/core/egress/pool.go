@@ -39,6 +39,9 @@ type conn struct {
 	h2     *http2Conn // nil for HTTP/1.1
 	noALPN bool       // the TLS handshake selected no protocol
 
+	stage connStage
+	trial time.Duration // how long it may stay idle while others wait; see handover
+
 	inHost link[conn] // in hostPool.idle
 	inPool link[conn] // in pool.lru
 }
@@ -49,6 +52,8 @@ type hostPool struct {
 	open  int        // connections, idle or not, and dials
 	wait  list[waiter]
 	first netip.Addr // the address that worked last
+
+	handover handover
 
 	opening atomic.Int32 // connections that are being opened
 	gate    budget.Gate  // see awaitTurn
@@ -234,6 +239,9 @@ func (p *pool) await(ctx context.Context, w *waiter, timeout time.Duration) {
 
 // take finds a connection that may be reused, and drops those that never may again.
 func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
+	if h.handover.due() {
+		return nil
+	}
 	if r.fresh {
 		p.makeRoom(h)
 		return nil
@@ -291,6 +299,7 @@ func (p *pool) drop(c *conn) {
 
 func (p *pool) detach(c *conn) {
 	p.unlink(c)
+	c.markClosed()
 	p.closedOne(c.host)
 }
 
@@ -336,6 +345,9 @@ func (p *pool) firstOf(h *hostPool) netip.Addr {
 func (p *pool) opened(c *conn) {
 	p.mu.Lock()
 	c.host.first = c.remote.Addr()
+	if _, handshook := c.nc.(*tls.Conn); handshook {
+		c.markAccepted()
+	}
 	p.unlock()
 }
 
@@ -347,7 +359,9 @@ func (p *pool) put(c *conn, reusable bool) {
 	case p.closed, !reusable, h.idle.size >= p.idlePerHost:
 		p.drop(c)
 	default:
+		c.markAccepted()
 		p.link(c)
+		p.handOver(h)
 		wakeFirst(&h.wait)
 	}
 }

@@ -88,6 +88,8 @@ func (c *Client) sendOnce(ctx context.Context, a *attempt, r *connRequest) error
 	if err != nil {
 		c.dropIdleAfterTimeout(a, cn)
 	}
+	end := c.now()
+	cn.trial = trialAfter(end.Sub(a.start), a.deadline.Sub(end))
 	c.pool.put(cn, reusable)
 	return err
 }
