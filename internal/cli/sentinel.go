@@ -164,11 +164,7 @@ func (c *cmd) sentinelListCmd() *cobra.Command {
 			f.Limit = limit
 			return list(c, api.Sentinels(ctx, f), listing[client.Sentinel]{limit: limit, none: "no sentinels; create one with surehook sentinel watch",
 				head: []string{"ID", "STATUS", "UNTIL", "EVENTS", "PROVIDER", "TARGET", "WATCHES"}, row: func(s client.Sentinel) []cell {
-					var subjects []string
-					for _, m := range s.Match {
-						subjects = append(subjects, printable(m.Subject))
-					}
-					return []cell{text(s.ID), state(s.Status), text(until(s.Until)), count(s.EventCount), text(s.Provider), text(target(s.Target)), text(strings.Join(subjects, ", "))}
+					return []cell{text(s.ID), state(s.Status), text(until(s.Until)), count(s.EventCount), text(s.Provider), text(target(s.Target)), text(printable(watchSummary(s)))}
 				}})
 		}),
 	}
@@ -178,6 +174,23 @@ func (c *cmd) sentinelListCmd() *cobra.Command {
 	offer(cc, "provider", "webhook", "local-gh")
 	limitFlag(cc, &limit, 0)
 	return cc
+}
+
+// watchSummary returns a sentinel's subjects. An MCP subscription often has only *, so its type and user come first.
+func watchSummary(s client.Sentinel) string {
+	subjects := make([]string, len(s.Match))
+	for i, m := range s.Match {
+		subjects[i] = m.Subject
+	}
+	summary := strings.Join(subjects, ", ")
+	switch sub := s.Subscription; {
+	case sub == nil:
+		return summary
+	case sub.User == "":
+		return "MCP " + sub.Event + ": " + summary
+	default:
+		return "MCP " + sub.Event + " for " + sub.User + ": " + summary
+	}
 }
 
 func (c *cmd) sentinelStatusCmd() *cobra.Command {
