@@ -111,6 +111,25 @@ func TestASubscriptionGetsAScheduledEventAtItsTime(t *testing.T) {
 	})
 }
 
+func TestAScheduledEventReachesMoreSubscriptionsThanOneTransactionTakes(t *testing.T) {
+	b := startOn(t, "") // PostgreSQL takes a million
+	ep := b.subscribe(receivertest.New(t, passing(nil)), 24*time.Hour)
+	all := b.store.MaxTargets() + 10
+	for i := range all - 1 {
+		clone := *ep
+		clone.ID = fmt.Sprint("sen_", i)
+		clone.UID = fmt.Sprint("sub_", i)
+		clone.Sentinel = new(*ep.Sentinel)
+		b.require(b.store.CreateEndpoint(t.Context(), &clone, 0, nil))
+	}
+	b.publishEvent(surehook.Event{Type: "a", DeliverAt: b.now().Add(time.Hour)})
+	b.until("each subscription has a delivery that is not due", func() bool {
+		pending, err := b.store.PendingCount(t.Context())
+		b.require(err)
+		return pending.Waiting == int64(all)
+	})
+}
+
 func TestANarrowedSubscriptionLosesItsPendingDeliveries(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
