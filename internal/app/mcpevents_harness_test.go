@@ -124,9 +124,12 @@ func newAgent(t *testing.T, api *client.Client, tenant, user string) *agent {
 type mcpOutcome struct {
 	ID             string
 	RefreshBefore  time.Time
-	DeliveryStatus struct{ LastError string }
-	NextCursor     string
-	Events         []struct {
+	DeliveryStatus struct {
+		LastError      string
+		LastDeliveryAt time.Time
+	}
+	NextCursor string
+	Events     []struct {
 		Name          string
 		PayloadSchema json.RawMessage
 	}

@@ -117,6 +117,25 @@ func TestMCPRenewalOnAnyNode(t *testing.T) {
 	})
 }
 
+func TestMCPRenewalReportsTheLatestDelivery(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newMCPSite(t, dsn)
+		a := newAgent(t, s.Client, "acme", "ann")
+		a.subscribe(nil)
+		var previous time.Time
+		for range 3 {
+			testkit.WaitFor(t, time.Minute, "another millisecond", func() bool { return time.Since(previous) > 10*time.Millisecond })
+			s.publish(client.Event{TenantID: "acme"}, 1)
+			var latest time.Time
+			testkit.WaitFor(t, time.Minute, "a later lastDeliveryAt", func() bool {
+				latest = a.subscribe(nil).DeliveryStatus.LastDeliveryAt
+				return latest.After(previous)
+			})
+			previous = latest
+		}
+	})
+}
+
 func TestMCPRefusesBadCalls(t *testing.T) {
 	s := newMCPSite(t, "")
 	a := newAgent(t, s.Client, "", "")

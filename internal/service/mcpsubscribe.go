@@ -235,9 +235,9 @@ func (s *Service) mcpDeliveryStatus(ctx context.Context, ep *surehook.Endpoint) 
 	if since := ep.Health.FirstFailureAt; !since.IsZero() {
 		status.FailedSince = new(Timestamp(since))
 	}
-	deliveries, err := s.store.SentinelDeliveries(ctx, []int64{ep.Key})
-	switch last := deliveries[ep.Key].Last; {
-	case last == nil:
+	latest, err := s.store.LatestAttempts(ctx, []int64{ep.Key})
+	switch last, found := latest[ep.Key]; {
+	case !found:
 	case last.Status == surehook.AttemptSucceeded:
 		status.LastDeliveryAt = Timestamp(last.CreatedAt) // the health has only the first of a run of successes
 	default:
