@@ -78,7 +78,8 @@ type Profile struct {
 
 	// FixedSchedule means that the retry schedule is part of the contract with the
 	// receiver, so neither a circuit breaker nor adaptive concurrency postpones a retry.
-	// To avoid an overload, adaptive concurrency starts with one request.
+	// To avoid an overload, adaptive concurrency starts with one request, and does hold
+	// back retries that would only wait in the receiver's queue.
 	FixedSchedule bool
 	// OverloadRetries allows attempts outside the retry schedule after a 429 or 503,
 	// while other deliveries to the endpoint succeed.

@@ -3,6 +3,8 @@ package dispatch
 import (
 	"context"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -51,6 +53,45 @@ func TestFixedSchedulesHoldWhenDeliveriesFailTogether(t *testing.T) {
 				s.keptSchedule(s.send(1, 50, 1, 0, failure), 2*scheduleGrace)
 			})
 		}
+	}
+}
+
+// Response times that vary must not look like a queue.
+func TestFixedSchedulesHoldWhenAConcurrentReceiverRecovers(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		typical := time.Duration(20+random.IntN(1000)) * ms
+		sigma := random.Float64()
+		pause := time.Duration(random.IntN(200)) * ms
+		simulate(t, fmt.Sprint(seed, typical, sigma, pause), func(s *traffic) {
+			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
+			recovery := time.Now().Add(10 * time.Second)
+			attempts := map[string]int{}
+			due := map[string]time.Time{}
+			var latest time.Duration
+			s.w.use(func(_ context.Context, _, id string) egress.Result {
+				s.lock.Lock()
+				if attempts[id] > 0 {
+					latest = max(latest, time.Since(due[id]))
+				}
+				attempts[id]++
+				due[id] = time.Now().Add(retry.Table(profile.PurpleWolf.Retry, attempts[id]))
+				latency := time.Duration(float64(typical) * math.Exp(sigma*random.NormFloat64()))
+				s.lock.Unlock()
+				if time.Now().Before(recovery) {
+					return egress.Result{Code: surehook.Connect}
+				}
+				<-time.After(latency)
+				return egress.Result{Status: 200}
+			})
+			s.send(1, 100, 1, pause, reply{})
+			s.drain(time.Hour)
+			s.lock.Lock()
+			defer s.lock.Unlock()
+			if latest > 2*scheduleGrace {
+				s.t.Errorf("a retry was %s late, want at most %s", latest, 2*scheduleGrace)
+			}
+		})
 	}
 }
 

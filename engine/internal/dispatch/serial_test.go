@@ -22,6 +22,8 @@ type workerPool struct {
 	sigma   float64       // of the logarithm of the service time
 	warmUp  time.Duration // added to the first request
 	timeout time.Duration // of the sender
+
+	upFor, outage time.Duration // it refuses connections during the outage
 }
 
 const listenBacklog = 5
@@ -59,7 +61,11 @@ func (s *traffic) serveWith(p workerPool, profileName string) *poolResult {
 		ends = slices.Insert(ends, i, end)
 		return end, true
 	}
+	outageStart := time.Now().Add(p.upFor)
 	s.w.use(func(context.Context, string, string) egress.Result {
+		if since := time.Since(outageStart); since >= 0 && since < p.outage {
+			return egress.Result{Code: surehook.Connect}
+		}
 		deadline := time.Now().Add(p.timeout)
 		end, accepted := accept()
 		for resend := time.Second; !accepted && resend < time.Until(deadline); resend *= 2 {
@@ -117,6 +123,28 @@ func TestASerialReceiverGetsEveryEventOnTheFirstAttempt(t *testing.T) {
 				want(s.t, "timeouts", result.timeouts, 0)
 			})
 		}
+	}
+}
+
+func TestRetriesAfterAnOutageDoNotOverloadASerialReceiver(t *testing.T) {
+	for _, p := range lastUnderRace(t,
+		workerPool{service: 5 * ms, outage: 3 * time.Second},
+		workerPool{service: 50 * ms, upFor: time.Second, outage: 20 * time.Second},
+		workerPool{service: 200 * ms, sigma: 0.8, upFor: 10 * time.Second, outage: 10 * time.Second},
+		workerPool{service: time.Second, sigma: 0.3, outage: 10 * time.Second},
+		workerPool{service: 3 * time.Second, upFor: time.Minute, outage: 10 * time.Second},
+		workerPool{service: time.Second, upFor: 3 * time.Second, outage: 6 * time.Second},
+	) {
+		p.workers = 1
+		p.timeout = 30 * time.Second
+		simulate(t, p, func(s *traffic) {
+			s.serveWith(p, "purple-wolf")
+			s.change(1, func(e *surehook.Endpoint) { e.Limits.Attempts = 0 })
+			s.send(1, 300, 1, 0, reply{})
+			s.drain(time.Hour)
+			_, dead := s.spent()
+			want(s.t, "dead letters", dead, 0)
+		})
 	}
 }
 

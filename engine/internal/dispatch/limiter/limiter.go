@@ -83,6 +83,7 @@ type Limiter struct {
 	capacity capacity
 	silence  silence
 	start    slowStart
+	pileUp   pileUp
 	down     bool // see Down
 
 	failures     int // requests that have failed so far
@@ -203,10 +204,10 @@ func (l *Limiter) Unthrottle() {
 }
 
 // Down notes that the receiver fails at any load. It undoes the effects of all failures,
-// and suspends a slow start until the next success.
-func (l *Limiter) Down() {
+// and suspends a slow start until the next success, unless a pile-up explains the failures.
+func (l *Limiter) Down(now time.Time) {
 	l.Unthrottle()
-	l.down = true
+	l.down = !l.PilesUp(now)
 }
 
 // Expire forgets what an idle receiver's responses have shown, and frees its memory.
@@ -222,6 +223,7 @@ func (l *Limiter) Expire(now time.Time) {
 	if idle > ceilingMemory {
 		l.window = newWindow(l.config)
 		l.start = newSlowStart(l.config)
+		l.pileUp = pileUp{}
 		l.down = false
 		l.history = history{}
 		l.capacity = capacity{}
@@ -313,12 +315,18 @@ func (l *Limiter) succeeded(now time.Time, r Request) {
 	l.history.stallBefore(r.started.Add(-l.silence.stallAfter(latency)))
 	l.capacity.succeeded(r)
 	l.down = false
+	if l.config.SlowStart {
+		l.pileUp.succeeded(now, latency, l.inFlight > l.Limit())
+	}
 	if !l.start.running() && l.backoff < l.window.size/growthBackoffDivisor {
 		l.window.grow(r, latency)
 	}
 }
 
 func (l *Limiter) failed(now time.Time, r Request, status int) {
+	if status == 0 {
+		l.pileUp.unanswered(now, r)
+	}
 	l.backoff = min(l.backoff+1, l.allowance())
 	if l.backoff > max(l.allowance()*pacedBackoffShare, minPacedBackoff) {
 		// Even one request at a time could fail much faster than the receiver works.

@@ -106,7 +106,7 @@ func (c *control) failed(now time.Time, t ticket, f feedback) limiter.Outcome {
 	switch {
 	case f.fixedSchedule && c.down(now):
 		// The receiver is down, not overloaded. A low limit would only break the schedule.
-		c.limiter.Down()
+		c.limiter.Down(now)
 		return limiter.Declined
 	case c.badEvents.explain(now, f.status):
 		return limiter.Ignored

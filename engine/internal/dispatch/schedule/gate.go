@@ -322,6 +322,9 @@ func (g *gate) graceEnd(b *backlog) time.Time {
 
 // overridesLimiter reports whether the next row of a backlog is a scheduled retry whose grace has ended.
 func (g *gate) overridesLimiter(b *backlog) bool {
+	if g.limiter.PilesUp(g.now) {
+		return false // the receiver would not serve it sooner
+	}
 	return b.retry() && g.hasScheduledRetry() && g.graceEnd(b).IsZero()
 }
 
