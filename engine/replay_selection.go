@@ -8,7 +8,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
-	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -105,7 +104,7 @@ func (rp *replayer) selectID(ctx context.Context, ep *surehook.Endpoint, req Rep
 	if err != nil || refused.reason != "" {
 		return 0, refused, err
 	}
-	wanted, err := rp.finder.Wants(ctx, ep, ev)
+	wanted, err := rp.finder.FilterAccepts(ctx, ep, ev)
 	if err != nil {
 		return 0, refusal{}, err
 	}
@@ -139,7 +138,12 @@ func (rp *replayer) replayRefusal(ctx context.Context, ep *surehook.Endpoint, ev
 		return refusal{SkipCanceled, "is a canceled event, which cannot be replayed"}, nil
 	case ev.Type == surehook.TypeTest:
 		return refusal{SkipTest, "is a test event, which cannot be replayed"}, nil
-	case !fanout.Wants(ep, ev):
+	}
+	subscribed, err := rp.finder.Subscribed(ctx, ep, ev)
+	if err != nil {
+		return refusal{}, err
+	}
+	if !subscribed[ev.Key] {
 		return refusal{SkipUnsubscribed, "is an event that the endpoint isn't subscribed to"}, nil
 	}
 	days := 0
@@ -196,7 +200,7 @@ func (rp *replayer) skipReason(ctx context.Context, ep *surehook.Endpoint, key i
 			return SkipForbidden, nil
 		}
 	}
-	wanted, err := rp.finder.Wants(ctx, ep, ev)
+	wanted, err := rp.finder.FilterAccepts(ctx, ep, ev)
 	if err != nil {
 		return "", err
 	}

@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -64,6 +65,39 @@ func TestSeveralClausesEndWithTheLastSubject(t *testing.T) {
 			if got := b.endpoint(released.ID).Sentinel.Status; got != surehook.SentinelExpired {
 				t.Errorf("a sentinel of an earlier release is %s, want it to expire with its first subject", got)
 			}
+		}
+	})
+}
+
+func TestASentinelsEventsCanBeReplayedAfterARename(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		r := receivertest.New(t, passing(status(410)))
+		ep := b.sentinel(r)
+		b.see("dead")
+		b.attempt(ep, 1)
+		b.alter(`DELETE FROM sentinel_events`, `DELETE FROM surehook.sentinel_events`) // as after many more events
+		r.Use(passing(nil))
+		b.see("delivered")
+		b.attempt(ep, 2)
+		_, err := b.ChangeSentinel(t.Context(), ep.ID, func(s *surehook.Sentinel) error {
+			s.Match = []surehook.Clause{{Subject: "renamed#7"}}
+			return nil
+		}, "sentinel.rename", engine.Actor{})
+		b.require(err)
+		b.see("foreign") // another repository has taken the old name
+
+		replay := func(req engine.ReplayRequest) (engine.ReplayReceipt, error) {
+			return b.Replay(t.Context(), ep.ID, req, engine.Actor{})
+		}
+		if got, err := replay(engine.ReplayRequest{Since: b.now().Add(-time.Hour), Until: b.now().Add(time.Hour)}); err != nil || got.Queued != 2 {
+			t.Errorf("a replay of the time range returned %+v, %v; want the sentinel's 2 events", got, err)
+		}
+		if _, err := replay(engine.ReplayRequest{IDs: []string{"delivered"}}); err != nil {
+			t.Errorf("a replay of the sentinel's own event failed: %v", err)
+		}
+		if _, err := replay(engine.ReplayRequest{IDs: []string{"foreign"}}); surehook.CodeOf(err) != surehook.InvalidRequest {
+			t.Errorf("a replay of a later event with the old subject returned %v, want a refusal", err)
 		}
 	})
 }

@@ -294,6 +294,18 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 	return accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
 }
 
+// WantsUnderAnySubject reports whether e is a sentinel that would want an event if its clauses
+// had other subjects. An MCP subscriber's limits still apply.
+func WantsUnderAnySubject(e *surehook.Endpoint, ev *surehook.Event) bool {
+	switch {
+	case e.Sentinel == nil, !Addresses(e, ev):
+		return false
+	case mcpevents.Is(e):
+		return mcpevents.Permits(e, ev)
+	}
+	return slices.ContainsFunc(e.Sentinel.Match, func(c surehook.Clause) bool { return c.MatchesType(ev.Type) })
+}
+
 // Addresses reports whether an endpoint could get an event with any subscription.
 func Addresses(e *surehook.Endpoint, ev *surehook.Event) bool {
 	if ev.Type == surehook.TypeTest || e.ID == ev.About {

@@ -115,12 +115,19 @@ func (fd *Finder) filter(ep *surehook.Endpoint, req Range) surehook.ReplayFilter
 
 // keys returns the keys of the events that a replay queues.
 func (fd *Finder) keys(ctx context.Context, ep *surehook.Endpoint, req Range, events []*surehook.Event) ([]int64, error) {
+	subscribed, err := fd.Subscribed(ctx, ep, events...)
+	if err != nil {
+		return nil, err
+	}
 	var keys []int64
 	for _, ev := range events {
 		if req.Partner != "" && ev.Partner != req.Partner {
 			continue
 		}
-		wanted, err := fd.wantsInRange(ctx, ep, ev)
+		if !subscribed[ev.Key] {
+			continue
+		}
+		wanted, err := fd.filterAcceptsInRange(ctx, ep, ev)
 		if err != nil {
 			return nil, err
 		}
@@ -166,22 +173,44 @@ func (fd *Finder) ScheduledLetters(ctx context.Context, ep *surehook.Endpoint, r
 	return nil
 }
 
-// Wants reports whether an endpoint subscribes to a stored event and its filter accepts it. It
+// Subscribed returns the keys of the stored events that an endpoint subscribes to. They
+// include the events that a sentinel matched before its subjects changed, as in a rename.
+func (fd *Finder) Subscribed(ctx context.Context, ep *surehook.Endpoint, events ...*surehook.Event) (map[int64]bool, error) {
+	subscribed := map[int64]bool{}
+	var candidates []int64
+	for _, ev := range events {
+		if fanout.Wants(ep, ev) {
+			subscribed[ev.Key] = true
+		} else if fanout.WantsUnderAnySubject(ep, ev) {
+			candidates = append(candidates, ev.Key)
+		}
+	}
+	if len(candidates) == 0 || fd.Recovery == nil {
+		return subscribed, nil
+	}
+	matched, err := fd.Recovery.MatchedBySentinel(ctx, ep.Key, candidates)
+	for _, key := range matched {
+		subscribed[key] = true
+	}
+	return subscribed, err
+}
+
+// FilterAccepts reports whether an endpoint's filter accepts a stored event that it subscribes to. It
 // loads the event's data if needed.
-func (fd *Finder) Wants(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
-	if ok := fanout.Wants(ep, ev); !ok || ep.Filter == "" {
-		return ok, nil
+func (fd *Finder) FilterAccepts(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	if ep.Filter == "" {
+		return true, nil
 	}
 	return fd.passesFilter(ctx, ep, ev)
 }
 
-// wantsInRange is Wants for a replay of a time range. A scheduled event meets the filter
+// filterAcceptsInRange is FilterAccepts for a replay of a time range. A scheduled event meets the filter
 // only when it is due, because a count of matches would reveal its data before then.
-func (fd *Finder) wantsInRange(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+func (fd *Finder) filterAcceptsInRange(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
 	if ev.ScheduleStatus(fd.StoreNow()) == surehook.Scheduled {
-		return fanout.Wants(ep, ev), nil
+		return true, nil
 	}
-	return fd.Wants(ctx, ep, ev)
+	return fd.FilterAccepts(ctx, ep, ev)
 }
 
 // passesFilter needs only the key of an event without data.

@@ -139,12 +139,16 @@ func (c *outageCount) scan(ctx context.Context, status string, after int64, sele
 		if err != nil {
 			return err
 		}
+		subscribed, err := c.finder.Subscribed(ctx, c.ep, page...)
+		if err != nil {
+			return err
+		}
 		for _, ev := range page {
 			after = ev.Key
 			if ev.Key > filter.LastKey {
 				return nil
 			}
-			if !selected(ev) {
+			if !selected(ev) || !subscribed[ev.Key] {
 				continue
 			}
 			if err := c.add(ctx, ev); err != nil {
@@ -158,7 +162,7 @@ func (c *outageCount) scan(ctx context.Context, status string, after int64, sele
 }
 
 func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
-	wanted, err := c.finder.wantsInRange(ctx, c.ep, ev)
+	wanted, err := c.finder.filterAcceptsInRange(ctx, c.ep, ev)
 	switch {
 	case err != nil:
 		return err

@@ -150,13 +150,24 @@ func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page [
 // wanted leaves out the events that the endpoint no longer selects. Pending
 // deliveries stay, because they will be attempted anyway.
 func (s *undeliveredSearch) wanted(ctx context.Context, page []undeliveredEvent) ([]undeliveredEvent, error) {
+	events := make([]*surehook.Event, len(page))
+	for i, ev := range page {
+		events[i] = ev.Event
+	}
+	subscribed, err := s.finder.Subscribed(ctx, s.ep, events...)
+	if err != nil {
+		return nil, err
+	}
 	var kept []undeliveredEvent
 	for _, ev := range page {
 		if ev.status == storage.StatusPending {
 			kept = append(kept, ev)
 			continue
 		}
-		wanted, err := s.finder.wantsInRange(ctx, s.ep, ev.Event)
+		if !subscribed[ev.Key] {
+			continue
+		}
+		wanted, err := s.finder.filterAcceptsInRange(ctx, s.ep, ev.Event)
 		if err != nil {
 			return nil, err
 		}

@@ -47,6 +47,9 @@ type Recovery interface {
 	FixEnd(ctx context.Context, job *surehook.Replay) (ReplayEnd, error)
 	// Progress counts the deliveries of a job that sends everything undelivered.
 	Progress(ctx context.Context, scope RecoveryScope) (RecoveryProgress, error)
+	// MatchedBySentinel returns those of the events that are among a sentinel's dead letters, or
+	// its most recent matches.
+	MatchedBySentinel(ctx context.Context, endpoint int64, events []int64) ([]int64, error)
 }
 
 // Period is a period in which an endpoint was disabled. The events that it skipped have keys

@@ -112,3 +112,12 @@ func countFinished(tx HistoryTx, scope storage.RecoveryScope, p *storage.Recover
 	p.More = p.More || letters == maxProgressRows || unread == 0
 	return err
 }
+
+func (r recovery) MatchedBySentinel(ctx context.Context, endpoint int64, events []int64) (matched []int64, err error) {
+	err = r.db.Read(ctx, func(tx Tx) error {
+		matched, err = queryKeys(tx, `SELECT event_key FROM surehook.sentinel_events WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])
+			UNION SELECT event_key FROM surehook.dead_letters WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])`, endpoint, events)
+		return err
+	})
+	return matched, err
+}
