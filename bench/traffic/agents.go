@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,15 +31,30 @@ type agents struct {
 	renewals int
 }
 
-// startAgents creates the subscriptions. Their callback then closes, so a renewal that needs a challenge fails the run.
+// startAgents creates the subscriptions, and delivers an event to each, so that a renewal has a
+// delivery to report. Their callback then closes, so a renewal that needs a challenge fails the run.
 func (r *rig) startAgents(ctx context.Context, count int) *agents {
+	requests := make(chan struct{}, 2*count) // a challenge and a delivery each
 	callback := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		_, _ = io.Copy(w, req.Body) // a failure fails the challenge
+		select {
+		case requests <- struct{}{}:
+		default:
+		}
 	}))
 	defer callback.Close()
 	a := &agents{rig: r, callback: callback.URL, count: count}
 	if err := a.subscribeAll(ctx); err != nil {
 		r.fail(fmt.Errorf("create the subscriptions: %w", err))
+		return a
+	}
+	for range cap(requests) {
+		select {
+		case <-requests:
+		case <-time.After(time.Minute):
+			r.fail(errors.New("a subscription did not get its event"))
+			return a
+		}
 	}
 	return a
 }
@@ -53,7 +69,14 @@ func (a *agents) subscribeAll(ctx context.Context) (err error) {
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(8)
 	for i := range a.count {
-		calls.Go(func() error { return a.subscribe(ctx, i) })
+		calls.Go(func() error {
+			if err := a.subscribe(ctx, i); err != nil {
+				return err
+			}
+			selected := fmt.Sprint("other-", i)
+			_, err := a.api.Publish(ctx, client.Event{Type: eventType, TenantID: deploymentTenant, Subjects: []string{selected}, IdentityID: selected, Data: json.RawMessage(`{}`)})
+			return err
+		})
 	}
 	return calls.Wait()
 }

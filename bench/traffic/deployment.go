@@ -89,12 +89,12 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		if len(config.Profile) > 0 {
 			r.setDefaultProfile(ctx, config.Profile)
 		}
+		if config.Subscriptions > 0 { // first, so that the endpoints do not get their events
+			d.agents = r.startAgents(ctx, config.Subscriptions)
+		}
 		origin := r.listen(respondAfter(0))
 		for _, tenant := range config.Workload.tenants() {
 			r.subscribe(ctx, tenant, origin)
-		}
-		if config.Subscriptions > 0 {
-			d.agents = r.startAgents(ctx, config.Subscriptions)
 		}
 		if config.Workload.Outbox {
 			r.connectOutbox(ctx, config.Database)
