@@ -133,6 +133,12 @@ func TestMCPRenewalReportsTheLatestDelivery(t *testing.T) {
 			})
 			previous = latest
 		}
+		testkit.WaitFor(t, time.Minute, "another millisecond", func() bool { return time.Since(previous) > 10*time.Millisecond })
+		s.publish(client.Event{TenantID: "acme", Data: []byte(`"` + strings.Repeat("x", 256<<10) + `"`)}, 1)
+		testkit.WaitFor(t, time.Minute, "an error for the oversized event", func() bool { return a.subscribe(nil).DeliveryStatus.LastError != "" })
+		if got := a.subscribe(nil).DeliveryStatus.LastDeliveryAt; !got.Equal(previous) {
+			t.Errorf("after a failure, lastDeliveryAt is %s, want %s", got, previous)
+		}
 	})
 }
 

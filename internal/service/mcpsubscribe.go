@@ -229,18 +229,15 @@ func (s *Service) limitChallenges(who subscriber) error {
 
 func (s *Service) mcpDeliveryStatus(ctx context.Context, ep *surehook.Endpoint) (*mcpDeliveryStatus, error) {
 	status := &mcpDeliveryStatus{Active: ep.Sentinel.Status == surehook.SentinelActive && !s.e.Held(ep), LastDeliveryAt: Timestamp(ep.Health.LastSuccessAt)}
-	if ep.Health.ConsecutiveFailures == 0 && ep.Health.LastSuccessAt.IsZero() {
+	// An event that was too large to send does not count as a failure of the callback.
+	if ep.Health.ConsecutiveFailures == 0 && !ep.Sentinel.LastEventAt.After(ep.Health.LastSuccessAt) {
 		return status, nil
 	}
 	if since := ep.Health.FirstFailureAt; !since.IsZero() {
 		status.FailedSince = new(Timestamp(since))
 	}
 	latest, err := s.store.LatestAttempts(ctx, []int64{ep.Key})
-	switch last, found := latest[ep.Key]; {
-	case !found:
-	case last.Status == surehook.AttemptSucceeded:
-		status.LastDeliveryAt = Timestamp(last.CreatedAt) // the health has only the first of a run of successes
-	default:
+	if last, found := latest[ep.Key]; found && last.Status != surehook.AttemptSucceeded {
 		status.LastError = NullString(mcpevents.Reason(last.Code, last.HTTPStatus))
 	}
 	return status, err

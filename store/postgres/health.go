@@ -12,10 +12,10 @@ import (
 )
 
 const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
-	excluded_failure_ms FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
+	excluded_failure_ms, ` + admin.TracksSuccessesSQL + ` FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
-// batch of successes of healthy endpoints locks nothing.
+// batch of successes of healthy endpoints locks nothing, except MCP subscriptions.
 func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
 	if len(health) == 0 {
 		return nil
@@ -72,7 +72,7 @@ func scanStanding(row pgx.CollectableRow) (admin.Standing, error) {
 	var st admin.Standing
 	h := &st.Health
 	err := row.Scan(&st.Key, &st.Version, &st.Enabled, &h.ConsecutiveFailures, intoTime{&h.FirstFailureAt}, intoTime{&h.LastFailureAt}, intoTime{&h.LastSuccessAt},
-		&st.Failing, &h.ExpressionFailures, &st.ExcludedMS)
+		&st.Failing, &h.ExpressionFailures, &st.ExcludedMS, &st.TracksSuccesses)
 	return st, err
 }
 

@@ -201,7 +201,7 @@ type round struct {
 	first    bool // of its batch
 	only     bool
 	now      int64
-	unwell   bool          // an endpoint has failed, or never succeeded
+	unwell   bool          // an endpoint has failed, never succeeded, or tracks its successes
 	fresh    bool          // its attempts are new: nobody has tried to store them
 	freed    row.Sequences // that rows went from
 	attempts []*surehook.Attempt
@@ -357,7 +357,8 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, batch *pgx.Batch, r *round)
 	}
 	batch.Queue(s.q(`SELECT surehook.clock(), (SELECT value FROM surehook.counters WHERE name = 'erased_up_to'),
 		EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND `+notDeleted+`
-		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
+		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing
+			OR `+admin.TracksSuccessesSQL+`))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.erasedUpTo, &r.unwell)
 	})
 	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {

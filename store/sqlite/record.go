@@ -302,11 +302,12 @@ func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin
 func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge, out *surehook.Recorded) error {
 	st := admin.Standing{Key: key}
 	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
-		excluded_failure_ms FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(r *sqlite3.Stmt) error {
+		excluded_failure_ms, `+admin.TracksSuccessesSQL+` FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(r *sqlite3.Stmt) error {
 		st.Version = r.ColumnInt64(0)
 		st.Enabled = r.ColumnBool(1)
 		st.Failing = r.ColumnBool(6)
 		st.ExcludedMS = r.ColumnInt64(8)
+		st.TracksSuccesses = r.ColumnBool(9)
 		st.Health = surehook.Health{ConsecutiveFailures: r.ColumnInt(2), FirstFailureAt: at(r.ColumnInt64(3)),
 			LastFailureAt: at(r.ColumnInt64(4)), LastSuccessAt: at(r.ColumnInt64(5)), ExpressionFailures: r.ColumnInt(7)}
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
 // recordingDelay is how long after its end an attempt is usually recorded, at most. A larger
@@ -21,7 +22,14 @@ type Standing struct {
 	// ExcludedMS is the time between the first and the last failure that does not count
 	// towards disabling the endpoint.
 	ExcludedMS int64
+	// TracksSuccesses is the value of TracksSuccessesSQL.
+	TracksSuccesses bool
 }
+
+// TracksSuccessesSQL holds for an endpoint whose health has the time of its latest success, and
+// not only that of its last recovery. Each renewal of an MCP subscription reports that time, and
+// reading it from the attempts would triple a renewal's cost.
+const TracksSuccessesSQL = `profile IN ('` + mcpevents.ProfileSEP + `', '` + mcpevents.ProfileSketch + `')`
 
 // Verdict is an endpoint's standing after a batch of attempts.
 type Verdict struct {
@@ -79,6 +87,9 @@ func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
 	v := Verdict{Standing: st, rule: j.rules[st.Key], expired: t.expired}
 	var after surehook.Health
 	after, v.Changed, v.reason, v.trigger = t.Settle(before, st.Version, v.rule)
+	if st.TracksSuccesses && t.success != nil {
+		v.Changed = true
+	}
 	v.Health = shifted(after, -skew)
 	v.ExcludedMS = j.excludedMS(st, v.Health, t)
 	if v.reason == surehook.ReasonFailing && failureSpanMS(v.Health)-v.ExcludedMS < v.rule.Over.Milliseconds() {
