@@ -10,8 +10,9 @@ import (
 
 const (
 	// endingSentinels finds the sentinels whose time is over, and those that an event has ended.
+	// PostgreSQL cannot bound an index scan by a volatile function, but can by a subquery.
 	endingSentinels = `SELECT * FROM (SELECT endpoint_key FROM surehook.sentinels
-			WHERE until_kind = 'at' AND status <> 'expired' AND until_at <= surehook.clock() ORDER BY until_at LIMIT $1) due
+			WHERE until_kind = 'at' AND status <> 'expired' AND until_at <= (SELECT surehook.clock()) ORDER BY until_at LIMIT $1) due
 		UNION SELECT * FROM (SELECT endpoint_key FROM surehook.sentinels WHERE settled = false ORDER BY endpoint_key LIMIT $1) unsettled`
 
 	// reapableSentinels finds the sentinels that ended by $1 and have no pending deliveries.
