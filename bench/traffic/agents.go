@@ -31,10 +31,11 @@ type agents struct {
 	renewals int
 }
 
-// startAgents creates the subscriptions, and delivers an event to each, so that a renewal has a
-// delivery to report. Their callback then closes, so a renewal that needs a challenge fails the run.
+// startAgents creates the subscriptions, and delivers an event to those that renew in the first
+// minute, so that a measured renewal has a delivery to report.
+// Their callback then closes, so a renewal that needs a challenge fails the run.
 func (r *rig) startAgents(ctx context.Context, count int) *agents {
-	requests := make(chan struct{}, 2*count) // a challenge and a delivery each
+	requests := make(chan struct{}, count+renewedPerMinute(count)) // challenges and deliveries
 	callback := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		_, _ = io.Copy(w, req.Body) // a failure fails the challenge
 		select {
@@ -59,6 +60,8 @@ func (r *rig) startAgents(ctx context.Context, count int) *agents {
 	return a
 }
 
+func renewedPerMinute(count int) int { return count / int(renewEvery/time.Minute) }
+
 func (a *agents) subscribeAll(ctx context.Context) (err error) {
 	if a.api, err = client.New("http://"+a.rig.nodes[0].addr, a.rig.adminKey); err != nil {
 		return err
@@ -72,6 +75,9 @@ func (a *agents) subscribeAll(ctx context.Context) (err error) {
 		calls.Go(func() error {
 			if err := a.subscribe(ctx, i); err != nil {
 				return err
+			}
+			if i >= renewedPerMinute(a.count) {
+				return nil
 			}
 			selected := fmt.Sprint("other-", i)
 			_, err := a.api.Publish(ctx, client.Event{Type: eventType, TenantID: deploymentTenant, Subjects: []string{selected}, IdentityID: selected, Data: json.RawMessage(`{}`)})
