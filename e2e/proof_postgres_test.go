@@ -254,6 +254,7 @@ func TestProofPostgresPooler(t *testing.T) {
 				s := c.nodes[rand.IntN(2)]
 				s.kill()
 				s.start()
+				c.awaitAccepted(100)
 				stop()
 			}
 			c.settle(n, 100*n)
