@@ -143,6 +143,9 @@ type PortalLinkInput struct {
 
 	// DisabledFeatures are any of transforms, authentication, destinations and operational_events.
 	DisabledFeatures []string `json:"disabled_features,omitempty"`
+
+	// Page is the page that the link opens, such as /endpoints/ID or /events/ID. The default is the overview.
+	Page string `json:"page,omitempty"`
 }
 
 // PortalLink works once, and is shown this once.

@@ -48,6 +48,7 @@ func (c *cmd) portalLinksCmd() *cobra.Command {
 	f.StringSliceVar(&in.Permissions, "permission", nil, "read, and any of webhooks:manage, events:pull and the permissions that event types require (default read)")
 	f.StringVar(&in.Theme, "theme", "", "color scheme: light, dark or system (default system)")
 	f.StringVar(&in.Layout, "layout", "", "standalone, or embedded for a frame (default standalone)")
+	f.StringVar(&in.Page, "page", "", "page that the link opens, such as /endpoints/ID or /events/ID (default the overview)")
 	f.StringVar(&in.ReturnURL, "return-url", "", "page of your application that the portal links back to")
 	f.StringSliceVar(&in.DisabledFeatures, "disable-feature", nil, "features to turn off: transforms, authentication, destinations or operational_events")
 	_ = create.MarkFlagRequired("tenant") // it is declared above

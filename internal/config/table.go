@@ -105,7 +105,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.PortalLogoDark = v; return nil }},
 	{Name: "portal-accent", Value: "color", Help: "color of the portal's buttons, links and menu, such as #1d4ed8; black or white text is chosen for contrast",
 		set: func(c *Config, v string) error { c.PortalAccent = v; return colour(v) }},
-	{Name: "portal-frames", Value: "origin,...", Help: "origins allowed to embed the portal in a frame, such as https://app.example.com; requires HTTPS",
+	{Name: "portal-frames", Value: "origin,...", Help: "origins allowed to embed the portal in a frame, such as https://app.example.com; requires HTTPS, except on localhost",
 		set: func(c *Config, v string) error { c.PortalFrames = items(v); return origins(c.PortalFrames) }},
 
 	{Name: "allow-networks", Value: "network,...", Help: "development only: private networks or addresses that deliveries may reach, including over HTTP and on any port",

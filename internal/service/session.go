@@ -73,6 +73,7 @@ type PortalLinkInput struct {
 	Theme       string   `json:"theme,omitempty" enum:"light,dark,system" doc:"The color scheme. Default: system, which follows the browser."`
 	Layout      string   `json:"layout,omitempty" enum:"standalone,embedded" doc:"Use embedded in a frame: it has one row of navigation, and no logo or Sign out button. Default: standalone."`
 	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
+	Page        string   `json:"page,omitempty" maxLength:"2000" doc:"The page that the link opens, such as /endpoints/ID or /events/ID. Default: the overview."`
 
 	DisabledFeatures []Feature `json:"disabled_features,omitempty" maxItems:"20"` // TransformSchema describes it
 }
@@ -137,7 +138,7 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	if !slices.Contains(perms, surehook.PermRead) {
 		return nil, surehook.Invalid("permissions", "must include read")
 	}
-	if err := cmp.Or(checkReturnURL(in.ReturnURL), checkFeatureNames(in.DisabledFeatures)); err != nil {
+	if err := cmp.Or(checkReturnURL(in.ReturnURL), checkPortalPage(in.Page), checkFeatureNames(in.DisabledFeatures)); err != nil {
 		return nil, err
 	}
 	tenant, err := c.tenantID(in.TenantID)
@@ -194,6 +195,9 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 	}
 	if in.Layout != "" {
 		options.Set("layout", in.Layout)
+	}
+	if in.Page != "" {
+		options.Set("next", in.Page)
 	}
 	if in.ReturnURL != "" {
 		sealed, err := s.SealReturnURL(in.ReturnURL, token)

@@ -125,7 +125,8 @@ func (s *signIn) login(w http.ResponseWriter, r *http.Request) {
 // use it up.
 func (s *signIn) showLink(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	s.Render(w, session.WithLook(r, session.LinkLook(q)), http.StatusOK, "portal-open.html", linkPage{Token: q.Get("token"), SealedReturn: q.Get("return")})
+	next, _ := service.PortalPage(q.Get("next"))
+	s.Render(w, session.WithLook(r, session.LinkLook(q)), http.StatusOK, "portal-open.html", linkPage{Token: q.Get("token"), SealedReturn: q.Get("return"), Next: next})
 }
 
 // over tells that there is no session: in a frame, the page around it brings the next.
@@ -184,4 +185,4 @@ type signIn struct {
 }
 
 // linkPage is the form that opens a portal link.
-type linkPage struct{ Token, SealedReturn string }
+type linkPage struct{ Token, SealedReturn, Next string }

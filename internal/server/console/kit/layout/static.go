@@ -59,3 +59,12 @@ func ServeStatic(w http.ResponseWriter, r *http.Request) {
 	}
 	_, _ = w.Write(b) // the reader may have gone
 }
+
+// ServeEmbed serves the module that mounts the portal. A page of any origin may import it.
+func ServeEmbed(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	w.Header().Set("Cross-Origin-Resource-Policy", "cross-origin")
+	w.Header().Set("Cache-Control", "public, max-age=300")
+	r.SetPathValue("file", "embed.js")
+	ServeStatic(w, r)
+}

@@ -70,6 +70,7 @@ type View struct {
 	Form    string // the token that goes with each form
 	Key     *surehook.APIKey
 	Live    bool // a session is there
+	Posted  bool // the page is the response to a form of the portal
 	Done    string
 	Data    any
 

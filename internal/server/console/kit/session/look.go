@@ -85,5 +85,6 @@ func (s *Site) EnterPortal(w http.ResponseWriter, r *http.Request, login service
 	if err := s.saveReturnURL(w, r); err != nil {
 		s.Log.Warn("failed to save the portal's return URL", "error", err)
 	}
-	http.Redirect(w, r, s.LinkBase(r)+"/", http.StatusSeeOther) //nolint:gosec // a path of this site
+	page, _ := service.PortalPage(r.PostForm.Get("next"))
+	http.Redirect(w, r, s.LinkBase(r)+page, http.StatusSeeOther) //nolint:gosec // a path of this site
 }

@@ -76,7 +76,7 @@ var ErrNoPage = surehook.Errorf(surehook.NotFound, "This page does not exist. Ch
 
 func (s *Site) newView(r *http.Request, data any) layout.View {
 	return layout.View{Prefix: s.Settings.Prefix, Base: s.LinkBase(r), Root: s.Base, Portal: s.Portal(), Theme: s.Settings.Theme, HasLogo: len(s.logo) > 0, Version: s.Settings.Version, Path: r.URL.Path,
-		Look: requestLook(r), Return: s.returnURL(r),
+		Look: requestLook(r), Return: s.returnURL(r), Posted: r.Method == http.MethodPost && requestTag(r) != "",
 		Done: layout.Notes[r.URL.Query().Get("done")], Data: data}
 }
 

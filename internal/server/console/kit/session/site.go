@@ -46,7 +46,9 @@ func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 	to := s.LinkBase(r) + "/login"
-	if r.Method == http.MethodGet && r.URL.Path != s.Base && r.URL.Path != s.Base+"/" {
+	home := r.URL.Path == s.Base || r.URL.Path == s.Base+"/"
+	named := !home || requestLook(r).Embedded // embed.js takes a missing page for a lost form
+	if r.Method == http.MethodGet && named {
 		to += "?next=" + url.QueryEscape(r.URL.RequestURI())
 	}
 	http.Redirect(w, r, to, http.StatusSeeOther) //nolint:gosec // a path of this site
@@ -108,6 +110,7 @@ func (c *Server) NewSite(kind surehook.SessionKind, pages *layout.Pages) *Site {
 	s := &Site{Server: c, Base: c.Settings.Prefix + "/console", kind: kind, Pages: pages}
 	if s.Portal() {
 		s.Base = c.Settings.Prefix + "/portal"
+		s.Public("GET", "/embed.js", layout.ServeEmbed)
 	}
 	s.Public("GET", "/static/{file}", layout.ServeStatic)
 	s.Public("GET", "/theme.css", s.themeCSS)
