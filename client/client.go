@@ -2,8 +2,9 @@
 // alone.
 //
 // Every error that the server answers is a *Problem. Reads are repeated when the
-// server says 503; publishing is too, since ids are made here and a repeat of an
-// id is recognised. Other changes are sent once, except that every request is retried
+// server says 503. Publishing is retried for 30 seconds, also while the server is
+// unreachable, because each event gets its ID before the first try.
+// Other changes are sent once, except that every request is retried
 // after 429 rate_limited, which the server returns before it changes anything.
 // 429 tenant_quota lasts until midnight, so it is returned at once.
 package client
@@ -35,6 +36,8 @@ type Client struct {
 	key   string
 	http  *http.Client
 	agent string
+
+	retryFor time.Duration // of publishing
 }
 
 // New makes a client for a server's URL and an API key. Surrounding white space and
@@ -51,7 +54,7 @@ func New(base, key string) (*Client, error) {
 	if strings.ContainsFunc(key, func(r rune) bool { return r != ' ' && r != '\t' && !unicode.IsGraphic(r) }) {
 		return nil, errors.New("the API key contains a line break or an invisible character; copy it again")
 	}
-	return &Client{base: u, key: key, http: &http.Client{Timeout: 2 * time.Minute}, agent: "surehook-client"}, nil
+	return &Client{base: u, key: key, http: &http.Client{Timeout: 2 * time.Minute}, agent: "surehook-client", retryFor: defaultRetryFor}, nil
 }
 
 // FieldError names an input that the server refused.
@@ -70,6 +73,8 @@ type Problem struct {
 	RequestID string       `json:"request_id,omitempty"`
 	Type      string       `json:"type,omitempty"`  // a link to the explanation of Code
 	Title     string       `json:"title,omitempty"` // the text of Status
+
+	EventID string `json:"-"` // of the event that was being published, if any
 
 	retryAfter time.Duration
 }
@@ -107,6 +112,8 @@ func (p *Problem) RetryAfter() time.Duration { return p.retryAfter }
 type ReachError struct {
 	Host  string
 	Cause error
+
+	EventID string // of the event that was being published, if any
 }
 
 func (e *ReachError) Error() string {
@@ -119,13 +126,15 @@ func (e *ReachError) Unwrap() error { return e.Cause }
 type AnswerError struct {
 	Host  string
 	Cause error
+
+	EventID string // of the event that was being published, if any
 }
 
 // errWebPage is the cause of an AnswerError for a URL that does not lead to the API.
 var errWebPage = errors.New("a web page instead of JSON; check the server's URL")
 
 func (e *AnswerError) Error() string {
-	if errors.Is(e.Cause, errWebPage) {
+	if errors.Is(e.Cause, errWebPage) || errors.Is(e.Cause, errNoReceipt) {
 		return e.Host + " returned " + e.Cause.Error()
 	}
 	return "the response from " + e.Host + " has an unexpected format; check that the client and server versions match"
@@ -236,9 +245,7 @@ func problem(res *http.Response, raw []byte) error {
 		p = &Problem{Detail: "the server responded with " + res.Status + ", which is not a Surehook response; check the URL"}
 	}
 	p.Status = res.StatusCode
-	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil {
-		p.retryAfter = time.Duration(min(max(s, 0), 60)) * time.Second
-	}
+	p.retryAfter = parseRetryAfter(res.Header.Get("Retry-After"))
 	return p
 }
 

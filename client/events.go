@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
@@ -128,9 +127,6 @@ func (e Event) encode() ([]byte, error) {
 	e.UID = ""
 	e.Tags = nil
 	e.DataUnavailable = ""
-	if e.ID == "" {
-		e.ID = newID()
-	}
 	return withData(e, data)
 }
 
@@ -145,37 +141,6 @@ func withData(fields any, data json.RawMessage) ([]byte, error) {
 	}
 	head = append(head[:len(head)-1], `,"data":`...)
 	return append(append(head, data...), '}'), nil
-}
-
-// Publish stores one event. A nil error means that it is on the server's disk.
-func (c *Client) Publish(ctx context.Context, e Event) (Receipt, error) {
-	var out Receipt
-	raw, err := e.encode()
-	if err != nil {
-		return out, err
-	}
-	err = c.do(ctx, request{method: http.MethodPost, path: "/v1/events", body: raw, repeat: true}, &out)
-	return out, err
-}
-
-// PublishBatch stores up to 1000 events, each accepted or refused by itself.
-func (c *Client) PublishBatch(ctx context.Context, events []Event) ([]BatchResult, error) {
-	b := []byte(`{"events":[`)
-	for i, e := range events {
-		raw, err := e.encode()
-		if err != nil {
-			return nil, fmt.Errorf("event %d: %w", i, err)
-		}
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, raw...)
-	}
-	var out struct {
-		Results []BatchResult `json:"results"`
-	}
-	err := c.do(ctx, request{method: http.MethodPost, path: "/v1/events/batch", body: append(b, "]}"...), repeat: true}, &out)
-	return out.Results, err
 }
 
 // EventFilter selects events. Empty fields select all.

@@ -110,7 +110,7 @@ func (c *Client) publishLines(ctx context.Context, batch []queued) ([]Line, erro
 			events = append(events, q.event)
 		}
 	}
-	results, err := c.publishAll(ctx, events)
+	results, err := c.publishHalving(ctx, events)
 	out := make([]Line, 0, len(batch))
 	for _, q := range batch {
 		switch {
@@ -129,17 +129,15 @@ func (c *Client) publishLines(ctx context.Context, batch []queued) ([]Line, erro
 	return out, err
 }
 
-// publishAll is PublishBatch for events of which one may spoil the request: a
+// publishHalving is PublishBatch for events of which one may spoil the request: a
 // request that is refused as a whole is halved until that one is alone.
-func (c *Client) publishAll(ctx context.Context, events []Event) ([]BatchResult, error) {
+func (c *Client) publishHalving(ctx context.Context, events []Event) ([]BatchResult, error) {
 	if len(events) == 0 {
 		return nil, nil
 	}
 	results, err := c.PublishBatch(ctx, events)
 	p, ok := errors.AsType[*Problem](err)
 	switch {
-	case err == nil && len(results) != len(events):
-		return nil, errors.New("the server returned the wrong number of results")
 	case err == nil:
 		for i := range results {
 			results[i].Error.alone(i)
@@ -151,11 +149,11 @@ func (c *Client) publishAll(ctx context.Context, events []Event) ([]BatchResult,
 		return []BatchResult{{Error: &BatchError{Code: p.Code, Message: p.Detail, Errors: p.Errors}}}, nil
 	}
 	half := len(events) / 2
-	first, err := c.publishAll(ctx, events[:half])
+	first, err := c.publishHalving(ctx, events[:half])
 	if err != nil {
 		return first, err
 	}
-	second, err := c.publishAll(ctx, events[half:])
+	second, err := c.publishHalving(ctx, events[half:])
 	return append(first, second...), err
 }
 

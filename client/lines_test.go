@@ -85,7 +85,7 @@ func TestLinesUntilTheServerGoes(t *testing.T) {
 		fmt.Fprintf(&text, "{\"type\":\"a\",\"data\":%d}\n", i)
 	}
 	n := 0
-	err := c.PublishLines(t.Context(), strings.NewReader("no\n"+text.String()), func(lines []client.Line) error {
+	err := c.WithPublishRetries(0).PublishLines(t.Context(), strings.NewReader("no\n"+text.String()), func(lines []client.Line) error {
 		if n += len(lines); n == 500 {
 			s.CloseClientConnections()
 			s.Close()

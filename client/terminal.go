@@ -44,12 +44,10 @@ func (c *Client) PublishTerminal(ctx context.Context, e Event) (Receipt, error) 
 		attributes.Subject = e.Subjects[0]
 		attributes.Subjects = e.Subjects[1:]
 	}
-	var receipt Receipt
 	body, err := withData(attributes, e.Data)
 	if err != nil {
-		return receipt, err
+		return Receipt{}, err
 	}
 	r := request{method: http.MethodPost, path: "/v1/events", body: body, contentType: "application/cloudevents+json", repeat: true}
-	err = c.do(ctx, r, &receipt)
-	return receipt, err
+	return c.publishOne(ctx, attributes.ID, r)
 }

@@ -44,7 +44,7 @@ func (c *cmd) api() (*client.Client, error) {
 	if err != nil {
 		return nil, usage("%s", err)
 	}
-	return api, nil
+	return api.WithPublishRetries(0), nil // a user should not wait for a server that is not running
 }
 
 // through is the action of a command that talks to the API: it ends with Ctrl-C,
