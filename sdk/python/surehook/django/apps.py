@@ -1,0 +1,6 @@
+from django.apps import AppConfig
+
+
+class SurehookConfig(AppConfig):
+    name = "surehook.django"
+    label = "surehook"

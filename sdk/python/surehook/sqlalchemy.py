@@ -1,0 +1,83 @@
+"""The outbox for SQLAlchemy 2."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Unpack
+
+import sqlalchemy as sa
+from sqlalchemy.dialects import mysql
+from sqlalchemy.ext.compiler import compiles
+from sqlalchemy.orm import Session, scoped_session
+from sqlalchemy.sql.compiler import SQLCompiler
+
+from ._events import Event, OutboxOptions, decode, encode_row
+
+if TYPE_CHECKING:  # the module needs greenlet, which synchronous applications may not have
+    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+
+__all__ = ["enqueue", "enqueue_async", "enqueued", "outbox_table"]
+
+_OUTBOX = sa.table("surehook_outbox", sa.column("id"), sa.column("event", sa.Text))
+
+
+def enqueue(
+    db: Session | scoped_session[Any] | sa.Connection, type: str, data: object, **options: Unpack[OutboxOptions]
+) -> str:
+    """Inserts an event in the transaction of a session or connection, and returns its ID."""
+    if not isinstance(db, Session | scoped_session | sa.Connection):
+        raise TypeError("enqueue needs a Session or Connection; with asyncio, await enqueue_async")
+    row = encode_row(type, data, **options)
+    if not isinstance(db, sa.Connection) and db.autoflush:
+        db.flush()  # pending updates must lock their rows first, to keep an owner's events in order
+    db.execute(_OUTBOX.insert().values(event=row.body.decode()))
+    return row.id
+
+
+async def enqueue_async(
+    db: AsyncSession | AsyncConnection, type: str, data: object, **options: Unpack[OutboxOptions]
+) -> str:
+    """Is `enqueue` for an AsyncSession or AsyncConnection."""
+    return await db.run_sync(enqueue, type, data, **options)
+
+
+def enqueued(db: Session | scoped_session[Any] | sa.Connection) -> list[Event]:
+    """Returns the events in the outbox table, oldest first. It is meant for tests."""
+    return [decode(text) for text in db.scalars(sa.select(_OUTBOX.c.event).order_by(_OUTBOX.c.id))]
+
+
+def outbox_table(metadata: sa.MetaData) -> sa.Table:
+    """Adds the outbox table to your metadata, for Alembic's autogenerate and for `create_all`."""
+    precise_time = sa.DateTime(timezone=True).with_variant(mysql.DATETIME(fsp=6), "mysql", "mariadb")
+    pending = sa.text("error IS NULL")
+    refused = sa.text("error IS NOT NULL")
+    return sa.Table(
+        _OUTBOX.name,
+        metadata,
+        sa.Column("id", sa.BigInteger().with_variant(sa.Integer, "sqlite"), sa.Identity(), primary_key=True),
+        sa.Column("event", sa.Text().with_variant(mysql.LONGTEXT, "mysql", "mariadb"), nullable=False),
+        sa.Column("created_at", precise_time.with_variant(sa.Text, "sqlite"), nullable=False, server_default=_Now()),
+        sa.Column("error", sa.String(500)),
+        sa.CheckConstraint("error <> ''", name="surehook_outbox_error_check"),
+        # Alembic creates every index on every database. MySQL has no partial indexes, and polls by the second.
+        sa.Index("surehook_outbox_pending", "id", postgresql_where=pending, sqlite_where=pending),
+        sa.Index("surehook_outbox_error", "error", "id", postgresql_where=refused, sqlite_where=refused),
+        schema=sa.BLANK_SCHEMA,
+        sqlite_autoincrement=True,
+        mysql_engine="InnoDB",
+        mysql_charset="utf8mb4",
+        mariadb_engine="InnoDB",
+        mariadb_charset="utf8mb4",
+    )
+
+
+class _Now(sa.ColumnElement[Any]):
+    """The current time with fractions of a second, which are part of a row's identity."""
+
+    inherit_cache = True
+
+
+@compiles(_Now)
+def _compile_now(_: _Now, compiler: SQLCompiler, **__: object) -> str:
+    if compiler.dialect.name == "sqlite":
+        return "(strftime('%Y-%m-%d %H:%M:%f', 'now'))"
+    return "CURRENT_TIMESTAMP(6)"
