@@ -20,6 +20,7 @@ build: ## build bin/surehook
 NFPM_V := v2.48.0
 NFPM = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/nfpm
 DIST = dist
+SDKS = python typescript
 TARGETS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 VERSION = $(shell sed -n 's/^const Release = "\(.*\)"$$/\1/p' internal/buildinfo/buildinfo.go)
 # The go command does not find the commit in a git worktree, or with -buildvcs=false.
@@ -30,10 +31,14 @@ version: ## print the version of this source tree
 	@echo $(VERSION)
 
 .PHONY: dist
-dist: ## write release archives, .deb and .rpm packages and checksums to dist/ (installs the pinned nfpm)
+dist: ## write release archives, .deb, .rpm, Python and npm packages and checksums to dist/ (installs the pinned nfpm)
 	@$(GO) version -m "$(NFPM)" 2>/dev/null | grep -q 'nfpm/v2[[:space:]]$(NFPM_V)' || \
 	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
-	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" COMMIT="$(COMMIT)" deploy/package/dist.sh
+	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" COMMIT="$(COMMIT)" SDKS="$(SDKS)" deploy/package/dist.sh
+
+.PHONY: sdk
+sdk: ## write only the packages of SDKS (python typescript) to dist/
+	@sdk/build.sh "$(DIST)" "$(VERSION)" $(SDKS)
 
 # The test targets add no compiler flags, so they share the build cache with a plain go run or
 # go test. TEST_TIER alone selects the tests: see internal/testkit/tier.go.

@@ -126,6 +126,7 @@ find_missing() {
 	else
 		have systemd-analyze || apt="$apt systemd"
 		have zip || apt="$apt zip"
+		find_missing_interpreters
 		have openssl || apt="$apt openssl"
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
 		have buildah || apt="$apt buildah"

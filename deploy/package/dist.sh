@@ -14,6 +14,9 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
 mkdir "$work/out" "$work/completions"
 
+# shellcheck disable=SC2086 # a list
+sdk/build.sh "$work/out" "$VERSION" ${SDKS:-}
+
 build() {
 	GOOS=$1 GOARCH=$2 "$GO" build -trimpath -o "$3/" \
 		-ldflags "-s -w -X github.com/surehook/surehook/internal/cli.Version=$VERSION -X github.com/surehook/surehook/internal/buildinfo.commit=${COMMIT:-}" \
@@ -45,6 +48,6 @@ for target in $TARGETS; do
 	fi
 done
 
-(cd "$work/out" && sha256sum surehook_* >checksums.txt)
+(cd "$work/out" && sha256sum surehook* >checksums.txt)
 mkdir -p "$DIST"
 mv "$work/out"/* "$DIST"

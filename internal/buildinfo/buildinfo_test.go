@@ -44,6 +44,8 @@ func TestEveryFileNamesTheSameRelease(t *testing.T) {
 		{"buildinfo.go", `const Release = "(.*)"`}, // the form that the Makefile reads
 		{"../../deploy/helm/surehook/Chart.yaml", `version: (.*)`},
 		{"../../deploy/helm/surehook/Chart.yaml", `appVersion: "(.*)"`},
+		{"../../sdk/python/pyproject.toml", `version = "(.*)"`},
+		{"../../sdk/typescript/package.json", `  "version": "(.*)",`},
 		{"../../CHANGELOG.md", `## (\d.*)`},
 		{"../../docs/upgrading.md", `\| (\d\S*) \|.*`},
 	} {
