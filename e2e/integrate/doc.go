@@ -1,3 +1,3 @@
-// Package integrate tests docs/integrate.md: the clients that are generated from
-// /openapi.json, and the example applications that use them.
+// Package integrate tests what an application uses: the built packages of sdk, Go's client,
+// clients generated from /openapi.json, and docs/integrate.md with its example applications.
 package integrate

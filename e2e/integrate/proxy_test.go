@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -21,24 +23,37 @@ func loseResponse(_ http.ResponseWriter, r *http.Request, server http.Handler) {
 	panic(http.ErrAbortHandler)
 }
 
-// badGateway responds as a load balancer does, without JSON.
-func badGateway(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
-	http.Error(w, "Bad Gateway", http.StatusBadGateway)
+// cutResponse closes the connection in the middle of the server's response.
+func cutResponse(w http.ResponseWriter, r *http.Request, server http.Handler) {
+	response := httptest.NewRecorder()
+	server.ServeHTTP(response, r)
+	w.Header().Set("Content-Length", strconv.Itoa(response.Body.Len()))
+	w.WriteHeader(response.Code)
+	_, _ = w.Write(response.Body.Next(10))
 }
 
-func rateLimit(retryAfter string) fault {
+func dropConnection(http.ResponseWriter, *http.Request, http.Handler) { panic(http.ErrAbortHandler) }
+
+func hang(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() }
+
+// respond answers as a load balancer would. headers has pairs of a name and a value.
+func respond(status int, body string, headers ...string) fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.Header().Set("Retry-After", retryAfter)
-		w.WriteHeader(http.StatusTooManyRequests)
-		_, _ = io.WriteString(w, `{"type":"/docs#rate_limited","title":"Too Many Requests","status":429,"code":"rate_limited","detail":"wait"}`)
+		for pair := range slices.Chunk(headers, 2) {
+			w.Header().Set(pair[0], pair[1])
+		}
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
 	}
 }
 
-// request is a request that reached the proxy.
-type request struct {
-	at   time.Time
-	body string
+func problem(status int, code, retryAfter string) fault {
+	return respond(status, `{"code":"`+code+`","detail":"wait"}`, "Content-Type", "application/problem+json", "Retry-After", retryAfter)
+}
+
+// retryAtDate asks for a pause of two to three seconds.
+func retryAtDate(w http.ResponseWriter, r *http.Request, server http.Handler) {
+	respond(http.StatusServiceUnavailable, "", "Retry-After", time.Now().Add(3*time.Second).UTC().Format(http.TimeFormat))(w, r, server)
 }
 
 // proxy stands between an application and Surehook.
@@ -48,39 +63,31 @@ type proxy struct {
 
 	mu       sync.Mutex
 	faults   []fault
-	requests []request
+	requests []time.Time
 }
 
-func startProxy(t *testing.T, target string) *proxy {
+func startProxy(t *testing.T, target string, faults []fault) *proxy {
 	t.Helper()
 	parsed, err := url.Parse(target)
 	check(t, err)
-	p := &proxy{server: httputil.NewSingleHostReverseProxy(parsed)}
+	p := &proxy{server: httputil.NewSingleHostReverseProxy(parsed), faults: faults}
 	server := httptest.NewServer(p)
 	t.Cleanup(server.Close)
 	p.url = server.URL
 	return p
 }
 
-// reset forgets the requests so far, and sets the faults of the next ones.
-func (p *proxy) reset(faults ...fault) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.faults = faults
-	p.requests = nil
-}
-
-func (p *proxy) seen() []request {
+func (p *proxy) seen() []time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.requests
 }
 
 // record returns the fault for a request, or nil.
-func (p *proxy) record(body []byte) fault {
+func (p *proxy) record() fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.requests = append(p.requests, request{at: time.Now(), body: string(body)})
+	p.requests = append(p.requests, time.Now())
 	if len(p.faults) == 0 {
 		return nil
 	}
@@ -90,12 +97,12 @@ func (p *proxy) record(body []byte) fault {
 }
 
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
+	body, err := io.ReadAll(r.Body) // only then does the context notice a closed connection
 	if err != nil {
 		panic(http.ErrAbortHandler)
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	if fail := p.record(body); fail != nil {
+	if fail := p.record(); fail != nil {
 		fail(w, r, p.server)
 		return
 	}

@@ -1,67 +1,53 @@
-// A shop that publishes events, embeds the customer portal and receives a webhook. See README.md.
-import { serve } from "@hono/node-server";
+// A shop that sends an event from its transaction, and embeds the customer portal. See README.md.
+import type { NodePgDatabase } from "drizzle-orm/node-postgres";
 import { Hono } from "hono";
 import { basicAuth } from "hono/basic-auth";
-import { bodyLimit } from "hono/body-limit";
+import { csrf } from "hono/csrf";
 import { html } from "hono/html";
-import { HTTPException } from "hono/http-exception";
 import { timingSafeEqual } from "hono/utils/buffer";
-import Database from "libsql";
-import { Webhook, WebhookVerificationError } from "standardwebhooks";
-import { env } from "./env.js";
-import { portalUrl, publish, SurehookError } from "./surehook.js";
+import { Surehook } from "surehook";
+import { enqueue } from "surehook/drizzle";
+import { orders } from "./schema.js";
 
-const DEMO_PASSWORD = env("DEMO_PASSWORD");
-const MAX_BODY_BYTES = 2 * 1024 * 1024; // Surehook's largest event by default, with room for its envelope
+type Session = { Variables: { customer: string } };
 
-const webhook = new Webhook(env("WEBHOOK_SECRET"));
-const db = new Database("inbox.db");
-db.exec("PRAGMA busy_timeout = 5000; CREATE TABLE IF NOT EXISTS inbox (id TEXT PRIMARY KEY, body BLOB NOT NULL)");
+const hooks = new Surehook();
 
-const app = new Hono<{ Variables: { tenant: string } }>();
+const page = html`<!doctype html>
+  <html lang="en">
+    <meta name="viewport" content="width=device-width" />
+    <title>Webhooks</title>
+    <form method="post" action="/orders"><button>Pay an order</button></form>
+    <div id="portal"></div>
+    <script type="module">
+      import { mountPortal } from "${hooks.url}/portal/embed.js";
+      const getUrl = () => fetch("/webhooks", { method: "POST" }).then((r) => r.text());
+      mountPortal(document.getElementById("portal"), { getUrl });
+    </script>
+  </html>`;
 
-// Stands in for your sign-in. Take the tenant from your session, never from a request parameter.
-const signedIn = basicAuth({
-  realm: "Shop",
-  verifyUser: async (user, password, c) => {
-    c.set("tenant", user);
-    return user !== "" && (await timingSafeEqual(password, DEMO_PASSWORD));
-  },
-});
+export function shop(db: NodePgDatabase, demoPassword: string): Hono<Session> {
+  const app = new Hono<Session>();
 
-app.post("/orders/:order/pay", signedIn, async (c) => {
-  const order = c.req.param("order");
-  const tenant = c.get("tenant");
-  const receipt = await publish({ id: `order-${order}-paid`, type: "order.paid", tenant_id: tenant, data: { order } });
-  return c.json({ event: receipt.id, duplicate: receipt.duplicate });
-});
+  // Stands in for your sign-in: it accepts any customer with one password.
+  const signIn = basicAuth({
+    verifyUser: async (user, password, c) => {
+      c.set("customer", user);
+      return /^\w{1,40}$/.test(user) && (await timingSafeEqual(password, demoPassword));
+    },
+  });
+  app.use(csrf(), signIn);
 
-app.get("/settings/webhooks", signedIn, async (c) => {
-  const url = await portalUrl(c.get("tenant"));
-  c.header("Cache-Control", "no-store"); // the link works once
-  return c.html(html`<!doctype html>
-    <html lang="en">
-      <title>Webhooks</title>
-      <iframe src="${url}" title="Webhooks" allow="clipboard-write" width="100%" height="800"></iframe>
-    </html>`);
-});
+  app.post("/orders", async (c) => {
+    const customer = c.get("customer");
+    await db.transaction(async (tx) => {
+      const [order] = await tx.insert(orders).values({ customer, total: "12.50" }).returning();
+      await enqueue(tx, "order.paid", { order: order.id, total: order.total }, { tenant: order.customer });
+    });
+    return c.redirect("/webhooks");
+  });
 
-// Does what your customer's server does. A worker would process the rows of the inbox.
-app.post("/webhook", bodyLimit({ maxSize: MAX_BODY_BYTES }), async (c) => {
-  const body = Buffer.from(await c.req.arrayBuffer());
-  webhook.verify(body, c.req.header(), { jsonParse: false });
-  db.prepare("INSERT INTO inbox VALUES (?, ?) ON CONFLICT DO NOTHING").run(c.req.header("webhook-id"), body);
-  return c.body(null, 204);
-});
-
-app.onError((error, c) => {
-  if (error instanceof HTTPException) return error.getResponse();
-  if (error instanceof WebhookVerificationError) return c.body(null, 401);
-  console.error(error);
-  if (error instanceof SurehookError) return c.text("The request to Surehook failed.\n", 502);
-  return c.body(null, 500);
-});
-
-serve({ fetch: app.fetch, hostname: "127.0.0.1", port: Number(process.env.PORT ?? 8000) }, ({ address, port }) => {
-  console.log(`Serving on http://${address}:${port}`);
-});
+  app.get("/webhooks", (c) => c.html(page));
+  app.post("/webhooks", async (c) => c.text(await hooks.portalUrl(c.get("customer"))));
+  return app;
+}

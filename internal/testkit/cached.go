@@ -114,3 +114,27 @@ func Venv(t *testing.T, name, requirements string) string {
 	})
 	return filepath.Join(dir, "bin/python")
 }
+
+// NodeModules returns a cached node_modules directory with the packages that a project's lock file lists.
+func NodeModules(t *testing.T, name, project string) string {
+	t.Helper()
+	Program(t, "npm")
+	files := []string{filepath.Join(project, "package.json"), filepath.Join(project, "package-lock.json")}
+	dir := Cached(t, name, files, func(dir string) {
+		for _, file := range files {
+			content, err := os.ReadFile(file)
+			if err == nil {
+				err = os.WriteFile(filepath.Join(dir, filepath.Base(file)), content, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error")
+		install.Dir = dir
+		if out, err := install.CombinedOutput(); err != nil {
+			t.Fatalf("installing %s: %v\n%s", name, err, out)
+		}
+	})
+	return filepath.Join(dir, "node_modules")
+}

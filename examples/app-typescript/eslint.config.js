@@ -1,4 +1,0 @@
-import js from "@eslint/js";
-import typescript from "typescript-eslint";
-
-export default [{ ignores: ["surehook-api.ts"] }, js.configs.recommended, ...typescript.configs.strict];

@@ -1,0 +1,9 @@
+import { integer, numeric, pgTable, text } from "drizzle-orm/pg-core";
+
+export { pgOutbox } from "surehook/drizzle";
+
+export const orders = pgTable("orders", {
+  id: integer().primaryKey().generatedAlwaysAsIdentity(),
+  customer: text().notNull(),
+  total: numeric({ precision: 10, scale: 2 }).notNull(),
+});
