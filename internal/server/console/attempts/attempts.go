@@ -87,6 +87,9 @@ type page struct {
 // Number counts the delivery's attempts up to this one.
 func (p page) Number() int { return p.Attempt.Attempt }
 
+// Erased reports that the event's data is gone, so it cannot be replayed.
+func (p page) Erased() bool { return p.Request != nil && p.Request.BodyUnavailable == "erased" }
+
 // Masked reports that the curl command has placeholders to fill in.
 func (p page) Masked() bool { return strings.Contains(p.Curl.Text, credential.Hidden) }
 

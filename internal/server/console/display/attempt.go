@@ -122,3 +122,11 @@ func (a Attempt) Where() string {
 func (a Attempt) Spent() phases {
 	return phases{Phases: a.Phases, Mute: a.HTTPStatus == 0}
 }
+
+// Replayable reports whether the attempt failed, and its event can be sent to the endpoint again.
+func (a Attempt) Replayable(e Endpoint) bool {
+	if a.Test || a.Status == "succeeded" {
+		return false
+	}
+	return e.Enabled && a.Error != "event_unavailable"
+}

@@ -80,6 +80,10 @@ func (e Endpoint) State() string {
 		return "paused"
 	case e.Failures() > 0:
 		return "failing"
+	case e.Pulled(): // an inbox has no receiver that could fail
+		return "healthy"
+	case e.LastSuccessAt.IsZero():
+		return "unproven"
 	}
 	return "healthy"
 }

@@ -106,6 +106,9 @@ func Funcs(portal bool) template.FuncMap {
 		if portal && name == "dead" {
 			return "failed"
 		}
+		if name == "unproven" {
+			return "no deliveries yet"
+		}
 		return name
 	}
 	return template.FuncMap{"reason": g.reason, "advice": g.advice, "testAdvice": g.testAdvice, "destinationAdvice": g.destinationAdvice, "why": g.why, "status": status,

@@ -90,7 +90,11 @@ func show(v *session.Visit) error {
 	if id := v.R.PathValue("id"); strings.HasPrefix(id, "sen_") {
 		return v.Redirect("/sentinels/" + format.Segment(id)) // its deliveries are listed as an endpoint's
 	}
-	return Render(v, http.StatusOK, Page{})
+	tested, err := testResult(v)
+	if err != nil {
+		return err
+	}
+	return Render(v, http.StatusOK, Page{Tested: tested})
 }
 
 // pulled adds how full the endpoint's inbox is, and how to read it.

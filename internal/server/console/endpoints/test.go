@@ -3,6 +3,7 @@ package endpoints
 import (
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -66,7 +67,32 @@ func testEndpoint(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	return Render(v, http.StatusOK, Page{Tested: a})
+	result := url.Values{"tested": {a.EventID}}
+	return v.Redirect("/endpoints/" + format.Segment(a.WebhookID) + "?" + result.Encode())
+}
+
+// testResult returns the attempt of the test that the URL names. It is nil if there is none,
+// as after the event has expired.
+func testResult(v *session.Visit) (*display.Attempt, error) {
+	if v.Query("tested") == "" {
+		return nil, nil
+	}
+	in := service.ListEventAttemptsRequest{WebhookID: v.ByWebhook().ID}
+	in.ID = v.Query("tested")
+	in.Limit = display.AttemptRows
+	attempts, err := session.Call(v, v.Service.ListEventAttempts, in)
+	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusNotFound {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range attempts.Items {
+		if a.Test {
+			return new(display.Attempt(a)), nil
+		}
+	}
+	return nil, nil
 }
 
 // TestSaved sends a test to the endpoint that a form has just saved. An error becomes a note,
