@@ -118,7 +118,7 @@ class Portal {
     if (state === "replaced") return this.fail("The webhook settings of another account were opened in this browser.", "A browser has one portal session.");
     if (state === "ready") {
       this.readySince = Math.min(this.readySince, Date.now());
-      if (this.trail.enter(base)) return this.navigate();
+      if (this.trail.enter(base)) return this.renew("", false);
       this.trail.record(page, byUser);
     }
     this.show(state);
@@ -155,10 +155,6 @@ class Portal {
     this.notice = "";
     if (this.readySince === Infinity) return this.retry();
     this.links = 0;
-    this.navigate();
-  }
-
-  navigate() {
     this.view.frame?.contentWindow?.location.replace(this.origin + this.trail.base + this.trail.page);
   }
 
@@ -362,13 +358,13 @@ class View {
   }
 
   /**
-   * Scrolls as little as it takes to show a part of the portal, with room for a sticky header.
+   * Scrolls as little as it takes to show a part of the portal, with room for a sticky header or footer.
    * @param {number} top
    * @param {number} height
    */
   scrollTo(top, height) {
     const marker = document.createElement("div");
-    marker.style.cssText = `position: absolute; top: ${Number(top)}px; height: ${Number(height)}px; width: 1px; scroll-margin: 96px 0 16px`;
+    marker.style.cssText = `position: absolute; top: ${Number(top)}px; height: ${Number(height)}px; width: 1px; scroll-margin: 96px 0`;
     this.root.append(marker);
     marker.scrollIntoView({ block: "nearest", behavior: "instant" });
     marker.remove();

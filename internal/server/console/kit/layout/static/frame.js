@@ -33,7 +33,8 @@
     const height = Math.ceil(root.getBoundingClientRect().height);
     document.body.style.minHeight = "";
     post({ type: "surehook:height", height });
-    post({ type: "svix.iframe-resizer-height", payload: { height } });
+    // svix-react reserves 650 px, and its loading animation would show below a shorter frame.
+    post({ type: "svix.iframe-resizer-height", payload: { height: Math.max(height, 650) } });
   }
 
   const fromPortal = document.referrer.startsWith(location.origin + settings.root + "/t/");
@@ -57,10 +58,18 @@
     return new URLSearchParams(location.search).get("next")?.slice(settings.root.length) ?? "";
   }
 
+  // A scroll margin ends at the frame's edge, so only the middle of the window is safe from the
+  // parent's sticky header. A page's top stays where it is if it is in the window already.
+  function center(element) {
+    if (element.id !== "frame-top") (element.querySelector("h1, h2, summary") ?? element).scrollIntoView({ block: "center", behavior: "instant" });
+    else if (element.scrollIntoViewIfNeeded) element.scrollIntoViewIfNeeded(true);
+    else element.scrollIntoView({ block: "nearest", behavior: "instant" });
+  }
+
   // Not every browser lets a frame scroll a page of another origin, so embed.js does it if it can.
   function scrollTo(element) {
     if (!element) return;
-    if (!mounted) return element.scrollIntoView({ block: "nearest", behavior: "instant" });
+    if (!mounted) return center(element);
     const box = element.getBoundingClientRect();
     post({ type: "surehook:scroll", top: box.top + scrollY, height: box.height });
   }
