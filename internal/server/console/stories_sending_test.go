@@ -52,7 +52,7 @@ func TestBrowserAnEndpointMoves(t *testing.T) {
 		b.press("Send test event")
 		b.press("Send")
 		b.see("Test succeeded")
-		b.wait(`document.querySelector("h1 .badge.healthy")`)
+		b.wait(`document.querySelector("h1 .badge.unproven")`) // enabled, and a test is not a delivery
 		b.press("Settings")
 		b.press("Rotate secret")
 		b.see("Your new signing secret")
