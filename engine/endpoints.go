@@ -160,6 +160,9 @@ type Patch struct {
 // requires the test and skips new events meanwhile; see Skipped. Enabling an
 // endpoint resets its count of failures. With a custom profile, or the svix profile and no
 // destination, a new URL applies at once.
+//
+// An endpoint that is disabled as gone does not count toward Options.MaxWebhooks, so a change
+// that ends this state can fail with LimitReached. CheckUpdate does not check that limit.
 func (e *Engine) UpdateWebhook(ctx context.Context, id string, p Patch, by Actor) (*surehook.Endpoint, error) {
 	return e.editor.UpdateWebhook(ctx, id, p, by)
 }

@@ -144,7 +144,7 @@ func (ed *editor) svixEndpoint(w SvixWebhook) (*surehook.Endpoint, error) {
 	return ep, nil
 }
 
-// endpointLimit returns how many endpoints the scope of a new one may have; 0 is unlimited.
+// endpointLimit returns how many endpoints the scope of ep may have; 0 is unlimited.
 func (ed *editor) endpointLimit(ep *surehook.Endpoint) int {
 	if ed.maxWebhooks > 0 && endpoint.IsSvix(ep) && svixid.Valid(svixid.App, ep.Tenant) {
 		return max(ed.maxWebhooks, MaxApplicationEndpoints)

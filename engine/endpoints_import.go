@@ -85,6 +85,7 @@ func (im *importer) PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p
 		Key:      stored.Key,
 		Change:   func(ep *surehook.Endpoint) error { return im.change(ep, *checked, secret) },
 		Reorders: p.Ordered != nil,
+		Limit:    im.editor.endpointLimit,
 		Audit:    im.editor.audit(by, "webhook.update", stored.ID, stored.Tenant, ""),
 		Result:   new(*stored),
 	}

@@ -182,6 +182,7 @@ func (e *Engine) wireEndpoints() {
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
+	writer.Limit = e.editor.endpointLimit
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
@@ -195,7 +196,7 @@ func (e *Engine) wireServerParts() {
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
-		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions}
+		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }

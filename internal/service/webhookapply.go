@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -174,7 +175,9 @@ func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebh
 
 func (p *endpointPlanner) index(ep *surehook.Endpoint) {
 	name := nameOf(ep)
-	p.counts[name.endpointScope]++
+	if storage.CountsTowardLimit(ep) {
+		p.counts[name.endpointScope]++
+	}
 	if ep.UID != "" || isOperators(ep) {
 		p.stored[name] = ep
 	}
@@ -236,13 +239,21 @@ func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, i
 	if err != nil {
 		return nil, err
 	}
-	p.counts[name.endpointScope]++
-	if limit > 0 && p.counts[name.endpointScope] > limit {
-		return nil, surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope; raise --max-webhooks", limit)
+	if err := p.count(name.endpointScope, limit); err != nil {
+		return nil, err
 	}
 	change := newEndpointChange(name, "", actionCreate)
 	change.create = w
 	return change, nil
+}
+
+// count adds a planned endpoint to its scope, so that the plan fails before the store would refuse a part of it.
+func (p *endpointPlanner) count(scope endpointScope, limit int) error {
+	p.counts[scope]++
+	if limit > 0 && p.counts[scope] > limit {
+		return surehook.Errorf(surehook.LimitReached, "would exceed the limit of %d endpoints in its scope; raise --max-webhooks", limit)
+	}
+	return nil
 }
 
 func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *WebhookInput) (*endpointChange, error) {
@@ -263,6 +274,11 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	updated, patches, err := p.checkUpdate(ctx, ep, patch)
 	if err != nil {
 		return nil, err
+	}
+	if storage.CountsAgain(ep, updated) {
+		if err := p.count(nameOf(ep).endpointScope, p.parts.EndpointLimit(updated)); err != nil {
+			return nil, err
+		}
 	}
 	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
 	change.DisabledReason = updated.DisabledReason

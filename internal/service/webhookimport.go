@@ -50,7 +50,7 @@ type WebhookImportResult struct {
 	TenantID  string   `json:"tenant_id,omitempty" doc:"The ID of the endpoint's tenant. Absent if it is refused."`
 	PartnerID string   `json:"partner_id,omitempty" doc:"The ID of the endpoint's partner. Absent if it is refused."`
 	Changed   []string `json:"changed,omitempty" doc:"The settings in which an existing endpoint differs from the request. They change only if the action is update."`
-	Capacity  int      `json:"capacity,omitempty" doc:"For a new endpoint, how many more its owner could have before this request. Absent if there is no limit."`
+	Capacity  int      `json:"capacity,omitempty" doc:"For a new endpoint, or a gone one that a dry run would enable, how many more its owner could have before this request. Absent if there is no limit."`
 	Code      string   `json:"code,omitempty" doc:"The error code of a refused endpoint."`
 	Reason    string   `json:"reason,omitempty" doc:"Why the endpoint is refused."`
 }
@@ -264,7 +264,7 @@ func (im *importBatch) save(ctx context.Context, rows []*importRow, dryRun bool)
 	case len(creates) == 0 && len(updates) == 0:
 		return nil
 	case dryRun:
-		return im.s.caps.EndpointBatches.CheckCreate(ctx, creates)
+		return im.s.caps.EndpointBatches.Check(ctx, creates, updates)
 	}
 	return im.engine.Save(ctx, creates, updates)
 }
@@ -278,6 +278,7 @@ func (r *importRow) result(dryRun bool) WebhookImportResult {
 	switch {
 	case r.update != nil:
 		out.Action = actionUpdate
+		out.Capacity = r.update.Capacity
 		err = r.update.Err
 	case r.create != nil:
 		out.Action = actionCreate

@@ -19,6 +19,7 @@ type Writer struct {
 	Recovery storage.Recovery // nil for a custom store
 	Config   configcache.Writer
 	History  *History
+	Limit    storage.EndpointLimit
 	Log      *slog.Logger
 	Now      func() time.Time
 	// Changed is called after an update, with the endpoint's previous state.
@@ -46,7 +47,7 @@ func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoin
 	update := w.audited(f, &was, a, record)
 	var ep *surehook.Endpoint
 	err = w.Config.Write(func() (err error) {
-		ep, err = w.Store.UpdateEndpoint(ctx, id, update, a)
+		ep, err = storage.Guard(w.Store).UpdateEndpoint(ctx, id, update, a, w.Limit)
 		return err
 	})
 	if err != nil {

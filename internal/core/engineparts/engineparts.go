@@ -47,6 +47,8 @@ type Common struct {
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
 	// ChargeTestData counts the data that a caller gave to a test, or returns the quota's refusal.
 	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
+	// EndpointLimit is the limit that the engine applies when it creates or updates an endpoint.
+	EndpointLimit storage.EndpointLimit
 	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.
 	DamagedEndpoints func() []*surehook.Endpoint
 	// Watched reports whether a sentinel's types ask for a new event, even if another node has just created it.

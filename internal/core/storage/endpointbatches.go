@@ -11,8 +11,9 @@ import (
 type EndpointBatches interface {
 	// Find returns the endpoint that has each name, or nil.
 	Find(ctx context.Context, names []EndpointName) ([]*surehook.Endpoint, error)
-	// CheckCreate sets Err and Capacity as Create would, and stores nothing.
-	CheckCreate(ctx context.Context, batch []*NewEndpoint) error
+	// Check applies the rules for uids and limits as Create and then Update would, and stores
+	// nothing. It sets Err and Capacity. Each update must have its expected Result.
+	Check(ctx context.Context, creates []*NewEndpoint, updates []*EndpointUpdate) error
 	// Create stores endpoints in one transaction, except those whose Err it sets. Each needs a
 	// uid that the batch does not repeat in its scope. None may belong to a sentinel or a session.
 	Create(ctx context.Context, batch []*NewEndpoint) error
@@ -39,8 +40,10 @@ type EndpointUpdate struct {
 	// Change must be quick, and may run more than once. It must leave the uid and the scope alone.
 	Change   func(*surehook.Endpoint) error
 	Reorders bool // Change may set Ordered
+	Limit    EndpointLimit
 	Audit    *surehook.AuditEntry
 
-	Result *surehook.Endpoint // the endpoint after the change
-	Err    error              // why the change was refused
+	Capacity int                // as in NewEndpoint; set only by Check, for an endpoint that CountsAgain
+	Result   *surehook.Endpoint // the endpoint after the change
+	Err      error              // why the change was refused
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Guarded calls the methods of surehook.Store that can end or delete deliveries, and requires
-// the rules that keep those calls from losing any. Product code calls these methods only
+// Guarded calls the methods of surehook.Store that can end or delete deliveries, or exceed a
+// limit, and requires the rules that make those calls safe. Product code calls these methods only
 // through Guarded, which archtest checks. See docs/adr/0020-storage-invariants.md.
 //
 // The public methods cannot gain parameters, and a program's wrapper around the store must
@@ -36,6 +36,7 @@ type (
 	originKey        struct{}
 	failureLimitsKey struct{}
 	deadTypesKey     struct{}
+	endpointLimitKey struct{}
 )
 
 // Prune is surehook.Retention.Prune. expiry decides which pending deliveries keep their events.
@@ -63,6 +64,12 @@ func (g Guarded) EndReplay(ctx context.Context, id string, state surehook.Replay
 // AbortReplay ends a job wherever its cursor is, for example because a user has canceled it.
 func (g Guarded) AbortReplay(ctx context.Context, id string, state surehook.ReplayState, reason string, audit *surehook.AuditEntry) error {
 	return g.store.EndReplay(ctx, id, state, reason, audit)
+}
+
+// UpdateEndpoint is surehook.Endpoints.UpdateEndpoint. It fails with LimitReached if the
+// endpoint CountsAgain, and its scope is full.
+func (g Guarded) UpdateEndpoint(ctx context.Context, id string, change func(*surehook.Endpoint) error, audit *surehook.AuditEntry, limit EndpointLimit) (*surehook.Endpoint, error) {
+	return g.store.UpdateEndpoint(context.WithValue(ctx, endpointLimitKey{}, limit), id, change, audit)
 }
 
 // Record is surehook.Queue.Record. For each endpoint key, limits has the most time that the
@@ -143,6 +150,14 @@ func ExpiryOf(ctx context.Context) Expiry {
 func AtOrigin(ctx context.Context, current StepOrigin) bool {
 	origin, conditional := ctx.Value(originKey{}).(StepOrigin)
 	return !conditional || origin == current
+}
+
+// EndpointLimitOf returns the limit of a call of UpdateEndpoint, for a built-in store.
+func EndpointLimitOf(ctx context.Context) EndpointLimit {
+	if limit, ok := ctx.Value(endpointLimitKey{}).(EndpointLimit); ok {
+		return limit
+	}
+	return NoEndpointLimit
 }
 
 // FailureLimits returns the limits of a call of Record, for a built-in store.

@@ -89,6 +89,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Receiver credentials", "see [Receiver authentication](authentication.md#limits)", "", "400"},
 		{"Messages to SQS and EventBridge", "see [Destinations](destinations.md#limits)", "", "dead letter"},
 		{"Endpoints of a tenant, a partner or the platform", count(c.MaxWebhooks), "`max-webhooks`", "422"},
+		{"Their [gone endpoints](endpoints.md#gone-endpoints), in addition", count(storage.GoneKept), "`max-webhooks`, if higher", "a new endpoint replaces the oldest"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "no start"},
 		{"A row of an [outbox table](outbox.md#refused-rows)", "the event data's limit and 64 KiB", "`max-event-bytes`", "it stays, with an `error`"},
 		{"[Refused messages](sources.md#how-refused-messages-are-kept) that a source keeps whole", refusalBudget, "`retain`, if shorter", "they cannot be reprocessed, and a webhook gets 503"},

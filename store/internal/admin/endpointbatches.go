@@ -16,9 +16,12 @@ const (
 	ofScope   = ` e.tenant = v.column2 AND e.partner = v.column3 AND e.deleted = false`
 	keyOfName = `(SELECT e.key FROM surehook.endpoints e WHERE e.uid = v.column4 AND e.uid <> '' AND` + ofScope + `),
 		(SELECT e.key FROM surehook.endpoints e WHERE e.id = v.column4 AND` + ofScope + `)`
-	sizeOfScope = `(SELECT count(*) FROM surehook.endpoints e WHERE` + ofScope + `
-		AND (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key) IS NULL)`
 )
+
+// countOfScope is the expression that counts a scope's endpoints that meet a condition.
+func countOfScope(condition string) string {
+	return `(SELECT count(*) FROM surehook.endpoints e WHERE` + ofScope + ` AND ` + condition + `)`
+}
 
 func (b endpointBatches) Find(ctx context.Context, names []storage.EndpointName) ([]*surehook.Endpoint, error) {
 	rows := make([][]string, len(names))
@@ -53,8 +56,52 @@ func endpointsByKeys(tx Tx, keys []int64) ([]*surehook.Endpoint, error) {
 	return found, nil
 }
 
-func (b endpointBatches) CheckCreate(ctx context.Context, batch []*storage.NewEndpoint) error {
-	return b.db.Read(ctx, func(tx Tx) error { return admitEndpoints(tx, batch) })
+func (b endpointBatches) Check(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
+	return b.db.Read(ctx, func(tx Tx) error {
+		if err := admitEndpoints(tx, creates); err != nil || len(updates) == 0 {
+			return err
+		}
+		unsaved := map[string]int{}
+		for _, n := range admitted(creates) {
+			unsaved[scopeLock(n.Endpoint)]++
+		}
+		stored, err := endpointsByKeys(tx, keysOf(updates, func(u *storage.EndpointUpdate) int64 { return u.Key }))
+		if err != nil {
+			return err
+		}
+		for i, u := range updates {
+			if stored[i] == nil {
+				u.Err = notFound("endpoint")
+				continue
+			}
+			if u.Capacity, err = admitUpdate(tx, stored[i], u, unsaved); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// admitUpdate refuses an update that needs room in a full scope. unsaved counts the places that
+// the batch has taken, by scopeLock. capacity is 0 if the update takes none.
+func admitUpdate(tx Tx, stored *surehook.Endpoint, u *storage.EndpointUpdate, unsaved map[string]int) (capacity int, err error) {
+	u.Err = nil
+	limit := limitOfUpdate(stored, u.Result, u.Limit)
+	if limit <= 0 {
+		return 0, nil
+	}
+	capacity, err = roomFor(tx, stored, limit, unsaved[scopeLock(stored)])
+	if surehook.CodeOf(err) == surehook.LimitReached {
+		u.Err = err
+		return 0, nil
+	}
+	unsaved[scopeLock(stored)]++
+	return capacity, err
+}
+
+// admitted returns the endpoints that admitEndpoints has not refused.
+func admitted(batch []*storage.NewEndpoint) []*storage.NewEndpoint {
+	return slices.DeleteFunc(slices.Clone(batch), func(n *storage.NewEndpoint) bool { return n.Err != nil })
 }
 
 // admitEndpoints refuses the endpoints whose uid is taken or whose scope is full.
@@ -73,7 +120,7 @@ func admitEndpoints(tx Tx, batch []*storage.NewEndpoint) error {
 	if err != nil {
 		return err
 	}
-	sizes, err := selectEach(tx, sizeOfScope, scopes)
+	sizes, err := selectEach(tx, countOfScope(counted), scopes)
 	if err != nil {
 		return err
 	}
@@ -111,10 +158,7 @@ func (b endpointBatches) Create(ctx context.Context, batch []*storage.NewEndpoin
 		}
 		var created []*surehook.Endpoint
 		var audits []*surehook.AuditEntry
-		for _, n := range batch {
-			if n.Err != nil {
-				continue
-			}
+		for _, n := range admitted(batch) {
 			e := new(*n.Endpoint) // the transaction may run again
 			if err := initEndpoint(tx, e); err != nil {
 				return err
@@ -125,7 +169,14 @@ func (b endpointBatches) Create(ctx context.Context, batch []*storage.NewEndpoin
 		if err := insertEndpoints(tx, created); err != nil {
 			return err
 		}
-		return recordEndpointChanges(tx, created, audits, func(i int) error { return emitCreated(tx, created[i]) })
+		replaced, err := replaceGone(tx, admitted(batch)...)
+		if err != nil {
+			return err
+		}
+		if err := recordEndpointChanges(tx, created, audits, func(i int) error { return emitCreated(tx, created[i]) }); err != nil {
+			return err
+		}
+		return announceEndpoints(tx, replaced)
 	})
 }
 
@@ -172,6 +223,10 @@ func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUp
 		if err != nil {
 			return err
 		}
+		if err := lockScopesOfGone(tx, stored); err != nil {
+			return err
+		}
+		unsaved := map[string]int{}
 		var before, after []*surehook.Endpoint
 		var audits []*surehook.AuditEntry
 		for i, u := range batch {
@@ -181,6 +236,12 @@ func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUp
 			}
 			u.Result = new(*stored[i])
 			if u.Err = u.Change(u.Result); u.Err != nil {
+				continue
+			}
+			if _, err := admitUpdate(tx, stored[i], u, unsaved); err != nil {
+				return err
+			}
+			if u.Err != nil {
 				continue
 			}
 			if err := completeUpdate(tx, stored[i], u.Result); err != nil {
@@ -195,6 +256,21 @@ func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUp
 		}
 		return recordEndpointChanges(tx, after, audits, func(i int) error { return emitUpdate(tx, before[i], after[i], audits[i]) })
 	})
+}
+
+// lockScopesOfGone locks the scopes in which a batch of updates may need room, in the order of creationLocks.
+func lockScopesOfGone(tx Tx, stored []*surehook.Endpoint) error {
+	var scopes []string
+	for _, e := range stored {
+		if e != nil && !storage.CountsTowardLimit(e) {
+			scopes = append(scopes, scopeLock(e))
+		}
+	}
+	if len(scopes) == 0 {
+		return nil
+	}
+	slices.Sort(scopes)
+	return tx.Lock(slices.Compact(scopes)...)
 }
 
 // lockBatch is lockForUpdate for endpoints without sentinels. A deleted one is nil.

@@ -17,7 +17,8 @@ const (
 	lockEndpointKey = findEndpointKey + ` FOR NO KEY UPDATE`
 )
 
-// CreateEndpoint stores a new endpoint, unless its scope already has limit endpoints.
+// CreateEndpoint stores a new endpoint, unless its scope already has limit endpoints. Those that
+// are disabled as gone do not count, and the oldest of them is deleted if the scope has too many.
 func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
 	return save(ctx, s.db, e, func(tx Tx, e *surehook.Endpoint) error {
 		if err := checkEndpointLimit(tx, e, limit); err != nil {
@@ -26,11 +27,11 @@ func (s Store) CreateEndpoint(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := requireApplication(tx, e); err != nil {
 			return err
 		}
-		return createEndpoint(tx, e, a)
+		return createEndpoint(tx, e, limit, a)
 	})
 }
 
-func createEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
+func createEndpoint(tx Tx, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) error {
 	if err := initEndpoint(tx, e); err != nil {
 		return err
 	}
@@ -43,10 +44,17 @@ func createEndpoint(tx Tx, e *surehook.Endpoint, a *surehook.AuditEntry) error {
 	if err := putEndpoint(tx, e); err != nil {
 		return err
 	}
+	replaced, err := replaceGone(tx, &storage.NewEndpoint{Endpoint: e, Limit: limit})
+	if err != nil {
+		return err
+	}
 	if err := emitCreated(tx, e); err != nil {
 		return err
 	}
-	return recordEndpointChange(tx, e.Key, a)
+	if err := recordEndpointChange(tx, e.Key, a); err != nil {
+		return err
+	}
+	return announceEndpoints(tx, replaced)
 }
 
 // initEndpoint sets the fields of a new endpoint that the store owns.
@@ -65,39 +73,6 @@ func initEndpoint(tx Tx, e *surehook.Endpoint) (err error) {
 
 func emitCreated(tx Tx, e *surehook.Endpoint) error {
 	return emit(tx, e.Key, surehook.TypeEndpointCreated, surehook.OperationalData{DisabledReason: e.DisabledReason})
-}
-
-// checkEndpointLimit counts the endpoints of the same scope and kind. It locks the
-// scope, so that two transactions cannot both take the last place.
-func checkEndpointLimit(tx Tx, e *surehook.Endpoint, limit int) error {
-	if limit <= 0 {
-		return nil
-	}
-	cond, owner := `e.tenant = '' AND e.partner = $1`, e.Partner
-	if e.Tenant != "" {
-		cond, owner = `e.tenant = $1`, e.Tenant
-	}
-	if err := tx.Lock(scopeLock(e)); err != nil {
-		return err
-	}
-	what := "endpoints"
-	if e.Sentinel != nil {
-		what = "sentinels"
-	}
-	n, err := scalar[int](tx, what, `SELECT count(*) FROM surehook.endpoints e WHERE `+cond+` AND e.deleted = false
-		AND $2 = EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`, owner, e.Sentinel != nil)
-	if err == nil && n >= limit {
-		return surehook.Errorf(surehook.LimitReached, "the limit of %d %s has been reached; delete one first", limit, what)
-	}
-	return err
-}
-
-// scopeLock names the lock that guards the number of endpoints in e's scope.
-func scopeLock(e *surehook.Endpoint) string {
-	if e.Tenant != "" {
-		return "endpoints of tenant " + e.Tenant
-	}
-	return "endpoints of partner " + e.Partner
 }
 
 // attachInbox creates a pulled endpoint's own inbox, or checks that its session is
@@ -131,6 +106,9 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		old := *e
 		if refused = change(e); refused != nil {
 			return refused
+		}
+		if err := checkEndpointLimit(tx, e, limitOfUpdate(&old, e, storage.EndpointLimitOf(ctx))); err != nil {
+			return err
 		}
 		if err := completeUpdate(tx, &old, e); err != nil {
 			return err
@@ -287,14 +265,22 @@ func (s Store) DeleteEndpoint(ctx context.Context, id string, a *surehook.AuditE
 		if err != nil {
 			return err
 		}
-		if err := dropEndpoints(tx, []int64{key}); err != nil {
+		if err := deleteEndpoint(tx, key, a); err != nil {
 			return err
 		}
-		if err := emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}); err != nil {
-			return err
-		}
-		return recordEndpointChange(tx, key, a)
+		return tx.EndpointChanged(key)
 	})
+}
+
+// deleteEndpoint drops a locked endpoint, and writes its operational event and audit entry.
+func deleteEndpoint(tx Tx, key int64, a *surehook.AuditEntry) error {
+	if err := dropEndpoints(tx, []int64{key}); err != nil {
+		return err
+	}
+	if err := emit(tx, key, surehook.TypeEndpointDeleted, surehook.OperationalData{}); err != nil {
+		return err
+	}
+	return Audit(tx, a)
 }
 
 // dropEndpoints marks locked endpoints as deleted, and removes their secrets and sentinels.

@@ -45,7 +45,7 @@ func (s subscriptions) Create(ctx context.Context, e *surehook.Endpoint, limit i
 		if err := tx.RequireFormat(endpointsettings.FormatSubscriptions, "an MCP subscription"); err != nil {
 			return err
 		}
-		return createEndpoint(tx, e, a)
+		return createEndpoint(tx, e, 0, a)
 	})
 	return err == nil && !taken, err
 }
