@@ -16,7 +16,11 @@ const lastRequests = 500 * time.Millisecond
 func (a *App) Stop(ctx context.Context) error {
 	var drained <-chan struct{}
 	if a.acceptsEvents {
-		drained = engineparts.Of(a.Engine).Drain()
+		parts := engineparts.Of(a.Engine)
+		drained = parts.Drain()
+		if cluster := parts.Capabilities.Cluster; cluster != nil {
+			cluster.HandOver()
+		}
 	}
 	a.stopping.Store(true)
 	err := a.workers.unwind(ctx)

@@ -197,6 +197,9 @@ func (s *Service) nobodyDelivers() bool {
 	if s.caps.Cluster == nil {
 		return false
 	}
+	if s.stopping() { // this node is silent on purpose
+		return false
+	}
 	lease := s.store.Lease()
 	return len(lease.Nodes) == len(lease.Silent)
 }

@@ -140,7 +140,7 @@ type readiness struct {
 
 // Ready returns an error unless the store is writable and the engine is running.
 func (s *Service) Ready(ctx context.Context) error {
-	if s.opt.Stopping != nil && s.opt.Stopping() {
+	if s.stopping() {
 		return surehook.Errorf(surehook.Stopping, "the server is shutting down")
 	}
 	s.ready.mu.Lock()
@@ -158,3 +158,5 @@ func (s *Service) Ready(ctx context.Context) error {
 func (s *Service) audit(c *Principal, action, target, details string) *surehook.AuditEntry {
 	return &surehook.AuditEntry{At: s.now(), Actor: c.Key.ID, Action: action, Target: target, Tenant: c.Tenant(), RequestID: c.RequestID, Details: details}
 }
+
+func (s *Service) stopping() bool { return s.opt.Stopping != nil && s.opt.Stopping() }

@@ -179,7 +179,7 @@ func (s *Store) renew(ctx context.Context) error {
 	delays := s.flusher.wanted(old.Shared)
 	err := s.changeLease(ctx, min(writeLimit, s.opt.Lease/3), func(ctx context.Context, tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = ms + $2, silent_at = ms + $3, abstains = $4, delays = $5 FROM surehook.clock() ms WHERE epoch = $1`),
-			old.Epoch, s.opt.Lease.Milliseconds(), s.silentAfter().Milliseconds(), s.abstains.Load(), delays)
+			old.Epoch, s.opt.Lease.Milliseconds(), s.nextSilence().Milliseconds(), s.abstains.Load(), delays)
 		if err != nil {
 			return err
 		}

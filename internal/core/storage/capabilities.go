@@ -84,6 +84,9 @@ type Cluster interface {
 	Abstain(abstain bool)
 	// Abstaining returns the epochs of such nodes, as of the last renewal of the lease.
 	Abstaining() []int64
+	// HandOver gives this node's share of each endpoint to the other nodes, once it holds none of
+	// the endpoint's deliveries. It does not block, and the node must start no attempt afterward.
+	HandOver()
 	// Now returns the time by the database's clock, without a query.
 	Now() time.Time
 }
