@@ -107,6 +107,16 @@ func DefaultTypes(subject string) []string {
 // LocalGHTypes returns the default types of local-gh, which are all that it produces.
 func LocalGHTypes() []string { return typeNames(producedBy[LocalGH]) }
 
+// IsGitHubType reports whether a built-in provider produces a type.
+func IsGitHubType(name string) bool {
+	for _, types := range producedBy {
+		if slices.ContainsFunc(types, func(t githubType) bool { return t.name == name }) {
+			return true
+		}
+	}
+	return false
+}
+
 // OnRequest reports whether a GitHub type is produced only while a watch asks for it.
 func OnRequest(name string) bool {
 	return slices.ContainsFunc(requestedTypes, func(t githubType) bool { return t.name == name })

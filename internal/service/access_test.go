@@ -174,6 +174,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
 		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
 		{"ExportWebhooks", service.NoInput{}, admin},
+		{"ListUnknownTypes", service.NoInput{}, everyone},
 		{"ListEventTypes", service.NoInput{}, everyone},
 		{"DescribeCatalog", service.NoInput{}, everyone},
 		{"ListVersionedEventTypes", service.NoInput{}, everyone},

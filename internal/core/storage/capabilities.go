@@ -43,6 +43,8 @@ type Capabilities struct {
 	EndpointBatches EndpointBatches
 	// Subscriptions serves MCP Events.
 	Subscriptions Subscriptions
+	// RecentTypes counts by type the newest n events of a viewer's tenant or partner, or of all.
+	RecentTypes func(ctx context.Context, v surehook.Viewer, n int) (map[string]TypeUse, error)
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
 	// Jobs runs the store's own periodic work.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"time"
 
 	"github.com/surehook/surehook"
 )
@@ -20,6 +21,12 @@ type EventTypeWrite struct {
 	Type   *surehook.EventType // saving it fills in its times
 	Delete bool                // only the type's name is used
 	Audit  *surehook.AuditEntry
+}
+
+// TypeUse summarizes some events of one type.
+type TypeUse struct {
+	Events int64
+	LastAt time.Time // when the newest was accepted
 }
 
 // publicCatalog writes one type at a time, so a failure can leave some changes made.

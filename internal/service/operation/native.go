@@ -80,6 +80,7 @@ var (
 var (
 	PutEventType      = declare(Spec{ID: "putEventType", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"requires", "tags", "feature_flags"}})
 	ImportEventTypes  = declare(Spec{ID: "importEventTypes", Access: writeCatalog, Cost: Change, MayBeEmpty: []string{"event_types", "requires", "tags", "feature_flags"}})
+	ListUnknownTypes  = declare(Spec{ID: "listUnknownTypes", Access: read, Cost: Lookup})
 	ListEventTypes    = declare(Spec{ID: "listEventTypes", Access: readCatalog, Cost: Lookup})
 	DescribeCatalog   = declare(Spec{ID: "describeCatalog", Access: readCatalog, Cost: Export})
 	GetEventType      = declare(Spec{ID: "getEventType", Access: readCatalog, Cost: Lookup})

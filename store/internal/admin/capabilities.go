@@ -29,5 +29,6 @@ func Capabilities(db DB) storage.Capabilities {
 
 		EndpointBatches: endpointBatches{db},
 		Subscriptions:   subscriptions{db},
+		RecentTypes:     Store{db}.recentTypes,
 	}
 }

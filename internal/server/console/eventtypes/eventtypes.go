@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
@@ -25,6 +26,7 @@ type typeForm struct {
 type typesPage struct {
 	Total    int // in the catalog
 	List     template.HTML
+	Unknown  service.UnknownTypes
 	Form     typeForm
 	Problems map[string]string
 	Problem  string
@@ -48,6 +50,11 @@ func showTypes(v *session.Visit, status int, p typesPage) error {
 		return err
 	}
 	p.Total = len(types)
+	if !v.Portal() && v.May(surehook.PermRead) {
+		if p.Unknown, err = session.Call(v, v.Service.ListUnknownTypes, service.NoInput{}); err != nil {
+			return err
+		}
+	}
 	return v.ShowAs(status, "types.html", p)
 }
 

@@ -1,0 +1,68 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+const (
+	// unknownTypeSample is the number of events that ListUnknownTypes reads. Types have no
+	// index, because publishing would pay for it.
+	unknownTypeSample = 5000
+	maxUnknownTypes   = 20
+)
+
+// UnknownTypes is the result of ListUnknownTypes.
+type UnknownTypes struct {
+	Items  []UnknownType // the most recently published first
+	More   int           // the types that Items leaves out
+	Sample int           // how many of the newest events were read at most
+}
+
+// UnknownType is a published type that the catalog lacks.
+type UnknownType struct {
+	Name   string
+	Events int64 // within the sample
+	LastAt Timestamp
+}
+
+// ListUnknownTypes lists the types of the caller's newest events that are not in the catalog, or
+// none if the catalog is empty. A type that is hidden from the caller counts as missing.
+func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in NoInput) (*UnknownTypes, error) {
+	if err := s.begin(c, operation.ListUnknownTypes, &in); err != nil {
+		return nil, err
+	}
+	known, err := s.visibleTypes(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	out := &UnknownTypes{Sample: unknownTypeSample}
+	if len(known) == 0 {
+		return out, nil
+	}
+	uses, err := s.caps.RecentTypes(ctx, c.viewer(), unknownTypeSample)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range known {
+		delete(uses, t.Name)
+	}
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(uses)), isBuiltInType)
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(uses[b].LastAt.Compare(uses[a].LastAt), cmp.Compare(a, b)) })
+	for _, name := range names[:min(len(names), maxUnknownTypes)] {
+		out.Items = append(out.Items, UnknownType{Name: name, Events: uses[name].Events, LastAt: Timestamp(uses[name].LastAt)})
+	}
+	out.More = len(names) - len(out.Items)
+	return out, nil
+}
+
+// isBuiltInType reports whether the server itself publishes a type.
+func isBuiltInType(name string) bool {
+	return needsNoCatalog(name) || name == surehook.TypeTest || sentinel.IsGitHubType(name)
+}
