@@ -31,13 +31,18 @@ func (s *Service) Admit(c *Principal, op *operation.Spec) error {
 }
 
 func (c *Principal) authorize(access operation.Access) error {
-	if !slices.ContainsFunc(access.AnyOf, c.granted) {
+	if !c.permitted(access) {
 		return c.missingPermission(access)
 	}
 	if c.narrowestScope() < access.Scope {
 		return &PermissionError{Scope: "platform"}
 	}
 	return nil
+}
+
+// permitted is the part of authorize that does not depend on the caller's scope.
+func (c *Principal) permitted(access operation.Access) bool {
+	return slices.ContainsFunc(access.AnyOf, c.granted) || c.hasCapability(access.Capability)
 }
 
 // narrowestScope returns the most restrictive scope that admits the caller.

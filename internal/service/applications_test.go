@@ -20,8 +20,8 @@ func applicationUseCases(f fixture) []useCase {
 		{"CreateAppEndpoint", svix.SaveAppEndpointRequest{EndpointRef: byUID, Body: svix.AppEndpointInput{URL: service.Optional[string]{Set: true, Value: f.url}, UID: service.Optional[string]{Set: true, Value: "main"}}}, write},
 		{"UpdateAppEndpoint", svix.SaveAppEndpointRequest{EndpointRef: byUID}, write},
 		{"SetAppHeaders", svix.SetAppHeadersRequest{EndpointRef: byUID, Body: svix.HeadersInput{Delete: []string{"a"}}}, write},
-		{"GetAppSecret", byUID, write},
-		{"RotateAppSecret", svix.RotateAppSecretRequest{EndpointRef: byUID}, write},
+		{"GetAppSecret", svix.EndpointRef{App: "acme", Endpoint: f.idle}, write},
+		{"RotateAppSecret", svix.RotateAppSecretRequest{EndpointRef: svix.EndpointRef{App: "acme", Endpoint: f.idle}}, write},
 		{"DeleteAppEndpoint", byUID, write},
 	}
 }

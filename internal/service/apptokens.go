@@ -30,7 +30,7 @@ type AppToken struct {
 // AppTokenGrant describes a new app token.
 type AppTokenGrant struct {
 	Tenant, SessionID string
-	ReadOnly          bool
+	Capabilities      Capabilities
 	FeatureFlags      []string
 	Lifetime          time.Duration // 0: the longest
 }
@@ -42,7 +42,7 @@ func (x Shared) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGran
 	now := s.now()
 	lifetime := cmp.Or(in.Lifetime, appTokenLifetime)
 	app := &surehook.Session{ID: s.e.NewID("ses"), Kind: sessionApp, Hash: hashToken(token), KeyHash: c.Key.Hash, Subject: in.SessionID,
-		Tenant: in.Tenant, Permissions: appPermissions(in.ReadOnly, in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
+		Tenant: in.Tenant, Permissions: appPermissions(in.Capabilities.permissions(), in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
 	a := s.audit(c, "app_token.create", app.ID, "")
 	a.Tenant = in.Tenant
 	if err := s.store.OpenSession(ctx, app, nil, a); err != nil {
@@ -79,11 +79,8 @@ func (x Shared) RevokeAppToken(ctx context.Context, c *Principal) error {
 	return s.store.OpenSession(ctx, &marker, nil, s.audit(c, "app_token.revoke", marker.ID, ""))
 }
 
-func appPermissions(readOnly bool, featureFlags []string) []string {
-	granted := []string{surehook.PermRead}
-	if !readOnly {
-		granted = append(granted, surehook.PermWebhooksManage)
-	}
+func appPermissions(rights, featureFlags []string) []string {
+	granted := append([]string{surehook.PermRead}, rights...)
 	for _, flag := range featureFlags {
 		granted = append(granted, featureFlagPrefix+flag)
 	}

@@ -50,7 +50,7 @@ func (v *WebhookView) setMethod(e *surehook.Endpoint) {
 
 // readable returns an endpoint without the expressions that the caller may not read.
 func (c *Principal) readable(e *surehook.Endpoint) *surehook.Endpoint {
-	if c.May(surehook.PermWebhooksManage) {
+	if c.editsTransforms() {
 		return e
 	}
 	return endpointsettings.Conceal(e)

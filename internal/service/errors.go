@@ -14,6 +14,7 @@ type PermissionError struct {
 	Required, Scope string
 	Types           []string // for a caller without an API key, the restricted event types
 
+	capability  string // the capability that an app token lacks
 	alternative string // a narrow permission that would also do
 	hasCustom   bool   // the key has a custom permission of that name
 }
@@ -30,6 +31,9 @@ func (e *PermissionError) Error() string {
 			names += fmt.Sprintf(" and %d more", len(e.Types)-maxNamedTypes)
 		}
 		return "you do not have access to these event types: " + names + "; select other types by name instead of all events or a prefix"
+	}
+	if e.capability != "" {
+		return "the app token is missing the required capability " + e.capability
 	}
 	message := "the API key is missing the required permission " + e.Required
 	if e.hasCustom {

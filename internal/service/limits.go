@@ -171,6 +171,8 @@ func countsAsOutbound(c *Principal, rule operation.Outbound, given func(path str
 	switch rule.Callers {
 	case operation.TenantsOnly:
 		return c.Tenant() != ""
+	case operation.EndUsersOnly:
+		return c.endUser
 	case operation.AllButAdmins:
 		return !c.IsPlatform() || !c.May(surehook.PermAdmin)
 	default:

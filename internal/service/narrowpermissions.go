@@ -53,6 +53,9 @@ func (c *Principal) Allowed(op *operation.Spec) bool { return c.authorize(op.Acc
 // missingPermission refuses a caller that has none of an operation's permissions.
 func (c *Principal) missingPermission(access operation.Access) error {
 	refused := &PermissionError{Required: access.AnyOf[0]}
+	if c.usesCapabilities() {
+		refused.capability = string(access.Capability)
+	}
 	if !c.IsPlatform() {
 		return refused
 	}

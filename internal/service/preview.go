@@ -83,7 +83,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	ep.Filter, ep.Transform = *cmp.Or(in.Filter.patch(""), &ep.Filter), *cmp.Or(in.Transform.patch(""), &ep.Transform)
 	if in.RequestTransform.Set {
 		ep.RequestTransform = *in.RequestTransform.patch("")
-	} else if !c.May(surehook.PermWebhooksManage) {
+	} else if !c.editsTransforms() {
 		ep.RequestTransform = "" // its values and errors can quote it
 	}
 	if err := c.checkPreviewFeatures(&ep, &in); err != nil {
@@ -103,7 +103,8 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	out := &PreviewResult{Matched: p.Matched, MissingField: p.MissingField, FilterError: p.FilterError, TransformError: p.TransformError,
 		RequestTransformError: p.RequestTransformError}
 	body := p.Body
-	if ep.Transform != "" && !in.Transform.Set {
+	usesSavedTransform := ep.Transform != "" && !in.Transform.Set
+	if usesSavedTransform && !c.editsTransforms() {
 		body = []byte(c.forManagers(string(body)))
 		out.TransformError = c.forManagers(out.TransformError)
 	}

@@ -109,7 +109,7 @@ func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLS
 
 // forManagers hides text that may contain a receiver's token from keys without webhooks:manage.
 func (c *Principal) forManagers(text string) string {
-	if text == "" || c.May(surehook.PermWebhooksManage) {
+	if text == "" || c.EditsEndpoints() {
 		return text
 	}
 	return credential.Hidden

@@ -102,7 +102,7 @@ func (s *Service) verifyJWT(token string) *svixClaims {
 func (s *Service) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*surehook.Session, error) {
 	hash := hashToken(token[:strings.LastIndexByte(token, '.')]) // a signature has several spellings
 	app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: s.svixKey.Hash,
-		Tenant: claims.Subject, Permissions: appPermissions(false, claims.FeatureFlags), CreatedAt: s.now()}
+		Tenant: claims.Subject, Permissions: appPermissions([]string{surehook.PermWebhooksManage}, claims.FeatureFlags), CreatedAt: s.now()}
 	cutoffs, err := s.jwtCutoffs(ctx, app.Tenant)
 	if err != nil {
 		return nil, err

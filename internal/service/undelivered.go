@@ -58,6 +58,11 @@ func (s *Service) SendUndelivered(ctx context.Context, c *Principal, in SendUnde
 	if err != nil {
 		return nil, err
 	}
+	if in.Enable {
+		if err := c.authorize(operation.UpdateWebhook.Access); err != nil {
+			return nil, err
+		}
+	}
 	return once(ctx, s, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
 		return s.sendUndelivered(ctx, c, ep, in.Enable)
 	})

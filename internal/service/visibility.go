@@ -136,7 +136,7 @@ func (s *Service) contentType(ctx context.Context, ev *surehook.Event) (string, 
 
 // transformHidden reports whether an attempt may quote a transform that the caller cannot see.
 func (c *Principal) transformHidden(a *surehook.Attempt) bool {
-	return (engine.Transformed(a) || engine.RequestTransformed(a) || a.Code == surehook.TransformFailed) && !c.May(surehook.PermWebhooksManage)
+	return (engine.Transformed(a) || engine.RequestTransformed(a) || a.Code == surehook.TransformFailed) && !c.editsTransforms()
 }
 
 // describeEvent fills an attempt's fields about its event.

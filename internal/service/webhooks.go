@@ -186,7 +186,7 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	if v.Legacy {
 		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
 	}
-	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.May(surehook.PermWebhooksManage))
+	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.EditsEndpoints())
 	v.setMethod(e)
 	v.Batch = viewBatch(e.Batch)
 	v.Managed = e.Managed
@@ -303,7 +303,11 @@ type UpdateWebhookRequest struct {
 
 // UpdateWebhook updates an endpoint.
 func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebhookRequest) (*WebhookView, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.UpdateWebhook, &in, in.ID)
+	return s.updateWebhook(ctx, c, operation.UpdateWebhook, in)
+}
+
+func (s *Service) updateWebhook(ctx context.Context, c *Principal, op *operation.Spec, in UpdateWebhookRequest) (*WebhookView, error) {
+	ep, err := s.beginWebhook(ctx, c, op, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

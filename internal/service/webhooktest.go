@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -44,6 +45,9 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if err := c.requireIf(surehook.IsOperational(event.Type), FeatureOperationalEvents); err != nil {
 		return nil, err
 	}
+	if err := s.permitTest(ctx, c, ep, event); err != nil {
+		return nil, err
+	}
 	types := []string{event.Type}
 	untested := endpointstate.Of(ep).Has(endpointstate.Untested)
 	if untested { // a passing test enables it
@@ -81,6 +85,32 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 		return first, nil
 	}
 	return s.repeatTest(ctx, c, ep, saved)
+}
+
+// permitTest limits a caller who cannot edit endpoints to the catalog's examples. Without the
+// secret, that caller must not get its own content signed, nor enable an endpoint by a test.
+func (s *Service) permitTest(ctx context.Context, c *Principal, ep *surehook.Endpoint, event engine.TestEvent) error {
+	switch {
+	case c.EditsEndpoints():
+		return nil
+	case event.Data != nil:
+		return surehook.Errorf(surehook.Forbidden, "a test with your own data requires the capability ManageEndpoint")
+	case endpointstate.Of(ep).Has(endpointstate.Untested):
+		return surehook.Errorf(surehook.Forbidden, "a test would enable this endpoint, which requires the capability ManageEndpoint")
+	case event.Type == "":
+		return nil
+	}
+	types, err := s.visibleTypes(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, t := range surehook.OperationalEventTypes() {
+		types = append(types, &t)
+	}
+	if !slices.ContainsFunc(types, func(t *surehook.EventType) bool { return t.Name == event.Type }) {
+		return surehook.Invalid("type", "must be an event type in the catalog")
+	}
+	return nil
 }
 
 // withoutResponse returns the part of a result that is saved for an idempotency key. An

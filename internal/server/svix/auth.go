@@ -3,10 +3,8 @@ package svix
 import (
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
@@ -28,21 +26,12 @@ func (s *server) authRoutes() {
 }
 
 func (s *server) createAppToken(r *request) (any, error) {
-	var in struct {
-		usecase.AppTokenInput
-		Capabilities []string `json:"capabilities"`
-	}
+	var in usecase.AppTokenInput
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	switch {
-	case slices.Equal(in.Capabilities, []string{"ViewBase"}):
-		in.ReadOnly = true
-	case in.Capabilities != nil && (!slices.Contains(in.Capabilities, "ManageEndpoint") || !slices.Contains(in.Capabilities, "CreateAttempts")):
-		return nil, surehook.Invalid("capabilities", "must be ViewBase alone, or include both ManageEndpoint and CreateAttempts")
-	}
 	in.App = r.PathValue("app")
-	token, err := s.uses.CreateAppToken(r.Context(), r.caller, in.AppTokenInput)
+	token, err := s.uses.CreateAppToken(r.Context(), r.caller, in)
 	if err == nil && strings.HasPrefix(token.URL, "/") {
 		origin := url.URL{Scheme: "http", Host: r.Host}
 		if r.TLS != nil {

@@ -117,10 +117,9 @@ func TestAppTokensExpire(t *testing.T) {
 func TestAppTokenRestrictionsAreHonoredOrRefused(t *testing.T) {
 	s := newSite(t, "")
 	s.call(201, "POST", "app", `{"name":"n","uid":"a"}`)
-	for _, options := range []string{`{"readOnly":true}`, `{"capabilities":["ViewBase"]}`} {
+	for _, options := range []string{`{"readOnly":true}`, `{"capabilities":["ViewBase"]}`, `{"readOnly":true,"capabilities":["ViewBase","ManageEndpoint"]}`} {
 		s.asAppToken("a", options).call(403, "POST", "app/a/endpoint", `{"url":"`+s.url+`"}`)
 	}
-	s.call(422, "POST", "auth/app-portal-access/a", `{"capabilities":["ViewBase","CreateAttempts"]}`)
 	s.call(201, "PUT", "event-type/hidden", `{"description":"","featureFlags":["beta"]}`)
 	s.asAppToken("a", `{"featureFlags":[]}`).call(404, "GET", "event-type/hidden", "")
 	s.asAppToken("a", `{"featureFlags":["beta"]}`).call(200, "GET", "event-type/hidden", "")

@@ -236,7 +236,7 @@ func TestMessagesAreScopedAndExpunged(t *testing.T) {
 		user.call(404, "GET", "app/b/msg", "")
 		m.call(200, "PUT", "/v1/event-types/t", `{"requires":"secrets:read"}`)
 		m.has(user.call(200, "GET", attempt, ""), "response", `""`)
-		for _, route := range []string{"msg", "endpoint/e/send-example", "msg/expunge-all-contents", "msg/m/endpoint/e/resend"} {
+		for _, route := range []string{"msg", "msg/expunge-all-contents", "msg/m/endpoint/e/resend"} {
 			user.call(403, "POST", "app/a/"+route, "")
 		}
 		user.call(403, "DELETE", attempt+"/content", "")

@@ -17,21 +17,22 @@ var (
 
 // Operations on endpoints.
 var (
-	CreateWebhook        = declare(Spec{ID: "createWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
+	CreateWebhook        = declare(Spec{ID: "createWebhook", Access: manageEndpoint, Cost: Change, Outbound: endpointLookup})
 	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
 	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: append([]string{"endpoints", "profiles"}, profileInputs...)})
 	ImportWebhooks       = declare(Spec{ID: "importWebhooks", Access: managePlatform, Cost: Change})
 	ExportWebhooks       = declare(Spec{ID: "exportWebhooks", Access: managePlatform, Cost: Expensive})
-	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manage, Cost: Change, Outbound: endpointLookup})
-	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manage, Cost: Change})
-	RotateSecret         = declare(Spec{ID: "rotateSecret", Access: manage, Cost: Change, RefusesEmptyText: true}) // a generated secret would lock out the receiver
-	RevealSecret         = declare(Spec{ID: "revealSecret", Access: manage, Cost: Change})
-	RevokePreviousSecret = declare(Spec{ID: "revokePreviousSecret", Access: manage, Cost: Change})
-	TestWebhook          = declare(Spec{ID: "testWebhook", Access: manage, Cost: Change, Outbound: Outbound{Limit: Tests}})
+	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manageEndpoint, Cost: Change, Outbound: endpointLookup})
+	UpdateExpressions    = declare(Spec{ID: "updateExpressions", Access: manageTransforms, Cost: Change})
+	DeleteWebhook        = declare(Spec{ID: "deleteWebhook", Access: manageEndpoint, Cost: Change})
+	RotateSecret         = declare(Spec{ID: "rotateSecret", Access: manageSecret, Cost: Change, RefusesEmptyText: true}) // a generated secret would lock out the receiver
+	RevealSecret         = declare(Spec{ID: "revealSecret", Access: viewSecret, Cost: Change})
+	RevokePreviousSecret = declare(Spec{ID: "revokePreviousSecret", Access: manageSecret, Cost: Change})
+	TestWebhook          = declare(Spec{ID: "testWebhook", Access: createAttempts, Cost: Change, Outbound: Outbound{Limit: Tests}})
 	WebhookSkipped       = declare(Spec{ID: "webhookSkipped", Access: read, Cost: Expensive})
-	DestinationSetup     = declare(Spec{ID: "getDestinationSetup", Access: manage, Cost: Lookup})
-	CheckURL             = declare(Spec{ID: "checkURL", Access: manage, Cost: Change, Outbound: Outbound{Limit: Lookups, Callers: AllButAdmins}})
+	DestinationSetup     = declare(Spec{ID: "getDestinationSetup", Access: manageEndpoint, Cost: Lookup})
+	CheckURL             = declare(Spec{ID: "checkURL", Access: manageEndpoint, Cost: Change, Outbound: Outbound{Limit: Lookups, Callers: AllButAdmins}})
 	Preview              = declare(Spec{ID: "preview", Access: read, Cost: Expensive, MayBeEmpty: []string{"subjects"}})
 	ListAttempts         = declare(Spec{ID: "listAttempts", Access: read, Cost: Lookup, CostWith: searchesBy("outcome", "status", "error", "http_status", "event_type")})
 	WebhookHistory       = declare(Spec{ID: "webhookHistory", Access: read, Cost: Lookup})
@@ -54,13 +55,13 @@ var (
 
 // Operations on replays.
 var (
-	Replay       = declare(Spec{ID: "replay", Access: manage, Cost: Expensive})
+	Replay       = declare(Spec{ID: "replay", Access: createAttempts, Cost: Expensive})
 	ListReplays  = declare(Spec{ID: "listReplays", Access: read, Cost: Lookup})
 	GetReplay    = declare(Spec{ID: "getReplay", Access: read, Cost: Lookup})
 	CancelReplay = declare(Spec{ID: "cancelReplay", Access: manage, Cost: Change})
 
 	CountUndelivered    = declare(Spec{ID: "countUndelivered", Access: read, Cost: Expensive})
-	SendUndelivered     = declare(Spec{ID: "sendUndelivered", Access: manage, Cost: Expensive})
+	SendUndelivered     = declare(Spec{ID: "sendUndelivered", Access: createAttempts, Cost: Expensive})
 	UndeliveredProgress = declare(Spec{ID: "undeliveredProgress", Access: read, Cost: Expensive})
 )
 
@@ -68,11 +69,11 @@ var (
 var (
 	ListDeliveries        = declare(Spec{ID: "listDeliveries", Access: read, Cost: Lookup})
 	GetDelivery           = declare(Spec{ID: "getDelivery", Access: read, Cost: Lookup})
-	ReplayDelivery        = declare(Spec{ID: "replayDelivery", Access: manage, Cost: Change})
+	ReplayDelivery        = declare(Spec{ID: "replayDelivery", Access: createAttempts, Cost: Change})
 	ListDeadLetters       = declare(Spec{ID: "listDeadLetters", Access: read, Cost: Lookup, CostWith: map[string]Cost{"data": Export}})
 	GetDeadLetter         = declare(Spec{ID: "getDeadLetter", Access: read, Cost: Lookup})
-	ReplayDeadLetters     = declare(Spec{ID: "replayDeadLetters", Access: manage, Cost: Expensive})
-	BulkReplayDeadLetters = declare(Spec{ID: "bulkReplayDeadLetters", Access: manage, Cost: Expensive})
+	ReplayDeadLetters     = declare(Spec{ID: "replayDeadLetters", Access: createAttempts, Cost: Expensive})
+	BulkReplayDeadLetters = declare(Spec{ID: "bulkReplayDeadLetters", Access: createAttempts, Cost: Expensive})
 	DiscardDeadLetters    = declare(Spec{ID: "discardDeadLetters", Access: manage, Cost: Change, RefusesNull: true})
 )
 

@@ -28,6 +28,8 @@ type Spec struct {
 type Access struct {
 	AnyOf []string // permissions, of which one is enough
 	Scope Scope
+	// Capability, if set, admits an app token that has none of the permissions.
+	Capability Capability
 }
 
 // Scope is the narrowest kind of key that may call a use case.
@@ -105,6 +107,7 @@ const (
 	AllCallers Callers = iota
 	AllButAdmins
 	TenantsOnly
+	EndUsersOnly // app tokens and portal sessions
 )
 
 var (

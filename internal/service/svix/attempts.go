@@ -35,7 +35,7 @@ func (s *Service) viewMessageAttempt(ctx context.Context, c *service.Principal, 
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil {
 		masked := credential.MaskURL(ep.URL)
 		if v.URL = cmp.Or(v.URL, masked); v.URL == masked {
-			v.URL, _ = credential.Display(ep.URL, nil, c.May(surehook.PermWebhooksManage))
+			v.URL, _ = credential.Display(ep.URL, nil, c.EditsEndpoints())
 		}
 	}
 	switch native := s.shared.ViewAttempt(ctx, c, &a.Attempt, a.Event); {

@@ -50,7 +50,7 @@ func viewAppEndpoint(c *service.Principal, ep *surehook.Endpoint) *AppEndpointVi
 		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: service.NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
 		CreatedAt: service.Timestamp(ep.CreatedAt), UpdatedAt: service.Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
 	v.Paused = ep.Limits.Paused
-	v.URL, _ = credential.Display(ep.URL, nil, c.May(surehook.PermWebhooksManage))
+	v.URL, _ = credential.Display(ep.URL, nil, c.EditsEndpoints())
 	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
 		for _, name := range ep.EventTypes {
 			v.EventTypes = append(v.EventTypes, svixid.TypeName(svixid.OperationalName(name)))
@@ -314,7 +314,7 @@ func (s *Service) GetAppHeaders(ctx context.Context, c *service.Principal, in En
 		return nil, err
 	}
 	v := &HeadersView{map[string]string{}, []string{}}
-	_, shown := credential.Display(ep.URL, ep.Headers, c.May(surehook.PermWebhooksManage))
+	_, shown := credential.Display(ep.URL, ep.Headers, c.EditsEndpoints())
 	for _, name := range slices.Sorted(maps.Keys(shown)) {
 		if shown[name] == credential.Hidden || svixSensitiveHeader.MatchString(name) {
 			v.Sensitive = append(v.Sensitive, name)

@@ -344,6 +344,9 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 	if err := svixid.CheckName("eventType", in.EventType); err != nil {
 		return nil, err
 	}
+	if err := s.permitExample(ctx, c, in); err != nil {
+		return nil, err
+	}
 	ev := s.blankMessage(in.EventType, nil)
 	if in.Payload == nil {
 		ev.Data, err = s.exampleOf(ctx, c, in.EventType, in.Index)
@@ -363,6 +366,17 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 	}
 	_, err = s.e.Publish(ctx, *ev)
 	return ev, err
+}
+
+// permitExample limits a caller who cannot publish to the catalog's examples of the types that it may receive.
+func (s *Service) permitExample(ctx context.Context, c *service.Principal, in *ExampleRequest) error {
+	if c.Allowed(operation.CreateMessage) {
+		return nil
+	}
+	if in.Payload != nil {
+		return surehook.Errorf(surehook.Forbidden, "an app token can send only an event type's own example; omit payload")
+	}
+	return s.shared.PermitTypes(ctx, c, []string{svixid.StoredType(in.EventType)})
 }
 
 // PrecheckMessage reports whether an endpoint of the application would get a message.

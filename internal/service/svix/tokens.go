@@ -16,6 +16,8 @@ type AppTokenInput struct {
 	FeatureFlags []string          `json:"featureFlags" maxItems:"100" maxLength:"256"`
 	Expiry       *int              `json:"expiry" minimum:"1" maximum:"2419200"` // seconds
 	SessionID    string            `json:"sessionId" maxLength:"256"`
+
+	Capabilities service.Capabilities `json:"capabilities" maxItems:"100"` // ReadOnly overrides them
 }
 
 // CreateAppToken creates a token for one application.
@@ -23,11 +25,17 @@ func (s *Service) CreateAppToken(ctx context.Context, c *service.Principal, in A
 	if err := s.shared.Begin(c, operation.CreateAppToken, &in); err != nil {
 		return nil, err
 	}
+	if err := in.Capabilities.Check(); err != nil {
+		return nil, err
+	}
+	if in.ReadOnly {
+		in.Capabilities = service.Capabilities{operation.ViewBase}
+	}
 	tenant, err := s.ensureApplication(ctx, c, in.App, in.Application)
 	if err != nil {
 		return nil, err
 	}
-	grant := service.AppTokenGrant{Tenant: tenant.ID, SessionID: in.SessionID, ReadOnly: in.ReadOnly, FeatureFlags: in.FeatureFlags}
+	grant := service.AppTokenGrant{Tenant: tenant.ID, SessionID: in.SessionID, Capabilities: in.Capabilities, FeatureFlags: in.FeatureFlags}
 	if in.Expiry != nil {
 		grant.Lifetime = time.Duration(*in.Expiry) * time.Second
 	}

@@ -76,6 +76,32 @@ test("errors are ApiExceptions", async () => {
   await fails(501, svix.integration.list("taken"));
 });
 
+test("each capability grants only its own calls", async () => {
+  const endpoint = await setUp("capable");
+  const calls = {
+    read: (user) => user.endpoint.getSecret("capable", endpoint.id),
+    rotate: (user) => user.endpoint.rotateSecret("capable", endpoint.id, {}),
+    edit: (user) => user.endpoint.patch("capable", endpoint.id, { description: "edited" }),
+    example: (user) => user.endpoint.sendExample("capable", endpoint.id, { eventType: "svix.ping" }),
+    publish: (user) => user.message.create("capable", invoice),
+  };
+  for (const [capabilities, allowed] of [
+    [["ViewBase", "ViewEndpointSecret"], ["read"]],
+    [["ViewBase", "ManageEndpointSecret"], ["read", "rotate"]],
+    [["ViewBase", "ManageTransformations"], []],
+    [["ViewBase", "CreateAttempts"], ["example"]],
+    [["ViewBase", "ManageEndpoint"], ["read", "rotate", "edit"]],
+    [undefined, ["read", "rotate", "edit", "example"]],
+  ]) {
+    const user = connect((await svix.authentication.appPortalAccess("capable", { capabilities })).token);
+    for (const [name, call] of Object.entries(calls)) {
+      await (allowed.includes(name) ? call(user) : fails(403, call(user)));
+    }
+  }
+  assert.equal((await delivery(endpoint)).body, '{"success":true}');
+  await fails(422, svix.authentication.appPortalAccess("capable", { capabilities: ["ViewBase", "Publish"] }));
+});
+
 test("an app token reaches only its application, until it is expired", async () => {
   const [own, other] = [await setUp("own"), await setUp("other")];
   const user = connect((await svix.authentication.appPortalAccess("own", {})).token);

@@ -15,5 +15,5 @@ var templates embed.FS
 func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/dead-letters", list)
-	s.Post("/dead-letters", operation.UpdateWebhook, change)
+	s.Post("/dead-letters", operation.BulkReplayDeadLetters, change)
 }

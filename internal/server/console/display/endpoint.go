@@ -16,7 +16,6 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
-	"github.com/surehook/surehook/profile"
 )
 
 // Owner names the endpoint's tenant or partner.
@@ -242,8 +241,8 @@ func (e Endpoint) CertificateExpiry() format.Time {
 // DefaultSignatureHeaders has the header of each secondary signature format.
 var DefaultSignatureHeaders = map[string]string{"github": "X-Hub-Signature-256", "stripe": "Stripe-Signature", "shopify": "X-Shopify-Hmac-Sha256"}
 
-// SecretReadable reports that the endpoint's profile lets its secret be read back.
-func (e Endpoint) SecretReadable() bool { return e.Profile == profile.Svix.Name }
+// Untested reports whether a passing test would enable the endpoint.
+func (e Endpoint) Untested() bool { return e.Delivery(false).Has(endpointstate.Untested) }
 
 // CustomProfile reports that the endpoint's profile is not a built-in one.
 func (e Endpoint) CustomProfile() bool { return profiles.IsCustom(e.Profile) }

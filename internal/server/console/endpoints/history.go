@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // historyEntry is one thing in an endpoint's history.
@@ -108,7 +109,7 @@ func (d auditEntry) ends() bool {
 // again: with its first failure, or when it was disabled last; empty: there was none.
 func missingSince(v *session.Visit, e display.Endpoint) (string, error) {
 	since := e.FirstFailureAt
-	if since.IsZero() && v.May(surehook.PermWebhooksManage) {
+	if since.IsZero() && v.Allowed(operation.Replay) {
 		l, err := listAuditEntries(v, e.ID, service.Listing{})
 		if err != nil {
 			return "", err

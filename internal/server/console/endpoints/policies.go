@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // Policies are what the owner of a destination sets up in AWS.
@@ -46,7 +47,7 @@ func OwnerName(v *session.Visit, owner service.DestinationSetupRequest) string {
 // its whole URL. It returns no error, which would hide the page with a new signing secret.
 func savedPolicies(v *session.Visit, e display.Endpoint) *Policies {
 	d := e.AWS()
-	if !destination.Known(d.Type) || !v.May(surehook.PermWebhooksManage) {
+	if !destination.Known(d.Type) || !v.Allowed(operation.UpdateWebhook) {
 		return nil
 	}
 	if !v.Allows(service.FeatureDestinations) {

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // filterAttempts loads the requested page of an endpoint's attempts. An invalid
@@ -119,7 +120,7 @@ func (p *Page) chooseTab(v *session.Visit) {
 	}
 	p.Tab = endpointTabs[0].Name
 	for _, tab := range endpointTabs {
-		if tab.Name == "replay" && !v.May(surehook.PermWebhooksManage) {
+		if tab.Name == "replay" && !v.Allowed(operation.Replay) {
 			continue
 		}
 		p.Tabs = append(p.Tabs, tab)

@@ -17,6 +17,6 @@ func Register(s *session.Site) {
 	s.Get("/events", list)
 	s.Get("/events/{id}", show)
 	s.Get("/events/{id}/data", eventData)
-	s.Post("/events/{id}/replay", operation.UpdateWebhook, replayEvent)
+	s.Post("/events/{id}/replay", operation.ReplayDelivery, replayEvent)
 	s.Post("/events/{id}/cancel", operation.UpdateWebhook, cancelEvent)
 }

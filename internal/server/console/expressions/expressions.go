@@ -150,8 +150,7 @@ func submit(v *session.Visit) error {
 		p.Transform.Value = display.PresetTransform(preset)
 	}
 	if form.Has("save") {
-		expressions := service.DeliveryPatch{Filter: p.Filter.Change(), RequestTransform: p.RequestTransform.Change(), Transform: p.Transform.Change()}
-		err = display.PatchEndpoint(v, service.WebhookPatch{DeliveryPatch: expressions}, "saved")
+		err = p.save(v)
 	} else if err = p.preview(v); err == nil {
 		return render(v, http.StatusOK, p)
 	}
@@ -163,6 +162,14 @@ func submit(v *session.Visit) error {
 		return render(v, refused.Status, p)
 	}
 	return err
+}
+
+func (p *page) save(v *session.Visit) error {
+	in := service.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
+	if _, err := session.Call(v, v.Service.UpdateExpressions, in); err != nil {
+		return err
+	}
+	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=saved")
 }
 
 func (p *page) preview(v *session.Visit) error {

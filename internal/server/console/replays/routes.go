@@ -17,8 +17,8 @@ func Register(s *session.Site) {
 	s.Get("/replays", list)
 	s.Get("/replays/{id}", func(v *session.Visit) error { return replayPart(v, "replay.html", "layout") })
 	s.Get("/replays/{id}/progress", func(v *session.Visit) error { return replayPart(v, "replay.html", "progress") })
-	s.Post("/replays/{id}/cancel", operation.UpdateWebhook, cancel)
-	s.Post("/endpoints/{id}/replay", operation.UpdateWebhook, start)
+	s.Post("/replays/{id}/cancel", operation.CancelReplay, cancel)
+	s.Post("/endpoints/{id}/replay", operation.Replay, start)
 	s.Get("/endpoints/{id}/undelivered", undelivered)
-	s.Post("/endpoints/{id}/undelivered", operation.UpdateWebhook, sendUndelivered)
+	s.Post("/endpoints/{id}/undelivered", operation.SendUndelivered, sendUndelivered)
 }

@@ -19,14 +19,14 @@ func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/sentinels", list)
 	s.Get("/sentinels/{id}", func(v *session.Visit) error { return showSentinel(v, http.StatusOK, sentinelPage{}) })
-	s.Post("/sentinels/{id}/pause", operation.UpdateWebhook, func(v *session.Visit) error {
+	s.Post("/sentinels/{id}/pause", operation.UpdateSentinel, func(v *session.Visit) error {
 		return patchSentinel(v, service.SentinelPatch{Status: new("paused")}, "unwatched")
 	})
-	s.Post("/sentinels/{id}/resume", operation.UpdateWebhook, func(v *session.Visit) error {
+	s.Post("/sentinels/{id}/resume", operation.UpdateSentinel, func(v *session.Visit) error {
 		return patchSentinel(v, service.SentinelPatch{Status: new("active")}, "watched")
 	})
-	s.Post("/sentinels/{id}/secret", operation.UpdateWebhook, func(v *session.Visit) error {
+	s.Post("/sentinels/{id}/secret", operation.UpdateSentinel, func(v *session.Visit) error {
 		return patchSentinel(v, service.SentinelPatch{Secret: new(strings.TrimSpace(v.R.PostForm.Get("secret")))}, "secret")
 	})
-	s.Post("/sentinels/{id}/delete", operation.UpdateWebhook, deleteSentinel)
+	s.Post("/sentinels/{id}/delete", operation.DeleteSentinel, deleteSentinel)
 }

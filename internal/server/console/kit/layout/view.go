@@ -108,11 +108,36 @@ func (v View) EditsCatalog() bool { return v.allowed(operation.PutEventType) }
 // OpensPortals reports whether the session may create portal links.
 func (v View) OpensPortals() bool { return v.allowed(operation.CreatePortalLink) }
 
+// EditsEndpoints reports whether the session may create, change and delete endpoints.
+func (v View) EditsEndpoints() bool { return v.allowed(operation.UpdateWebhook) }
+
+// EditsExpressions reports whether the session may change filters and transforms.
+func (v View) EditsExpressions() bool { return v.allowed(operation.UpdateExpressions) }
+
+// RotatesSecrets reports whether the session may rotate signing secrets.
+func (v View) RotatesSecrets() bool { return v.allowed(operation.RotateSecret) }
+
+// Reveals reports whether the session may read the signing secrets of a profile's endpoints.
+func (v View) Reveals(profile string) bool {
+	return v.Caller != nil && v.Caller.RevealsSecrets(profile)
+}
+
+// Replays reports whether the session may send events again.
+func (v View) Replays() bool { return v.allowed(operation.Replay) }
+
+// Tests reports whether the session may test an endpoint. The test of an untested one also enables it.
+func (v View) Tests(untested bool) bool {
+	if untested && !v.EditsEndpoints() {
+		return false
+	}
+	return v.allowed(operation.TestWebhook)
+}
+
 func (v View) allowed(op *operation.Spec) bool {
 	return v.Key != nil && (&service.Principal{Key: v.Key}).Allowed(op)
 }
 
-// Manage tells a session that changes endpoints.
+// Manage reports whether the session has all of webhooks:manage. An app token can have only parts of it.
 func (v View) Manage() bool { return v.May(surehook.PermWebhooksManage) }
 
 // Supplier is who gives tenants what the portal has not.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // Confirmed tells whether the box was ticked that stands beside what can't be undone.
@@ -45,6 +46,9 @@ type Visit struct {
 
 // May reports whether the session's key has a permission.
 func (v *Visit) May(perm string) bool { return slices.Contains(v.Key.Permissions, perm) }
+
+// Allowed reports whether the session's rights allow an operation.
+func (v *Visit) Allowed(op *operation.Spec) bool { return v.caller.Allowed(op) }
 
 // Allows reports whether the session may use a feature that a portal link can turn off.
 func (v *Visit) Allows(f service.Feature) bool { return v.caller.Allows(f) }

@@ -1,0 +1,20 @@
+package service
+
+import (
+	"context"
+
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// UpdateExpressionsRequest is the input of UpdateExpressions.
+type UpdateExpressionsRequest struct {
+	ByWebhook
+	Filter, Transform, RequestTransform Optional[string]
+}
+
+// UpdateExpressions is UpdateWebhook for only the filter and the transforms, which need fewer rights.
+func (s *Service) UpdateExpressions(ctx context.Context, c *Principal, in UpdateExpressionsRequest) (*WebhookView, error) {
+	update := UpdateWebhookRequest{ByWebhook: in.ByWebhook}
+	update.Body.DeliveryPatch = DeliveryPatch{Filter: in.Filter, Transform: in.Transform, RequestTransform: in.RequestTransform}
+	return s.updateWebhook(ctx, c, operation.UpdateExpressions, update)
+}
