@@ -86,11 +86,7 @@ func (rt *rotator) ReadSecret(ctx context.Context, id string, by Actor) (string,
 	if err != nil {
 		return "", err
 	}
-	apps, err := rt.applications()
-	if err != nil {
-		return "", err
-	}
-	if err := apps.Audit(ctx, rt.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, "")); err != nil {
+	if err := rt.auditRead(ctx, ep, by); err != nil {
 		return "", err
 	}
 	return endpoint.VerificationKey(ep, raw)

@@ -34,9 +34,9 @@ func (c *cmd) keysCmd() *cobra.Command {
 	create.Flags().StringVar(&in.Name, "name", "", "name of the key")
 	create.Flags().StringVar(&in.TenantID, "tenant", "", "restrict the key to this tenant (default: a platform key)")
 	create.Flags().StringVar(&in.PartnerID, "partner", "", "restrict the key to this partner and its tenants")
-	create.Flags().StringSliceVar(&in.Permissions, "permission", nil, "events:write, events:pull, webhooks:manage, read, admin, portal:create, catalog:write, or a permission that an event type requires (required)")
+	create.Flags().StringSliceVar(&in.Permissions, "permission", nil, "events:write, events:pull, webhooks:manage, webhooks:reveal, read, admin, portal:create, catalog:write, or a permission that an event type requires (required)")
 	_ = create.MarkFlagRequired("permission") // it is declared above
-	offer(create, "permission", "events:write", "events:pull", "webhooks:manage", "read", "admin", "portal:create", "catalog:write")
+	offer(create, "permission", "events:write", "events:pull", "webhooks:manage", "webhooks:reveal", "read", "admin", "portal:create", "catalog:write")
 	all := &cobra.Command{
 		Use: "list", Short: "List API keys", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {

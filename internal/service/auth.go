@@ -22,7 +22,7 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
-// permissions is every permission except the narrow ones, which admin includes.
+// permissions is every permission except the narrow ones, which admin includes, and operation.PermReveal.
 var permissions = []string{surehook.PermEventsWrite, surehook.PermEventsPull, surehook.PermWebhooksManage, surehook.PermRead, surehook.PermAdmin}
 
 const (

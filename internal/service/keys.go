@@ -15,7 +15,7 @@ type KeyInput struct {
 	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
 	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
 	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants. Omit both tenant_id and partner_id to create a platform key."`
-	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, read and the custom permissions that event types require. A platform key can also have admin, portal:create and catalog:write."`
+	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, webhooks:reveal, read and the custom permissions that event types require. A platform key can also have admin, portal:create and catalog:write."`
 }
 
 // KeyView is a key as it is shown: never itself.
@@ -69,12 +69,15 @@ var (
 
 // permission tells names that a permission can have.
 func permission(name string) bool {
+	if name == operation.PermReveal {
+		return true
+	}
 	return slices.Contains(permissions, name) || len(name) <= 64 && otherPermission.MatchString(name) && !ourPermission.MatchString(name)
 }
 
 func checkPermission(path, name string) error {
 	if !permission(name) {
-		return surehook.Invalid(path, "must be events:write, events:pull, webhooks:manage, read, admin or a custom permission with a colon, such as mail:read")
+		return surehook.Invalid(path, "must be events:write, events:pull, webhooks:manage, webhooks:reveal, read, admin or a custom permission with a colon, such as mail:read")
 	}
 	return nil
 }

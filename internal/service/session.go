@@ -69,7 +69,7 @@ func (s *Service) stands(ctx context.Context, session *surehook.Session) (*sureh
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
 	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`
-	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage, events:pull and the custom permissions that event types require. A key without admin must have those custom permissions itself."`
+	Permissions []string `json:"permissions,omitempty" maxItems:"50" doc:"The session's permissions: read (default), webhooks:manage, webhooks:reveal, events:pull and the custom permissions that event types require. A key without admin must have webhooks:reveal and those custom permissions itself."`
 	Theme       string   `json:"theme,omitempty" enum:"light,dark,system" doc:"The color scheme. Default: system, which follows the browser."`
 	Layout      string   `json:"layout,omitempty" enum:"standalone,embedded" doc:"Use embedded in a frame: it has one row of navigation, and no logo or Sign out button. Default: standalone."`
 	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
@@ -103,7 +103,8 @@ func (l *PortalLink) MakeAbsolute(host string, tls bool) {
 var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsPull}
 
 // checkPortalPermissions refuses permissions that a link cannot have. Without admin, the
-// caller can pass on only its own custom permissions, because it could open the link itself.
+// caller can pass on webhooks:reveal and custom permissions only if it has them, because it
+// could open the link itself.
 func checkPortalPermissions(c *Principal, names []string) error {
 	for i, name := range names {
 		if slices.Contains(portalPermissions, name) {
@@ -111,7 +112,7 @@ func checkPortalPermissions(c *Principal, names []string) error {
 		}
 		builtIn := slices.Contains(permissions, name) || platformOnly(name)
 		if builtIn || !permission(name) {
-			return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, events:pull or a custom permission such as mail:read")
+			return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, webhooks:reveal, events:pull or a custom permission such as mail:read")
 		}
 		if !c.May(surehook.PermAdmin) && !c.May(name) {
 			return &PermissionError{Required: name}

@@ -22,6 +22,7 @@ const maxSuggestedPatterns = 5
 
 // permissionWarnings reports the permissions that are not built in and that no event type requires.
 func (s *Service) permissionWarnings(ctx context.Context, c *Principal, given, builtIn []string) []string {
+	builtIn = append(slices.Clone(builtIn), operation.PermReveal) // both keys and links can have it
 	custom := slices.DeleteFunc(slices.Clone(given), func(name string) bool { return slices.Contains(builtIn, name) })
 	if len(custom) == 0 {
 		return nil

@@ -412,14 +412,14 @@ func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByW
 // RevealedSecret is an endpoint's signing secret, or its public key.
 type RevealedSecret struct{ Secret string }
 
-// RevealSecret reads back a secret of the svix profile, and records that in the audit log.
+// RevealSecret reads back a signing secret, and records that in the audit log.
 // Unlike the Svix API, it also finds endpoints whose tenant is not an application.
 func (s *Service) RevealSecret(ctx context.Context, c *Principal, in ByWebhook) (*RevealedSecret, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := s.e.ReadSecret(ctx, ep.ID, c.Actor())
+	secret, err := SharedOf(s).ReadSecret(ctx, c, ep)
 	if err != nil {
 		return nil, err
 	}

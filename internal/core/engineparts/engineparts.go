@@ -53,6 +53,8 @@ type Common struct {
 	DamagedEndpoints func() []*surehook.Endpoint
 	// Watched reports whether a sentinel's types ask for a new event, even if another node has just created it.
 	Watched func(ctx context.Context, ev surehook.Event) (bool, error)
+	// RevealSecret is Engine.ReadSecret for the profiles that are profiles.Revealable.
+	RevealSecret func(ctx context.Context, id, actor, requestID string) (string, error)
 	// HadSecret is endpoint.History.Had, which recognizes an endpoint's earlier signing secrets.
 	HadSecret func(ctx context.Context, ep *surehook.Endpoint, secret string) (had, unknown bool, err error)
 

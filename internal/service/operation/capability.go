@@ -17,7 +17,7 @@ const (
 )
 
 var (
-	viewSecret       = Access{AnyOf: []string{surehook.PermWebhooksManage}, Capability: ViewEndpointSecret}
+	viewSecret       = Access{AnyOf: []string{surehook.PermWebhooksManage, PermReveal}, Capability: ViewEndpointSecret}
 	manageSecret     = Access{AnyOf: []string{surehook.PermWebhooksManage}, Capability: ManageEndpointSecret}
 	manageTransforms = Access{AnyOf: []string{surehook.PermWebhooksManage}, Capability: ManageTransformations}
 	manageEndpoint   = Access{AnyOf: []string{surehook.PermWebhooksManage}, Capability: ManageEndpoint}

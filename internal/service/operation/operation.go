@@ -32,6 +32,10 @@ type Access struct {
 	Capability Capability
 }
 
+// PermReveal allows reading signing secrets back. No other permission includes it, and earlier
+// releases refuse the name in keys and links, so only a credential that asks for it has it.
+const PermReveal = "webhooks:reveal"
+
 // Scope is the narrowest kind of key that may call a use case.
 type Scope int
 

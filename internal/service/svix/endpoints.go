@@ -240,11 +240,11 @@ type AppSecret struct {
 	Key string `json:"key"`
 }
 
-// GetAppSecret reads back a secret of the svix profile, and records that in the audit log.
+// GetAppSecret reads back a signing secret, and records that in the audit log.
 func (s *Service) GetAppSecret(ctx context.Context, c *service.Principal, in EndpointRef) (out AppSecret, err error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppSecret, &in, in)
 	if err == nil {
-		out.Key, err = s.e.ReadSecret(ctx, ep.ID, c.Actor())
+		out.Key, err = s.shared.ReadSecret(ctx, c, ep)
 	}
 	return out, err
 }

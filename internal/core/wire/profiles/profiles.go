@@ -31,6 +31,12 @@ func IsCustom(name string) bool {
 	return name != "" && !slices.Contains(builtInNames, name) && !mcpevents.IsProfile(name)
 }
 
+// Revealable reports whether the operator can allow reading a profile's secrets back. The other
+// built-in profiles follow their own systems' rules: svix allows it anyway, and the rest never do.
+func Revealable(name string) bool {
+	return cmp.Or(name, profile.Standard.Name) == profile.Standard.Name || IsCustom(name)
+}
+
 // Missing reports whether an endpoint names a custom profile that its store does not have.
 // Nothing may be sent to such an endpoint.
 func Missing(e *surehook.Endpoint) bool { return e.ProfileDefinition == nil && IsCustom(e.Profile) }

@@ -1,0 +1,32 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// reveal implements engineparts.Common.RevealSecret.
+func (rt *rotator) reveal(ctx context.Context, id, actor, requestID string) (string, error) {
+	ep, err := rt.store.Endpoint(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	secret, err := rt.writer.History.Reveal(ctx, ep)
+	if err != nil {
+		return "", err
+	}
+	if err := rt.auditRead(ctx, ep, Actor{ID: actor, RequestID: requestID}); err != nil {
+		return "", err
+	}
+	return secret, nil
+}
+
+// auditRead must succeed before a stored secret is returned.
+func (rt *rotator) auditRead(ctx context.Context, ep *surehook.Endpoint, by Actor) error {
+	apps, err := rt.applications()
+	if err != nil {
+		return err
+	}
+	return apps.Audit(ctx, rt.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, ""))
+}
