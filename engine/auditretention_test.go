@@ -55,3 +55,25 @@ func TestAuditRetentionKeepsWhatAnEndpointNeeds(t *testing.T) {
 		}
 	})
 }
+
+func TestAuditRetentionDoesNotExposeAnEarlierProfilesSecret(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: receivertest.New(t, nil).URL, Profile: "pylota"}, engine.Actor{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Profile: new("standard")}, engine.Actor{}); err != nil {
+			t.Fatal(err)
+		}
+		b.leap(11 * day)
+		b.opt.AuditRetain = 10 * day
+		b.restart()
+		if got, want := b.prunedAudit(), []string{"webhook.update"}; !slices.Equal(got, want) {
+			t.Errorf("the audit log has %v, want %v", got, want)
+		}
+		if _, err := engineparts.Of(b.Engine).RevealSecret(t.Context(), ep.ID, "", ""); surehook.CodeOf(err) != surehook.Forbidden {
+			t.Errorf("revealing the secret: %v, want a refusal", err)
+		}
+	})
+}

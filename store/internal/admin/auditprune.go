@@ -8,10 +8,12 @@ import (
 )
 
 // endpointHistory matches the audit entries a that an existing endpoint depends on. They let it
-// refuse a revoked secret, and explain why it did not get an event.
+// refuse a revoked secret, hide the secret of an earlier profile, and explain why it did not get an event.
 const endpointHistory = `(a.action IN ('webhook.rotate_secret', 'webhook.revoke_previous_secret') OR a.details LIKE '%"` + credential.ReplacedField + `"%'
-		OR (` + subscriptionChange + `) OR (` + urlChange + `))
+		OR (` + subscriptionChange + `) OR (` + urlChange + `) OR (` + profileChange + `))
 	AND EXISTS (SELECT 1 FROM surehook.endpoints e WHERE e.id = a.target AND e.deleted = false)`
+
+const profileChange = `a.action = 'webhook.update' AND a.details LIKE '%"profile"%'`
 
 // auditPruner implements storage.AuditLog.
 type auditPruner struct{ db DB }
