@@ -28,14 +28,14 @@ type Capabilities []operation.Capability
 
 // Check refuses unknown names, and a list that does not ask for the reading that every token can do.
 func (list Capabilities) Check() error {
+	if list.complete() { // earlier releases accept it, whatever else it has or lacks
+		return nil
+	}
 	for i, name := range list {
 		if _, known := includedCapabilities[name]; !known {
 			return surehook.Invalid(fmt.Sprintf("capabilities[%d]", i),
 				"must be ViewBase, ViewEndpointSecret, ManageEndpointSecret, ManageTransformations, CreateAttempts or ManageEndpoint")
 		}
-	}
-	if list.complete() { // earlier releases accept it without ViewBase
-		return nil
 	}
 	if !slices.Contains(list, operation.ViewBase) {
 		return surehook.Invalid("capabilities", "must include ViewBase")

@@ -11,12 +11,12 @@ import (
 func TestInvalidCapabilitiesAreRefused(t *testing.T) {
 	s := newSite(t, "")
 	for list, want := range map[string]string{
-		`["ViewBase","viewEndpointSecret"]`:             "must be ViewBase, ViewEndpointSecret",
-		`["ManageEndpoint","CreateAttempts","Publish"]`: "must be ViewBase, ViewEndpointSecret",
-		`["CreateAttempts"]`:                            "must include ViewBase",
-		`[]`:                                            "capabilities",
-		`["ViewBase",null]`:                             "capabilities",
-		`"ViewBase"`:                                    "capabilities",
+		`["ViewBase","viewEndpointSecret"]`: "must be ViewBase, ViewEndpointSecret",
+		`["ViewBase","Publish"]`:            "must be ViewBase, ViewEndpointSecret",
+		`["CreateAttempts"]`:                "must include ViewBase",
+		`[]`:                                "capabilities",
+		`["ViewBase",null]`:                 "capabilities",
+		`"ViewBase"`:                        "capabilities",
 	} {
 		got := s.call(422, "POST", "auth/app-portal-access/a", `{"application":{"name":"A","uid":"a"},"capabilities":`+list+`}`).Raw
 		if !strings.Contains(got, want) {
@@ -24,7 +24,7 @@ func TestInvalidCapabilitiesAreRefused(t *testing.T) {
 		}
 	}
 	s.call(404, "GET", "app/a", "")
-	s.asAppToken("a", `{"application":{"name":"A","uid":"a"},"capabilities":["ManageEndpoint","CreateAttempts"]}`).call(401, "GET", "/v1/webhooks", "")
+	s.asAppToken("a", `{"application":{"name":"A","uid":"a"},"capabilities":["ManageEndpoint","CreateAttempts","Publish"]}`).call(401, "GET", "/v1/webhooks", "")
 }
 
 func TestAppTokensSendOnlyTheCatalogsExamples(t *testing.T) {
