@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"time"
@@ -49,13 +49,20 @@ func (c *Client) doPublish(ctx context.Context, r request, out any) error {
 		if !temporary || retryAfter >= remaining {
 			return err
 		}
-		delay := retryAfter + backoff/2 + rand.N(backoff/2) //nolint:gosec // jitter
+		delay := retryAfter + jitter(backoff)
 		select {
 		case <-ctx.Done():
 			return errors.Join(err, ctx.Err())
 		case <-time.After(min(delay, remaining)):
 		}
 	}
+}
+
+// jitter returns between half of d and d, so that clients do not all retry at once.
+func jitter(d time.Duration) time.Duration {
+	var random [1]byte
+	_, _ = rand.Read(random[:]) // it never fails
+	return d/2 + d/2*time.Duration(random[0])/255
 }
 
 func isTemporary(err error) (retryAfter time.Duration, temporary bool) {

@@ -53,7 +53,7 @@ func newRollingNode(t *testing.T, database, program string) *rollingNode {
 	address := testkit.FreeAddr(t)
 	api, err := client.New("http://"+address, rollingAdminKey)
 	must(t, err)
-	n := &rollingNode{address: address, data: t.TempDir(), database: database, api: api}
+	n := &rollingNode{address: address, data: t.TempDir(), database: database, api: api.WithPublishRetries(0)} // retries would hide a failure
 	t.Cleanup(func() { _ = n.process.Wait() })
 	n.start(t, program)
 	return n

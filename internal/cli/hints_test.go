@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -35,5 +36,19 @@ func TestErrorsSuggestAFix(t *testing.T) {
 				t.Errorf("exit %d with %q; want %d with %q and no secret", code, got, tc.code, tc.want)
 			}
 		})
+	}
+}
+
+func TestPublishingDoesNotWaitForAnUnreachableServer(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		requests.Add(1)
+		panic(http.ErrAbortHandler)
+	}))
+	defer server.Close()
+	args := strings.Fields("events publish --type a.b --data 1 --server " + server.URL)
+	code := Main(t.Context(), Env{Args: args, Environ: []string{"SUREHOOK_KEY=key"}, Stdout: io.Discard, Stderr: io.Discard})
+	if code != exitUnavailable || requests.Load() != 1 {
+		t.Errorf("exit %d after %d requests, want %d after one", code, requests.Load(), exitUnavailable)
 	}
 }

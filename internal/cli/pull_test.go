@@ -19,7 +19,7 @@ import (
 func publishOn(ctx context.Context, api *client.Client, prefix string, accepted func(id string)) {
 	for i := 0; ; i++ {
 		id := fmt.Sprint(prefix, i)
-		if _, err := api.Publish(ctx, client.Event{ID: id, Type: "a", Data: []byte(`1`)}); err != nil {
+		if _, err := api.WithPublishRetries(0).Publish(ctx, client.Event{ID: id, Type: "a", Data: []byte(`1`)}); err != nil {
 			return
 		}
 		accepted(id)

@@ -24,7 +24,7 @@ var bans = []ban{
 	{path: "database/sql", why: "the stores use their drivers' native API, which is what the speed rests on",
 		except: []string{"store/sqlite", "store/postgres", "engine", "examples", "bench",
 			// These work in an application's database.
-			"receiver", "internal/server/broker/outbox", "internal/testkit/mysqlserver", "internal/testkit/outboxtest"}},
+			"client", "receiver", "internal/server/broker/outbox", "internal/testkit/mysqlserver", "internal/testkit/outboxtest"}},
 	{path: "unsafe", why: "only direct system calls need it",
 		except: []string{"internal/core/system/socket"}},
 	{path: "plugin", why: "needs cgo"},
