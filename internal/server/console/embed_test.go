@@ -19,7 +19,7 @@ import (
 // hostPage scrolls, has a sticky header, and keeps a router's state in its history.
 const hostPage = `<!doctype html><title>Shop</title><meta name="viewport" content="width=device-width">
 <body style="margin: 0; font-family: sans-serif">
-<header style="position: sticky; top: 0; z-index: 9; height: 64px; background: #234; color: white">Shop</header>
+<header style="position: sticky; top: 0; height: 64px; background: #234; color: white">Shop</header>
 <h1 style="height: 200px">Settings</h1><div id="portal"></div><footer style="height: 1500px; background: #ddd">Footer</footer>
 <script type="module">
 import { mountPortal } from "%s/portal/embed.js";
@@ -249,4 +249,24 @@ func TestBrowserMountedPortalExplainsFailures(t *testing.T) {
 	h.do(chromedp.Navigate(strings.Replace(h.origin, "localhost", "127.0.0.1", 1)))
 	h.run(`mount()`)
 	h.see("does not allow embedding in http://127.0.0.1")
+}
+
+func TestBrowserBackToAShorterPageStaysInView(t *testing.T) {
+	t.Parallel()
+	h := newHostApp(t, `mount({page: "/endpoints"})`)
+	h.do(chromedp.EmulateViewport(1280, 700))
+	f := h.portal(1)
+	h.at(f, "/endpoints")
+	f.run(`document.querySelector("main").style.height = "3000px"`)
+	h.wait(`portal.offsetHeight >= 3000`)
+	h.run(`scrollTo(0, 2500)`)
+	if top := ask[string](h.tab, `document.elementFromPoint(200, 30).localName`); top != "header" {
+		t.Errorf("the topmost element is %s, want the application's sticky header", top)
+	}
+	f.run(`document.querySelector('nav a[href$="/events"]').click()`)
+	h.at(f, "/events")
+	h.inView(f, "h1")
+	h.run(`history.back()`)
+	h.at(f, "/endpoints")
+	h.inView(f, "h1")
 }

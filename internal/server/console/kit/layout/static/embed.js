@@ -44,6 +44,7 @@ class Portal {
     this.timer = 0;
     this.opening = 0; // numbers the calls of getUrl, so that a late result is dropped
     this.notice = ""; // shown with the next page
+    this.returning = false; // the next page follows Back or Forward
     this.mounted = new AbortController();
     const { signal } = this.mounted;
     window.addEventListener("message", (event) => this.receive(event), { signal });
@@ -120,6 +121,8 @@ class Portal {
       this.readySince = Math.min(this.readySince, Date.now());
       if (this.trail.enter(base)) return this.renew("", false);
       this.trail.record(page, byUser);
+      this.view.restored = this.returning;
+      this.returning = false;
     }
     this.show(state);
   }
@@ -152,6 +155,7 @@ class Portal {
 
   traverse() {
     if (!this.trail.traverse()) return;
+    this.returning = true;
     this.notice = "";
     if (this.readySince === Infinity) return this.retry();
     this.links = 0;
@@ -277,8 +281,9 @@ class View {
   constructor(element, retry) {
     /** @type {HTMLIFrameElement | undefined} */
     this.frame = undefined;
+    this.restored = false; // the browser has restored the scroll position of a page whose height is still to come
     this.root = document.createElement("div");
-    this.root.style.cssText = "position: relative; width: 100%";
+    this.root.style.width = "100%";
     this.message = document.createElement("p");
     this.message.style.cssText = "margin: 0; padding: 16px; overflow-wrap: anywhere";
     this.button = document.createElement("button");
@@ -355,6 +360,9 @@ class View {
   /** @param {number} height */
   resize(height) {
     this.frame?.style.setProperty("height", `${height}px`);
+    // The page may have been much higher, as with an expanded form.
+    if (this.restored && this.root.getBoundingClientRect().bottom < innerHeight / 2) this.scrollTo(0, 0);
+    this.restored = false;
   }
 
   /**
@@ -365,8 +373,10 @@ class View {
   scrollTo(top, height) {
     const marker = document.createElement("div");
     marker.style.cssText = `position: absolute; top: ${Number(top)}px; height: ${Number(height)}px; width: 1px; scroll-margin: 96px 0`;
+    this.root.style.position = "relative"; // not for longer, or it would cover a sticky header without a z-index
     this.root.append(marker);
     marker.scrollIntoView({ block: "nearest", behavior: "instant" });
     marker.remove();
+    this.root.style.position = "";
   }
 }
