@@ -85,6 +85,22 @@ func TestPortalOffersAndAcceptsOnlyATokensCapabilities(t *testing.T) {
 	}
 }
 
+func TestALinkToAFormNeedsItsCapability(t *testing.T) {
+	s := liteWithAppTokens(t)
+	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme"}`)
+	hook := "/portal/endpoints/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`","tenant_id":"acme"}`)
+	reader := s.portalWithCapability(operation.ViewBase)
+	for path, needs := range map[string]operation.Capability{
+		"/portal/endpoints/new": operation.ManageEndpoint,
+		hook + "/edit":          operation.ManageEndpoint,
+		hook + "/test":          operation.CreateAttempts,
+	} {
+		reader.sees(reader.get(path), http.StatusForbidden)
+		b := s.portalWithCapability(needs)
+		b.sees(b.get(path), http.StatusOK)
+	}
+}
+
 func TestCapabilitiesShowOnlyTheirOwnSettings(t *testing.T) {
 	s := liteWithAppTokens(t)
 	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme"}`)

@@ -15,8 +15,8 @@ var templates embed.FS
 // Register adds the pages to a site.
 func Register(s *session.Site) {
 	s.Pages.Add(templates, endpoints.Templates)
-	s.Get("/endpoints/new", showNew)
-	s.Get("/endpoints/{id}/edit", edit)
+	s.Form("/endpoints/new", operation.CreateWebhook, showNew)
+	s.Form("/endpoints/{id}/edit", operation.UpdateWebhook, edit)
 	s.Post("/endpoints", operation.UpdateWebhook, create)
 	s.Post("/endpoints/new", operation.UpdateWebhook, switchTarget)
 	s.Post("/endpoints/{id}", operation.UpdateWebhook, save)

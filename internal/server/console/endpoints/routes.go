@@ -22,7 +22,7 @@ func Register(s *session.Site) {
 	s.Get("/endpoints", list)
 	s.Get("/endpoints/{id}", show)
 	s.Get("/endpoints/{id}/history", showHistory)
-	s.Get("/endpoints/{id}/test", testForm)
+	s.Form("/endpoints/{id}/test", operation.TestWebhook, testForm)
 	s.Post("/endpoints/{id}/test", operation.TestWebhook, testEndpoint)
 	s.Post("/endpoints/{id}/secret", operation.RevealSecret, revealSecret)
 	s.Post("/endpoints/{id}/rotate", operation.RotateSecret, rotate)

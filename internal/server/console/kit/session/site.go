@@ -57,6 +57,16 @@ func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 // Get registers a page that needs a session.
 func (s *Site) Get(path string, h func(*Visit) error) { s.page("GET "+s.Base+path, nil, h) }
 
+// Form registers a page that has only a form for op. A link can name it, whatever the session's rights.
+func (s *Site) Form(path string, op *operation.Spec, h func(*Visit) error) {
+	s.Get(path, func(v *Visit) error {
+		if !v.Allowed(op) {
+			return surehook.Errorf(surehook.Forbidden, "You do not have permission to use this form.")
+		}
+		return h(v)
+	})
+}
+
 // Post registers a form's handler. The session needs access to op, whose rate limits apply
 // before the form is read. With a nil op, every session may send the form at any rate.
 func (s *Site) Post(path string, op *operation.Spec, h func(*Visit) error) {
