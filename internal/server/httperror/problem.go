@@ -140,7 +140,7 @@ func (r Reporter) describe(requestID string, err error) *Problem {
 	}
 	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code != surehook.Internal {
 		if e.Cause != nil && challengeReason(err) == "" {
-			r.Log.Warn("request rejected", "request_id", requestID, "code", e.Code, "error", err)
+			r.Log.Log(context.Background(), RejectionLevel(err), "request rejected", "request_id", requestID, "code", e.Code, "error", err)
 		}
 		p := New(e.Code, e.Message, e.Fields)
 		if reason := challengeReason(err); reason != "" {
@@ -153,6 +153,15 @@ func (r Reporter) describe(requestID string, err error) *Problem {
 	}
 	r.Log.Error("request failed", "request_id", requestID, "error", err)
 	return New(surehook.Internal, "internal server error; search the server log for the request ID", nil)
+}
+
+// RejectionLevel is the log level of a request that failed with a cause. A browser cancels its
+// requests whenever the user moves on, and the store then reports the database as unavailable.
+func RejectionLevel(err error) slog.Level {
+	if errors.Is(err, context.Canceled) {
+		return slog.LevelDebug
+	}
+	return slog.LevelWarn
 }
 
 // Invalid reports invalid fields. There must be at least one.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 )
 
@@ -62,7 +63,7 @@ func (s *server) fail(w http.ResponseWriter, err error) {
 	switch e.status {
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
-		s.opt.Logger.Warn("request rejected", "request_id", requestID(w), "error", err)
+		s.opt.Logger.Log(context.Background(), httperror.RejectionLevel(err), "request rejected", "request_id", requestID(w), "error", err)
 	case http.StatusInternalServerError:
 		s.opt.Logger.Error("request failed", "request_id", requestID(w), "error", err)
 	}
