@@ -35,6 +35,8 @@ build_typescript() {
 	# The server offers the same function at /portal/embed.js.
 	cp "$sdk/../internal/server/console/kit/layout/static/embed.js" "$1/src/portal.js"
 	cd "$1"
+	# Drizzle's ESM and CommonJS builds have incompatible types, so its adapter needs both too.
+	cp src/drizzle.ts src/drizzle.mts
 	npm ci --include=dev --prefer-offline --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null
 	node_modules/.bin/tsc
 	npm pkg set "version=$version"

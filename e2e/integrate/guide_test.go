@@ -158,4 +158,5 @@ func (s shop) check(t *testing.T, tenant string) {
 	if body := receiver.Wait(t, 1)[0].Body; gjson.GetBytes(body, "[type,data.total]").Raw != `["order.paid","12.50"]` {
 		t.Errorf("the customer got %s, want the order that was paid while Surehook was stopped", body)
 	}
+	checkNoWarning(t, s.node)
 }

@@ -34,8 +34,14 @@ func checkDrained(t *testing.T, db *outboxtest.Database, want int) {
 			t.Errorf("an event has the data %.60s, want %.60q", data.Raw, note)
 		}
 	}
-	if warnings := node.Call(http.MethodGet, "/v1/sources", "").Get("items.0.warnings").Array(); len(warnings) > 0 {
-		t.Errorf("the server warns about the table: %s", warnings)
+	checkNoWarning(t, node)
+}
+
+// checkNoWarning fails if a table that has been drained lacks something, such as its index.
+func checkNoWarning(t *testing.T, node *nodetest.Node) {
+	t.Helper()
+	if sources := node.Call(http.MethodGet, "/v1/sources", ""); sources.Get("items.0.warning").Raw != "null" {
+		t.Errorf("the sources are %s, want one without a warning", sources)
 	}
 }
 

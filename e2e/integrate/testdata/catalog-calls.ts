@@ -8,7 +8,10 @@ const to = { tenant: "acme" };
 await hooks.publish("order.paid", { order: "A-17" }, to);
 await hooks.publish("order.paid", { order: "A-17", at: new Date(), state: "new", lines: [{ count: 2n }], tags: { a: "b" }, any: { b: 1 } }, to);
 await hooks.publishBatch([{ type: "orders/untyped", data: [1], ...to }, { type: "order.paid", data: { order: "A-17", at: null }, ...to }]);
+await hooks.publish("order.paid", { order: "A-17", any: {} as RequestInit }, to);
 
+// @ts-expect-error not an object
+await hooks.publish("order.paid", { order: "A-17", any: 5 }, to);
 // @ts-expect-error a misspelled type
 await hooks.publish("order.payed", { order: "A-17" }, to);
 // @ts-expect-error a field of the wrong type

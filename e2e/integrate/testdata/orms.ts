@@ -34,6 +34,7 @@ function each<Tx>(enqueue: (tx: Tx, type: string, data: unknown, o: typeof optio
 
 if (url.startsWith("postgres")) {
   const db = onPostgres(url);
+  await db.delete(drizzle.pgOutbox);
   await check((values) => db.transaction(each(drizzle.enqueue, values)), () => drizzle.enqueued(db));
 
   const orm = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });

@@ -28,10 +28,12 @@ type Encodable<T> = unknown extends T
   : T extends readonly unknown[]
     ? { readonly [Index in keyof T]: Encodable<T[Index]> }
     : T extends object
-      ? { [Key in keyof Closed<T>]: Encodable<Closed<T>[Key]> }
+      ? Fields<Closed<T>>
       : T | (string extends T ? Date | Decimal : never) | (number extends T ? bigint : never);
+
+type Fields<T> = [keyof T] extends [never] ? object : { [Key in keyof T]: Encodable<T[Key]> };
 
 type Named<T> = { [Key in keyof T as string extends Key ? never : Key]: T[Key] };
 
-/** JSON Schema allows any further fields by default, which would hide a misspelled one. */
-type Closed<T> = [keyof Named<T>] extends [never] ? T : unknown extends T[keyof T] ? Named<T> : T;
+/** JSON Schema allows any further fields by default. That would hide a misspelled one, and refuse interfaces. */
+type Closed<T> = unknown extends T[keyof T] ? Named<T> : T;

@@ -1,10 +1,10 @@
 // The outbox for Drizzle.
 import { sql } from "drizzle-orm";
-import { bigint, check, index, pgTable, text, timestamp, varchar } from "drizzle-orm/pg-core";
+import { bigint, check, index, pgTable, text, timestamp, varchar, type PgTable } from "drizzle-orm/pg-core";
 import type { EventData, EventType } from "./catalog.js";
 import { decode, encodeRow, type OutboxOptions, type RecordedEvent } from "./events.js";
 
-// Drizzle's own types are left out of the exports, because they differ between its ESM and CommonJS builds.
+// These describe every dialect's database and transaction, for which Drizzle has no common type.
 type Database = { execute(query: never): PromiseLike<unknown> } | { run(query: never): unknown };
 
 interface Reader {
@@ -12,7 +12,7 @@ interface Reader {
 }
 
 /** The outbox table on PostgreSQL. Export it from your schema, so that drizzle-kit creates it. */
-export const pgOutbox: object = pgTable(
+export const pgOutbox: PgTable = pgTable(
   "surehook_outbox",
   {
     id: bigint("id", { mode: "bigint" }).primaryKey().generatedByDefaultAsIdentity(),

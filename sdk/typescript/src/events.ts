@@ -30,7 +30,8 @@ export type Event = { [Type in EventType]: { type: Type; data: EventData<Type> }
 export interface RecordedEvent extends EventOptions {
   id: string;
   type: string;
-  data: unknown;
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- like the result of JSON.parse
+  data: any;
 }
 
 export interface Encoded {
