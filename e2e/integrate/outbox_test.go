@@ -49,7 +49,7 @@ func TestPythonORMsEnqueueInTheirTransaction(t *testing.T) {
 	t.Parallel()
 	p := pythonProject(t).with("NOTE=" + note)
 	p.copy(t, "testdata/orm_*.py")
-	for orm, events := range map[string]int{"django": 1, "sqlalchemy": 4} {
+	for orm, events := range map[string]int{"django": 1, "sqlalchemy": 5} {
 		t.Run(orm, func(t *testing.T) {
 			outboxtest.Each(t, func(t *testing.T, db *outboxtest.Database) {
 				p.with("DATABASE_URL="+db.URL).run(t, "python orm_"+orm+".py")

@@ -14,7 +14,11 @@ from alembic.autogenerate import (
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from sqlalchemy.dialects import mysql
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.ext.asyncio import (
+    AsyncSession,
+    async_scoped_session,
+    create_async_engine,
+)
 from sqlalchemy.orm import Session
 from surehook.sqlalchemy import enqueue, enqueue_async, enqueued, outbox_table
 
@@ -31,7 +35,7 @@ outbox_table(metadata)
 metadata.create_all(engine)
 metadata.drop_all(engine)
 with engine.begin() as connection:
-    context = MigrationContext.configure(connection)
+    context = MigrationContext.configure(connection, opts={"compare_server_default": True})
     revision = render_python_code(produce_migrations(context, metadata).upgrade_ops, migration_context=context)
     exec(textwrap.dedent("    " + revision), {"op": Operations(context), "sa": sa, "mysql": mysql})  # noqa: S102
     assert compare_metadata(context, metadata) == []
@@ -48,7 +52,7 @@ with Session(engine) as session, engine.connect() as connection:
 async def main():
     engine = create_async_engine(url.set(drivername=async_driver), poolclass=sa.NullPool)
     async with AsyncSession(engine) as session, engine.connect() as connection:
-        for db in (session, connection):
+        for db in (session, connection, async_scoped_session(lambda: session, asyncio.current_task)):
             with pytest.raises(TypeError, match="enqueue_async"):
                 enqueue(db, "never.awaited", {}, tenant=42)
             await enqueue_async(db, "rolled.back", {}, tenant=42)

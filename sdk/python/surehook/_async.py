@@ -9,7 +9,7 @@ import httpx
 from . import _calls as calls
 from ._calls import Call, Fields, Method, Model, T
 from ._events import MAX_EVENT_BYTES, Event, EventOptions
-from ._transport import Transport
+from ._transport import AsyncPool, Transport
 from ._types import (
     Endpoint,
     EndpointChanges,
@@ -41,7 +41,7 @@ class AsyncSurehook:
         self._max_event_bytes = max_event_bytes
         self._http_client = http_client
         # A connection works only in its own event loop, and Django under WSGI starts one for each async view.
-        self._pools: dict[asyncio.AbstractEventLoop, httpx.AsyncClient] = {}
+        self._pools: dict[asyncio.AbstractEventLoop, AsyncPool] = {}
         self.tenants = AsyncTenants(self)
         self.endpoints = AsyncEndpoints(self)
         self.mcp = AsyncMCP(self)
@@ -77,8 +77,9 @@ class AsyncSurehook:
 
     async def close(self) -> None:
         """Closes the connections, except those of your own `http_client`."""
-        if pool := self._pools.pop(asyncio.get_running_loop(), None):
-            await pool.aclose()
+        pool = self._pools.pop(asyncio.get_running_loop(), None)
+        if pool and not self._http_client:
+            await pool.http.aclose()
 
     async def __aenter__(self) -> Self:
         return self
@@ -86,15 +87,17 @@ class AsyncSurehook:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    def _pool(self) -> httpx.AsyncClient:
+    def _pool(self) -> AsyncPool:
         for earlier in self._pools.copy():
             if earlier.is_closed():
                 self._pools.pop(earlier, None)
         loop = asyncio.get_running_loop()
-        return self._pools.get(loop) or self._pools.setdefault(loop, httpx.AsyncClient())
+        if loop not in self._pools:
+            self._pools[loop] = AsyncPool(self._http_client or httpx.AsyncClient())
+        return self._pools[loop]
 
     async def _send(self, call: Call[T]) -> T:
-        return await self._transport.send_async(self._http_client or self._pool(), call)
+        return await self._transport.send_async(self._pool(), call)
 
     async def _list(self, model: type[Model], query: Fields) -> AsyncIterator[Model]:
         cursor = ""

@@ -1,5 +1,6 @@
 """Describes each request and how to read its response, for both clients. Nothing here does I/O."""
 
+import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from functools import partial
@@ -33,6 +34,7 @@ class Call(Generic[T]):
     """Whether a retry is safe although the request may have taken effect."""
     idempotency_key: str | None = None
     min_timeout: float = 0
+    max_retry_for: float = math.inf
     events: Sequence[Encoded] = ()
     explain: Callable[[SurehookError], SurehookError] = lambda error: error
     """Adds the events' IDs to the final error."""
@@ -99,7 +101,8 @@ def _batch_error(results: list[Receipt | SurehookError]) -> BatchError:
 
 def portal_url(tenant: ID, options: Fields) -> Call[str]:
     body = {"permissions": ["read", "webhooks:manage"], **options, "tenant_id": identifier("tenant_id", tenant)}
-    return Call("POST", "/v1/portal-links", itemgetter("url"), to_json("", body))
+    # A page is waiting, and an outage must not occupy all of the application's workers.
+    return Call("POST", "/v1/portal-links", itemgetter("url"), to_json("", body), max_retry_for=3)
 
 
 def get(model: type[Model], id: ID) -> Call[Model]:

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple, NotRequired, Required, TypedDict, Unpack
 
 from ._errors import SurehookError, invalid
-from ._values import ID, PLATFORM, Platform, identifier, tenant_field, timestamp, to_json
+from ._values import ID, PLATFORM, Platform, identifier, plain, tenant_field, timestamp, to_json
 
 MAX_EVENT_BYTES = 1 << 20
 
@@ -92,7 +92,8 @@ def _new_id() -> str:
     return "evt_" + "".join("0123456789ABCDEFGHJKMNPQRSTVWXYZ"[bits >> shift & 31] for shift in range(125, -1, -5))
 
 
-def _type(name: object) -> str:
+def _type(value: object) -> str:
+    name = plain("type", value)
     if not isinstance(name, str) or not re.fullmatch(r"(?!/$)(?=.{1,128}$)[\w/:-]+(\.[\w/:-]+)*", name, re.ASCII):
         raise invalid("type", "must be dotted names of letters, digits and - _ / :, at most 128 characters")
     if re.fullmatch(r"webhook\.(test|disabled)|surehook:.*", name):

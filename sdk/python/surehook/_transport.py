@@ -1,6 +1,7 @@
 """Sends a call, and retries it."""
 
 import asyncio
+import math
 import os
 import random
 import re
@@ -18,9 +19,33 @@ from ._errors import SurehookError, from_problem, invalid
 FIRST_BACKOFF = 0.1
 MAX_BACKOFF = 2.0
 BYTES_PER_EXTRA_SECOND = 100_000
+MAX_ASYNC_REQUESTS = 20  # as many connections as httpx keeps alive
 
 interceptors: list[Callable[[Call[Any]], object]] = []
 """The last one responds instead of the server. See surehook.testing."""
+
+
+class AsyncPool:
+    """Queues the requests of one event loop. The queue in httpx takes quadratic time, and blocks the loop."""
+
+    def __init__(self, http: httpx.AsyncClient) -> None:
+        self.http = http
+        self._turns = asyncio.Semaphore(MAX_ASYNC_REQUESTS)
+        self._timed_out_at = -math.inf
+
+    async def send(self, call: Call[Any], request: httpx.Request, deadline: float) -> httpx.Response:
+        if call.min_timeout:  # it may wait for a third party, and must not hold up publishing
+            return await self.http.send(request, follow_redirects=False)
+        async with self._turns:
+            if self._timed_out_at > deadline:  # or a long queue would sit out one timeout after another
+                raise httpx.PoolTimeout("the requests before this one got no response")
+            try:
+                response = await self.http.send(request, follow_redirects=False)
+            except httpx.TimeoutException:
+                self._timed_out_at = time.monotonic()
+                raise
+            self._timed_out_at = -math.inf
+            return response
 
 
 class Transport:
@@ -53,14 +78,14 @@ class Transport:
                 return _read(call, response)
             time.sleep(retries.after_response(response))
 
-    async def send_async(self, http: httpx.AsyncClient, call: Call[T]) -> T:
+    async def send_async(self, pool: AsyncPool, call: Call[T]) -> T:
         if interceptors:
             return call.parse(interceptors[-1](call))
-        request = self._build(http, call)
+        request = self._build(pool.http, call)
         retries = Retries(call, self._retry_for)
         while True:
             try:
-                response = await http.send(request, follow_redirects=False)
+                response = await pool.send(call, request, retries.deadline)
             except httpx.RequestError as cause:
                 await asyncio.sleep(retries.after_failure(request, cause))
                 continue
@@ -93,7 +118,7 @@ class Retries(Generic[T]):
 
     def __init__(self, call: Call[T], retry_for: float) -> None:
         self._call = call
-        self._deadline = time.monotonic() + retry_for
+        self.deadline = time.monotonic() + min(retry_for, call.max_retry_for)
         self._backoff = FIRST_BACKOFF
 
     def after_failure(self, request: httpx.Request, cause: httpx.RequestError) -> float:
@@ -110,7 +135,7 @@ class Retries(Generic[T]):
         return self._delay(error, retryable, _retry_after(response.headers.get("Retry-After", "")))
 
     def _delay(self, error: SurehookError, retryable: bool, retry_after: float) -> float:
-        remaining = self._deadline - time.monotonic()
+        remaining = self.deadline - time.monotonic()
         if not retryable or retry_after >= remaining:
             raise self._call.explain(error)
         backoff = random.uniform(self._backoff / 2, self._backoff)

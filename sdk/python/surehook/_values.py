@@ -3,8 +3,9 @@
 import json
 import math
 import re
+import sys
 from collections.abc import Mapping
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from enum import Enum
 from typing import Final, TypeAlias
@@ -47,7 +48,7 @@ def tenant_field(tenant: object) -> dict[str, str]:
 
 def timestamp(field: str, value: object) -> str:
     if not isinstance(value, datetime) or value.utcoffset() is None:
-        raise invalid(field, "must be a datetime with a time zone")
+        raise invalid(field, "must be a datetime with a time zone; astimezone() adds the local one")
     precision = "microseconds" if value.microsecond % 1000 else "milliseconds"
     return value.astimezone(UTC).isoformat(timespec=precision).replace("+00:00", "Z")
 
@@ -73,13 +74,21 @@ def plain(field: str, value: object, depth: int = 0) -> object:
             return _decimal(field, value)
         case datetime():
             return timestamp(field, value)
-        case date() | UUID():
+        case date() | time() | UUID():
             return str(value)
         case list() | tuple():
             return [plain(f"{field}[{i}]", item, depth + 1) for i, item in enumerate(value)]
         case Mapping():
             return _object(field, value, depth)
+    if _is_lazy_text(value):
+        return str(value)
     raise invalid(field, f"has the type {type(value).__name__}; convert it to a dict, list, string or number")
+
+
+def _is_lazy_text(value: object) -> bool:
+    """Recognizes the result of gettext_lazy or reverse_lazy without importing Django."""
+    functional = sys.modules.get("django.utils.functional")
+    return functional is not None and isinstance(value, functional.Promise)
 
 
 def _decimal(field: str, value: Decimal) -> str:

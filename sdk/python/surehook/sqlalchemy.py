@@ -13,7 +13,7 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from ._events import Event, OutboxOptions, decode, encode_row
 
 if TYPE_CHECKING:  # the module needs greenlet, which synchronous applications may not have
-    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
+    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
 __all__ = ["enqueue", "enqueue_async", "enqueued", "outbox_table"]
 
@@ -34,9 +34,14 @@ def enqueue(
 
 
 async def enqueue_async(
-    db: AsyncSession | AsyncConnection, type: str, data: object, **options: Unpack[OutboxOptions]
+    db: AsyncSession | async_scoped_session[AsyncSession] | AsyncConnection,
+    type: str,
+    data: object,
+    **options: Unpack[OutboxOptions],
 ) -> str:
-    """Is `enqueue` for an AsyncSession or AsyncConnection."""
+    """Works like `enqueue`, with an AsyncSession or AsyncConnection."""
+    if callable(db):  # a scoped session
+        db = db()
     return await db.run_sync(enqueue, type, data, **options)
 
 
@@ -53,7 +58,7 @@ def outbox_table(metadata: sa.MetaData) -> sa.Table:
     return sa.Table(
         _OUTBOX.name,
         metadata,
-        sa.Column("id", sa.BigInteger().with_variant(sa.Integer, "sqlite"), sa.Identity(), primary_key=True),
+        sa.Column("id", sa.BigInteger().with_variant(sa.Integer, "sqlite"), primary_key=True),
         sa.Column("event", sa.Text().with_variant(mysql.LONGTEXT, "mysql", "mariadb"), nullable=False),
         sa.Column("created_at", precise_time.with_variant(sa.Text, "sqlite"), nullable=False, server_default=_Now()),
         sa.Column("error", sa.String(500)),

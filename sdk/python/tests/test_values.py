@@ -8,7 +8,9 @@ from decimal import Decimal
 from enum import IntEnum, StrEnum
 from uuid import UUID
 
+import httpx
 import pytest
+from django.utils.text import format_lazy
 
 from surehook import PLATFORM, AsyncSurehook, BatchError, Event, Surehook, SurehookError, outbox_row
 from surehook.testing import capture
@@ -25,6 +27,7 @@ CIRCULAR.append(CIRCULAR)
         (EPOCH + timedelta(microseconds=7), '"1970-01-01T00:00:00.000007Z"'),
         (date.min, '"0001-01-01"'),
         ((Decimal("12.50"), Decimal("1E-7"), Decimal("1E+3")), '["12.50","0.0000001","1000"]'),
+        ([EPOCH.time(), format_lazy("{}!", "paid")], '["00:00:00","paid!"]'),
         (2**70, "1180591620717411303424"),
         ({UUID(int=10): True, 7: None}, '{"00000000-0000-0000-0000-00000000000a":true,"7":null}'),
         ([IntEnum("Size", "S").S, StrEnum("State", "PAID").PAID], '[1,"paid"]'),
@@ -119,3 +122,44 @@ def test_both_clients_have_the_same_methods():
         ]
 
     assert methods(Surehook()) == methods(AsyncSurehook())
+
+
+def publish_many(handle):
+    hooks = AsyncSurehook(key="k", retry_for=0, http_client=httpx.AsyncClient(transport=httpx.MockTransport(handle)))
+
+    async def publish():
+        return await asyncio.gather(*(hooks.publish("a.b", i, tenant=1) for i in range(200)), return_exceptions=True)
+
+    return asyncio.run(publish())
+
+
+def test_concurrent_calls_wait_outside_httpx():
+    active = set()
+
+    async def handle(request):
+        active.add(request)
+        assert len(active) <= 20
+        await asyncio.sleep(0)
+        active.remove(request)
+        return httpx.Response(202, json={"id": "e", "duplicate": False, "deliveries": 0})
+
+    assert {receipt.id for receipt in publish_many(handle)} == {"e"}
+
+
+def test_queued_calls_do_not_each_wait_for_a_hung_server():
+    requests = []
+
+    async def handle(request):
+        requests.append(request)
+        await asyncio.sleep(0.05)
+        raise httpx.ReadTimeout("hung")
+
+    assert {error.code for error in publish_many(handle)} == {"connection_failed"}
+    assert len(requests) == 20
+
+
+def test_a_portal_link_does_not_wait_out_an_outage():
+    responses = [httpx.Response(503, headers={"Retry-After": "4"})]
+    hooks = Surehook(key="k", http_client=httpx.Client(transport=httpx.MockTransport(lambda _: responses.pop())))
+    with pytest.raises(SurehookError, match="503"):
+        hooks.portal_url(1)

@@ -72,7 +72,13 @@ export class Surehook {
   /** Returns a link that works once. By default, it lets the customer manage endpoints. */
   async portalUrl(tenant: ID, options: PortalOptions = {}): Promise<string> {
     const body = toJSON("", { permissions: ["read", "webhooks:manage"], ...options, tenant_id: identifier("tenant_id", tenant) });
-    const { url } = await this.transport.send<{ url: string }>({ method: "POST", path: "/v1/portal-links", body, expect: "url" });
+    const { url } = await this.transport.send<{ url: string }>({
+      method: "POST",
+      path: "/v1/portal-links",
+      body,
+      expect: "url",
+      maxRetryForMs: 3000, // a page is waiting
+    });
     return url;
   }
 

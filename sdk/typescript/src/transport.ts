@@ -32,6 +32,7 @@ export interface Call {
   once?: boolean;
   idempotencyKey?: string;
   minTimeoutMs?: number;
+  maxRetryForMs?: number;
   events?: Encoded[];
 }
 
@@ -63,7 +64,7 @@ export class Transport {
     const interceptor = interceptors.at(-1);
     if (interceptor) return interceptor(call) as T;
     this.#checkSettings();
-    const deadline = performance.now() + this.#retryForMs;
+    const deadline = performance.now() + Math.min(this.#retryForMs, call.maxRetryForMs ?? Infinity);
     for (let backoff = FIRST_BACKOFF_MS; ; backoff = Math.min(2 * backoff, MAX_BACKOFF_MS)) {
       const outcome = await this.#try(call);
       if ("value" in outcome) return outcome.value as T;

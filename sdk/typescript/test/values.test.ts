@@ -90,3 +90,9 @@ test("errors and logged clients hide secrets", async () => {
 test("the portal's module loads during server-side rendering", () => {
   assert.throws(() => mountPortal(null as never, { getUrl: async () => "" }), /must be an element/);
 });
+
+test("a portal link does not wait out an outage", async (t) => {
+  const fetch = t.mock.fn(async () => new Response("", { status: 503, headers: { "Retry-After": "4" } }));
+  await assert.rejects(new Surehook({ key: "k", fetch }).portalUrl(1), { status: 503 });
+  assert.equal(fetch.mock.callCount(), 1);
+});
