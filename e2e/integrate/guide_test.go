@@ -31,6 +31,8 @@ var (
 
 func TestTheGuidesCodeIsFromTheExamples(t *testing.T) {
 	examples := project{}.run(t, "cat "+pythonExample+"shop/{*.py,templates/*.html} "+typeScriptExample+"*.ts")
+	// The guide has no type annotations, and imports only what it shows.
+	examples = strings.NewReplacer(": HttpRequest) -> HttpResponse", ")", "HttpRequest, ", "", "redirect, ", "").Replace(examples)
 	for _, block := range codeBlock.FindAllStringSubmatch(readFile(t, "../../docs/integrate.md"), -1) {
 		if block[1] == "sh" {
 			continue

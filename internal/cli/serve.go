@@ -89,7 +89,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		say("Development setting: deliveries may reach " + strings.Join(parts, ", ") + ". Do not use --allow-networks in production.")
 	}
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
-		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. Set --public-url to the portal's https:// URL.")
+		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. For production, set --public-url to the portal's https:// URL.")
 	}
 	opt := app.Options{Version: version(), Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: say,
 		Environ: func() []string { return c.env.Environ }}
