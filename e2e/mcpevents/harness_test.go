@@ -64,16 +64,11 @@ func copyFiles(t *testing.T, files []string, dir string) {
 func install(t *testing.T, name, source string) string {
 	t.Helper()
 	testkit.Program(t, "node")
-	manifests := []string{filepath.Join(source, "package.json"), filepath.Join(source, "package-lock.json")}
-	cache := testkit.Cached(t, name, manifests, func(cache string) {
-		copyFiles(t, manifests, cache)
-		npm(t, cache, "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error")
-	})
 	files, err := filepath.Glob(filepath.Join(source, "[^.]*.*"))
 	check(t, err)
 	dir := t.TempDir()
 	copyFiles(t, files, dir)
-	check(t, os.Symlink(filepath.Join(cache, "node_modules"), filepath.Join(dir, "node_modules")))
+	check(t, os.Symlink(testkit.NodeModules(t, name, source), filepath.Join(dir, "node_modules")))
 	return dir
 }
 

@@ -37,7 +37,7 @@ class AsyncPool:
         if call.min_timeout:  # it may wait for a third party, and must not hold up publishing
             return await self.http.send(request, follow_redirects=False)
         async with self._turns:
-            if self._timed_out_at > deadline:  # or a long queue would sit out one timeout after another
+            if self._timed_out_at > deadline:  # otherwise each queued call would wait for its own timeout
                 raise httpx.PoolTimeout("the requests before this one got no response")
             try:
                 response = await self.http.send(request, follow_redirects=False)
