@@ -132,11 +132,20 @@ func (b *builder) compile(ctx context.Context, source, pkg, binary string) error
 	return err
 }
 
-// resolveCommit returns the full hash of a revision. floorName stands for itself.
-func resolveCommit(ctx context.Context, root, revision string) (string, error) {
-	if revision == floorName {
-		return floorName, nil
+// resolveAgainst returns floorName, plainName, binaryName or the full hash of a commit.
+func resolveAgainst(ctx context.Context, root, against string) (string, error) {
+	switch {
+	case against == floorName, against == plainName:
+		return against, nil
+	case filepath.IsAbs(against), strings.HasPrefix(against, "."): // no revision starts this way
+		_, err := os.Stat(against)
+		return binaryName, err
 	}
+	return resolveCommit(ctx, root, against)
+}
+
+// resolveCommit returns the full hash of a revision.
+func resolveCommit(ctx context.Context, root, revision string) (string, error) {
 	hash, err := output(ctx, root, nil, "git", "rev-parse", "--verify", "--quiet", "--end-of-options", revision+"^{commit}")
 	if err == nil {
 		return hash, nil

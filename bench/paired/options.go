@@ -44,7 +44,8 @@ const (
 
 // Options selects the commit and the loads of a run.
 type Options struct {
-	Against  string // a git revision, or floorName
+	Against  string // a git revision, the path of a binary, floorName or plainName
+	Binary   string // takes the place of the working tree
 	Stores   []string
 	Rates    []int // events per second for each build, nearSaturation or fullLoad
 	Pairs    int
@@ -73,7 +74,9 @@ func hasFlag(args []string, want string) bool {
 func ParseFlags(args []string, help io.Writer) (Options, error) {
 	var o Options
 	fs := flag.NewFlagSet("bench --against", flag.ContinueOnError)
-	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, or "+floorName+" for a program that only signs and forwards")
+	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, a binary's path that starts with / or ., "+
+		floorName+" for a program that only signs and forwards, or "+plainName+" for the working tree without --owners and --ordered")
+	fs.StringVar(&o.Binary, "binary", "", "an existing `binary` to measure instead of the working tree")
 	stores := fs.String("store", "", "stores, separated by commas (default: those of sqlite,postgres that can run the workload)")
 	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, "+saturationName+" or "+fullName+", separated by commas")
 	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
@@ -99,6 +102,14 @@ func ParseFlags(args []string, help io.Writer) (Options, error) {
 	if o.Rates, err = parseRates(*rates); err != nil {
 		return o, err
 	}
+	if o.Workload.Backlog > 0 {
+		o.Rates = []int{fullLoad}
+		for _, name := range []string{"rate", "repeats", "outbox", "idle", "subscriptions"} {
+			if hasFlag(args, name) {
+				return o, fmt.Errorf("--backlog cannot be combined with --%s", name)
+			}
+		}
+	}
 	return o, o.validate()
 }
 
@@ -122,7 +133,13 @@ func (o *Options) registerWorkload(fs *flag.FlagSet) {
 	fs.StringVar(&o.Payload, "payload", payload.Filler, payloadUsage)
 	fs.StringVar(&w.IDs, "ids", traffic.GeneratedIDs, idsUsage)
 	fs.Float64Var(&w.Repeats, "repeats", 0, "`percentage` of events that are published twice; needs --ids own or shared")
-	fs.IntVar(&w.Owners, "owners", 0, "number of owners that events have in turn")
+	fs.Func("owners", "`number` of owners that events have in turn, or new for a new owner for each event", func(value string) (err error) {
+		w.Owners, err = parseOwners(value)
+		return err
+	})
+	fs.BoolVar(&w.Ordered, "ordered", false, "deliver each owner's events in sequence, and fail if they arrive otherwise; needs --owners")
+	fs.IntVar(&w.Concurrency, "concurrency", 0, "the endpoint's cap on concurrent requests")
+	fs.IntVar(&w.Backlog, "backlog", 0, "publish this `number` of events to a paused endpoint, and measure only their delivery")
 	fs.IntVar(&w.Nodes, "nodes", 1, "nodes for each build, on PostgreSQL")
 	fs.BoolVar(&w.Outbox, "outbox", false, "publish with surehook.enqueue, on PostgreSQL")
 	fs.DurationVar(&o.Idle, "idle", 0, "count the idle nodes' round trips to PostgreSQL for this long after each measurement")
@@ -131,6 +148,17 @@ func (o *Options) registerWorkload(fs *flag.FlagSet) {
 		w.Distance, err = time.ParseDuration(value)
 		return err
 	})
+}
+
+func parseOwners(value string) (int, error) {
+	if value == "new" {
+		return traffic.NewOwners, nil
+	}
+	owners, err := strconv.Atoi(value)
+	if err != nil {
+		return 0, errors.New(`neither a whole number nor "new"`)
+	}
+	return owners, nil
 }
 
 func parseStores(list string, w traffic.Workload) []string {
@@ -198,6 +226,12 @@ func (o Options) validate() error {
 	if o.Against == floorName && (o.Workload.NeedsPostgres() || o.Workload.IDs == traffic.SharedIDs) {
 		return errors.New("the floor has no database and one tenant, so it cannot run --nodes, --outbox, --distance, --idle or --ids shared")
 	}
+	if o.Against == floorName && (o.Workload.Ordered || o.Workload.Concurrency > 0 || o.Workload.Backlog > 0) {
+		return errors.New("the floor has no queue, so it cannot run --ordered, --concurrency or --backlog")
+	}
+	if o.Against == plainName && o.Workload.Owners == 0 {
+		return errors.New("--against plain needs --owners")
+	}
 	return validateWorkload(o.Workload)
 }
 
@@ -212,6 +246,12 @@ func validateWorkload(w traffic.Workload) error {
 		return errors.New("--repeats needs --ids own or --ids shared")
 	case w.Owners < 0:
 		return fmt.Errorf("--owners must not be negative, got %d", w.Owners)
+	case w.Ordered && w.Owners == 0:
+		return errors.New("--ordered needs --owners")
+	case w.Concurrency < 0: // the server checks the upper limit
+		return fmt.Errorf("--concurrency must not be negative, got %d", w.Concurrency)
+	case w.Backlog < 0 || w.Backlog > maxEvents:
+		return fmt.Errorf("--backlog must be from 0 to %d, got %d", maxEvents, w.Backlog)
 	case w.Nodes < 1 || w.Nodes > maxNodes:
 		return fmt.Errorf("--nodes must be from 1 to %d, got %d", maxNodes, w.Nodes)
 	case w.Distance < 0 || w.Distance > maxDistance:

@@ -38,6 +38,11 @@ func TestParseFlags(t *testing.T) {
 			Pairs: defaultPairs, Duration: defaultDuration, Payload: "realistic",
 			Workload: traffic.Workload{IDs: traffic.SharedIDs, Repeats: 1, Owners: 5, Nodes: 2, Outbox: true, Proxy: true},
 		},
+		"--against plain --binary ./new --store sqlite --owners new --ordered --concurrency 2 --backlog 9": {
+			Against: plainName, Binary: "./new", Stores: []string{storeSQLite}, Rates: []int{fullLoad},
+			Pairs: defaultPairs, Duration: defaultDuration, Payload: "filler",
+			Workload: traffic.Workload{IDs: traffic.GeneratedIDs, Nodes: 1, Owners: traffic.NewOwners, Ordered: true, Concurrency: 2, Backlog: 9},
+		},
 	} {
 		args := strings.Fields(line)
 		if !Selected(args) {
@@ -80,6 +85,13 @@ func TestBadFlagsAreExplained(t *testing.T) {
 		"--against HEAD --idle -1s":              "must not be negative",
 		"--against HEAD --store sqlite --outbox": "need --store postgres",
 		"--against floor --nodes 2":              "the floor has no database",
+		"--against floor --backlog 9":            "the floor has no queue",
+		"--against plain":                        "plain needs --owners",
+		"--against HEAD --ordered":               "--ordered needs --owners",
+		"--against HEAD --owners many":           `nor "new"`,
+		"--against HEAD --concurrency -1":        "must not be negative",
+		"--against HEAD --backlog -1":            "from 0 to 10000000",
+		"--against HEAD --backlog 9 --rate 5":    "cannot be combined with --rate",
 	} {
 		t.Run(line, func(t *testing.T) {
 			_, err := ParseFlags(strings.Fields(line), io.Discard)

@@ -25,6 +25,7 @@ type build struct {
 	name, binary  string
 	profile       []byte // see traffic.DeploymentConfig
 	subscriptions int
+	prebuilt      string // an existing binary that is used instead of compiling
 }
 
 // pair is one simultaneous measurement of two builds. The first build receives
@@ -47,6 +48,9 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 	defer func() { err = errors.Join(err, p.close()) }()
 	if err := p.start(ctx); err != nil {
 		return samples, err
+	}
+	if p.workload.Backlog > 0 {
+		return p.measureBacklog(ctx)
 	}
 	_, before, err := p.load(ctx, p.timing.warmUp)
 	if err != nil {
@@ -76,11 +80,16 @@ func (p *pair) start(ctx context.Context) error {
 		if p.builds[i].name == floorName {
 			store = "" // an idle database server would count toward its cost
 		}
+		workload := p.workload
+		if p.builds[i].name == plainName {
+			workload.Owners = 0
+			workload.Ordered = false
+		}
 		return s.start(ctx, store, traffic.DeploymentConfig{
 			Binary:        p.builds[i].binary,
 			Profile:       p.builds[i].profile,
 			Subscriptions: p.builds[i].subscriptions,
-			Workload:      p.workload,
+			Workload:      workload,
 			StallTimeout:  p.timing.stall,
 		})
 	})

@@ -36,6 +36,10 @@ const (
 	workingTreeName = "working tree"
 	// floorName takes the place of a commit to select bench/floor, which stores nothing.
 	floorName = "floor"
+	// plainName takes the place of a commit to select the working tree, with no owners and no ordering.
+	plainName = "plain"
+	// binaryName takes the place of a commit in the report when --against names a file.
+	binaryName = "binary"
 )
 
 // Run builds both sides and compares them on each store at each rate. After an
@@ -52,7 +56,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		return report, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
-	hash, err := resolveCommit(ctx, b.root, o.Against)
+	hash, err := resolveAgainst(ctx, b.root, o.Against)
 	if err != nil {
 		return report, err
 	}
@@ -64,6 +68,10 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		workload: o.Workload,
 		progress: progress,
 	}
+	r.tree.prebuilt = o.Binary
+	if hash == binaryName {
+		r.commit.prebuilt = o.Against
+	}
 	r.tree.subscriptions = o.Subscriptions
 	if o.Profile != "" {
 		if r.tree.profile, err = os.ReadFile(o.Profile); err != nil {
@@ -74,7 +82,7 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
 		return report, err
 	}
-	report.Identical = report.Identical && o.Profile == "" && o.Subscriptions == 0 // otherwise the ratios are more than noise
+	report.Identical = report.Identical && o.Profile == "" && o.Subscriptions == 0 && hash != plainName // otherwise the ratios are more than noise
 	for _, store := range o.Stores {
 		for _, rate := range o.Rates {
 			c, err := r.compare(ctx, store, rate)
@@ -105,17 +113,24 @@ type runner struct {
 
 // installBuilds puts both binaries in place and reports whether they are identical.
 func (r *runner) installBuilds(ctx context.Context, b *builder, hash string) (identical bool, err error) {
-	tree, err := b.workingTree(ctx)
-	if err != nil {
-		return false, err
+	tree := r.tree.prebuilt
+	if tree == "" {
+		if tree, err = b.workingTree(ctx); err != nil {
+			return false, err
+		}
 	}
 	treeDigest, err := install(tree, r.tree.binary)
 	if err != nil {
 		return false, err
 	}
-	commit, err := b.reference(ctx, hash)
-	if err != nil {
-		return false, err
+	commit := r.commit.prebuilt
+	if hash == plainName {
+		commit = r.tree.binary
+	}
+	if commit == "" {
+		if commit, err = b.reference(ctx, hash); err != nil {
+			return false, err
+		}
 	}
 	commitDigest, err := install(commit, r.commit.binary)
 	return treeDigest == commitDigest, err

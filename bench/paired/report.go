@@ -112,6 +112,7 @@ func (s Sample) behind(rate int) bool { return float64(s.Delivered) < keptRateSh
 // summarize computes the metrics that apply to the store, the rate and the workload.
 func (c *Comparison) summarize(w traffic.Workload) {
 	postgres := c.Store == storePostgres
+	live := w.Backlog == 0
 	for _, m := range []struct {
 		name    string
 		applies bool
@@ -127,10 +128,10 @@ func (c *Comparison) summarize(w traffic.Workload) {
 		{"wal_bytes_per_event", postgres, func(s Sample) traffic.Value { return s.WAL }},
 		{"bytes_written_per_event", true, func(s Sample) traffic.Value { return s.Written }},
 		{"bytes_dirtied_per_event", true, func(s Sample) traffic.Value { return s.Dirtied }},
-		{"accept_p50_ms", true, func(s Sample) traffic.Value { return s.AcceptP50 }},
-		{"accept_p99_ms", true, func(s Sample) traffic.Value { return s.AcceptP99 }},
-		{"p50_ms", true, func(s Sample) traffic.Value { return s.P50 }},
-		{"p99_ms", true, func(s Sample) traffic.Value { return s.P99 }},
+		{"accept_p50_ms", live, func(s Sample) traffic.Value { return s.AcceptP50 }},
+		{"accept_p99_ms", live, func(s Sample) traffic.Value { return s.AcceptP99 }},
+		{"p50_ms", live, func(s Sample) traffic.Value { return s.P50 }},
+		{"p99_ms", live, func(s Sample) traffic.Value { return s.P99 }},
 		{"accept_to_arrival_p50_ms", w.Outbox, func(s Sample) traffic.Value { return s.AfterAcceptP50 }},
 		{"accept_to_arrival_p99_ms", w.Outbox, func(s Sample) traffic.Value { return s.AfterAcceptP99 }},
 		{"idle_round_trips_per_s", c.Pairs[0].Commit.IdleRoundTrips > 0, func(s Sample) traffic.Value { return s.IdleRoundTrips }},
@@ -188,7 +189,11 @@ func (r Report) WriteTable(out io.Writer) error {
 	}
 	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse, except in delivered_per_s.\n",
 		r.Seconds, r.GoVersion, r.Cores)
-	fmt.Fprintln(w, "Both sides delivered every event of these pairs.")
+	if r.Workload.Backlog > 0 {
+		fmt.Fprintf(w, "The figures are per delivery from a backlog of %d events, and exclude publishing.\n", r.Workload.Backlog)
+	} else {
+		fmt.Fprintln(w, "Both sides delivered every event of these pairs.")
+	}
 	if r.Identical {
 		fmt.Fprintln(w, "The binaries are identical, so the ratios show the noise of the measurement.")
 	}

@@ -36,12 +36,17 @@ type DeploymentConfig struct {
 
 // Deployment is one or more nodes with default settings, an empty store and an endpoint
 // for each tenant that responds at once. It lets other benchmarks use this package's
-// publishers and receiver. Only Resources may be called concurrently with other methods.
+// publishers and receiver. Only Resources and Waiting may be called concurrently with other methods.
 type Deployment struct {
 	config DeploymentConfig
 	rig    *rig
 	proxy  *databaseProxy // nil if the workload has none
 	agents *agents        // nil without subscriptions
+
+	admin     *client.Client
+	endpoints []string // IDs
+	order     orderCheck
+	backlog   *stream // nil until FillBacklog
 }
 
 // Outcome describes the events of one call to Publish.
@@ -92,9 +97,8 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		if config.Subscriptions > 0 { // first, so that the endpoints do not get their events
 			d.agents = r.startAgents(ctx, config.Subscriptions)
 		}
-		origin := r.listen(respondAfter(0))
-		for _, tenant := range config.Workload.tenants() {
-			r.subscribe(ctx, tenant, origin)
+		if err := d.createEndpoints(ctx); err != nil {
+			r.fail(fmt.Errorf("create endpoint: %w", err))
 		}
 		if config.Workload.Outbox {
 			r.connectOutbox(ctx, config.Database)
@@ -105,6 +109,34 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		return nil, err
 	}
 	return d, nil
+}
+
+// createEndpoints starts the receiver, and gives each tenant an endpoint with the workload's settings.
+func (d *Deployment) createEndpoints(ctx context.Context) (err error) {
+	if d.admin, err = client.New("http://"+d.rig.nodes[0].addr, d.rig.adminKey); err != nil {
+		return err
+	}
+	w := d.config.Workload
+	var in client.WebhookInput
+	handler := d.rig.handler(respondAfter(0))
+	if w.Ordered {
+		in.Ordering = "sequence"
+		handler = d.order.handler(d.rig)
+	}
+	if w.Concurrency > 0 {
+		in.Limits = &client.Limits{Concurrency: w.Concurrency}
+	}
+	origin := d.rig.serve(handler)
+	for _, tenant := range w.tenants() {
+		in.TenantID = tenant
+		in.URL = origin + "/" + tenant
+		endpoint, err := d.admin.CreateWebhook(ctx, in)
+		if err != nil {
+			return err
+		}
+		d.endpoints = append(d.endpoints, endpoint.ID)
+	}
+	return nil
 }
 
 // setDefaultProfile gives new endpoints a custom profile.
@@ -149,8 +181,7 @@ func (d *Deployment) Close() { d.rig.close() }
 // the server accepts them.
 func (d *Deployment) Publish(ctx context.Context, begin time.Time, rate int, duration time.Duration) (Outcome, error) {
 	var s *stream
-	tenants := d.config.Workload.tenants()
-	inTurn := func(i int) string { return tenants[i%len(tenants)] }
+	inTurn := d.config.Workload.tenantsInTurn()
 	err := d.run(ctx, func(ctx context.Context) {
 		if d.agents != nil {
 			defer d.agents.keepRenewing(ctx)()
@@ -177,17 +208,21 @@ func (d *Deployment) drain(ctx context.Context, s *stream) {
 			break
 		}
 	}
-	for _, n := range d.rig.nodes {
-		if !n.running() {
-			d.rig.fail(errors.New("the server exited"))
-		}
-	}
+	d.checkRunning()
 	if missing := s.missing(); missing > 0 {
 		d.rig.fail(fmt.Errorf("%d of %d accepted events were not delivered", missing, len(s.events)))
 	}
 }
 
-// run calls step and returns the first failure that the rig reported.
+func (d *Deployment) checkRunning() {
+	for _, n := range d.rig.nodes {
+		if !n.running() {
+			d.rig.fail(errors.New("the server exited"))
+		}
+	}
+}
+
+// run calls step and returns the first failure that the rig reported, and the first violation of order.
 func (d *Deployment) run(ctx context.Context, step func(context.Context)) error {
 	stepCtx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -196,7 +231,7 @@ func (d *Deployment) run(ctx context.Context, step func(context.Context)) error 
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := context.Cause(stepCtx); err != nil {
+	if err := errors.Join(context.Cause(stepCtx), d.order.err()); err != nil {
 		return fmt.Errorf("%w; the server's log ends with:\n%s", err, d.logTail())
 	}
 	return nil

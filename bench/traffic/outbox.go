@@ -28,9 +28,7 @@ func enqueueAll(ctx context.Context, conn *pgx.Conn, next func() *event) error {
 	const statement = `SELECT surehook.enqueue($1, $2, tenant => $3, id => nullif($4, ''), owner => $5)`
 	var data []byte
 	return sendAll(ctx, next, func(e *event) error {
-		data = appendDataStart(data[:0], e)
-		data = append(data, e.payload()...)
-		data = append(data, '}')
+		data = appendData(data[:0], e)
 		w := e.stream.workload
 		_, err := conn.Exec(ctx, statement, eventType, data, e.tenant, w.id(e), w.owner(e))
 		return err

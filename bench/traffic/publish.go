@@ -39,14 +39,18 @@ type load struct {
 
 func only(tenant string) func(int) string { return func(int) string { return tenant } }
 
-// publish sends one event per request over connections of its own, spread over
-// the nodes, or through the outbox. It returns when every event is accepted.
-func (r *rig) publish(ctx context.Context, l load) *stream {
+func newStream(l load) *stream {
 	if len(l.workload.Payloads) == 0 {
 		const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
 		l.workload.Payloads = [][]byte{[]byte(`"` + strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead) + `"`)}
 	}
-	s := &stream{load: l, start: cmp.Or(l.begin, time.Now())}
+	return &stream{load: l, start: cmp.Or(l.begin, time.Now())}
+}
+
+// publish sends one event per request over connections of its own, spread over
+// the nodes, or through the outbox. It returns when every event is accepted.
+func (r *rig) publish(ctx context.Context, l load) *stream {
+	s := newStream(l)
 	next := r.unpaced(s)
 	if l.rate > 0 {
 		next = r.paced(ctx, s)

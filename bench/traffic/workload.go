@@ -14,6 +14,9 @@ const (
 	SharedIDs    = "shared" // two tenants use the same IDs of their own
 )
 
+// NewOwners is the value of Workload.Owners that gives each event a new owner.
+const NewOwners = math.MaxInt32
+
 // Workload describes a deployment's events and their path to the store. The zero
 // value is 1 KB of filler with generated IDs, published over REST to one node.
 type Workload struct {
@@ -21,6 +24,10 @@ type Workload struct {
 	IDs      string   `json:"ids"`
 	Repeats  float64  `json:"repeats_percent"` // of the events, which are published a second time
 	Owners   int      `json:"owners"`          // that events have in turn; 0 is no owner
+
+	Ordered     bool `json:"ordered"`     // the endpoints deliver in sequence
+	Concurrency int  `json:"concurrency"` // the endpoints' cap; 0 is the default
+	Backlog     int  `json:"backlog"`     // events that Deployment.FillBacklog publishes
 
 	// The rest needs PostgreSQL.
 	Nodes    int           `json:"nodes"`
@@ -37,6 +44,11 @@ func (w Workload) tenants() []string {
 		return []string{deploymentTenant, deploymentTenant + "-2"}
 	}
 	return []string{deploymentTenant}
+}
+
+func (w Workload) tenantsInTurn() func(int) string {
+	tenants := w.tenants()
+	return func(i int) string { return tenants[i%len(tenants)] }
 }
 
 // id returns the event's own ID, or "". IDs are scattered over their index, as UUIDs are.
@@ -62,6 +74,12 @@ func (w Workload) owner(e *event) string {
 // repeats selects evenly spaced events.
 func (w Workload) repeats(e *event) bool {
 	return math.Floor(float64(e.id+1)*w.Repeats/100) > math.Floor(float64(e.id)*w.Repeats/100)
+}
+
+func appendData(b []byte, e *event) []byte {
+	b = appendDataStart(b, e)
+	b = append(b, e.payload()...)
+	return append(b, '}')
 }
 
 // appendDataStart appends the event's data up to its payload, which a brace must follow.
