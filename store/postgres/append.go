@@ -44,14 +44,14 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // insertEvents and insertPending store what keysSQL let pass. Their last parameter is the
 // time of the transaction.
 var (
-	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, `alias`, ``)
-	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, ``)
+	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, `alias`, `sequence`, ``)
+	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, `sequence`, ``)
 )
 
 // pendingParams is the number of parameters that pendingArgs returns.
 const pendingParams = 8
 
-// insertEventsSQL inserts the lists of eventArgs. key, now and alias are expressions over those
+// insertEventsSQL inserts the lists of eventArgs. key, now, alias and sequence are expressions over those
 // lists and over the tables in join.
 //
 // Lists of one length in a SELECT's columns cost the server less than in its FROM: it keeps
@@ -59,10 +59,10 @@ const pendingParams = 8
 //
 // The data must be a statement's last list. pgx appends all parameters to one buffer, and that
 // to another one, so a later list would make both buffers grow and copy the data twice more.
-func insertEventsSQL(key, now, alias, join string) string {
+func insertEventsSQL(key, now, alias, sequence, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
 		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
-	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(sequence, 0), coalesce(subjects, '[]'), occurred_at,
+	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(` + sequence + `, 0), coalesce(subjects, '[]'), occurred_at,
 		` + now + `, coalesce(trace, ''), ` + storedAbout + `, coalesce(partner, ''), coalesce(` + alias + `, ''), coalesce(api_version, ''), data,
 		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(original_size, 0), ` + eventPadding + `
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
@@ -73,9 +73,9 @@ func insertEventsSQL(key, now, alias, join string) string {
 }
 
 // insertPendingSQL is insertEventsSQL for the lists of pendingArgs.
-func insertPendingSQL(event, owner, now, join string) string {
+func insertPendingSQL(event, owner, now, sequence, join string) string {
 	return `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
-	SELECT ` + event + `, endpoint, id, ` + owner + `, greatest(` + now + `, deliver_at), nullif(order_key, 0), coalesce(sequence, 0), 0, 1, size
+	SELECT ` + event + `, endpoint, id, ` + owner + `, greatest(` + now + `, deliver_at), nullif(order_key, 0), coalesce(` + sequence + `, 0), 0, 1, size
 	FROM (SELECT unnest($1::bigint[]) AS event, unnest($2::bigint[]) AS endpoint, unnest($3::bigint[]) AS id, unnest($4::bigint[]) AS owner,
 		unnest($5::bigint[]) AS order_key, unnest($6::bigint[]) AS sequence, unnest($7::int[]) AS size, unnest($8::bigint[]) AS deliver_at) x` + join
 }

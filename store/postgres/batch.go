@@ -99,7 +99,7 @@ func (s *Store) newAppendBatch(ctx context.Context, jobs []*appendJob) (*appendB
 			b.byID = append(b.byID, len(b.byID))
 		}
 	}
-	slices.SortFunc(b.owners, func(x, y [2]string) int { return slices.Compare(x[:], y[:]) })
+	slices.SortFunc(b.owners, compareOwners)
 	b.owners = slices.Compact(b.owners)
 	slices.SortStableFunc(b.byID, func(x, y int) int {
 		m, n := b.refs[x].item.Event, b.refs[y].item.Event
@@ -345,16 +345,11 @@ func (s *Store) lockOwners(ctx context.Context, tx *terseTx, b *appendBatch) (ma
 	if len(b.owners) == 0 {
 		return nil, nil, nil
 	}
-	tenants, owners := make([]string, len(b.owners)), make([]string, len(b.owners))
-	for i, o := range b.owners {
-		tenants[i], owners[i] = o[0], o[1]
-	}
+	tenants, owners := b.ownerLists()
 	batch := &pgx.Batch{}
 	waiting, lasts := make(map[[2]string]bool), make(map[[2]string]int64)
-	batch.Queue(s.q(`INSERT INTO surehook.owners (tenant, owner, last) SELECT tenant, owner, 0 FROM unnest($1::text[], $2::text[]) x(tenant, owner)
-			ORDER BY tenant, owner ON CONFLICT DO NOTHING`), tenants, owners)
-	batch.Queue(s.q(`SELECT w.tenant, w.owner, w.last FROM (SELECT * FROM unnest($1::text[], $2::text[]) x(tenant, owner) ORDER BY tenant, owner) x
-			CROSS JOIN LATERAL (SELECT * FROM surehook.owners WHERE tenant = x.tenant AND owner = x.owner FOR UPDATE) w`), tenants, owners).Query(func(rows pgx.Rows) error {
+	batch.Queue(s.q(createOwnersSQL), tenants, owners)
+	batch.Queue(s.q(`SELECT w.tenant, w.owner, w.last`+fromLockedOwners), tenants, owners).Query(func(rows pgx.Rows) error {
 		var o [2]string
 		var last int64
 		_, err := pgx.ForEachRow(rows, []any{&o[0], &o[1], &last}, func() error {

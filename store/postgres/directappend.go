@@ -18,34 +18,52 @@ import (
 // round trip. Its lists hold only the low bits of the keys, because the time is not known yet.
 // It stores nothing and returns no row if the configuration version is not $6, the time is
 // before $7, or the incarnation is not $8.
-var (
-	// plainSQL fails if an ID exists. It stores nothing once any ID has an alias, because
-	// the ID itself may be free again while the alias makes an event a repeat.
-	plainSQL = `WITH ` + directGuard(``, `aliases = 0`) + `, k AS (
+var directSQL = map[directKind]string{
+	{}:                            plainSQL(unsequenced),
+	{checked: true}:               checkedSQL(unsequenced),
+	{owners: true}:                plainSQL(sequenced(plainParams, `'{}'`)),
+	{checked: true, owners: true}: checkedSQL(sequenced(checkedParams, `repeats`)),
+}
+
+// directKind selects a statement, so that a batch pays only for the steps that it needs.
+type directKind struct{ checked, owners bool }
+
+// The numbers of parameters that guardArgs and checkedArgs return.
+const (
+	plainParams   = 8
+	checkedParams = 9
+)
+
+// plainSQL fails if an ID exists. It stores nothing once any ID has an alias, because
+// the ID itself may be free again while the alias makes an event a repeat.
+func plainSQL(n sequencing) string {
+	return `WITH ` + directGuard(``, `aliases = 0`+n.condition) + `, k AS (
 		INSERT INTO surehook.event_keys (id, tenant, key, hash)
 		SELECT unnest($2::text[]), unnest($3::text[]), high | unnest($4::bigint[]), unnest($5::bytea[]) FROM t
-	), ` + directInserts(8, `alias`, ``, ``) + `
-	SELECT ms, me, -1::bigint, 0::bigint, NULL::bytea FROM t`
+	), ` + directInserts(plainParams, n, `alias`, ``, ``) + `
+	SELECT ms, me, -1::bigint, 0::bigint, NULL::bytea FROM t` + n.result
+}
 
-	// checkedSQL looks the IDs up first. It leaves out repeats, and uses the alias of an event whose ID
-	// another tenant has, in the table or earlier in the batch ($9). It returns a row for each of
-	// these events, with the key and hash of a repeat's original. It fails if another transaction
-	// takes an ID meanwhile, and leaves the database's first alias to appendIn.
-	checkedSQL = `WITH known AS MATERIALIZED (
+// checkedSQL looks the IDs up first. It leaves out repeats, and uses the alias of an event whose ID
+// another tenant has, in the table or earlier in the batch ($9). It returns a row for each of
+// these events, with the key and hash of a repeat's original. It fails if another transaction
+// takes an ID meanwhile, and leaves the database's first alias to appendIn.
+func checkedSQL(n sequencing) string {
+	return `WITH known AS MATERIALIZED (
 		SELECT i.low, k.key, k.hash, coalesce(k.tenant = i.tenant, false) AS repeat
 		FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low) i
 		LEFT JOIN LATERAL (SELECT tenant, key, hash FROM surehook.event_keys WHERE id = ANY(ARRAY[i.id, i.id || ' ' || i.tenant])
 			ORDER BY id DESC LIMIT 1) k ON true
 		WHERE k.key IS NOT NULL OR i.low = ANY($9::bigint[])
 	), ` + directGuard(`, ARRAY(SELECT low FROM known WHERE repeat) AS repeats, ARRAY(SELECT low FROM known WHERE NOT repeat) AS aliased`,
-		`(aliases > 0 OR NOT EXISTS (SELECT FROM known WHERE NOT repeat))`) + `, k AS (
+		`(aliases > 0 OR NOT EXISTS (SELECT FROM known WHERE NOT repeat))`+n.condition) + `, k AS (
 		INSERT INTO surehook.event_keys (id, tenant, key, hash)
 		SELECT CASE WHEN low = ANY(aliased) THEN id || ' ' || tenant ELSE id END, tenant, high | low, hash
 		FROM (SELECT unnest($2::text[]) AS id, unnest($3::text[]) AS tenant, unnest($4::bigint[]) AS low, unnest($5::bytea[]) AS hash) x, t
 		WHERE low <> ALL(repeats)
-	), ` + directInserts(9, `CASE WHEN key = ANY(aliased) THEN alias END`, ` WHERE key <> ALL(repeats)`, ` WHERE event <> ALL(repeats)`) + `
-	SELECT ms, me, coalesce(low, -1), CASE WHEN repeat THEN key ELSE 0 END, hash FROM t LEFT JOIN known ON true`
-)
+	), ` + directInserts(checkedParams, n, `CASE WHEN key = ANY(aliased) THEN alias END`, ` WHERE key <> ALL(repeats)`, ` WHERE event <> ALL(repeats)`) + `
+	SELECT ms, me, coalesce(low, -1), CASE WHEN repeat THEN key ELSE 0 END, hash FROM t LEFT JOIN known ON true` + n.result
+}
 
 // directGuard defines the table t, which has one row if the batch may be stored.
 func directGuard(columns, condition string) string {
@@ -53,12 +71,13 @@ func directGuard(columns, condition string) string {
 		WHERE config = $6 AND ms >= $7 AND ` + incarnationID + ` = $8 AND ` + condition + `)`
 }
 
-// directInserts defines the inserts of the events and the pending rows, whose parameters follow the first n.
-// The events' parameters come last; see insertEventsSQL.
-func directInserts(n int, alias, whereEvents, wherePending string) string {
-	events := insertEventsSQL(`high | key`, `ms`, alias, `, t`+whereEvents)
-	pending := insertPendingSQL(`high | event`, `CASE WHEN owner <> 0 THEN me END`, `ms`, `, t`+wherePending)
-	return `e AS (` + shiftParams(events, n+pendingParams) + `), p AS (` + shiftParams(pending, n) + `)`
+// directInserts defines the inserts of the events and the pending rows, whose parameters follow the
+// statement's own and those of the sequencing. The events' parameters come last; see insertEventsSQL.
+func directInserts(params int, n sequencing, alias, whereEvents, wherePending string) string {
+	events := insertEventsSQL(`high | key`, `ms`, alias, n.sequence, `, t`+whereEvents)
+	pending := insertPendingSQL(`high | event`, `CASE WHEN owner <> 0 THEN me END`, `ms`, n.sequence, `, t`+wherePending)
+	params += n.params
+	return n.tables + `e AS (` + shiftParams(events, params+pendingParams) + `), p AS (` + shiftParams(pending, params) + `)`
 }
 
 // shiftParams adds n to the number of each parameter in sql.
@@ -72,7 +91,7 @@ func shiftParams(sql string, n int) string {
 // direct reports whether the batch was matched with the given configuration version, and
 // needs no decision between taking its IDs and storing its rows.
 func (b *appendBatch) direct(version int64) bool {
-	if len(b.owners) > 0 || b.alone() {
+	if b.alone() {
 		return false
 	}
 	for i := range b.refs {
@@ -91,11 +110,14 @@ func (b *appendBatch) direct(version int64) bool {
 
 func isSentinel(t surehook.Target) bool { return t.Sighting.Sentinel }
 
-// directResult is what a direct append returns. A row whose low bits are negative has only the time and the epoch.
+// directResult is what a direct append returns. A row with -1 as its low bits has only the time and
+// the epoch. A row without a time has the place and the sequence of an event; see sequenced.
 type directResult struct {
 	ms    int64
 	me    *int64
 	known map[int64]original // by the low bits of the new event's key; nil if all IDs were free
+
+	sequences []int64 // by place, from 1
 }
 
 // original is the event that another one repeats. It is zero if the ID is another tenant's.
@@ -105,9 +127,16 @@ type original struct {
 }
 
 func (d *directResult) scan(rows pgx.Rows) error {
-	var low int64
+	var ms, low int64
+	var me *int64
 	var o original
-	_, err := pgx.ForEachRow(rows, []any{&d.ms, &d.me, &low, &o.key, &o.hash}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&ms, &me, &low, &o.key, &o.hash}, func() error {
+		if ms == 0 {
+			d.sequences[low] = o.key
+			return nil
+		}
+		d.ms = ms
+		d.me = me
 		if low < 0 {
 			return nil
 		}
@@ -130,16 +159,7 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, c
 		return errOutdated
 	}
 	b.reset()
-	var result directResult
-	var err error
-	batch := &pgx.Batch{}
-	if checked {
-		batch.Queue(s.q(checkedSQL), b.checkedArgs(tx.in, floor)...).Query(result.scan)
-		err = tx.last(ctx, batch)
-	} else {
-		batch.Queue(s.q(plainSQL), append(b.guardArgs(tx.in, floor), b.rowArgs(tx.in)...)...).Query(result.scan)
-		err = tx.alone(ctx, batch)
-	}
+	result, err := s.sendDirect(ctx, tx, b, floor, directKind{checked: checked, owners: len(b.owners) > 0})
 	if err != nil {
 		return err
 	}
@@ -147,10 +167,38 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, c
 		return errOutdated
 	}
 	b.take(b.byID, result.ms, version, result.me, func(int64) bool { return true })
+	b.applySequences(result.sequences)
 	if checked && b.applyKnown(result) {
 		s.append.beCareful()
 	}
 	return nil
+}
+
+// sendDirect runs the transaction of a direct append.
+func (s *Store) sendDirect(ctx context.Context, tx *terseTx, b *appendBatch, floor *periodFloor, kind directKind) (directResult, error) {
+	var result directResult
+	var args []any
+	send := tx.alone
+	if kind.checked {
+		args = b.checkedArgs(tx.in, floor)
+		send = tx.last
+	} else {
+		args = b.guardArgs(tx.in, floor)
+	}
+	batch := &pgx.Batch{}
+	if kind.owners {
+		tenants, owners := b.ownerLists()
+		batch.Queue(genericPlans)
+		batch.Queue(s.q(createOwnersSQL), tenants, owners)
+		batch.Queue(s.q(`SELECT`+fromLockedOwners), tenants, owners)
+		starts, stops, lows := b.placeEvents()
+		args = append(args, tenants, owners, starts, stops, lows)
+		result.sequences = make([]int64, 1+len(lows))
+		send = tx.last
+	}
+	batch.Queue(s.q(directSQL[kind]), append(args, b.rowArgs(tx.in)...)...).Query(result.scan)
+	err := send(ctx, batch)
+	return result, err
 }
 
 // guardArgs returns the first 8 parameters of a direct append.
@@ -175,7 +223,7 @@ func (b *appendBatch) rowArgs(in *incarnation) []any {
 	return slices.Concat(pending, b.eventArgs(in))
 }
 
-// checkedArgs returns the parameters of checkedSQL. It leaves out the events that repeat an
+// checkedArgs returns the first parameters of checkedSQL. It leaves out the events that repeat an
 // earlier one in the batch, and gives every other a provisional alias.
 func (b *appendBatch) checkedArgs(in *incarnation, floor *periodFloor) []any {
 	var shared []int64
@@ -197,7 +245,7 @@ func (b *appendBatch) checkedArgs(in *incarnation, floor *periodFloor) []any {
 		r := &b.refs[i]
 		r.alias = row.Alias(r.item.Event.ID)
 	}
-	return append(args, b.rowArgs(in)...)
+	return args
 }
 
 // applyKnown notes the result of checkedSQL, and reports whether any ID was taken.

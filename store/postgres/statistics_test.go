@@ -248,13 +248,15 @@ func (w *hotPath) appendEvents() {
 	message.Message = &surehook.Message{UID: message.ID}
 	store(0, first, message, w.event("acme", "ann"), w.event("acme", "ann"), w.event("acme", "bob"), w.event("acme", "bob"))
 	store(0, &surehook.Event{ID: first.ID, Type: "a.b", Tenant: "acme", Data: []byte(`{}`)}, &surehook.Event{ID: first.ID, Type: "a.b", Tenant: "globex", Data: []byte(`{}`)})
-	for _, events := range [][]*surehook.Event{{w.event("acme", "")}, {{ID: first.ID, Type: "a.b", Tenant: "globex", Data: []byte(`{}`)}, w.event("acme", "")}} {
-		var items []surehook.Append // without a sentinel or an owner, which makes it a direct append
-		for _, e := range events {
-			items = append(items, surehook.Append{Event: e, Targets: targets[1:]})
+	for _, owner := range []string{"", "dan"} {
+		for _, events := range [][]*surehook.Event{{w.event("acme", owner)}, {{ID: first.ID, Type: "a.b", Tenant: "globex", Data: []byte(`{}`)}, w.event("acme", owner)}} {
+			var items []surehook.Append // without a sentinel, which makes it a direct append
+			for _, e := range events {
+				items = append(items, surehook.Append{Event: e, Targets: targets[1:]})
+			}
+			_, err := w.s.Append(ctx, w.s.append.config.Load(), items)
+			w.check(err)
 		}
-		_, err := w.s.Append(ctx, w.s.append.config.Load(), items)
-		w.check(err)
 	}
 
 	queued := w.event("acme", "cat")
