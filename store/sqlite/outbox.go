@@ -117,8 +117,11 @@ func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.A
 }
 
 // ownerWaits tells whether events of this one's owner wait for their fan-out.
+//
+// Without the +, SQLite would compare the bound owner with the condition of outbox_identity,
+// and therefore compile the statement again for every event.
 func ownerWaits(c *conn, e *surehook.Event) (bool, error) {
-	return c.one(`SELECT 1 FROM outbox WHERE tenant = ?1 AND owner = ?2 AND owner <> ''
+	return c.one(`SELECT 1 FROM outbox WHERE tenant = ?1 AND owner = +?2 AND owner <> ''
 		UNION ALL SELECT 1 FROM outbox WHERE tenant = ?1 AND identity = ?2 AND owner = '' AND identity <> '' LIMIT 1`, []any{e.Tenant, row.SequenceOwner(e)},
 		func(*sqlite3.Stmt) error { return nil })
 }
