@@ -274,7 +274,7 @@ func (s *Store) answerStored(r *ref, ms int64) {
 			s.calls.add(target.EndpointKey)
 		}
 		d := surehook.Delivery{ID: r.ids[t], EventKey: r.key, EndpointKey: target.EndpointKey, FirstAttempt: 1, Due: r.item.Event.DueAt(at(ms))}
-		if target.Owned {
+		if r.claims(t) {
 			d.Epoch = r.epoch
 		}
 		r.out.Deliveries[t] = d

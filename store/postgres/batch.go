@@ -36,6 +36,7 @@ type ref struct {
 	kept *keptEvent         // set if its ID was taken while it was in the outbox
 
 	dropped       []bool  // targets that are sentinels' and didn't take the event; nil: none
+	heads         []bool  // by target; see markHeads
 	ended         []int64 // endpoints whose sentinels it has ended
 	alias         string  // its webhook-id, where another tenant's event has its id
 	state         int
@@ -201,11 +202,9 @@ func (b *appendBatch) pendingArgs() []any {
 			if r.left(t) {
 				continue
 			}
-			var key, me int64
-			if target.Ordered {
-				key = row.OrderKey(e.Tenant, row.SequenceOwner(e))
-			}
-			if target.Owned {
+			key := row.SequenceOf(e, target).Order
+			var me int64
+			if r.claims(t) {
 				me = r.epoch
 			}
 			deliverAt = appendRare(deliverAt, len(event), millis(e.DeliverAt))
@@ -221,8 +220,10 @@ func (b *appendBatch) pendingArgs() []any {
 
 // queuePending adds the insert of the pending rows of b, if it has any.
 func (s *Store) queuePending(batch *pgx.Batch, b *appendBatch) {
+	heads := b.markHeads()
 	if args := b.pendingArgs(); args != nil {
 		batch.Queue(s.q(insertPending), append(args, b.ms)...)
+		s.queueHeadChecks(batch, heads)
 	}
 }
 

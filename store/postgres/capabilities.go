@@ -32,6 +32,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Cluster = clusterMember{s, s.flusher}
 	c.Nodes = nodeRegistry{s}
 	c.Jobs = s.jobs.runner
+	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

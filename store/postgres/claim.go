@@ -63,7 +63,7 @@ type candidate struct {
 
 // claimTx is one claim. It takes two round trips: the first locks due rows, and the
 // second takes them and commits. An ordered endpoint needs a third between them,
-// and a fourth for a batch.
+// and a fourth for a batch, but most of its claims are direct; see runDirect.
 type claimTx struct {
 	s       *Store
 	tx      *terseTx
@@ -86,6 +86,7 @@ type claimPart struct {
 	claim.Selection
 	bound      dueBound
 	candidates []candidate
+	found      int // due rows, including those that must wait
 	result     surehook.Claim
 	next       int64 // the first due time of the remaining rows; 0 if there is none
 	suspect    int64 // the same for the rows that the crash policy skipped
@@ -103,37 +104,41 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	c, err := s.claim(ctx, r, nil)
-	if sqlState(err) == dataCorrupted {
-		c, err = s.claim(ctx, r, c.corruptAmong(ctx))
-	}
+	c, err := s.claim(ctx, r)
 	if err == nil {
 		return c.results(), nil
 	}
-	if c.mayHaveCommitted(err) {
+	if c.committing && commitUnknown(err) {
 		s.doubt(c.epoch) // an error must mean that nothing is held
 	}
 	return nil, wrap(err)
 }
 
-// claim runs one claim. It does not read the data of the corrupt events.
-func (s *Store) claim(ctx context.Context, r claim.Request, corrupt []int64) (*claimTx, error) {
+// claim tries the kinds of claim, from the cheapest, until one applies.
+func (s *Store) claim(ctx context.Context, r claim.Request) (*claimTx, error) {
+	if suitsDirectClaim(r) {
+		c, err := s.tryClaim(ctx, r, nil, (*claimTx).runDirect)
+		if !errors.Is(err, errNotDirect) && sqlState(err) != dataCorrupted {
+			return c, err
+		}
+	}
+	c, err := s.tryClaim(ctx, r, nil, (*claimTx).run)
+	if sqlState(err) == dataCorrupted {
+		return s.tryClaim(ctx, r, c.corruptAmong(ctx), (*claimTx).run)
+	}
+	return c, err
+}
+
+// tryClaim runs one claim. It does not read the data of the corrupt events.
+func (s *Store) tryClaim(ctx context.Context, r claim.Request, corrupt []int64, run func(*claimTx, context.Context) error) (*claimTx, error) {
 	c := &claimTx{}
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) error {
 			c = &claimTx{s: s, tx: tx, epoch: s.Lease().Epoch, request: r, corrupt: corrupt}
-			return c.run(ctx)
+			return run(c, ctx)
 		})
 	})
 	return c, err
-}
-
-func (c *claimTx) mayHaveCommitted(err error) bool {
-	if !c.committing {
-		return false
-	}
-	_, undecodable := errors.AsType[pgx.ScanArgError](err) // the commit was sent with the query
-	return undecodable || gone(err)
 }
 
 func (c *claimTx) run(ctx context.Context) error {
@@ -149,14 +154,36 @@ func (c *claimTx) run(ctx context.Context) error {
 			return err
 		}
 	}
+	c.queueNext(last)
+	c.committing = true
+	return c.tx.last(ctx, last)
+}
+
+// queueNext adds the statements that find the first due time of each selection's remaining rows.
+func (c *claimTx) queueNext(b *pgx.Batch) {
 	for i := range c.parts {
 		p := &c.parts[i]
-		last.Queue(c.s.q(claimNext(p.Class)), c.request.Endpoint, c.skipFrom(), p.bound.from, row.Parked).QueryRow(func(r pgx.Row) error {
+		b.Queue(c.s.q(claimNext(p.Class)), c.request.Endpoint, c.skipFrom(), p.bound.from, row.Parked).QueryRow(func(r pgx.Row) error {
 			return r.Scan(&p.next, &p.suspect)
 		})
 	}
-	c.committing = true
-	return c.tx.last(ctx, last)
+}
+
+func (c *claimTx) queueLease(b *pgx.Batch) {
+	b.Queue(c.s.q(claimLease), c.epoch).Exec(func(tag pgconn.CommandTag) error {
+		c.leased = tag.RowsAffected() > 0
+		return nil
+	})
+}
+
+func (c *claimTx) prepareParts(now time.Time) {
+	c.parts = make([]claimPart, len(c.request.Selections))
+	for i, sel := range c.request.Selections {
+		c.parts[i].Selection = sel
+		if c.request.MayPostpone {
+			c.parts[i].bound = c.s.bounds.get(c.request.Endpoint, sel.Class, now)
+		}
+	}
 }
 
 func (c *claimTx) live() bool { return c.leased && c.version != 0 }
@@ -169,24 +196,18 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 	s, r := c.s, c.request
 	sent := time.Now()
 	b := &pgx.Batch{}
-	b.Queue(s.q(claimLease), c.epoch).Exec(func(tag pgconn.CommandTag) error {
-		c.leased = tag.RowsAffected() > 0
-		return nil
-	})
+	c.queueLease(b)
 	b.Queue(s.q(excludeAll), []int64{r.Endpoint}, s.opt.Schema+claimsOf).Exec(func(tag pgconn.CommandTag) error {
 		c.exclusive = tag.RowsAffected() > 0
 		return nil
 	})
-	c.parts = make([]claimPart, len(r.Selections))
+	c.prepareParts(sent)
 	for i, sel := range r.Selections {
 		p := &c.parts[i]
-		p.Selection = sel
-		if r.MayPostpone {
-			p.bound = s.bounds.get(r.Endpoint, sel.Class, sent)
-		}
 		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, r.Crashes.DeferFrom, cmp.Or(sel.Event, p.bound.from), sel.Limit}
 		b.Queue(s.q(claimRows(sel)), args...).Query(func(rows pgx.Rows) (err error) {
 			p.candidates, err = pgx.CollectRows(rows, c.scanCandidate)
+			p.found = len(p.candidates)
 			return err
 		})
 	}
@@ -208,7 +229,6 @@ func (c *claimTx) scanCandidate(r pgx.CollectableRow) (candidate, error) {
 
 // selectRows chooses among the candidates of one selection, and adds the statements that take them to last.
 func (c *claimTx) selectRows(ctx context.Context, p *claimPart, last *pgx.Batch) error {
-	p.result.Version = c.version
 	rows := slices.DeleteFunc(p.candidates, func(d candidate) bool { // an earlier selection may have taken a suspect
 		return d.Lost >= c.skipFrom() && d.Lost < claim.MaxCrashes
 	})
@@ -242,6 +262,7 @@ func (c *claimTx) results() []surehook.Claim {
 	}
 	for i := range c.parts {
 		p := &c.parts[i]
+		p.result.Version = c.version
 		p.setNext(c.now)
 		if p.lockedOut(c.now) {
 			p.result.More = false // the caller would ask again at once, for as long as the lock lasts
@@ -258,7 +279,7 @@ func (c *claimTx) results() []surehook.Claim {
 
 // lockedOut reports whether the claim has found no row, although one has long been due.
 func (p *claimPart) lockedOut(now int64) bool {
-	if len(p.candidates) > 0 || p.Limit == 0 || p.Event != 0 {
+	if p.found > 0 || p.Limit == 0 || p.Event != 0 {
 		return false
 	}
 	return p.next != 0 && p.next < now-lockCheckEvery.Milliseconds()

@@ -196,7 +196,9 @@ func (s *Store) sendDirect(ctx context.Context, tx *terseTx, b *appendBatch, flo
 		result.sequences = make([]int64, 1+len(lows))
 		send = tx.last
 	}
+	heads := b.markHeads()
 	batch.Queue(s.q(directSQL[kind]), append(args, b.rowArgs(tx.in)...)...).Query(result.scan)
+	s.queueHeadChecks(batch, heads)
 	err := send(ctx, batch)
 	return result, err
 }

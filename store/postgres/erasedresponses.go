@@ -29,10 +29,14 @@ func hasResponse(a *surehook.Attempt) bool {
 func excludeErasures(batch *pgx.Batch, schema string, outcomes []surehook.Outcome) {
 	for i := range outcomes {
 		if hasResponse(outcomes[i].Attempt) {
-			batch.Queue(`SELECT pg_advisory_xact_lock_shared(hashtextextended($1, 0))`, schema+" "+admin.ResponsesLock)
+			queueResponsesLock(batch, schema)
 			return
 		}
 	}
+}
+
+func queueResponsesLock(batch *pgx.Batch, schema string) {
+	batch.Queue(`SELECT pg_advisory_xact_lock_shared(hashtextextended($1, 0))`, schema+" "+admin.ResponsesLock)
 }
 
 // dropErasedResponses removes from a round's attempts what an erasure would have removed.

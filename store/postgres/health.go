@@ -14,6 +14,10 @@ import (
 const healthOf = `SELECT key, version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
 	excluded_failure_ms, ` + admin.TracksSuccessesSQL + ` FROM surehook.endpoints WHERE key = ANY($1) AND ` + notDeleted
 
+// successChangesHealth is true for an endpoint whose row a successful attempt would update.
+const successChangesHealth = `(consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at
+	OR reported_failing OR ` + admin.TracksSuccessesSQL + `)`
+
 // settleHealth updates each endpoint once, in key order, and only on change: a
 // batch of successes of healthy endpoints locks nothing, except MCP subscriptions.
 func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {

@@ -40,6 +40,12 @@ func (s *Store) excludeClaims(ctx context.Context, tx pgx.Tx, endpoint int64) er
 const excludeAll = `SELECT pg_advisory_xact_lock(hashtextextended($2 || key, 0)) FROM (
 	SELECT key FROM surehook.endpoints WHERE key = ANY($1) AND ordered ORDER BY key OFFSET 0) x`
 
+// queueExcludeClaims adds excludeClaims for endpoints in any order, whether they are ordered or not.
+func (s *Store) queueExcludeClaims(b *pgx.Batch, endpoints []int64) {
+	b.Queue(`SELECT pg_advisory_xact_lock(hashtextextended($2 || key, 0)) FROM unnest($1::bigint[]) key`,
+		slices.Compact(slices.Sorted(slices.Values(endpoints))), s.opt.Schema+claimsOf)
+}
+
 // claimsOut tells whether claims of all these endpoints are kept out, now if not
 // before.
 func (s *Store) claimsOut(ctx context.Context, tx pgx.Tx, endpoints []int64) (out bool, err error) {
@@ -54,6 +60,13 @@ func (s *Store) ordered(ctx context.Context, tx pgx.Tx, endpoint int64) (ordered
 	return ordered, err
 }
 
+// blockedInSequence is true if row p of endpoint $1 must wait for another row of its sequence.
+// It searches backward, because the index entries of delivered rows are at the front.
+const blockedInSequence = `(EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = $1 AND b.order_key = p.order_key AND b.sequence < p.sequence
+		ORDER BY b.sequence DESC OFFSET 0)
+	OR EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = ANY(ARRAY[$1::bigint]) AND b.order_key = p.order_key AND b.owner IS NOT NULL
+		ORDER BY b.endpoint_key OFFSET 0))`
+
 // heads keeps of an ordered endpoint's rows those that can go, and parks the
 // others. One that is out already is waited for whatever its place: a replay may
 // come before it.
@@ -65,11 +78,7 @@ func (s *Store) heads(ctx context.Context, tx pgx.Tx, endpoint int64, rows []can
 		}
 	}
 	blocked, err := tx.Query(ctx, s.q(`UPDATE surehook.pending p SET due = $3 WHERE p.endpoint_key = $1 AND p.event_key = ANY($2)
-		AND (EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = $1 AND b.order_key = p.order_key AND b.sequence < p.sequence
-				ORDER BY b.sequence OFFSET 0)
-			OR EXISTS (SELECT 1 FROM surehook.pending b WHERE b.endpoint_key = ANY(ARRAY[$1]) AND b.order_key = p.order_key AND b.owner IS NOT NULL
-				ORDER BY b.endpoint_key OFFSET 0))
-		RETURNING p.event_key`), endpoint, events, row.Parked)
+		AND `+blockedInSequence+` RETURNING p.event_key`), endpoint, events, row.Parked)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 )
 
 // sender claims an ordered endpoint's rows and reports on them, as one of many.
@@ -21,11 +22,14 @@ type sender struct {
 
 func (w *sender) run(stop <-chan struct{}) {
 	for {
-		c, err := w.s.Claim(w.t.Context(), w.key, 4, 1<<20)
+		request := orderedClaim(w.key)
+		request.Ordered = rand.IntN(2) == 0
+		claims, err := w.s.ClaimByClass(w.t.Context(), request)
 		if err != nil {
 			w.t.Error(err)
 			return
 		}
+		c := claims[0]
 		for _, r := range c.Rows {
 			w.send(r)
 		}
@@ -59,9 +63,25 @@ func (w *sender) send(r surehook.Claimed) {
 		o.Decision, o.Attempt = surehook.Release, nil
 	}
 	w.flying.Delete(r.Event.Owner) // whoever claims the next one may be quicker than our answer
+	if o.Decision == surehook.Finish && w.step(&o) {
+		return
+	}
 	if _, err := w.s.Record(w.t.Context(), []surehook.Outcome{o}, nil); err != nil {
 		w.t.Error(err)
 	}
+}
+
+// step reports whether a step has recorded a success. It also sends the step's next delivery.
+func (w *sender) step(o *surehook.Outcome) bool {
+	results, err := stepper{w.s}.Step(w.t.Context(), []claim.Step{{Outcome: o, MaxBytes: rand.IntN(4) << 10}})
+	if err != nil {
+		w.t.Error(err)
+		return false
+	}
+	if next := results[0].Next; next != nil {
+		w.send(*next)
+	}
+	return results[0].Recorded
 }
 
 // Nodes that claim, report and replay at one time never have two rows of a
@@ -90,9 +110,13 @@ func TestOrderUnderContention(t *testing.T) {
 	var events []int64
 	for i := range 300 {
 		e := &surehook.Event{ID: fmt.Sprintf("evt_%d", i), Type: "a", Owner: fmt.Sprintf("o%d", i%5), OccurredAt: time.Now(), Data: []byte("1")}
-		out, err := []*Store{a, b}[i%2].Append(ctx, version, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true}}}})
+		out, err := []*Store{a, b}[i%2].Append(ctx, version, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true, Owned: true}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
+		}
+		if d := out[0].Deliveries[0]; d.Epoch != 0 {
+			w := &sender{t: t, s: []*Store{a, b}[i%2], key: ep.Key, flying: &flying}
+			senders.Go(func() { w.send(surehook.Claimed{Delivery: d, Event: e}) })
 		}
 		events = append(events, out[0].EventKey)
 		if i%3 == 0 {

@@ -188,11 +188,14 @@ func rounds(outcomes []surehook.Outcome, in *incarnation) [][]*outcome {
 		out[n] = append(out[n], &outcome{Outcome: o})
 	}
 	for _, r := range out {
-		slices.SortStableFunc(r, func(a, b *outcome) int {
-			return cmp.Or(cmp.Compare(a.Delivery.EventKey, b.Delivery.EventKey), cmp.Compare(a.Delivery.EndpointKey, b.Delivery.EndpointKey))
-		})
+		slices.SortStableFunc(r, func(a, b *outcome) int { return compareRows(&a.Delivery, &b.Delivery) })
 	}
 	return out
+}
+
+// compareRows is the order in which transactions lock pending rows.
+func compareRows(a, b *surehook.Delivery) int {
+	return cmp.Or(cmp.Compare(a.EventKey, b.EventKey), cmp.Compare(a.EndpointKey, b.EndpointKey))
 }
 
 // round is outcomes of different deliveries, and what becomes of them.
@@ -253,8 +256,12 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 
 // keep stores a round's attempts, and what else comes of them.
 func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*admin.Tally, out *surehook.Recorded) error {
-	if err := s.firstSuccesses(ctx, tx, r.list); err != nil {
-		return err
+	replays := &pgx.Batch{}
+	s.queueFirstSuccesses(replays, r.list)
+	if replays.Len() > 0 {
+		if err := tx.SendBatch(ctx, replays).Close(); err != nil {
+			return err
+		}
 	}
 	kept, err := s.insertAttempts(ctx, tx, r.attempts)
 	if err != nil {
@@ -264,9 +271,7 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]
 		return err
 	}
 	if len(r.mended[0]) > 0 {
-		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
-			SELECT d.ctid FROM unnest($1::bigint[], $2::bigint[]) x(event_key, id) CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
-				WHERE event_key = ANY(ARRAY[x.event_key]) AND pending_id = x.id ORDER BY event_key OFFSET 0) d))`), r.mended[0], r.mended[1]); err != nil {
+		if _, err := tx.Exec(ctx, s.q(deleteLettersOf(`unnest($1::bigint[], $2::bigint[]) x(event_key, id)`)), r.mended[0], r.mended[1]); err != nil {
 			return err
 		}
 	}
@@ -274,9 +279,16 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]
 	return s.unpark(ctx, tx, r.freed, r.now, 1)
 }
 
-// firstSuccesses takes the mark from deliveries that were replayed although they
+// deleteLettersOf deletes the dead letters of the deliveries in a table x, which has the columns event_key and id.
+func deleteLettersOf(table string) string {
+	return `DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
+		SELECT d.ctid FROM ` + table + ` CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
+			WHERE event_key = ANY(ARRAY[x.event_key]) AND pending_id = x.id ORDER BY event_key OFFSET 0) d))`
+}
+
+// queueFirstSuccesses takes the mark from deliveries that were replayed although they
 // had succeeded.
-func (s *Store) firstSuccesses(ctx context.Context, tx pgx.Tx, list []*outcome) error {
+func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
 	var n []int32
 	var events, endpoints []int64
 	for i, o := range list {
@@ -285,17 +297,15 @@ func (s *Store) firstSuccesses(ctx context.Context, tx pgx.Tx, list []*outcome) 
 		}
 	}
 	if n == nil {
-		return nil
+		return
 	}
-	rows, err := tx.Query(ctx, s.q(`SELECT x.n FROM unnest($1::int[], $2::bigint[], $3::bigint[]) x(n, event_key, endpoint_key)
+	b.Queue(s.q(`SELECT x.n FROM unnest($1::int[], $2::bigint[], $3::bigint[]) x(n, event_key, endpoint_key)
 		WHERE EXISTS (SELECT 1 FROM surehook.attempts a WHERE a.event_key = ANY(ARRAY[x.event_key]) AND a.endpoint_key = x.endpoint_key
-			AND a.key >= x.event_key - `+keyHour+` AND a.status = 1 AND a.flags & 2 = 0 ORDER BY a.event_key OFFSET 0)`), n, events, endpoints)
-	if err != nil {
+			AND a.key >= x.event_key - `+keyHour+` AND a.status = 1 AND a.flags & 2 = 0 ORDER BY a.event_key OFFSET 0)`), n, events, endpoints).Query(func(rows pgx.Rows) error {
+		var i int32
+		_, err := pgx.ForEachRow(rows, []any{&i}, func() error { list[i].Arrived = false; return nil })
 		return err
-	}
-	var i int32
-	_, err = pgx.ForEachRow(rows, []any{&i}, func() error { list[i].Arrived = false; return nil })
-	return err
+	})
 }
 
 // tally counts the attempts that were stored for the first time.
@@ -357,8 +367,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, batch *pgx.Batch, r *round)
 	}
 	batch.Queue(s.q(`SELECT surehook.clock(), (SELECT value FROM surehook.counters WHERE name = 'erased_up_to'),
 		EXISTS (SELECT 1 FROM surehook.endpoints WHERE key = ANY($1) AND `+notDeleted+`
-		AND (consecutive_failures > 0 OR expression_failures > 0 OR last_success_at = 0 OR last_failure_at > last_success_at OR reported_failing
-			OR `+admin.TracksSuccessesSQL+`))`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
+		AND `+successChangesHealth+`)`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.erasedUpTo, &r.unwell)
 	})
 	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {

@@ -199,6 +199,7 @@ func (w *hotPath) run() {
 	w.deliver(w.plain, claim.Selection{Class: claim.Retry})
 	w.deliver(w.plain, claim.Selection{Class: claim.First, Newest: true})
 	w.deliver(w.plain, claim.Selection{Class: claim.Any})
+	w.step()
 	w.deliver(w.ordered, claim.Selection{Class: claim.First})
 	w.deliver(w.ordered, claim.Selection{Class: claim.Any, Followers: 3})
 	ctx := w.t.Context()
@@ -233,7 +234,7 @@ func (w *hotPath) event(tenant, owner string) *surehook.Event {
 func (w *hotPath) appendEvents() {
 	ctx := w.t.Context()
 	targets := []surehook.Target{{EndpointKey: w.plain.Key, Sighting: surehook.Sighting{Sentinel: true}},
-		{EndpointKey: w.ordered.Key, Ordered: true}, {EndpointKey: w.disabled.Key}}
+		{EndpointKey: w.ordered.Key, Ordered: true}, {EndpointKey: w.inbox.Key + 1, Ordered: true, Owned: true}, {EndpointKey: w.disabled.Key}}
 	store := func(outbox int64, events ...*surehook.Event) {
 		var items []surehook.Append
 		for _, e := range events {
@@ -300,6 +301,26 @@ func (w *hotPath) deliver(e *surehook.Endpoint, selection claim.Selection) {
 	}
 	_, err = w.s.Record(ctx, outcomes, nil)
 	w.check(err)
+}
+
+// step makes a direct claim, and follows its sequences for a few steps.
+func (w *hotPath) step() {
+	ctx := w.t.Context()
+	exec(w.t, w.dsn, `UPDATE /* fixture */ surehook.endpoints SET consecutive_failures = 0, last_failure_at = 0, last_success_at = 1 WHERE key = `+itoa(w.ordered.Key))
+	owner := fmt.Sprint("stepping", w.events)
+	for range 3 {
+		_, err := w.s.Append(ctx, 0, []surehook.Append{{Event: w.event("acme", owner), Targets: []surehook.Target{{EndpointKey: w.ordered.Key, Ordered: true}}, Check: surehook.CheckNone}})
+		w.check(err)
+	}
+	claims, err := w.s.ClaimByClass(ctx, claim.Request{Endpoint: w.ordered.Key, Ordered: true, Crashes: claim.DefaultCrashPolicy,
+		Selections: []claim.Selection{{Class: claim.First, Newest: true, Limit: 3, MaxBytes: 1 << 20}, {Class: claim.Retry, Limit: 1, MaxBytes: 1 << 20}}})
+	w.check(err)
+	for _, c := range claims {
+		for _, first := range c.Rows {
+			_, err := followSequence(ctx, w.s, first.Delivery, 3)
+			w.check(err)
+		}
+	}
 }
 
 func (w *hotPath) prune() {

@@ -174,14 +174,19 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 			}
 		}
 		d := surehook.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: e.DueAt(now)}
-		if t.Owned {
+		q := row.SequenceOf(e, *t)
+		owned, err := mayClaimNew(c, q, t.Owned)
+		if err != nil {
+			return err
+		}
+		if owned {
 			d.Epoch = s.epoch.Load()
 		}
-		var order, sequence int64
+		var sequence int64
 		if t.Ordered {
-			order, sequence = row.OrderKey(e.Tenant, row.SequenceOwner(e)), e.Sequence
+			sequence = e.Sequence
 		}
-		c.staged = append(c.staged, pendingRow{d, order, sequence})
+		c.staged = append(c.staged, pendingRow{d, q.Order, sequence})
 		out.Deliveries[i] = d
 	}
 	return nil

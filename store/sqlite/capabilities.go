@@ -29,6 +29,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s
 	c.Timestamps = timestamps{s}
+	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

@@ -15,6 +15,9 @@ import (
 const followingRows = `SELECT ` + claimedColumns + ` FROM pending p INDEXED BY pending_order JOIN events e ON e.key = p.event_key
 	WHERE p.endpoint_key = ?1 AND p.order_key = ?2 AND p.sequence > ?3 ORDER BY p.sequence LIMIT ?4`
 
+// takeParked claims a row that may be parked.
+const takeParked = `UPDATE pending SET owner = ?, due = ? WHERE event_key = ? AND endpoint_key = ?`
+
 // claimOrdered claims the first rows of sequences, and then their followers.
 func (s *Store) claimOrdered(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
 	parked, err := park(c, q, sel)
@@ -64,8 +67,7 @@ func claimFollowers(c *conn, first *surehook.Delivery, limit int, budget *row.Fo
 		return nil, err
 	}
 	for _, f := range followers {
-		_, err := c.exec(`UPDATE pending SET owner = ?, due = ? WHERE event_key = ? AND endpoint_key = ?`,
-			first.Epoch, f.Delivery.Due, f.Delivery.EventKey, first.EndpointKey)
+		_, err := c.exec(takeParked, first.Epoch, f.Delivery.Due, f.Delivery.EventKey, first.EndpointKey)
 		if err != nil {
 			return nil, err
 		}

@@ -54,6 +54,21 @@ func disorder(c *conn, endpoint int64, now time.Time) error {
 	return err
 }
 
+// mayClaimNew reports whether an append claims its new row: its lane has reserved a place, and
+// its sequence, if it has one, is empty.
+func mayClaimNew(c *conn, q row.Sequence, reserved bool) (bool, error) {
+	if !reserved || q.Order == 0 {
+		return reserved, nil
+	}
+	for i := range c.staged {
+		if staged := &c.staged[i]; staged.EndpointKey == q.Endpoint && staged.order == q.Order {
+			return false, nil
+		}
+	}
+	found, err := c.int64(`SELECT 1 FROM pending INDEXED BY pending_order WHERE endpoint_key = ? AND order_key = ? LIMIT 1`, q.Endpoint, q.Order)
+	return found == 0, err
+}
+
 // sequenced notes that rows of the endpoint may be in sequences. Only then is it
 // worth a query at each outcome; most endpoints never are.
 func (s *Store) sequenced(endpoint int64) { s.sequences[endpoint] = true }

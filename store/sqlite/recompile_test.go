@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -8,11 +9,12 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
 )
 
 // SQLite compiles a statement for each run if its plan may depend on a bound value,
 // which costs more than storing an event.
-func TestAppendsCompileEachStatementOnce(t *testing.T) {
+func TestHotStatementsAreCompiledOnce(t *testing.T) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -25,20 +27,23 @@ func TestAppendsCompileEachStatementOnce(t *testing.T) {
 	check(s.write(1, func(c *conn) error {
 		return s.putOutbox(c, &surehook.Event{ID: "first", Type: "a", Owner: "queued", Data: []byte(`1`)})
 	}))
+	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
+	check(s.CreateEndpoint(t.Context(), ep, 0, nil))
 	const rounds = 5
 	for round := range rounds {
 		for _, e := range []surehook.Event{
 			{ID: "plain"}, {ID: "plain"}, {ID: "plain", Tenant: "acme"},
-			{ID: "owner", Owner: "ann"}, {ID: "identity", Identity: "bob"}, {ID: "queued", Owner: "queued"},
+			{ID: "owner", Owner: "ann"}, {ID: "second", Owner: "ann"}, {ID: "third", Owner: "ann"}, {ID: "identity", Identity: "bob"}, {ID: "queued", Owner: "queued"},
 			{ID: "message", Tenant: "acme", Message: &surehook.Message{UID: fmt.Sprint("uid", round)}},
 		} {
 			e.ID = fmt.Sprint(e.ID, round)
 			e.Type = "a"
 			e.Data = []byte(`1`)
-			out, err := s.Append(t.Context(), 0, []surehook.Append{{Event: &e, Targets: []surehook.Target{{EndpointKey: 1, Ordered: true}}}})
+			out, err := s.Append(t.Context(), 1, []surehook.Append{{Event: &e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true, Owned: e.Identity != ""}}}})
 			check(err)
 			check(out[0].Err)
 		}
+		check(claimAndStep(t.Context(), s, ep.Key))
 	}
 	check(s.write(1, func(c *conn) error {
 		for sql, statement := range c.stmts {
@@ -48,4 +53,24 @@ func TestAppendsCompileEachStatementOnce(t *testing.T) {
 		}
 		return nil
 	}))
+}
+
+// claimAndStep claims an endpoint's rows, and skips up to two of each sequence.
+func claimAndStep(ctx context.Context, s *Store, endpoint int64) error {
+	claims, err := s.ClaimByClass(ctx, claim.Request{Endpoint: endpoint, Crashes: claim.DefaultCrashPolicy,
+		Selections: []claim.Selection{{Class: claim.First, Limit: 20, MaxBytes: 1 << 20}, {Class: claim.Retry, Limit: 20, MaxBytes: 1 << 20}}})
+	if err != nil {
+		return err
+	}
+	for _, first := range claims[0].Rows {
+		for next, maxBytes := &first, 1<<20; next != nil; maxBytes = 0 {
+			skip := &surehook.Outcome{Delivery: next.Delivery, Decision: surehook.Skip, Version: 1}
+			results, err := stepper{s}.Step(ctx, []claim.Step{{Outcome: skip, MaxBytes: maxBytes}})
+			if err != nil {
+				return err
+			}
+			next = results[0].Next
+		}
+	}
+	return nil
 }

@@ -44,7 +44,7 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 			}
 			health := make(map[int64]*admin.Tally)
 			if !careful && !repeat {
-				if err := s.recordNew(c, outcomes, now, health, &out); err != nil {
+				if err := s.recordNew(c, outcomes, s.sequences, now, health, &out); err != nil {
 					return err
 				}
 				return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
@@ -69,12 +69,13 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 }
 
 // recordNew records outcomes whose attempts cannot have been stored before. It
-// handles each run of plain successes in bulk, and the other outcomes in order.
-func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
+// handles each run of plain successes in bulk, and the other outcomes in order. A success
+// unparks the next row of its sequence only at the endpoints in sequenced.
+func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, sequenced map[int64]bool, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
 	start := 0
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.Decision == surehook.Finish && o.Delivery.FirstAttempt == 1 && !s.sequences[o.Delivery.EndpointKey] {
+		if o.Decision == surehook.Finish && o.Delivery.FirstAttempt == 1 && !sequenced[o.Delivery.EndpointKey] {
 			continue
 		}
 		if err := s.recordSuccesses(c, outcomes[start:i], health); err != nil {
@@ -88,7 +89,7 @@ func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, now time.Time, h
 	return s.recordSuccesses(c, outcomes[start:], health)
 }
 
-// recordSuccesses finishes deliveries that are neither replayed nor ordered.
+// recordSuccesses finishes deliveries that are not replayed, and unparks nothing.
 func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map[int64]*admin.Tally) error {
 	attempts := make([]*surehook.Attempt, len(outcomes))
 	for i := range outcomes {

@@ -29,7 +29,7 @@ func withClaimer(test func(*env, claimFunc)) func(*env) {
 				selections[i].MaxBytes = 1 << 20
 			}
 			claimer := storage.Resolve(e.s).Claimer // the test may have reopened the store
-			out, err := claimer.ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Selections: selections})
+			out, err := claimer.ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Crashes: p, Ordered: ep.Ordered, Selections: selections})
 			e.ok(err)
 			return out
 		})

@@ -24,7 +24,7 @@ func checkModel(t *testing.T, e *env) {
 		m.clear() // also what a round that failed has left, so that it fails alike when it is repeated
 		rt.Repeat(map[string]func(*rapid.T){
 			"append": m.append, "claim": m.claim, "record": m.record, "replay": m.replay, "end": m.end,
-			"advance": m.advance, "crash": m.crash, "reorder": m.reorder, "": m.check,
+			"advance": m.advance, "crash": m.crash, "reorder": m.reorder, "step": m.step, "": m.check,
 		})
 		m.checkAll()
 	})
@@ -114,7 +114,7 @@ func (m *model) free(endpoint int64) []*surehook.Delivery {
 func (m *model) claim(rt *rapid.T) {
 	ep := m.eps[max(rapid.IntRange(-1, len(m.eps)-1).Draw(rt, "endpoint"), 0)] // the ordered one more often
 	limit := rapid.IntRange(1, 5).Draw(rt, "limit")
-	got := m.env.claim(ep, limit)
+	got := m.claimWithHint(rt, ep, limit)
 	now := m.env.clock.Now()
 	held := m.suspectHeld()
 	due := slices.DeleteFunc(m.free(ep.Key), func(d *surehook.Delivery) bool {

@@ -65,6 +65,9 @@ type Request struct {
 	Selections []Selection
 	Crashes    CrashPolicy
 
+	// Ordered says that the endpoint is probably ordered. It affects only the claim's cost.
+	Ordered bool
+
 	// MayPostpone lets the store overlook, for some seconds, rows that became available
 	// long after their due time. Next then says when to claim again.
 	MayPostpone bool

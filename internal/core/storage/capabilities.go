@@ -52,6 +52,8 @@ type Capabilities struct {
 	// ExtraAttempts reports whether Record honors surehook.Outcome.Extra.
 	ExtraAttempts bool
 
+	Stepper claim.Stepper // nil behind a wrapper, which must see each call of Record and Claim
+
 	Cluster    Cluster      // PostgreSQL only
 	Nodes      NodeRegistry // PostgreSQL only
 	Monitor    Monitor      // SQLite only

@@ -39,6 +39,7 @@ func Resolve(store surehook.Store) *Capabilities {
 	}
 	capabilities := builtIn.Capabilities
 	if builtIn.Store != store {
+		capabilities.Stepper = nil
 		capabilities.Shortcuts = Shortcuts{
 			Claimer:  claim.SingleQueue{Queue: store},
 			Config:   publicFeed{store},

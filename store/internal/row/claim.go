@@ -1,8 +1,6 @@
 package row
 
 import (
-	"strconv"
-
 	"github.com/surehook/surehook/internal/core/claim"
 )
 
@@ -16,6 +14,21 @@ func ClassCondition(c claim.Class) string {
 		return `owner IS NULL AND (attempt > 0 OR replayed > 0)`
 	}
 	return `owner IS NULL`
+}
+
+// ClassOf returns the class of a row, given whether it was attempted or replayed.
+func ClassOf(retry bool) claim.Class {
+	if retry {
+		return claim.Retry
+	}
+	return claim.First
+}
+
+// ReadyForStep returns the SQL condition under which a step may claim the free row p at a time,
+// if no row of its sequence is in its way. It leaves out rows that any crash policy could
+// restrict, and those whose counters are damaged.
+func ReadyForStep(ms string) string {
+	return `(p.due <= ` + ms + ` OR p.due = ` + ParkedSQL + `) AND p.lost < 3 AND p.attempt >= 0 AND p.replayed >= 0`
 }
 
 // ClaimOrder returns the ORDER BY clause of a selection.
@@ -32,5 +45,5 @@ const DuePage = 5000
 // ScheduledAfter returns the SQL condition for a pending row whose first attempt is
 // scheduled for later than a time, which must not be in the past.
 func ScheduledAfter(ms string) string {
-	return `(attempt = 0 AND due > ` + ms + ` AND due < ` + strconv.FormatInt(Parked, 10) + `)`
+	return `(attempt = 0 AND due > ` + ms + ` AND due < ` + ParkedSQL + `)`
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/fnv"
 	"slices"
+	"strconv"
 
 	"github.com/surehook/surehook"
 )
@@ -12,6 +13,9 @@ import (
 // before it in its owner's sequence is pending, or one of the sequence is out.
 // Whatever removes or frees a row of a sequence makes the first one due.
 const Parked = int64(1) << 60
+
+// ParkedSQL is Parked as a literal.
+var ParkedSQL = strconv.FormatInt(Parked, 10)
 
 // Owner returns an event's Owner, or else its Identity.
 // Stored events carry the result. The outbox and the content hash keep
@@ -40,6 +44,14 @@ func OrderKey(tenant, owner string) int64 {
 
 // Sequence names an owner's sequence at an endpoint.
 type Sequence struct{ Endpoint, Order int64 }
+
+// SequenceOf returns the sequence of an event's delivery to a target. Its Order is 0 if there is none.
+func SequenceOf(e *surehook.Event, t surehook.Target) Sequence {
+	if !t.Ordered {
+		return Sequence{Endpoint: t.EndpointKey}
+	}
+	return Sequence{Endpoint: t.EndpointKey, Order: OrderKey(e.Tenant, SequenceOwner(e))}
+}
 
 // Sequences gathers sequences that rows were removed from or came free in.
 type Sequences []Sequence

@@ -3,7 +3,10 @@ package row
 import "strconv"
 
 // ReplayLock names the lock that a transaction holds while it replays events for an endpoint.
-func ReplayLock(endpoint int64) string { return "replays for " + strconv.FormatInt(endpoint, 10) }
+func ReplayLock(endpoint int64) string { return ReplayLockPrefix + strconv.FormatInt(endpoint, 10) }
+
+// ReplayLockPrefix is ReplayLock without the endpoint.
+const ReplayLockPrefix = "replays for "
 
 // Requeued returns the assignments for a waiting delivery that is replayed. A replay starts
 // the retry schedule again, while a manual attempt is an extra one within the schedule.

@@ -1,0 +1,200 @@
+package postgres
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+// stepSQL records outcomes for epoch $1, and claims or unparks the next row of each sequence.
+// Claims of the endpoints must be excluded by an earlier statement. Its parts do not see each
+// other's changes, so they name the deleted rows to pass over them.
+//
+// It returns a row for each step that it has recorded. It leaves out a step that needs a decision:
+// its endpoint's health changes, its response must be erased, or the time $2, from which the
+// attempts' keys were made, is a second or more from the database's.
+var stepSQL = `WITH t AS MATERIALIZED (
+		SELECT surehook.clock() AS ms, (SELECT value FROM surehook.counters WHERE name = 'erased_up_to') AS erased_up_to
+		FROM surehook.nodes WHERE epoch = $1
+	), step AS MATERIALIZED (
+		SELECT x.*, w.enabled AND w.version = x.version AS current
+		FROM unnest($3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[], $8::bigint[], $9::int[], $10::bool[]) WITH ORDINALITY
+			x(event_key, endpoint_key, id, attempt, attempt_key, version, max_bytes, has_response, n)
+		CROSS JOIN LATERAL (SELECT enabled, version FROM surehook.endpoints WHERE key = x.endpoint_key AND ordered AND ` + notDeleted + `
+			AND (x.attempt_key = 0 OR NOT ` + successChangesHealth + `) OFFSET 0) w
+		WHERE (SELECT abs(ms - $2::bigint) < 1000 FROM t)
+			AND (NOT x.has_response OR x.event_key > (SELECT erased_up_to FROM t) OR ` + eventHasData + `)
+	), removed AS (
+		DELETE FROM surehook.pending p USING step x` + itsRow + ` AND (x.attempt_key <> 0 OR p.owner = $1 AND p.attempt = x.attempt)
+		RETURNING x.n, p.event_key, p.endpoint_key, p.order_key, p.first_attempt, x.max_bytes * x.current::int AS max_bytes
+	), attempts AS (
+		` + shiftParams(insertAttempts, 10) + ` WHERE key IN (SELECT attempt_key FROM step) IS TRUE
+	), letters AS (
+		` + deleteLettersOf(`(SELECT event_key, id FROM step WHERE attempt_key <> 0 AND n NOT IN (SELECT n FROM removed WHERE first_attempt = 1)) x`) + `
+	), head AS MATERIALIZED (
+		SELECT q.*, h.event_key
+		FROM (SELECT endpoint_key, order_key, min(n) AS n, min(max_bytes) AS max_bytes, array_agg(event_key) AS removed
+			FROM removed WHERE order_key IS NOT NULL GROUP BY 1, 2) q
+		CROSS JOIN LATERAL (SELECT event_key FROM surehook.pending WHERE endpoint_key = q.endpoint_key AND order_key = q.order_key
+			AND event_key <> ALL(q.removed) ORDER BY sequence LIMIT 1) h
+	), locked AS MATERIALIZED (
+		SELECT h.n, h.event_key, h.endpoint_key, p.ready AND NOT EXISTS (SELECT FROM surehook.pending b WHERE b.endpoint_key = ANY(ARRAY[h.endpoint_key])
+			AND b.order_key = h.order_key AND b.owner IS NOT NULL AND b.event_key <> ALL(h.removed) ORDER BY b.endpoint_key OFFSET 0) AS take
+		FROM head h CROSS JOIN LATERAL (SELECT p.size < h.max_bytes AND ` + row.ReadyForStep(`(SELECT ms FROM t)`) + ` AS ready FROM surehook.pending p
+			WHERE p.event_key = h.event_key AND p.endpoint_key = h.endpoint_key AND coalesce(p.owner, 0) = 0 FOR UPDATE SKIP LOCKED) p
+	), changed AS (
+		UPDATE surehook.pending p SET owner = CASE WHEN x.take THEN $1 END, due = least(p.due, (SELECT ms FROM t))
+		FROM locked x WHERE ` + pendingKey + ` AND (x.take OR p.due = ` + row.ParkedSQL + `) RETURNING x.n, p.*
+	)
+	SELECT p.n, (SELECT ms FROM t), true, p.owner IS NULL, p.attempt > 0 OR p.replayed > 0, ` + takenColumns + ` FROM changed p` + takenEvent + `
+	UNION ALL
+	SELECT n, (SELECT ms FROM t), n IN (SELECT n FROM removed), n IN (SELECT n FROM head), false` + noTakenColumns + `
+	FROM step WHERE n NOT IN (SELECT n FROM changed)`
+
+// stepper implements claim.Stepper.
+type stepper struct{ s *Store }
+
+// Step takes one round trip.
+func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
+	s := st.s
+	if s.closed.Load() {
+		return nil, errClosed
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
+	defer cancel()
+	start := time.Now()
+	t := &stepTx{}
+	err := s.again(ctx, func() error {
+		return s.terse(ctx, func(tx *terseTx) error {
+			t.forgetUnusedKeys()
+			t = &stepTx{s: s, epoch: s.Lease().Epoch, steps: steps, results: make([]claim.StepResult, len(steps))}
+			return t.run(ctx, tx)
+		})
+	})
+	if s.opt.OnBatch != nil {
+		s.opt.OnBatch(BatchStats{Jobs: 1, Duration: time.Since(start), Err: err})
+	}
+	if t.committing && commitUnknown(err) {
+		s.doubt(t.epoch) // an error must mean that nothing is held
+		return nil, wrap(err)
+	}
+	t.forgetUnusedKeys()
+	if err != nil {
+		return nil, wrap(err)
+	}
+	return t.results, nil
+}
+
+// stepTx is one try of a call of Step.
+type stepTx struct {
+	s       *Store
+	epoch   int64
+	steps   []claim.Step
+	results []claim.StepResult
+
+	sent       []int // the indexes of the steps in the statement, in the order of their rows
+	committing bool
+}
+
+func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
+	s := t.s
+	list := t.selectSteps(tx.in)
+	if len(list) == 0 {
+		return nil
+	}
+	now := millis(s.clock.now())
+	if _, err := s.giveKeys(ctx, tx, list, now); err != nil {
+		return err
+	}
+	args, err := t.args(now)
+	if err != nil {
+		return err
+	}
+	b := &pgx.Batch{}
+	b.Queue(genericPlans)
+	queueResponsesLock(b, s.opt.Schema)
+	b.Queue(s.q(claimLease), t.epoch)
+	_, endpoints, _ := rowsOf(list)
+	s.queueExcludeClaims(b, endpoints)
+	s.queueFirstSuccesses(b, list)
+	sent := time.Now()
+	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, sent) })
+	t.committing = true
+	return tx.last(ctx, b)
+}
+
+// selectSteps sets sent, and returns those outcomes. The deliveries of an earlier lease are left to Record.
+func (t *stepTx) selectSteps(in *incarnation) []*outcome {
+	for i := range t.steps {
+		if o := t.steps[i].Outcome; o.Delivery.Epoch == t.epoch && in.accepts(o) {
+			t.sent = append(t.sent, i)
+		}
+	}
+	slices.SortFunc(t.sent, func(a, b int) int {
+		return compareRows(&t.steps[a].Outcome.Delivery, &t.steps[b].Outcome.Delivery)
+	})
+	list := make([]*outcome, len(t.sent))
+	for n, i := range t.sent {
+		o := t.steps[i].Outcome
+		o.Arrived = o.Decision == surehook.Finish // until a result says otherwise
+		list[n] = &outcome{Outcome: o}
+	}
+	return list
+}
+
+func (t *stepTx) args(now int64) ([]any, error) {
+	var events, endpoints, ids, versions []int64
+	var numbers, maxBytes []int32
+	var responses []bool
+	var attempts []*surehook.Attempt
+	keys := make([]int64, len(t.sent))
+	for n, i := range t.sent {
+		o := t.steps[i].Outcome
+		events = append(events, o.Delivery.EventKey)
+		endpoints = append(endpoints, o.Delivery.EndpointKey)
+		ids = append(ids, o.Delivery.ID)
+		numbers = append(numbers, int32(o.Delivery.Attempt))
+		versions = append(versions, o.Version)
+		maxBytes = append(maxBytes, int32(min(t.steps[i].MaxBytes, math.MaxInt32)))
+		responses = append(responses, hasResponse(o.Attempt))
+		if o.Attempt != nil {
+			keys[n] = o.Attempt.Key
+			attempts = append(attempts, o.Attempt)
+		}
+	}
+	rest, err := attemptArgs(attempts)
+	return append([]any{t.epoch, now, events, endpoints, ids, numbers, keys, versions, maxBytes, responses}, rest...), err
+}
+
+func (t *stepTx) scan(rows pgx.Rows, sent time.Time) error {
+	var n int
+	var now int64
+	var removed, waiting, retry bool
+	err := scanTaken(rows, []any{&n, &now, &removed, &waiting, &retry}, func(next *surehook.Claimed) {
+		i := t.sent[n-1]
+		o := t.steps[i].Outcome
+		o.Arrived = o.Arrived && removed
+		o.Skipped = o.Decision == surehook.Skip && removed
+		t.results[i] = claim.StepResult{Recorded: true, Next: next, Class: row.ClassOf(retry), Waiting: waiting}
+	})
+	if now != 0 {
+		t.s.clock.observe(now, sent)
+	}
+	return err
+}
+
+// forgetUnusedKeys lets Record date the attempts that were not stored by the database's clock.
+func (t *stepTx) forgetUnusedKeys() {
+	for _, i := range t.sent {
+		if a := t.steps[i].Outcome.Attempt; a != nil && !t.results[i].Recorded {
+			a.Key = 0
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/store/internal/row"
+)
+
+func successStep(d surehook.Delivery) claim.Step {
+	a := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: d.EventKey, EndpointKey: d.EndpointKey,
+		Number: d.Attempt + 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now(), Response: []byte("ok")}
+	return claim.Step{Outcome: &surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: a, Version: 1}, MaxBytes: 1 << 20}
+}
+
+// followSequence makes up to n steps from a claimed delivery, and returns the last one that it claimed.
+func followSequence(ctx context.Context, s *Store, d surehook.Delivery, n int) (surehook.Delivery, error) {
+	for range n {
+		results, err := stepper{s}.Step(ctx, []claim.Step{successStep(d)})
+		if err != nil || results[0].Next == nil {
+			return d, err
+		}
+		d = results[0].Next.Delivery
+	}
+	return d, nil
+}
+
+func orderedClaim(endpoint int64) claim.Request {
+	return claim.Request{Endpoint: endpoint, Ordered: true, Crashes: claim.DefaultCrashPolicy,
+		Selections: []claim.Selection{{Class: claim.Any, Limit: 4, MaxBytes: 1 << 20}}}
+}
+
+// orderedBacklog gives a healthy ordered endpoint n deliveries of one owner, and returns the first, which is claimed.
+func orderedBacklog(t *testing.T, s *Store, n int) surehook.Delivery {
+	t.Helper()
+	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
+	must(t, s.CreateEndpoint(t.Context(), ep, 0, nil))
+	must(t, s.do(t.Context(), `UPDATE surehook.endpoints SET last_success_at = 1`))
+	return appendOrdered(t, s, ep.Key, "ann", n)
+}
+
+// appendOrdered appends a new owner's events, and returns the first delivery.
+func appendOrdered(t *testing.T, s *Store, endpoint int64, owner string, n int) surehook.Delivery {
+	t.Helper()
+	items := make([]surehook.Append, n)
+	for i := range items {
+		items[i] = ownedEvent(fmt.Sprint(owner, i), owner)
+		items[i].Targets = []surehook.Target{{EndpointKey: endpoint, Ordered: true, Owned: true}}
+	}
+	out, err := s.Append(t.Context(), 1, items)
+	must(t, err)
+	return out[0].Deliveries[0]
+}
+
+func TestStepsAndOrderedClaimsTakeOneRoundTrip(t *testing.T) {
+	node := reopenable(t, migrated(t), Options{})()
+	d := orderedBacklog(t, node, 100)
+	s, trips := countRoundTrips(t, node)
+	advanced := 0
+	for round := range 10 { // the first round prepares the statements
+		_, err := s.ids.take(t.Context(), s.pool, 1)
+		must(t, err)
+		trips.Store(0)
+		_, err = s.ClaimByClass(t.Context(), orderedClaim(d.EndpointKey))
+		must(t, err)
+		next, err := followSequence(t.Context(), s, d, 1)
+		must(t, err)
+		if got := trips.Load(); round > 0 && got != 2 {
+			t.Errorf("a claim and a step took %d round trips, want 2", got)
+		}
+		if next.ID != d.ID {
+			advanced++
+		}
+		d = next
+	}
+	if got := s.countRows(t, `surehook.attempts`); got != advanced || got == 0 {
+		t.Errorf("%d steps stored %d attempts, want some, and one for each", advanced, got)
+	}
+}
+
+func TestAStepLeavesDecisionsToRecord(t *testing.T) {
+	for name, prepare := range map[string]string{
+		"the event was erased":    `UPDATE surehook.events SET data = NULL; UPDATE surehook.counters SET value = 1::bigint << 62 WHERE name = 'erased_up_to'`,
+		"the endpoint has failed": `UPDATE surehook.endpoints SET consecutive_failures = 1`,
+		"ordering is off":         `UPDATE surehook.endpoints SET ordered = false`,
+		"the lease has ended":     `DELETE FROM surehook.nodes`,
+		"the clock has stepped":   testClock(time.Now().Add(-time.Minute)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			dsn := migrated(t)
+			node := reopenable(t, dsn, Options{})()
+			step := successStep(orderedBacklog(t, node, 2))
+			s, _ := countRoundTrips(t, node) // it has no job that would notice the change
+			must(t, s.measureClockOffset(t.Context(), s.pool))
+			exec(t, dsn, prepare)
+			results, err := stepper{s}.Step(t.Context(), []claim.Step{step})
+			must(t, err)
+			if results[0] != (claim.StepResult{}) || step.Outcome.Attempt.Key != 0 {
+				t.Errorf("got %+v and the attempt key %d, want neither", results[0], step.Outcome.Attempt.Key)
+			}
+			if s.countRows(t, `surehook.attempts`) != 0 || s.countRows(t, `surehook.pending`) != 2 {
+				t.Error("the step has changed rows, want no change")
+			}
+		})
+	}
+}
+
+func TestAStepWithALostResponseLeavesNothingClaimed(t *testing.T) {
+	dsn := migrated(t)
+	f := &faults{}
+	s := reopenable(t, dsn, Options{ListenDSN: dsn, MaxConns: 1, dial: f.dial})()
+	d, err := followSequence(t.Context(), s, orderedBacklog(t, s, 100), 1) // prepares the statements
+	must(t, err)
+	for try := 0; err == nil; try++ { // a background job may meet the fault instead
+		if try == 50 {
+			t.Fatal("no step has failed, want one to")
+		}
+		f.arm(cutAfter, 1)
+		d, err = followSequence(t.Context(), s, d, 1)
+		f.disarm()
+	}
+	if !testkit.Eventually(time.Minute, func() bool { return s.countRows(t, `surehook.pending WHERE owner IS NOT NULL`) == 0 }) {
+		t.Error("a delivery stays claimed, want it freed")
+	}
+}
+
+// The append cannot see the earlier event that an open replay may add to the sequence.
+func TestAnAppendClaimsNothingDuringAReplay(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	endpoint := orderedBacklog(t, s, 1).EndpointKey
+	_, endReplay := holdLock(t, dsn, `SELECT pg_advisory_xact_lock(hashtextextended('surehook `+row.ReplayLock(endpoint)+`', 0))`)
+	if d := appendOrdered(t, s, endpoint, "bob", 1); d.Epoch != 0 {
+		t.Error("the append has claimed its delivery, want it left to a claim")
+	}
+	endReplay()
+	if d := appendOrdered(t, s, endpoint, "cat", 1); d.Epoch == 0 {
+		t.Error("the append has left its delivery after the replay, want it claimed")
+	}
+	if got := s.countRows(t, `surehook.pending WHERE owner IS NULL`); got != 1 {
+		t.Errorf("%d deliveries are free, want 1", got)
+	}
+}
