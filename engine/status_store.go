@@ -21,6 +21,7 @@ const (
 type watchedStore struct {
 	surehook.Store
 	claimer claim.Claimer
+	stepper claim.Stepper
 	now     func() time.Time
 
 	append, record, claim lastWrite
@@ -61,6 +62,23 @@ func (s *watchedStore) ClaimByClass(ctx context.Context, r claim.Request) ([]sur
 		s.partial.note(writeTarget{write: claiming, key: r.Endpoint}, err, s.now())
 	}
 	return claims, err
+}
+
+// Step notes only a success, because Record follows a failure.
+func (s *watchedStore) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
+	results, err := s.stepper.Step(ctx, steps)
+	if err == nil {
+		s.record.note(nil, s.now)
+	}
+	return results, err
+}
+
+// asStepper returns nil if the store has no steps.
+func (s *watchedStore) asStepper() claim.Stepper {
+	if s.stepper == nil {
+		return nil
+	}
+	return s
 }
 
 func (s *watchedStore) failure() error {

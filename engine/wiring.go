@@ -101,7 +101,7 @@ func (e *Engine) wireResources() {
 	if e.caps.Credentials != nil {
 		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
 	}
-	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, now: e.now}
+	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, stepper: e.caps.Stepper, now: e.now}
 	e.audit = newAuditFunc(e.now)
 	e.ids = newIDSource(e.opt.Entropy, e.now)
 	e.aws = auth.NewAWS(e.opt.AWS, e.client, e.log, e.now)
@@ -133,7 +133,8 @@ func (e *Engine) wireRetention() {
 func (e *Engine) wireDispatcher(maxInFlight int) {
 	opt := &e.opt
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
-	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
+	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(),
+		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,

@@ -73,7 +73,14 @@ func (w *worker) deliver() {
 
 func (w *worker) abandon(decision surehook.Decision) {
 	w.lane.handle(schedule.Abandoned{Turn: w.turn})
-	w.recordWithoutAttempt(w.lane, w.turn.Delivery, decision)
+	w.conclude(result{Outcome: surehook.Outcome{Delivery: w.turn.Delivery, Decision: decision, Version: w.turn.Policy.Version}, lane: w.lane})
+}
+
+// conclude hands over the outcome of a single delivery.
+func (w *worker) conclude(o result) {
+	if !w.turn.Policy.Ordered || !w.steps.offer(o, w.tracked) {
+		w.recorder.put(o)
+	}
 }
 
 func (w *worker) attempt(route *request.Route, p *request.Parcel) {
@@ -99,7 +106,7 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 	outcome := w.lane.stepLocked(responded).Outcome
 	blocked := w.lane.state.LastBlock()
 	w.lane.mu.Unlock()
-	w.recorder.put(w.report(p.Event(), outcome, blocked))
+	w.conclude(w.report(p.Event(), outcome, blocked))
 }
 
 // withhold reports whether a request has failed by the operator's fault. It has then ended

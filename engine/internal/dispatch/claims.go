@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -75,17 +76,22 @@ func (c *claims) claim(l *lane, request *claim.Request) {
 	var payloads []schedule.Payload
 	for _, result := range results {
 		c.catchUp(l, result.Version)
-		batched := l.policy().Batch.Enabled()
+		policy := l.policy()
 		for _, row := range result.Rows {
-			if batched {
-				storage.CheckJSON(row.Event)
-			}
-			p := newParcel(row.Event)
-			d.memory.hold(p.charge)
-			payloads = append(payloads, p)
+			payloads = append(payloads, c.parcelFor(row.Event, policy))
 		}
 	}
 	d.handleRows(l, schedule.Claimed{Claims: results, Payloads: payloads}, payloads, recalls)
+}
+
+// parcelFor prepares a claimed event for its lane, and counts it as queued.
+func (c *claims) parcelFor(e *surehook.Event, policy *schedule.Policy) *parcel {
+	if policy.Batch.Enabled() {
+		storage.CheckJSON(e)
+	}
+	p := newParcel(e)
+	c.d.memory.hold(p.charge)
+	return p
 }
 
 // catchUp reloads the configuration if a claim has seen a newer one than the lane. Rows

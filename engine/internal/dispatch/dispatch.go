@@ -34,6 +34,7 @@ import (
 type Options struct {
 	Store       store
 	Claimer     claim.Claimer
+	Stepper     claim.Stepper   // nil if the store records and claims only separately
 	Announcer   claim.Announcer // nil if no other node shares the store
 	Flusher     claim.Flusher   // nil if the store has no way to reach other nodes
 	Client      request.Client
@@ -127,6 +128,7 @@ type Dispatcher struct {
 	connections *rate.Limiter
 	memory      memory
 	claims      claims
+	steps       steps
 	rows        chan struct{} // rung when rows may have come that no lane knows of
 	work        sync.WaitGroup
 	sweep       sync.WaitGroup
@@ -145,6 +147,7 @@ func New(opt Options) *Dispatcher {
 	d.dormant = make(map[int64]*surehook.Endpoint)
 	d.generation.Store(opt.Store.Lease().Generation)
 	d.claims.d = d
+	d.steps.d = d
 	d.Faults = newFaults(d)
 	d.sender = request.NewSender(request.Options{Client: opt.Client, Keyring: opt.Keyring, AWS: opt.AWS, Logger: opt.Logger, Now: opt.Now,
 		NewID: opt.NewID, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace})
@@ -311,6 +314,9 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 		case rows[i].ID == 0 && t.Owned:
 			l.handle(schedule.Unreserve{}) // its sentinel didn't take the event
 		case rows[i].ID == 0:
+		case t.Owned && t.Ordered && rows[i].Epoch == 0: // it is not the first of its sequence
+			l.handle(schedule.Unreserve{})
+			l.handle(schedule.Stored{Class: claim.First})
 		case t.Owned:
 			d.memory.hold(p.charge)
 			d.handleRows(l, schedule.Push{Delivery: rows[i], Payload: p}, []schedule.Payload{p}, recalls)

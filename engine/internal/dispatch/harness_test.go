@@ -393,6 +393,7 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 	}
 	opt.Claimer = opt.Store.(claim.Claimer)
 	opt.Announcer, _ = opt.Store.(claim.Announcer)
+	opt.Stepper, _ = opt.Store.(claim.Stepper)
 	opt.ExtraAttempts = true
 	k.Dispatcher = New(opt)
 	if err := k.Start(); err != nil {

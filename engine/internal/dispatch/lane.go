@@ -131,10 +131,19 @@ func (l *lane) reserve(e *surehook.Endpoint, size int) surehook.Target {
 	defer l.mu.Unlock()
 	target := surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered}
 	target.Remote = l.d.draining.Load() || !l.state.Sends(l.d.now())
-	if !target.Remote && !e.Ordered {
+	if !target.Remote && l.takesNewRowsLocked(e) {
 		target.Owned = l.stepLocked(schedule.Reserve{Size: size}).Reserved
 	}
 	return target
+}
+
+// takesNewRowsLocked reports whether an append may claim rows for the lane. An ordered batch
+// needs an ordinary claim, which also takes the following rows.
+func (l *lane) takesNewRowsLocked(e *surehook.Endpoint) bool {
+	if !e.Ordered {
+		return true
+	}
+	return l.d.opt.Stepper != nil && !l.state.Policy().Batch.Enabled()
 }
 
 func (l *lane) policy() *schedule.Policy {

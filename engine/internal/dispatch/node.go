@@ -36,7 +36,7 @@ func (n laneNode) Dequeued(p schedule.Payload) { n.d.memory.dequeue(parcelOf(p).
 func (n laneNode) Random() float64             { return n.d.opt.Random() }
 
 func (n laneNode) RecorderLate(now time.Time) bool {
-	return n.d.recorder.late(now) || n.d.recorder.locked.holds(n.key)
+	return n.d.recorder.late(now) || n.d.steps.late(now) || n.d.recorder.locked.holds(n.key)
 }
 
 func (n laneNode) Memory() schedule.Memory {

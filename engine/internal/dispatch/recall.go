@@ -82,9 +82,18 @@ func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Paylo
 	l.stepLocked(e)
 }
 
-// record stores outcomes. A response may echo its event, so it is dropped if the event
-// was erased while the request was in flight.
+// record stores outcomes.
 func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+	if err := dropErasedResponses(ctx, d, outcomes); err != nil {
+		return surehook.Recorded{}, err
+	}
+	rules, limits := d.limitDisabling(outcomes, rules)
+	return d.queue.Record(ctx, outcomes, rules, limits)
+}
+
+// dropErasedResponses must precede the storing of outcomes. A response may echo its event, so
+// it is dropped if the event was erased while the request was in flight.
+func dropErasedResponses(ctx context.Context, d *Dispatcher, outcomes []surehook.Outcome) error {
 	var events []int64
 	if last := d.lastRecall.Load(); last != nil {
 		for i := range outcomes {
@@ -94,17 +103,14 @@ func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, ru
 			}
 		}
 	}
-	if len(events) > 0 {
-		erased, err := d.store.ErasedAmong(ctx, events)
-		if err != nil {
-			return surehook.Recorded{}, err
-		}
-		for i := range outcomes {
-			if a := outcomes[i].Attempt; a != nil && slices.Contains(erased, a.EventKey) {
-				a.Response, a.ResponseRecord = nil, nil
-			}
+	if len(events) == 0 {
+		return nil
+	}
+	erased, err := d.store.ErasedAmong(ctx, events)
+	for i := range outcomes {
+		if a := outcomes[i].Attempt; a != nil && slices.Contains(erased, a.EventKey) {
+			a.Response, a.ResponseRecord = nil, nil
 		}
 	}
-	rules, limits := d.limitDisabling(outcomes, rules)
-	return d.queue.Record(ctx, outcomes, rules, limits)
+	return err
 }

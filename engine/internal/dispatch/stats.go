@@ -13,7 +13,7 @@ type Stats = released.Stats
 // Stats looks at every lane. A dormant endpoint counts as an empty lane.
 func (d *Dispatcher) Stats() Stats {
 	lanes, dormant := d.census()
-	s := Stats{Lanes: len(lanes) + dormant, Closed: dormant, Bytes: d.memory.used.Load(), Backlog: d.recorder.backlog()}
+	s := Stats{Lanes: len(lanes) + dormant, Closed: dormant, Bytes: d.memory.used.Load(), Backlog: d.recorder.backlog() + d.steps.backlog()}
 	for _, l := range lanes {
 		lane := l.stats()
 		s.Queued += lane.Queued

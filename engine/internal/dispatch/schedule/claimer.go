@@ -201,7 +201,8 @@ func (c *claimer) begin(turn ClaimTurn) bool {
 	if len(selections) == 0 || c.kindOf(selections) > turn.Kind {
 		return false
 	}
-	c.running = &claim.Request{Endpoint: c.policy.Key, Selections: selections, Crashes: crashPolicy(turn.Uptime), MayPostpone: true}
+	c.running = &claim.Request{Endpoint: c.policy.Key, Selections: selections, Crashes: crashPolicy(turn.Uptime), MayPostpone: true,
+		Ordered: c.policy.Ordered}
 	c.actions.Claim = c.running
 	c.dueSince = c.queue.first.dueSince
 	for _, s := range selections {

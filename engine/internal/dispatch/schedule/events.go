@@ -45,6 +45,12 @@ type (
 		Delivery surehook.Delivery
 		Payload  Payload
 	}
+	// Stepped passes a delivery that was claimed with the outcome of its predecessor; see Lane.StepBytes.
+	Stepped struct {
+		Class    claim.Class
+		Delivery surehook.Delivery
+		Payload  Payload
+	}
 	// Stored reports new deliveries that are due in the store.
 	Stored struct{ Class claim.Class }
 	// Freed reports existing deliveries that have become available in the store.
@@ -119,6 +125,7 @@ func (Retire) isEvent()         {}
 func (Reserve) isEvent()        {}
 func (Unreserve) isEvent()      {}
 func (Push) isEvent()           {}
+func (Stepped) isEvent()        {}
 func (Stored) isEvent()         {}
 func (Freed) isEvent()          {}
 func (DueAt) isEvent()          {}

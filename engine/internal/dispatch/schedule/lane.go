@@ -67,6 +67,8 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.actions.Reserved = l.reserve(e.Size)
 	case Push:
 		l.push(e)
+	case Stepped:
+		l.stepped(e)
 	case Responded:
 		l.responded(e)
 	case TurnEnded:

@@ -296,10 +296,27 @@ func (w *world) record(o surehook.Outcome) {
 		default:
 			w.end(r, o.Decision)
 			if w.endpoint.Ordered {
-				w.step(Freed{})
+				w.advanceSequence()
 			}
 		}
 	})
+}
+
+// advanceSequence claims the next row with an outcome, if the lane has room for it.
+func (w *world) advanceSequence() {
+	for _, r := range w.available() {
+		if r.Due.After(w.StoreNow()) || r.payload.Size() >= w.lane.StepBytes(w.now()) {
+			break
+		}
+		w.own(r)
+		next := Stepped{Class: claim.First, Delivery: r.Delivery, Payload: r.payload}
+		if r.Attempt > 0 {
+			next.Class = claim.Retry
+		}
+		w.soon(func() { w.step(next) })
+		return
+	}
+	w.step(Freed{})
 }
 
 func (w *world) endRows(e *Ending) {
