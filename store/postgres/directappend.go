@@ -18,6 +18,7 @@ import (
 // round trip. Its lists hold only the low bits of the keys, because the time is not known yet.
 // It stores nothing and returns no row if the configuration version is not $6, the time is
 // before $7, or the incarnation is not $8.
+// Statements in the same round trip first lock the owners, if there are any; see sequenced.
 var directSQL = map[directKind]string{
 	{}:                            plainSQL(unsequenced),
 	{checked: true}:               checkedSQL(unsequenced),

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/internal/row"
@@ -146,8 +147,8 @@ func TestAChangedConfigurationTakesNoSequence(t *testing.T) {
 	nodes[0].checkSequences(t)
 }
 
-// appendBehind appends items while another transaction has run before. Once the append waits for it,
-// that transaction runs after and commits.
+// appendBehind appends items while another transaction, which has run the statement before, is open.
+// Once the append waits for it, that transaction runs the statement after and commits.
 func appendBehind(t *testing.T, before, after string, items ...surehook.Append) []surehook.Appended {
 	t.Helper()
 	dsn := migrated(t)
@@ -156,20 +157,27 @@ func appendBehind(t *testing.T, before, after string, items ...surehook.Append) 
 	other := connect(t, dsn)
 	_, err := other.Exec(t.Context(), `BEGIN; `+before)
 	must(t, err)
-	var out []surehook.Appended
+	encoded, err := encodeEvents(items, false)
+	must(t, err)
+	jobs := []*appendJob{{items: items, encoded: encoded, out: make([]surehook.Appended, len(items))}}
 	var appendErr error
 	var publisher sync.WaitGroup
-	defer publisher.Wait()
-	publisher.Go(func() { out, appendErr = s.Append(t.Context(), 0, items) })
+	t.Cleanup(publisher.Wait)
+	publisher.Go(func() { // Append would split the batch after a lock timeout
+		appendErr = s.tryAppend(jobs)
+		for storage.IsLocked(appendErr) && t.Context().Err() == nil {
+			appendErr = s.tryAppend(jobs)
+		}
+	})
 	testkit.WaitFor(t, time.Minute, "the append to wait for the lock", func() bool {
-		return s.append.locked.some.Load() || s.countRows(t, `pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))`, other.PgConn().PID()) > 0
+		return s.countRows(t, `pg_stat_activity WHERE $1 = ANY(pg_blocking_pids(pid))`, other.PgConn().PID()) > 0
 	})
 	_, err = other.Exec(t.Context(), after+`; COMMIT`)
 	must(t, err)
 	publisher.Wait()
 	must(t, appendErr)
 	s.checkSequences(t)
-	return out
+	return jobs[0].out
 }
 
 func TestAnAppendThatWaitedForItsOwnerSeesTheOutbox(t *testing.T) {
