@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -17,9 +18,9 @@ import (
 // Claims of the endpoints must be excluded by an earlier statement. Its parts do not see each
 // other's changes, so they name the deleted rows to pass over them.
 //
-// It returns a row for each step that it has recorded. It leaves out a step that needs a decision:
-// its endpoint's health changes, its response must be erased, or the time $2, from which the
-// attempts' keys were made, is a second or more from the database's.
+// It returns a row for each step that it has recorded. It leaves out a step whose response must be
+// erased, and unless $11 is true, one that changes its endpoint's health. It leaves out all if the
+// time $2, from which the attempts' keys were made, is a second or more from the database's.
 var stepSQL = `WITH t AS MATERIALIZED (
 		SELECT surehook.clock() AS ms, (SELECT value FROM surehook.counters WHERE name = 'erased_up_to') AS erased_up_to
 		FROM surehook.nodes WHERE epoch = $1
@@ -28,14 +29,14 @@ var stepSQL = `WITH t AS MATERIALIZED (
 		FROM unnest($3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[], $8::bigint[], $9::int[], $10::bool[]) WITH ORDINALITY
 			x(event_key, endpoint_key, id, attempt, attempt_key, version, max_bytes, has_response, n)
 		CROSS JOIN LATERAL (SELECT enabled, version FROM surehook.endpoints WHERE key = x.endpoint_key AND ordered AND ` + notDeleted + `
-			AND (x.attempt_key = 0 OR NOT ` + successChangesHealth + `) OFFSET 0) w
+			AND (x.attempt_key = 0 OR $11 OR NOT ` + successChangesHealth + `) OFFSET 0) w
 		WHERE (SELECT abs(ms - $2::bigint) < 1000 FROM t)
 			AND (NOT x.has_response OR x.event_key > (SELECT erased_up_to FROM t) OR ` + eventHasData + `)
 	), removed AS (
 		DELETE FROM surehook.pending p USING step x` + itsRow + ` AND (x.attempt_key <> 0 OR p.owner = $1 AND p.attempt = x.attempt)
 		RETURNING x.n, p.event_key, p.endpoint_key, p.order_key, p.first_attempt, x.max_bytes * x.current::int AS max_bytes
 	), attempts AS (
-		` + shiftParams(insertAttempts, 10) + ` WHERE key IN (SELECT attempt_key FROM step) IS TRUE
+		` + shiftParams(insertAttempts, 11) + ` WHERE key IN (SELECT attempt_key FROM step) IS TRUE
 	), letters AS (
 		` + deleteLettersOf(`(SELECT event_key, id FROM step WHERE attempt_key <> 0 AND n NOT IN (SELECT n FROM removed WHERE first_attempt = 1)) x`) + `
 	), head AS MATERIALIZED (
@@ -61,50 +62,75 @@ var stepSQL = `WITH t AS MATERIALIZED (
 // stepper implements claim.Stepper.
 type stepper struct{ s *Store }
 
-// Step takes one round trip.
+// Step takes one round trip. Successes that change an endpoint's health follow in a longer transaction.
 func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
-	s := st.s
-	if s.closed.Load() {
+	if st.s.closed.Load() {
 		return nil, errClosed
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	start := time.Now()
-	t := &stepTx{}
-	err := s.again(ctx, func() error {
-		return s.terse(ctx, func(tx *terseTx) error {
-			t.forgetUnusedKeys()
-			t = &stepTx{s: s, epoch: s.Lease().Epoch, steps: steps, results: make([]claim.StepResult, len(steps))}
-			return t.run(ctx, tx)
-		})
-	})
-	if s.opt.OnBatch != nil {
-		s.opt.OnBatch(BatchStats{Jobs: 1, Duration: time.Since(start), Err: err})
-	}
-	if t.committing && commitUnknown(err) {
-		s.doubt(t.epoch) // an error must mean that nothing is held
+	t := &stepTx{s: st.s, steps: steps, results: make([]claim.StepResult, len(steps))}
+	if err := t.commit(ctx); err != nil {
 		return nil, wrap(err)
 	}
-	t.forgetUnusedKeys()
-	if err != nil {
-		return nil, wrap(err)
+	if slices.ContainsFunc(t.sent, func(i int) bool { return !t.results[i].Recorded }) {
+		t.withHealth = true
+		_ = t.commit(ctx) // the earlier results stand, and Record gets the other outcomes
 	}
 	return t.results, nil
 }
 
-// stepTx is one try of a call of Step.
+// stepTx is a call of Step.
 type stepTx struct {
-	s       *Store
-	epoch   int64
-	steps   []claim.Step
-	results []claim.StepResult
+	s          *Store
+	steps      []claim.Step
+	results    []claim.StepResult
+	withHealth bool
 
+	// Of the latest try.
+	epoch      int64
 	sent       []int // the indexes of the steps in the statement, in the order of their rows
 	committing bool
 }
 
+// commit makes a transaction for the steps that are not recorded yet. After an error, they are still not.
+func (t *stepTx) commit(ctx context.Context) error {
+	s := t.s
+	start := time.Now()
+	err := s.again(ctx, func() error {
+		t.sent = nil
+		t.committing = false
+		err := s.terse(ctx, func(tx *terseTx) error { return t.run(ctx, tx) })
+		t.end(err)
+		return err
+	})
+	if s.opt.OnBatch != nil {
+		s.opt.OnBatch(BatchStats{Jobs: 1, Duration: time.Since(start), Err: err})
+	}
+	return err
+}
+
+// end follows a try. An attempt keeps its key only if it may be stored: Record then recognizes
+// the repeat, and otherwise dates the attempt by the database's clock.
+func (t *stepTx) end(err error) {
+	unknown := t.committing && commitUnknown(err)
+	if unknown {
+		t.s.doubt(t.epoch) // an error must mean that nothing is held
+	}
+	for _, i := range t.sent {
+		if err != nil {
+			t.results[i] = claim.StepResult{}
+		}
+		mayBeStored := unknown || t.results[i].Recorded
+		if a := t.steps[i].Outcome.Attempt; a != nil && !mayBeStored {
+			a.Key = 0
+		}
+	}
+}
+
 func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	s := t.s
+	t.epoch = s.Lease().Epoch
 	list := t.selectSteps(tx.in)
 	if len(list) == 0 {
 		return nil
@@ -126,13 +152,39 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	s.queueFirstSuccesses(b, list)
 	sent := time.Now()
 	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, sent) })
+	if t.withHealth {
+		if err := t.sendWithHealth(ctx, tx, b, list); err != nil {
+			return err
+		}
+		b = &pgx.Batch{}
+	}
 	t.committing = true
 	return tx.last(ctx, b)
+}
+
+// sendWithHealth sends a batch, and updates the health of the endpoints whose successes it has recorded.
+func (t *stepTx) sendWithHealth(ctx context.Context, tx *terseTx, b *pgx.Batch, list []*outcome) error {
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		return err
+	}
+	stored := make(map[int64]bool)
+	for _, i := range t.sent {
+		if a := t.steps[i].Outcome.Attempt; a != nil {
+			stored[a.Key] = t.results[i].Recorded
+		}
+	}
+	health := make(map[int64]*admin.Tally)
+	var recorded surehook.Recorded
+	tally(list, stored, health, &recorded)
+	return t.s.settleHealth(ctx, tx, health, nil, &recorded)
 }
 
 // selectSteps sets sent, and returns those outcomes. The deliveries of an earlier lease are left to Record.
 func (t *stepTx) selectSteps(in *incarnation) []*outcome {
 	for i := range t.steps {
+		if t.results[i].Recorded {
+			continue
+		}
 		if o := t.steps[i].Outcome; o.Delivery.Epoch == t.epoch && in.accepts(o) {
 			t.sent = append(t.sent, i)
 		}
@@ -170,7 +222,7 @@ func (t *stepTx) args(now int64) ([]any, error) {
 		}
 	}
 	rest, err := attemptArgs(attempts)
-	return append([]any{t.epoch, now, events, endpoints, ids, numbers, keys, versions, maxBytes, responses}, rest...), err
+	return append([]any{t.epoch, now, events, endpoints, ids, numbers, keys, versions, maxBytes, responses, t.withHealth}, rest...), err
 }
 
 func (t *stepTx) scan(rows pgx.Rows, sent time.Time) error {
@@ -188,13 +240,4 @@ func (t *stepTx) scan(rows pgx.Rows, sent time.Time) error {
 		t.s.clock.observe(now, sent)
 	}
 	return err
-}
-
-// forgetUnusedKeys lets Record date the attempts that were not stored by the database's clock.
-func (t *stepTx) forgetUnusedKeys() {
-	for _, i := range t.sent {
-		if a := t.steps[i].Outcome.Attempt; a != nil && !t.results[i].Recorded {
-			a.Key = 0
-		}
-	}
 }

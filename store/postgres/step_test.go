@@ -85,11 +85,10 @@ func TestStepsAndOrderedClaimsTakeOneRoundTrip(t *testing.T) {
 
 func TestAStepLeavesDecisionsToRecord(t *testing.T) {
 	for name, prepare := range map[string]string{
-		"the event was erased":    `UPDATE surehook.events SET data = NULL; UPDATE surehook.counters SET value = 1::bigint << 62 WHERE name = 'erased_up_to'`,
-		"the endpoint has failed": `UPDATE surehook.endpoints SET consecutive_failures = 1`,
-		"ordering is off":         `UPDATE surehook.endpoints SET ordered = false`,
-		"the lease has ended":     `DELETE FROM surehook.nodes`,
-		"the clock has stepped":   testClock(time.Now().Add(-time.Minute)),
+		"the event was erased":  `UPDATE surehook.events SET data = NULL; UPDATE surehook.counters SET value = 1::bigint << 62 WHERE name = 'erased_up_to'`,
+		"ordering is off":       `UPDATE surehook.endpoints SET ordered = false`,
+		"the lease has ended":   `DELETE FROM surehook.nodes`,
+		"the clock has stepped": testClock(time.Now().Add(-time.Minute)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			dsn := migrated(t)

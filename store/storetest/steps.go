@@ -126,13 +126,10 @@ func stepWaitsForClaimedRow(e *env, ep *surehook.Endpoint) {
 }
 
 func stepEndsFailures(e *env, ep *surehook.Endpoint) {
-	rows := e.ordered("a", 1, ep)
+	rows := e.ordered("a", 2, ep)
 	e.record(e.outcome(e.head("the first attempt", ep, rows[0]), surehook.Again))
 	e.clock.Advance(time.Hour)
-	o := e.success(e.head("the retry", ep, rows[0]))
-	if !e.trySteps(claim.Step{Outcome: o})[0].Recorded {
-		e.record(*o)
-	}
+	e.stepTo(e.success(e.head("the retry", ep, rows[0])), rows[1], claim.First)
 	e.same("consecutive failures", e.reload(ep).Health.ConsecutiveFailures, 0)
 	e.same("attempts", len(e.attempts(rows[0])), 2)
 }
