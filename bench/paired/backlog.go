@@ -15,6 +15,14 @@ func (p *pair) measureBacklog(ctx context.Context) (samples [2]Sample, err error
 	if err := p.both(func(_ int, s *side) error { return s.deployment.FillBacklog(ctx) }); err != nil {
 		return samples, err
 	}
+	var start [2]time.Duration
+	err = p.both(func(i int, s *side) (err error) {
+		start[i], err = s.deployment.StartBacklog(ctx)
+		return err
+	})
+	if err != nil {
+		return samples, err
+	}
 	if err := p.both(func(_ int, s *side) error { return s.deployment.ResumeBacklog(ctx) }); err != nil {
 		return samples, err
 	}
@@ -26,6 +34,7 @@ func (p *pair) measureBacklog(ctx context.Context) (samples [2]Sample, err error
 	}
 	err = p.both(func(i int, s *side) (err error) {
 		samples[i], err = s.measureBacklog(ctx, p.timing.duration, eitherEmpty)
+		samples[i].BacklogStart = traffic.Value(start[i].Seconds())
 		return err
 	})
 	return samples, err

@@ -77,6 +77,7 @@ type Sample struct {
 	AfterAcceptP50 traffic.Value `json:"accept_to_arrival_p50_ms"`
 	AfterAcceptP99 traffic.Value `json:"accept_to_arrival_p99_ms"`
 	IdleRoundTrips traffic.Value `json:"idle_round_trips_per_s,omitzero"`
+	BacklogStart   traffic.Value `json:"backlog_start_s,omitzero"`
 }
 
 func newSample(o traffic.Outcome, before, after sideUsage) Sample {
@@ -122,6 +123,7 @@ func (c *Comparison) summarize(w traffic.Workload) {
 		{"node_cpu_us_per_event", postgres, func(s Sample) traffic.Value { return s.NodeCPU }},
 		{"database_cpu_us_per_event", postgres, func(s Sample) traffic.Value { return s.DatabaseCPU }},
 		{"delivered_per_s", c.Rate == fullLoad, func(s Sample) traffic.Value { return s.Delivered }},
+		{"backlog_start_s", !live, func(s Sample) traffic.Value { return s.BacklogStart }},
 		{"commits_per_event", true, func(s Sample) traffic.Value { return s.Commits }},
 		{"round_trips_per_event", w.Proxy, func(s Sample) traffic.Value { return s.RoundTrips }},
 		{"bytes_stored_per_event", true, func(s Sample) traffic.Value { return s.Stored }},

@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -41,14 +40,30 @@ func nextBatch(next func() *event) (batch []client.Event) {
 	return batch
 }
 
-// ResumeBacklog resumes the endpoints, and waits for the first delivery.
-func (d *Deployment) ResumeBacklog(ctx context.Context) error {
-	return d.run(ctx, func(ctx context.Context) {
+// StartBacklog lets the first events arrive, pauses the endpoints again, and returns how long
+// those events took. An ordered endpoint may begin with a pass over its whole backlog.
+func (d *Deployment) StartBacklog(ctx context.Context) (took time.Duration, err error) {
+	const events = 20
+	const timeout = 10 * time.Minute
+	err = d.run(ctx, func(ctx context.Context) {
+		start := time.Now()
 		d.setPaused(ctx, false)
-		if !poll(ctx, d.config.StallTimeout, func() bool { return d.Waiting() < d.backlog.count }) {
-			d.rig.fail(errors.New("no event of the backlog was delivered"))
+		started := poll(ctx, timeout, func() bool {
+			d.checkRunning()
+			return d.Waiting() <= max(d.backlog.count-events, 0)
+		})
+		if !started {
+			d.rig.fail(fmt.Errorf("fewer than %d events of the backlog arrived in %v", events, timeout))
 		}
+		took = time.Since(start)
+		d.setPaused(ctx, true)
 	})
+	return took, err
+}
+
+// ResumeBacklog resumes the endpoints.
+func (d *Deployment) ResumeBacklog(ctx context.Context) error {
+	return d.run(ctx, func(ctx context.Context) { d.setPaused(ctx, false) })
 }
 
 // WatchBacklog lets the backlog drain for the duration, or until done returns true.
