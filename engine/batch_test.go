@@ -215,6 +215,21 @@ func TestFailedBatchIsRetriedWholeAndCountsOnce(t *testing.T) {
 	})
 }
 
+func TestOrderedRetryDoesNotWaitForItsBatch(t *testing.T) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		x := newExpressionTest(t, dsn, engine.Webhook{Batch: batchOf(4, surehook.MaxBatchWait), Limits: quickRetries(3), Ordered: true})
+		x.forbidBatchWait()
+		x.receiver.Use(func(int, receivertest.Request) receivertest.Answer {
+			// The batch is halved, and its second half fails once.
+			statuses := map[int]int{1: http.StatusRequestEntityTooLarge, 3: http.StatusInternalServerError}
+			return receivertest.Answer{Status: statuses[len(x.receiver.Requests())]}
+		})
+		x.enqueue(numberedEvents(4)...)
+		x.expectSizes(4, 2, 2, 2)
+	})
+}
+
 func TestErasedEventLeavesAWaitingBatch(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {

@@ -117,8 +117,13 @@ func (s *batcher) readyAt(it *Item) time.Time {
 	if it.Attempt == 0 && !it.Payload.Event().DeliverAt.IsZero() {
 		return time.Time{} // a scheduled event is sent on time
 	}
+	if policy.Ordered && it.Attempt > 0 {
+		// A retry or a replay was claimed with the rest of its sequence. New events cannot
+		// join it, and its owner's would wait behind it.
+		return time.Time{}
+	}
 	since := it.Due
-	if policy.Ordered && it.Attempt == 0 {
+	if policy.Ordered {
 		since = it.Payload.Event().CreatedAt // Due is when the previous row of its sequence left
 	}
 	since = s.queue.local(since)

@@ -216,7 +216,13 @@ func (g *gate) awaitsPacing(b *backlog) bool {
 // awaitsBatch reports whether the queued rows are waiting for more to fill a batch.
 func (g *gate) awaitsBatch(b *backlog) bool {
 	batcher := g.queue.batcher
-	return batcher != nil && !b.hasPriority() && batcher.waits(b, g.account.responsive())
+	switch {
+	case batcher == nil, b.hasPriority():
+		return false
+	case g.breaker.Restricts(b.retry()):
+		return false // a probe is claimed alone
+	}
+	return batcher.waits(b, g.account.responsive())
 }
 
 // ready reports whether a backlog has the rows for a request.
