@@ -19,11 +19,11 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 const (
 	previousRelease = "809df73" // 1.1.0
-	currentNodes    = 2         // on PostgreSQL, beside one node of previousRelease
 
 	// orderStall is the longest time without any request. It must be well below the minute
 	// after which a node's scan finds the deliveries that it has forgotten.
@@ -40,21 +40,26 @@ func TestRandomOrderedDelivery(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			enginetest.EachStore(t, func(t *testing.T, dsn string) {
 				w := newOrderWorld(t, dsn, seed)
-				operations := []func(*round){w.trickle, w.replayDuringRequest, w.replayDuringFlow, w.pause, w.changeURL,
-					w.toggleOrdering, w.restartOne, w.killOne, w.killAll}
-				if dsn == "" {
-					w.run(operations)
-					return
-				}
-				operations = append(operations, w.lockOwner, w.lockNextDelivery)
-				w.run(operations)
-				t.Log("a node of the previous release joins")
-				old := nodetest.New(t, dsn)
-				old.UseRelease(previousRelease)
-				old.Start()
-				w.nodes = append(w.nodes, old)
-				w.run(append(operations, w.leaveToOldNode, w.leaveToCurrentNodes))
+				w.run(w.operations())
 			})
+		})
+	}
+}
+
+// TestRandomOrderedDeliveryDuringAnUpgrade adds a node of the previous release. That node cannot
+// start on a newer schema, so it starts first, and is killed only to be upgraded.
+func TestRandomOrderedDeliveryDuringAnUpgrade(t *testing.T) {
+	testkit.NeedsPostgres(t)
+	for seed := *firstSeed; seed < *firstSeed+*sequences; seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			dsn := pgserver.Database(t)
+			old := nodetest.New(t, dsn)
+			old.UseRelease(previousRelease)
+			old.Start()
+			w := newOrderWorld(t, dsn, seed)
+			w.nodes = append(w.nodes, old)
+			w.run(append(w.operations(), w.leaveToOldNode))
+			w.run([]func(*round){func(r *round) { w.upgrade(r, old) }})
 		})
 	}
 }
@@ -65,6 +70,7 @@ type orderWorld struct {
 	random    *rand.Rand
 	url       string
 	nodes     []*nodetest.Node
+	current   []*nodetest.Node // the nodes of this version
 	endpoints []orderedEndpoint
 }
 
@@ -102,6 +108,7 @@ func newOrderWorld(t *testing.T, dsn string, seed uint64) *orderWorld {
 	server := httptest.NewServer(w.orderReceiver)
 	t.Cleanup(server.Close)
 	w.url = server.URL
+	w.current = slices.Clone(w.nodes)
 	for _, n := range w.nodes {
 		n.Start()
 	}
@@ -130,6 +137,8 @@ func (w *orderWorld) check(err error) {
 }
 
 func (w *orderWorld) anyNode() *nodetest.Node { return w.nodes[w.random.IntN(len(w.nodes))] }
+
+func (w *orderWorld) anyCurrentNode() *nodetest.Node { return w.current[w.random.IntN(len(w.current))] }
 
 func (w *orderWorld) run(operations []func(*round)) {
 	for _, i := range w.random.Perm(len(operations)) {

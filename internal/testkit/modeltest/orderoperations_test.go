@@ -8,6 +8,15 @@ import (
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 )
 
+func (w *orderWorld) operations() []func(*round) {
+	operations := []func(*round){w.trickle, w.replayDuringRequest, w.replayDuringFlow, w.pause, w.changeURL,
+		w.toggleOrdering, w.restartOne, w.killOne, w.killAll}
+	if w.schema == "" {
+		return operations // SQLite has no row locks
+	}
+	return append(operations, w.lockOwner, w.lockNextDelivery)
+}
+
 // trickle publishes each event while the outcome of the previous one is being recorded, or
 // after that. No later event can make up for a lost notification.
 func (w *orderWorld) trickle(r *round) {
@@ -108,7 +117,7 @@ func (w *orderWorld) toggleOrdering(r *round) {
 
 // restartOne expects that the other nodes finish the work of a node that has stopped.
 func (w *orderWorld) restartOne(r *round) {
-	n := w.anyNode()
+	n := w.anyCurrentNode()
 	w.t.Log("restart the node at", n.Addr)
 	r.held.release()
 	n.Stop()
@@ -119,8 +128,8 @@ func (w *orderWorld) restartOne(r *round) {
 	n.Start()
 }
 
-func (w *orderWorld) killOne(r *round) { w.killDuringFlow(r, w.anyNode()) }
-func (w *orderWorld) killAll(r *round) { w.killDuringFlow(r, w.nodes...) }
+func (w *orderWorld) killOne(r *round) { w.killDuringFlow(r, w.anyCurrentNode()) }
+func (w *orderWorld) killAll(r *round) { w.killDuringFlow(r, w.current...) }
 
 // killDuringFlow kills at a random point between two requests, or during one.
 func (w *orderWorld) killDuringFlow(r *round, nodes ...*nodetest.Node) {
@@ -144,26 +153,33 @@ func (w *orderWorld) kill(nodes []*nodetest.Node) {
 	}
 }
 
-func (w *orderWorld) leaveToOldNode(r *round)      { w.withdraw(r, w.nodes[:currentNodes]) }
-func (w *orderWorld) leaveToCurrentNodes(r *round) { w.withdraw(r, w.nodes[currentNodes:]) }
-
-// withdraw kills one version's nodes during a request, and lets them only accept events. The
-// other version must continue from the rows that they have written.
-func (w *orderWorld) withdraw(r *round, nodes []*nodetest.Node) {
-	w.t.Logf("%d nodes stop delivering", len(nodes))
-	for _, n := range nodes {
-		n.Env = append(n.Env, "SUREHOOK_DELIVER=false")
-	}
-	w.kill(nodes)
-	r.held.release()
+// leaveToOldNode makes the previous release continue from rows that this version has written.
+func (w *orderWorld) leaveToOldNode(r *round) {
+	w.setDelivering(false)
 	w.publishLive(r, r.owners)
 	w.trickle(r)
 	w.settle(r.owners...)
-	for _, n := range nodes {
-		n.Stop()
-		n.Env = append(n.Env, "SUREHOOK_DELIVER=true")
-		n.Start()
+	w.setDelivering(true)
+}
+
+// upgrade kills the old node during a request, so that this version continues from its rows.
+func (w *orderWorld) upgrade(r *round, old *nodetest.Node) {
+	w.setDelivering(false)
+	later := w.holdAt(r.first, r.held.sequence+5)
+	defer later.release()
+	r.held.release()
+	w.awaitHold(later)
+	old.Upgrade()
+	w.kill([]*nodetest.Node{old})
+}
+
+// setDelivering kills this version's nodes to change the setting. They accept events either way.
+func (w *orderWorld) setDelivering(delivering bool) {
+	w.t.Log("this version delivers:", delivering)
+	for _, n := range w.current {
+		n.Env = append(n.Env, fmt.Sprint("SUREHOOK_DELIVER=", delivering))
 	}
+	w.kill(w.current)
 }
 
 // lockOwner expects that only the owner's new events wait.

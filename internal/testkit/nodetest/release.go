@@ -23,3 +23,6 @@ func (n *Node) UseRelease(commit string) {
 	})
 	n.binary = filepath.Join(dir, "surehook")
 }
+
+// Upgrade undoes UseRelease at the next start.
+func (n *Node) Upgrade() { n.binary = "" }
