@@ -86,7 +86,8 @@ type claimPart struct {
 	claim.Selection
 	bound      dueBound
 	candidates []candidate
-	found      int // due rows, including those that must wait
+	found      int           // due rows, including those that must wait
+	parked     row.Sequences // of each row that a direct claim has parked
 	result     surehook.Claim
 	next       int64 // the first due time of the remaining rows; 0 if there is none
 	suspect    int64 // the same for the rows that the crash policy skipped
@@ -118,6 +119,9 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 func (s *Store) claim(ctx context.Context, r claim.Request) (*claimTx, error) {
 	if suitsDirectClaim(r) {
 		c, err := s.tryClaim(ctx, r, nil, (*claimTx).runDirect)
+		if err == nil {
+			c.parkBacklog(ctx)
+		}
 		if !errors.Is(err, errNotDirect) && sqlState(err) != dataCorrupted {
 			return c, err
 		}

@@ -35,7 +35,7 @@ func directClaimSQL(sel claim.Selection) string {
 		FROM (SELECT *, sum(size) FILTER (WHERE NOT blocked) OVER (ROWS UNBOUNDED PRECEDING) - size AS earlier_bytes FROM candidate) x
 		WHERE ` + pendingKey + ` AND (x.blocked OR x.earlier_bytes < $6) RETURNING p.*
 	)
-	SELECT ` + takenColumns + ` FROM changed p` + takenEvent
+	SELECT coalesce(p.order_key, 0), ` + takenColumns + ` FROM changed p`
 }
 
 // suitsDirectClaim reports whether a request needs no decision between locking rows and taking them.
@@ -59,11 +59,13 @@ func (c *claimTx) runDirect(ctx context.Context) error {
 	b.Queue(s.q(claimGate+`, `+directAllowed), r.Endpoint, c.epoch, r.Crashes.IsolateFrom).QueryRow(func(r pgx.Row) error {
 		return r.Scan(&c.now, &c.version, &c.ordered, &c.held, &allowed)
 	})
+	events := claimedEvents{}
 	for i := range c.parts {
 		p := &c.parts[i]
 		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, p.bound.from, p.Limit, max(p.MaxBytes, 1)}
-		b.Queue(s.q(directClaimSQL(p.Selection)), args...).Query(func(rows pgx.Rows) error { return scanTaken(rows, nil, p.add) })
+		b.Queue(s.q(directClaimSQL(p.Selection)), args...).Query(func(rows pgx.Rows) error { return p.scanChanged(rows, r.Endpoint, events) })
 	}
+	b.Queue(s.q(takenEvents)).Query(events.scanEvents)
 	c.queueNext(b)
 	c.committing = true
 	if err := c.tx.last(ctx, b); err != nil {
@@ -77,10 +79,15 @@ func (c *claimTx) runDirect(ctx context.Context) error {
 	return nil
 }
 
-// add notes a row that a direct claim has changed. claimed is nil if the row was parked.
-func (p *claimPart) add(claimed *surehook.Claimed) {
-	p.found++
-	if claimed != nil {
+// scanChanged reads the rows that a direct claim has taken or parked.
+func (p *claimPart) scanChanged(rows pgx.Rows, endpoint int64, events claimedEvents) error {
+	var order int64
+	return events.scan(rows, []any{&order}, func(claimed *surehook.Claimed) {
+		p.found++
+		if claimed == nil {
+			p.parked.Add(endpoint, order)
+			return
+		}
 		p.result.Rows = append(p.result.Rows, *claimed)
-	}
+	})
 }

@@ -73,9 +73,10 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 	var n surehook.PendingCount
 	var oldest int64
 	err := s.read(ctx, func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, s.q(`SELECT count(*) FILTER (WHERE owned), count(*) FILTER (WHERE ready AND NOT held), count(*) FILTER (WHERE NOT owned AND NOT ready),
-			count(*) FILTER (WHERE ready AND held), coalesce(min(due) FILTER (WHERE ready AND NOT held), 0)
-			FROM (SELECT p.owner IS NOT NULL AS owned, p.owner IS NULL AND p.due <= t.ms AS ready, p.endpoint_key IN (`+heldSQL+`) AS held, p.due
+		return tx.QueryRow(ctx, s.q(`SELECT count(*) FILTER (WHERE owned), count(*) FILTER (WHERE ready AND NOT held), count(*) FILTER (WHERE NOT owned AND NOT ready AND NOT (parked AND held)),
+			count(*) FILTER (WHERE (ready OR parked) AND held), coalesce(min(due) FILTER (WHERE ready AND NOT held), 0)
+			FROM (SELECT p.owner IS NOT NULL AS owned, p.owner IS NULL AND p.due <= t.ms AS ready, p.endpoint_key IN (`+heldSQL+`) AS held, p.due,
+				`+row.AwaitsTurn+` AS parked
 				FROM surehook.pending p, surehook.clock() t(ms)) x`)).Scan(&n.Owned, &n.Due, &n.Waiting, &n.Held, &oldest)
 	})
 	n.OldestDue = at(oldest)

@@ -63,10 +63,8 @@ func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error
 	return listByIndex(ctx, s, pgx.RowTo[int64], erasedAmong, events)
 }
 
-const erasedAmong = `SELECT x.event_key FROM unnest($1::bigint[]) x(event_key) WHERE NOT ` + eventHasData
-
-// eventHasData is true unless the event x.event_key was erased or deleted.
-const eventHasData = `EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.event_key AND e.data IS NOT NULL OFFSET 0)`
+const erasedAmong = `SELECT x.key FROM unnest($1::bigint[]) x(key)
+	WHERE NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.key AND e.data IS NOT NULL OFFSET 0)`
 
 // Erasures implements surehook.Erasing.
 func (s *Store) Erasures(ctx context.Context) (int64, error) {

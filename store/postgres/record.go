@@ -271,19 +271,14 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]
 		return err
 	}
 	if len(r.mended[0]) > 0 {
-		if _, err := tx.Exec(ctx, s.q(deleteLettersOf(`unnest($1::bigint[], $2::bigint[]) x(event_key, id)`)), r.mended[0], r.mended[1]); err != nil {
+		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
+			SELECT d.ctid FROM unnest($1::bigint[], $2::bigint[]) x(event_key, id) CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
+				WHERE event_key = ANY(ARRAY[x.event_key]) AND pending_id = x.id ORDER BY event_key OFFSET 0) d))`), r.mended[0], r.mended[1]); err != nil {
 			return err
 		}
 	}
 	tally(r.list, kept, health, out)
 	return s.unpark(ctx, tx, r.freed, r.now, 1)
-}
-
-// deleteLettersOf deletes the dead letters of the deliveries in a table x, which has the columns event_key and id.
-func deleteLettersOf(table string) string {
-	return `DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
-		SELECT d.ctid FROM ` + table + ` CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
-			WHERE event_key = ANY(ARRAY[x.event_key]) AND pending_id = x.id ORDER BY event_key OFFSET 0) d))`
 }
 
 // queueFirstSuccesses takes the mark from deliveries that were replayed although they

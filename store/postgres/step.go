@@ -16,29 +16,29 @@ import (
 
 // stepSQL records outcomes for epoch $1, and claims or unparks the next row of each sequence.
 // Claims of the endpoints must be excluded by an earlier statement. Its parts do not see each
-// other's changes, so they name the deleted rows to pass over them.
+// other's changes, so they name the deleted rows to pass over them. The events $3 are sorted.
 //
-// It returns a row for each step that it has recorded. It leaves out a step whose response must be
-// erased, and unless $11 is true, one that changes its endpoint's health. It leaves out all if the
-// time $2, from which the attempts' keys were made, is a second or more from the database's.
+// It leaves out a step whose row has moved on or whose response must be erased, and unless $11 is
+// true, one that changes its endpoint's health. It leaves out all if the time $2, from which the
+// attempts' keys were made, is a second or more from the database's.
+//
+// It returns a row for each recorded step, another if its sequence continues, and a third if it has changed the next row.
 var stepSQL = `WITH t AS MATERIALIZED (
 		SELECT surehook.clock() AS ms, (SELECT value FROM surehook.counters WHERE name = 'erased_up_to') AS erased_up_to
 		FROM surehook.nodes WHERE epoch = $1
-	), step AS MATERIALIZED (
-		SELECT x.*, w.enabled AND w.version = x.version AS current
-		FROM unnest($3::bigint[], $4::bigint[], $5::bigint[], $6::int[], $7::bigint[], $8::bigint[], $9::int[], $10::bool[]) WITH ORDINALITY
-			x(event_key, endpoint_key, id, attempt, attempt_key, version, max_bytes, has_response, n)
-		CROSS JOIN LATERAL (SELECT enabled, version FROM surehook.endpoints WHERE key = x.endpoint_key AND ordered AND ` + notDeleted + `
-			AND (x.attempt_key = 0 OR $11 OR NOT ` + successChangesHealth + `) OFFSET 0) w
-		WHERE (SELECT abs(ms - $2::bigint) < 1000 FROM t)
-			AND (NOT x.has_response OR x.event_key > (SELECT erased_up_to FROM t) OR ` + eventHasData + `)
 	), removed AS (
-		DELETE FROM surehook.pending p USING step x` + itsRow + ` AND (x.attempt_key <> 0 OR p.owner = $1 AND p.attempt = x.attempt)
-		RETURNING x.n, p.event_key, p.endpoint_key, p.order_key, p.first_attempt, x.max_bytes * x.current::int AS max_bytes
+		DELETE FROM surehook.pending p USING (SELECT x.*, w.enabled AND w.version = x.version AS current
+			FROM (SELECT unnest($3::bigint[]) AS event_key, unnest($4::bigint[]) AS endpoint_key, unnest($5::bigint[]) AS id,
+				unnest($6::int[]) AS attempt, unnest($7::bigint[]) AS attempt_key, unnest($8::bigint[]) AS version,
+				unnest($9::int[]) AS max_bytes, unnest($10::bool[]) AS has_response, generate_subscripts($3, 1) AS n) x
+			CROSS JOIN LATERAL (SELECT enabled, version FROM surehook.endpoints WHERE key = x.endpoint_key AND ordered AND ` + notDeleted + `
+				AND (x.attempt_key = 0 OR $11 OR NOT ` + successChangesHealth + `) OFFSET 0) w
+			WHERE (SELECT abs(ms - $2::bigint) < 1000 FROM t) AND (NOT x.has_response OR x.event_key > (SELECT erased_up_to FROM t)
+				OR EXISTS (SELECT FROM surehook.events WHERE key = x.event_key AND key BETWEEN $3[1] AND $3[cardinality($3)] AND data IS NOT NULL OFFSET 0))
+			OFFSET 0) x` + itsRow + ` AND p.owner = $1 AND p.attempt = x.attempt
+		RETURNING x.n, x.attempt_key, p.event_key, p.endpoint_key, p.order_key, x.max_bytes * x.current::int AS max_bytes
 	), attempts AS (
-		` + shiftParams(insertAttempts, 11) + ` WHERE key IN (SELECT attempt_key FROM step) IS TRUE
-	), letters AS (
-		` + deleteLettersOf(`(SELECT event_key, id FROM step WHERE attempt_key <> 0 AND n NOT IN (SELECT n FROM removed WHERE first_attempt = 1)) x`) + `
+		` + shiftParams(insertAttempts, 11) + ` WHERE key = ANY(ARRAY(SELECT attempt_key FROM removed))
 	), head AS MATERIALIZED (
 		SELECT q.*, h.event_key
 		FROM (SELECT endpoint_key, order_key, min(n) AS n, min(max_bytes) AS max_bytes, array_agg(event_key) AS removed
@@ -54,10 +54,8 @@ var stepSQL = `WITH t AS MATERIALIZED (
 		UPDATE surehook.pending p SET owner = CASE WHEN x.take THEN $1 END, due = least(p.due, (SELECT ms FROM t))
 		FROM locked x WHERE ` + pendingKey + ` AND (x.take OR p.due = ` + row.ParkedSQL + `) RETURNING x.n, p.*
 	)
-	SELECT p.n, (SELECT ms FROM t), true, p.owner IS NULL, p.attempt > 0 OR p.replayed > 0, ` + takenColumns + ` FROM changed p` + takenEvent + `
-	UNION ALL
-	SELECT n, (SELECT ms FROM t), n IN (SELECT n FROM removed), n IN (SELECT n FROM head), false` + noTakenColumns + `
-	FROM step WHERE n NOT IN (SELECT n FROM changed)`
+	SELECT p.n, true, p.attempt > 0 OR p.replayed > 0, ` + takenColumns + ` FROM changed p
+	UNION ALL SELECT n, continues, false, ` + nothingTaken + ` FROM (SELECT n, false AS continues FROM removed UNION ALL SELECT n, true FROM head) x`
 
 // stepper implements claim.Stepper.
 type stepper struct{ s *Store }
@@ -150,8 +148,9 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	_, endpoints, _ := rowsOf(list)
 	s.queueExcludeClaims(b, endpoints)
 	s.queueFirstSuccesses(b, list)
-	sent := time.Now()
-	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, sent) })
+	events := claimedEvents{}
+	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, events) })
+	b.Queue(s.q(takenEvents)).Query(events.scanEvents)
 	if t.withHealth {
 		if err := t.sendWithHealth(ctx, tx, b, list); err != nil {
 			return err
@@ -195,7 +194,7 @@ func (t *stepTx) selectSteps(in *incarnation) []*outcome {
 	list := make([]*outcome, len(t.sent))
 	for n, i := range t.sent {
 		o := t.steps[i].Outcome
-		o.Arrived = o.Decision == surehook.Finish // until a result says otherwise
+		o.Arrived = o.Decision == surehook.Finish // unless queueFirstSuccesses finds an earlier success
 		list[n] = &outcome{Outcome: o}
 	}
 	return list
@@ -225,19 +224,21 @@ func (t *stepTx) args(now int64) ([]any, error) {
 	return append([]any{t.epoch, now, events, endpoints, ids, numbers, keys, versions, maxBytes, responses, t.withHealth}, rest...), err
 }
 
-func (t *stepTx) scan(rows pgx.Rows, sent time.Time) error {
+func (t *stepTx) scan(rows pgx.Rows, events claimedEvents) error {
 	var n int
-	var now int64
-	var removed, waiting, retry bool
-	err := scanTaken(rows, []any{&n, &now, &removed, &waiting, &retry}, func(next *surehook.Claimed) {
+	var continues, retry bool
+	return events.scan(rows, []any{&n, &continues, &retry}, func(next *surehook.Claimed) {
 		i := t.sent[n-1]
+		result := &t.results[i]
+		result.Recorded = true
+		if next != nil {
+			result.Next = next
+			result.Class = row.ClassOf(retry)
+		}
+		if continues {
+			result.Waiting = result.Next == nil
+		}
 		o := t.steps[i].Outcome
-		o.Arrived = o.Arrived && removed
-		o.Skipped = o.Decision == surehook.Skip && removed
-		t.results[i] = claim.StepResult{Recorded: true, Next: next, Class: row.ClassOf(retry), Waiting: waiting}
+		o.Skipped = o.Decision == surehook.Skip
 	})
-	if now != 0 {
-		t.s.clock.observe(now, sent)
-	}
-	return err
 }

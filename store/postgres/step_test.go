@@ -145,3 +145,21 @@ func TestAnAppendClaimsNothingDuringAReplay(t *testing.T) {
 		t.Errorf("%d deliveries are free, want 1", got)
 	}
 }
+
+func TestParkingABacklogYieldsToTheEndOfOrdering(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	request := orderedClaim(orderedBacklog(t, s, 100).EndpointKey)
+	request.Selections[0].Limit = 20
+	c, err := s.tryClaim(t.Context(), request, nil, (*claimTx).runDirect)
+	must(t, err)
+	_, err = s.UpdateEndpoint(t.Context(), "whk_1", func(e *surehook.Endpoint) error {
+		e.Ordered = false
+		return nil
+	}, nil)
+	must(t, err)
+	c.parkBacklog(t.Context())
+	if got := s.countRows(t, `surehook.pending WHERE `+row.AwaitsTurn); got != 0 {
+		t.Errorf("%d rows of an unordered endpoint are parked, want none", got)
+	}
+}

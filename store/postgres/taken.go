@@ -3,64 +3,59 @@ package postgres
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 )
 
-// A statement that claims rows by itself returns each changed pending row p with takenColumns.
-// A row without an owner was only parked or unparked, and has no event.
+// A statement that claims rows by itself has them in a table named changed, and returns each row p with
+// takenColumns. A row without an owner was only parked or unparked.
+//
+// Such a statement also adds the keys of the claimed events to a setting of the transaction, and
+// takenEvents reads those events in the same round trip. A join would prepare a scan of every day's
+// partition, whereas the server can exclude partitions by a setting before it starts.
 const (
-	takenColumns = `p.owner, p.event_key, p.endpoint_key, p.id, p.attempt, p.first_attempt, p.due, p.lost,
-		p.manual_attempt > p.attempt, p.last_attempt > p.attempt, e.*`
-	takenEvent = ` LEFT JOIN LATERAL (SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e
-		WHERE e.key = p.event_key AND p.owner IS NOT NULL OFFSET 0) e ON true`
+	takenColumns = `coalesce(p.owner, 0), p.event_key, p.endpoint_key, p.id, p.attempt, p.first_attempt, p.due, p.lost,
+		p.manual_attempt > p.attempt, p.last_attempt > p.attempt,
+		(SELECT set_config('surehook_claim.events', array_agg(key ORDER BY key)::text, true) IS NULL
+			FROM unnest(` + takenKeys + ` || ARRAY(SELECT event_key FROM changed WHERE owner IS NOT NULL)) key)`
+	nothingTaken = `0, 0, 0, 0, 0, 0, 0, 0, false, false, false`
+
+	takenKeys   = `(nullif(current_setting('surehook_claim.events', true), '')::bigint[])`
+	takenEvents = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e
+		WHERE e.key = ANY(` + takenKeys + `) AND e.key BETWEEN ` + takenKeys + `[1] AND ` + takenKeys + `[cardinality(` + takenKeys + `)] ORDER BY e.key`
 )
 
-// noTakenColumns continues a SELECT list with NULL for each of takenColumns.
-var noTakenColumns = strings.Repeat(`, NULL`, len(takenTargets(&surehook.Delivery{}, &surehook.Event{})))
+// claimedEvents has the events of the rows that a transaction's statements have claimed.
+type claimedEvents map[int64][]*surehook.Event
 
-func deliveryTargets(d *surehook.Delivery) []any {
-	return []any{&d.Epoch, &d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, intoTime{&d.Due}, &d.Lost, &d.Manual, &d.Last}
-}
-
-func takenTargets(d *surehook.Delivery, e *surehook.Event) []any {
-	return slices.Concat(deliveryTargets(d), eventTargets(e), dataTargets(e))
-}
-
-// scanTaken reads rows that have some leading columns and then takenColumns. It calls each for
-// every row, with nil if the row was not claimed.
-func scanTaken(rows pgx.Rows, leading []any, each func(*surehook.Claimed)) error {
+// scan reads rows that have some leading columns and then takenColumns. It calls each for every
+// row, with nil if the row was not claimed. The event is complete once scanEvents has read takenEvents.
+func (t claimedEvents) scan(rows pgx.Rows, leading []any, each func(*surehook.Claimed)) error {
 	var d surehook.Delivery
-	var e surehook.Event
-	all := slices.Concat(leading, takenTargets(&d, &e))
-	ownerColumn := len(leading)
-	eventColumn := ownerColumn + len(deliveryTargets(&d))
-	targets := make([]any, len(all))
-	for rows.Next() {
-		raw := rows.RawValues()
-		claimed := raw[ownerColumn] != nil
-		copy(targets, all)
-		switch {
-		case !claimed:
-			clear(targets[ownerColumn:])
-		case raw[eventColumn] == nil:
-			clear(targets[eventColumn:])
-		}
-		e = surehook.Event{Erased: true} // it stays so if the event's partition is gone
-		if err := rows.Scan(targets...); err != nil {
-			return err
-		}
-		if !claimed {
+	targets := slices.Concat(leading, []any{&d.Epoch, &d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, intoTime{&d.Due}, &d.Lost, &d.Manual, &d.Last, nil})
+	_, err := pgx.ForEachRow(rows, targets, func() error {
+		if d.Epoch == 0 {
 			each(nil)
-			continue
+			return nil
 		}
-		e.Key = d.EventKey
-		each(&surehook.Claimed{Delivery: d, Event: new(e)})
+		event := &surehook.Event{Key: d.EventKey, Erased: true} // it stays so if its partition is gone
+		t[d.EventKey] = append(t[d.EventKey], event)
+		each(&surehook.Claimed{Delivery: d, Event: event})
+		return nil
+	})
+	return err
+}
+
+func (t claimedEvents) scanEvents(rows pgx.Rows) error {
+	events, err := pgx.CollectRows(rows, scanEventData)
+	for _, e := range events {
+		for _, claimed := range t[e.Key] {
+			*claimed = *e
+		}
 	}
-	return rows.Err()
+	return err
 }
 
 // commitUnknown reports whether a batch that ends with the commit may have succeeded despite its error.

@@ -174,20 +174,18 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 			}
 		}
 		d := surehook.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: e.DueAt(now)}
-		q := row.SequenceOf(e, *t)
-		owned, err := mayClaimNew(c, q, t.Owned)
-		if err != nil {
-			return err
-		}
-		if owned {
+		if t.Owned {
 			d.Epoch = s.epoch.Load()
 		}
-		var sequence int64
-		if t.Ordered {
-			sequence = e.Sequence
+		r := pendingRow{Delivery: d, order: row.SequenceOf(e, *t).Order}
+		if r.order != 0 {
+			r.sequence = e.Sequence
+			if err := placeInSequence(c, &r); err != nil {
+				return err
+			}
 		}
-		c.staged = append(c.staged, pendingRow{d, q.Order, sequence})
-		out.Deliveries[i] = d
+		c.staged = append(c.staged, r)
+		out.Deliveries[i] = r.Delivery
 	}
 	return nil
 }
@@ -282,7 +280,11 @@ func (s *Store) bindPending(h *hot, d *pendingRow) {
 	} else {
 		h.null(4)
 	}
-	h.time(5, d.Due)
+	if d.parked {
+		h.num(5, row.Parked)
+	} else {
+		h.time(5, d.Due)
+	}
 	if d.order != 0 {
 		s.sequenced(d.EndpointKey)
 		h.num(6, d.order)

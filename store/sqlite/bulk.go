@@ -53,6 +53,7 @@ func (b *bulkInsert) run(c *conn, count int, bindRow func(h *hot, i int)) (inser
 type pendingRow struct {
 	surehook.Delivery
 	order, sequence int64 // 0 unless the endpoint is ordered
+	parked          bool
 }
 
 // insertStaged inserts the staged rows. It must run before any other statement
@@ -64,3 +65,13 @@ func (s *Store) insertStaged(c *conn) error {
 }
 
 func (c *conn) discardStaged() { c.staged = c.staged[:0] }
+
+// isStaged reports whether a sequence has a staged row.
+func (c *conn) isStaged(endpoint, order int64) bool {
+	for i := range c.staged {
+		if r := &c.staged[i]; r.EndpointKey == endpoint && r.order == order {
+			return true
+		}
+	}
+	return false
+}

@@ -259,11 +259,12 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 	const ready = `owner IS NULL AND due <= ?1`
 	var n surehook.PendingCount
 	err := s.read(ctx, func(c *conn) error {
-		_, err := c.one(`SELECT count(*) FILTER (WHERE owner IS NULL), count(owner), count(*) FILTER (WHERE `+ready+`), count(*) FILTER (WHERE `+ready+` AND endpoint_key IN (`+heldSQL+`)),
+		_, err := c.one(`SELECT count(*) FILTER (WHERE owner IS NULL), count(owner), count(*) FILTER (WHERE `+ready+` AND endpoint_key NOT IN (`+heldSQL+`)),
+			count(*) FILTER (WHERE (`+ready+` OR `+row.AwaitsTurn+`) AND endpoint_key IN (`+heldSQL+`)),
 			ifnull(min(due) FILTER (WHERE `+ready+` AND endpoint_key NOT IN (`+heldSQL+`)), 0) FROM pending`,
 			[]any{s.now()}, func(st *sqlite3.Stmt) error {
 				free, due, held := st.ColumnInt64(0), st.ColumnInt64(2), st.ColumnInt64(3)
-				n = surehook.PendingCount{Owned: st.ColumnInt64(1), Due: due - held, Waiting: free - due, Held: held, OldestDue: at(st.ColumnInt64(4))}
+				n = surehook.PendingCount{Owned: st.ColumnInt64(1), Due: due, Waiting: free - due - held, Held: held, OldestDue: at(st.ColumnInt64(4))}
 				return nil
 			})
 		return err

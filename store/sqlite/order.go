@@ -54,19 +54,31 @@ func disorder(c *conn, endpoint int64, now time.Time) error {
 	return err
 }
 
-// mayClaimNew reports whether an append claims its new row: its lane has reserved a place, and
-// its sequence, if it has one, is empty.
-func mayClaimNew(c *conn, q row.Sequence, reserved bool) (bool, error) {
-	if !reserved || q.Order == 0 {
-		return reserved, nil
+// parkFrom is the distance from the first row of a sequence at which an append parks its new row.
+// Claims would otherwise have to park a whole backlog when its endpoint resumes, while steps wait for the writer.
+const parkFrom = 1000
+
+// placeInSequence leaves a new row claimed only if its sequence is empty, and parks it at the end of a long one.
+func placeInSequence(c *conn, r *pendingRow) error {
+	first, err := c.int64(`SELECT sequence FROM pending INDEXED BY pending_order WHERE endpoint_key = ? AND order_key = ? ORDER BY sequence LIMIT 1`,
+		r.EndpointKey, r.order)
+	if err != nil {
+		return err
 	}
-	for i := range c.staged {
-		if staged := &c.staged[i]; staged.EndpointKey == q.Endpoint && staged.order == q.Order {
-			return false, nil
+	if first == 0 {
+		if r.Epoch != 0 && c.isStaged(r.EndpointKey, r.order) {
+			r.Epoch = 0
 		}
+		return nil
 	}
-	found, err := c.int64(`SELECT 1 FROM pending INDEXED BY pending_order WHERE endpoint_key = ? AND order_key = ? LIMIT 1`, q.Endpoint, q.Order)
-	return found == 0, err
+	r.Epoch = 0
+	if r.sequence-first < parkFrom {
+		return nil
+	}
+	// The caller's configuration may be outdated.
+	ordered, err := c.int64(`SELECT ordered AND inbox = 0 FROM endpoints WHERE key = ?`, r.EndpointKey)
+	r.parked = ordered == 1
+	return err
 }
 
 // sequenced notes that rows of the endpoint may be in sequences. Only then is it

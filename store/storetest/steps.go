@@ -15,6 +15,7 @@ var stepTests = map[string]func(*env){
 	"Step/leaves some deliveries to a claim":         withSteps(stepLeavesToClaim),
 	"Step/waits for a sequence's other claimed row":  withSteps(stepWaitsForClaimedRow),
 	"Step/a success ends a run of failures":          withSteps(stepEndsFailures),
+	"Step/a long backlog is parked in few claims":    withSteps(longBacklog),
 	"Append/claims only the first row of a sequence": withSteps(appendClaimsFirstRow),
 }
 
@@ -159,4 +160,39 @@ func appendClaimsFirstRow(e *env, ep *surehook.Endpoint) {
 		e.order(ep, true) // after a change of the configuration, PostgreSQL appends in another way
 	}
 	e.head("the only delivery whose turn has come", ep, rows[1])
+}
+
+func longBacklog(e *env, ep *surehook.Endpoint) {
+	const calls, perCall = 4, 500
+	var rows []surehook.Delivery
+	for range calls {
+		items := make([]surehook.Append, perCall)
+		for i := range items {
+			items[i] = surehook.Append{Event: e.event(), Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true}}}
+			items[i].Event.Owner = "busy"
+		}
+		for _, result := range e.append(items...) {
+			rows = append(rows, result.Deliveries[0])
+		}
+	}
+	other := e.ordered("other", 1, ep)[0]
+	var claimed []surehook.Delivery
+	for range 12 {
+		claims, err := storage.Resolve(e.s).Claimer.ClaimByClass(e.ctx, claim.Request{Endpoint: ep.Key, Ordered: true, Crashes: claim.DefaultCrashPolicy,
+			Selections: []claim.Selection{{Class: claim.First, Limit: 100, MaxBytes: roomyStep}}})
+		e.ok(err)
+		for _, r := range claims[0].Rows {
+			claimed = append(claimed, r.Delivery)
+		}
+	}
+	e.same("claimed", ids(claimed), []int64{rows[0].EventKey, other.EventKey})
+	e.same("pending", e.pending(), surehook.PendingCount{Owned: 2, Waiting: calls*perCall - 1})
+	e.stepTo(e.success(claimed[0]), rows[1], claim.First)
+
+	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+		ep.Limits.Paused = true
+		return nil
+	}, nil)
+	e.ok(err)
+	e.same("pending during a pause", e.pending(), surehook.PendingCount{Owned: 2, Held: calls*perCall - 2})
 }

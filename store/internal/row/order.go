@@ -17,6 +17,9 @@ const Parked = int64(1) << 60
 // ParkedSQL is Parked as a literal.
 var ParkedSQL = strconv.FormatInt(Parked, 10)
 
+// AwaitsTurn is the SQL condition for a pending row that is parked in a sequence, and not in an inbox.
+var AwaitsTurn = `(due = ` + ParkedSQL + ` AND inbox IS NULL)`
+
 // Owner returns an event's Owner, or else its Identity.
 // Stored events carry the result. The outbox and the content hash keep
 // Owner as it was published, so that repeats compare equal across versions.
