@@ -52,7 +52,7 @@ func (f *figure) add(store string, m Metric) {
 // for each store. Figures that miss their target are bold.
 func (r Report) WriteMarkdown(out io.Writer) error {
 	var table strings.Builder
-	table.WriteString("\n| Scenario | Figure | Target | SQLite | PostgreSQL | Two nodes |\n|---|---|---|---|---|---|\n")
+	table.WriteString("\n| Scenario | Figure | Target | SQLite | PostgreSQL | Two nodes | Four nodes |\n|---|---|---|---|---|---|---|\n")
 	for _, f := range r.figures() {
 		fmt.Fprintf(&table, "| `%s` | %s | %s |", f.scenario, f.metric, strings.Join(f.targets, "; "))
 		for _, store := range allStores {

@@ -32,6 +32,7 @@ type Metric struct {
 	Value  Value  `json:"value"`
 	Target Target `json:"target,omitzero"`
 	Pass   bool   `json:"pass"`
+	Range  Range  `json:"range,omitzero"` // set if Value summarizes several runs
 }
 
 // Target is a bound on a metric.
@@ -108,7 +109,7 @@ func (r Report) WriteTable(out io.Writer) error {
 			if !m.Pass {
 				verdict = "FAIL"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", result.Store, result.Scenario, m.Name, m.Value, target, verdict)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\t%s\t%s\n", result.Store, result.Scenario, m.Name, m.Value, m.Range.suffix(), target, verdict)
 		}
 	}
 	fmt.Fprintf(w, "\n%d of %d scenarios met all targets (%s, %d cores)\n", passed, len(r.Results), r.Platform, r.Cores)

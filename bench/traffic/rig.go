@@ -80,11 +80,7 @@ func (e *environment) execSQL(ctx context.Context, statement string) error {
 }
 
 func (r *rig) startNodes(ctx context.Context) error {
-	count := 1
-	if r.Store == storeCluster {
-		count = 2
-	}
-	for i := range cmp.Or(r.nodeCount, count) {
+	for i := range cmp.Or(r.nodeCount, clusterNodes[r.Store], 1) {
 		settings := []string{
 			"SUREHOOK_ALLOW_NETWORKS=127.0.0.0/8",
 			"SUREHOOK_CA_FILE=" + r.env.cert.file,

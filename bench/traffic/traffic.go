@@ -22,15 +22,22 @@ import (
 const (
 	storeSQLite   = "sqlite"
 	storePostgres = "postgres"
-	storeCluster  = "cluster" // two nodes on one PostgreSQL database
+	storeCluster  = "cluster"  // two nodes on one PostgreSQL database
+	storeCluster4 = "cluster4" // four nodes; runs only on request
 )
 
-var allStores = []string{storeSQLite, storePostgres, storeCluster}
+var allStores = []string{storeSQLite, storePostgres, storeCluster, storeCluster4}
+
+const defaultStores = storeSQLite + "," + storePostgres + "," + storeCluster
+
+// clusterNodes is the number of nodes for the stores that have several.
+var clusterNodes = map[string]int{storeCluster: 2, storeCluster4: 4}
 
 // Options selects the scenarios, stores and binaries of a run.
 type Options struct {
 	Scenarios string // comma-separated; empty selects all
-	Stores    string // comma-separated; empty selects all
+	Stores    string // comma-separated; empty selects defaultStores
+	Runs      int    // of each scenario on each store; 0 is 1
 	Binary    string // empty builds the checkout
 	Baseline  string // a binary or a git revision; empty or "none" skips the comparison
 	Aged      bool   // run only the scenario of a large, old installation
@@ -45,7 +52,8 @@ type Options struct {
 // RegisterFlags binds the options to command-line flags.
 func (o *Options) RegisterFlags(fs *flag.FlagSet) {
 	fs.StringVar(&o.Scenarios, "scenario", "", "traffic: any of "+strings.Join(namesOf(scenarios), ",")+" (default all)")
-	fs.StringVar(&o.Stores, "store", "", "traffic: any of sqlite,postgres,cluster (default all)")
+	fs.StringVar(&o.Stores, "store", "", "traffic: any of "+strings.Join(allStores, ",")+" (default "+defaultStores+")")
+	fs.IntVar(&o.Runs, "runs", 1, fmt.Sprintf("traffic: repeat each scenario up to %d times, and report medians", maxRuns))
 	fs.StringVar(&o.Binary, "binary", "", "traffic: surehook binary to measure (default: build the checkout)")
 	fs.StringVar(&o.Baseline, "baseline", "d35415f", "traffic: binary or git revision that burst compares CPU time with, or none")
 	fs.BoolVar(&o.Aged, "aged", false, "run the real binary on a large, old store; takes the traffic flags")
@@ -93,8 +101,8 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 		names = []string{kafkaScenario.name}
 		o.Stores = cmp.Or(o.Stores, storeSQLite+","+storePostgres)
 	}
-	stores, storeErr := choose("store", o.Stores, allStores)
-	if err := errors.Join(nameErr, storeErr, o.Override.validate()); err != nil {
+	stores, storeErr := choose("store", cmp.Or(o.Stores, defaultStores), allStores)
+	if err := errors.Join(nameErr, storeErr, o.Override.validate(), validateRuns(o.Runs)); err != nil {
 		return report, err
 	}
 	if o.Baseline == "none" || !slices.Contains(names, "burst") {
@@ -106,18 +114,15 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	if err := env.prepare(ctx, stores); err != nil {
 		return report, err
 	}
-	for _, store := range stores {
-		for _, s := range available {
-			if !slices.Contains(names, s.name) {
-				continue
-			}
-			fmt.Fprintf(progress, "%s on %s\n", s.name, store)
-			t := &trial{env: env, Result: Result{Scenario: s.name, Store: store, Params: s.defaults.with(o.Override), Pass: true}}
-			if err := s.run(ctx, t); err != nil {
-				return report, fmt.Errorf("%s on %s: %w", s.name, store, err)
-			}
-			report.Results = append(report.Results, t.Result)
+	for _, s := range available {
+		if !slices.Contains(names, s.name) {
+			continue
 		}
+		results, err := env.repeat(ctx, s, stores)
+		if err != nil {
+			return report, err
+		}
+		report.Results = append(report.Results, results...)
 	}
 	return report, nil
 }
@@ -157,7 +162,7 @@ func (e *environment) prepare(ctx context.Context, stores []string) (err error) 
 			return fmt.Errorf("baseline (skip it with --baseline none): %w", err)
 		}
 	}
-	if slices.Contains(stores, storePostgres) || slices.Contains(stores, storeCluster) {
+	if slices.ContainsFunc(stores, func(store string) bool { return store != storeSQLite }) {
 		e.postgres, err = pgserver.Start(ctx, pgserver.Config{})
 	}
 	return err

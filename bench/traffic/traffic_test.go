@@ -48,7 +48,7 @@ func TestMissingEventsCountAgainstPercentiles(t *testing.T) {
 }
 
 func TestInvalidOptions(t *testing.T) {
-	for _, o := range []Options{{Scenarios: "fleet,typo"}, {Stores: "mysql"}, {Override: Params{Workers: -1}}} {
+	for _, o := range []Options{{Scenarios: "fleet,typo"}, {Stores: "mysql"}, {Runs: -1}, {Runs: maxRuns + 1}, {Override: Params{Workers: -1}}} {
 		if _, err := Run(t.Context(), o, io.Discard); err == nil {
 			t.Errorf("%+v was accepted", o)
 		}
@@ -67,8 +67,23 @@ func TestMarkdownHasOneColumnPerStore(t *testing.T) {
 	if err := report.WriteMarkdown(&table); err != nil {
 		t.Fatal(err)
 	}
-	if want := "---|\n| `flaky` | p90_ms | ≤ 100 | 12 | - | **340** |\n"; !strings.HasSuffix(table.String(), want) {
+	if want := "---|\n| `flaky` | p90_ms | ≤ 100 | 12 | - | **340** | - |\n"; !strings.HasSuffix(table.String(), want) {
 		t.Errorf("got %s, want it to end with %s", &table, want)
+	}
+}
+
+func TestRepeatedRunsGiveMediansButHideNoLostEvent(t *testing.T) {
+	runs := make([]Result, 3)
+	for i, p99 := range []float64{300, 10, 20} {
+		runs[i].record("p99_ms", p99, atMost(100))
+		runs[i].record("missing", float64(i/2), atMost(0))
+	}
+	want := []Metric{
+		{Name: "p99_ms", Value: 20, Target: atMost(100), Pass: true, Range: Range{Min: 10, Max: 300}},
+		{Name: "missing", Value: 1, Target: atMost(0), Range: Range{Max: 1}},
+	}
+	if got := summarize(runs); got.Pass || !slices.Equal(got.Metrics, want) {
+		t.Errorf("got %+v, want a failed result with %+v", got, want)
 	}
 }
 
