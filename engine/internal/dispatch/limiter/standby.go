@@ -10,6 +10,11 @@ const (
 	// A receiver is left to one node only up to a load that a single node can certainly send.
 	singleNodeRate        = 1000 // requests per second
 	singleNodeConcurrency = 512  // requests in flight
+
+	// standbyRefusals is the share of refused requests above which a receiver is left to one
+	// node. It is well below plausibleBackground, because the backoff of competing nodes can
+	// hold their refusals near that rate while none of them sees a knee.
+	standbyRefusals = 0.1
 )
 
 // StandbyUntil returns until when this node leaves the receiver to another one.
@@ -35,7 +40,7 @@ func (l *Limiter) showsLimit(r Request, outcome Outcome, status int) bool {
 		return l.capacity.confirmed.limited() || l.window.knee > 0 || l.start.foundQueue()
 	case outcome == Failed && Refusal(status):
 		// Other nodes may leave this one too few successes to find a knee.
-		_, strength := l.history.excess(r.index, 0, plausibleBackground)
+		_, strength := l.history.excess(r.index, 0, standbyRefusals)
 		return strength >= significance
 	}
 	return false

@@ -2,8 +2,11 @@ package schedule
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // These tests give the limiter a backlog for one plain receiver at a time, so that a
@@ -94,6 +97,60 @@ func TestABurstToASmallReceiverIsRarelyRejected(t *testing.T) {
 			if float64(got.requests.failed) > failureTarget*events {
 				t.Errorf("%d requests for %d events were rejected: %v", got.requests.failed, events, w)
 			}
+		}
+	}
+}
+
+// medians simulates a workload that has a number of events with several seeds. It returns the
+// deliveries per second, and the rejections per event.
+func (w workload) medians(t *testing.T) (goodput, rejected float64) {
+	t.Helper()
+	const seeds = 15 // single runs on four nodes reach twice the median of rejections
+	var goodputs, rejections []float64
+	for seed := range uint64(seeds) {
+		w.seed = seed
+		got := w.simulate(0)
+		if got.delivered != w.events {
+			t.Errorf("delivered %d events, want %d: %v", got.delivered, w.events, w)
+		}
+		goodputs = append(goodputs, float64(got.delivered)/got.lastDelivery.Seconds())
+		rejections = append(rejections, float64(got.requests.failed)/float64(w.events))
+	}
+	slices.Sort(goodputs)
+	slices.Sort(rejections)
+	return goodputs[seeds/2], rejections[seeds/2]
+}
+
+// Events that arrive only a little faster than the receiver works are the hardest case:
+// each node sees a moderate rate of refusals, at any concurrency of its own.
+func TestAClusterServesASmallReceiverAlmostAsWellAsOneNode(t *testing.T) {
+	testkit.Slow(t)
+	singleThreaded(t)
+	for workers, service := range map[int]time.Duration{4: 20 * ms, 10: 50 * ms, 20: 200 * ms} {
+		for _, overload := range []float64{1.2, 1.5, 5, 15} {
+			w := workload{nodes: 1, events: 2000, handshake: 5 * ms, duration: time.Hour}
+			w.receiverModel = receiverModel{kind: rejecting, workers: workers, median: service, sigma: 0.03, rtt: 3 * ms, status: 503}
+			w.rate = overload * w.capacity()
+			alone, _ := w.medians(t)
+			for _, nodes := range []int{2, 4} {
+				w.nodes = nodes
+				if goodput, rejected := w.medians(t); goodput < 0.9*alone || rejected > 0.1 {
+					t.Errorf("got %.2f of one node's goodput with %.1f%% rejected, want at least 0.9 and at most 10%%: %v", goodput/alone, 100*rejected, w)
+				}
+			}
+		}
+	}
+}
+
+// This receiver needs 1,600 requests in flight, which is more than one node sends.
+func TestOccasionalRefusalsDoNotLeaveAReceiverToOneNode(t *testing.T) {
+	singleThreaded(t)
+	for seed := range uint64(4) {
+		w := workload{seed: seed, nodes: 2, rate: 800, duration: 10 * time.Second}
+		w.receiverModel = receiverModel{kind: unlimited, median: 2 * time.Second, sigma: 0.2, rtt: 3 * ms,
+			errorRate: 0.1, errorStatus: 503, fastErrors: seed%2 == 0}
+		if got := w.simulate(0); got.late > got.published/20 {
+			t.Errorf("%d of %d events are late, want at most 5%%: %v", got.late, got.published, w)
 		}
 	}
 }

@@ -57,6 +57,7 @@ type workload struct {
 	rate     float64       // events per second
 	period   time.Duration // between bursts; 0 means Poisson arrivals
 	duration time.Duration
+	events   int // after which publishing ends; 0 means no limit
 	// handshake is the time that a node needs for each new connection. It opens one at a time.
 	handshake time.Duration
 }

@@ -40,6 +40,7 @@ type simResult struct {
 	requests, afterWarmUp loadFailures
 	late                  int // events whose first attempt waited for over 2 s
 	responseTime          time.Duration
+	lastDelivery          time.Duration
 	peak                  int // requests in flight on one node
 }
 
@@ -152,7 +153,7 @@ func (s *simulator) publishFrom(random *rand.Rand) {
 	}
 	for range count {
 		node := random.IntN(len(s.senders))
-		if s.senders[node].limiter.StandbyUntil().After(s.clock) {
+		if s.senders[node].standingBy(s.clock) {
 			node = 0 // the home node
 		}
 		d := &simDelivery{Delivery: surehook.Delivery{FirstAttempt: 1}, published: s.now}
@@ -162,7 +163,9 @@ func (s *simulator) publishFrom(random *rand.Rand) {
 		s.first = append(s.first, d)
 		s.fillFrom(node)
 	}
-	s.after(pause, func() { s.publishFrom(random) })
+	if s.events == 0 || s.published < s.events {
+		s.after(pause, func() { s.publishFrom(random) })
+	}
 }
 
 func (s *simulator) fillFrom(node int) {
@@ -264,6 +267,7 @@ func (s *simulator) exchange(n *simNode, d *simDelivery, ticket ticket) {
 func (s *simulator) record(d *simDelivery, o *surehook.Outcome, res response) {
 	if o.Decision == surehook.Finish {
 		s.delivered++
+		s.lastDelivery = s.now
 		s.responseTime += res.took
 	}
 	if o.Decision != surehook.Again {
