@@ -304,19 +304,20 @@ func (w *world) record(o surehook.Outcome) {
 
 // advanceSequence claims the next row with an outcome, if the lane has room for it.
 func (w *world) advanceSequence() {
-	for _, r := range w.available() {
-		if r.Due.After(w.StoreNow()) || r.payload.Size() >= w.lane.StepBytes(w.now()) {
-			break
-		}
-		w.own(r)
-		next := Stepped{Class: claim.First, Delivery: r.Delivery, Payload: r.payload}
-		if r.Attempt > 0 {
-			next.Class = claim.Retry
-		}
-		w.soon(func() { w.step(next) })
+	rows := slices.DeleteFunc(w.available(), func(r *storedRow) bool {
+		return r.Due.After(w.StoreNow()) || r.payload.Size() >= w.lane.StepBytes(w.now())
+	})
+	if len(rows) == 0 {
+		w.step(Freed{})
 		return
 	}
-	w.step(Freed{})
+	r := rows[0]
+	w.own(r)
+	next := Stepped{Class: claim.First, Delivery: r.Delivery, Payload: r.payload}
+	if r.Attempt > 0 {
+		next.Class = claim.Retry
+	}
+	w.soon(func() { w.step(next) })
 }
 
 func (w *world) endRows(e *Ending) {
