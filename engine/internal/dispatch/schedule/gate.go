@@ -198,6 +198,13 @@ func (g *gate) assignRole(lease *surehook.Lease) {
 	}
 }
 
+// announce tells the other nodes about due rows that only this node knows of, if this
+// node will not send them.
+func (g *gate) announce() {
+	faulted := g.policy.defaults.Announces && g.hold.faulted(g.now)
+	g.actions.Announce = faulted || g.standingBy(g.now)
+}
+
 // applyPacing turns the limiter's pacing into a pause of the whole lane. A fixed schedule
 // must keep its retries going, so it uses awaitsPacing instead.
 func (g *gate) applyPacing() {

@@ -53,7 +53,7 @@ func NewLane(node Node, policy *Policy, held bool) *Lane {
 	l.claimer = claimer{env: &l.env, queue: &l.queue, gate: &l.gate}
 	l.gate.hold.set(held)
 	l.gate.assignRole(new(node.Lease())) // the queue's depth follows the limit
-	l.resetBatcher()
+	l.queue.resetBatcher()
 	return l
 }
 
@@ -88,7 +88,7 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.stored(e.Class)
 	case Freed:
 		l.queue.markDue(claim.Any)
-		l.announce()
+		l.gate.announce()
 		l.advance()
 	case DueAt:
 		l.dueAt(e.Class, e.Time)
@@ -346,16 +346,9 @@ func (l *Lane) scanned(due time.Time) {
 func (l *Lane) timerFired() {
 	l.timer = time.Time{}
 	if l.queue.expectedDue() {
-		l.announce()
+		l.gate.announce()
 	}
 	l.advance()
-}
-
-// announce tells the other nodes about due rows that only this node knows of, if this
-// node will not send them.
-func (l *Lane) announce() {
-	faulted := l.policy.defaults.Announces && l.gate.hold.faulted(l.now)
-	l.actions.Announce = faulted || l.gate.standingBy(l.now)
 }
 
 func (l *Lane) claimTurn(e ClaimTurn) {
@@ -408,7 +401,7 @@ func (l *Lane) configure(e Configured) {
 	}
 	if old.Batch != l.policy.Batch && !l.draining() {
 		l.queue.releaseAll() // the queued rows were gathered for the old settings
-		l.resetBatcher()
+		l.queue.resetBatcher()
 	}
 	l.gate.hold.set(e.Held)
 	l.gate.hold.faultUntil = time.Time{}
@@ -418,14 +411,6 @@ func (l *Lane) configure(e Configured) {
 		l.queue.markDue(claim.Any)
 	}
 	l.advance()
-}
-
-// resetBatcher adds or removes the batching stage. The queue must be empty.
-func (l *Lane) resetBatcher() {
-	l.queue.batcher = nil
-	if l.policy.Batch.Enabled() {
-		l.queue.batcher = &batcher{queue: &l.queue}
-	}
 }
 
 func (l *Lane) responded(e Responded) {

@@ -71,6 +71,14 @@ func (q *queue) expectedDue() (found bool) {
 	return found
 }
 
+// resetBatcher adds or removes the batching stage. The queue must be empty.
+func (q *queue) resetBatcher() {
+	q.batcher = nil
+	if q.policy.Batch.Enabled() {
+		q.batcher = &batcher{queue: q}
+	}
+}
+
 // add queues a row, and then the rows that follow it in its sequence.
 func (q *queue) add(b *backlog, it Item, followers []Item) {
 	if q.batcher != nil {
