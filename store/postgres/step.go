@@ -15,7 +15,7 @@ import (
 )
 
 // stepSQL records outcomes for epoch $1, and claims or unparks the next row of each sequence.
-// Claims of the endpoints must be excluded by an earlier statement. Its parts do not see each
+// Earlier statements must exclude claims and lock the steps' rows. Its parts do not see each
 // other's changes, so they name the deleted rows to pass over them. The events $3 are sorted.
 //
 // It leaves out a step whose row has moved on or whose response must be erased, and unless $11 is
@@ -143,10 +143,13 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	}
 	b := &pgx.Batch{}
 	b.Queue(genericPlans)
-	queueResponsesLock(b, s.opt.Schema)
+	if slices.ContainsFunc(list, func(o *outcome) bool { return hasResponse(o.Attempt) }) {
+		queueResponsesLock(b, s.opt.Schema)
+	}
 	b.Queue(s.q(claimLease), t.epoch)
-	_, endpoints, _ := rowsOf(list)
+	keys, endpoints, _ := rowsOf(list)
 	s.queueExcludeClaims(b, endpoints)
+	b.Queue(s.q(lockRows), keys, endpoints) // stepSQL would not see the rows of a replay that it had waited for
 	s.queueFirstSuccesses(b, list)
 	events := claimedEvents{}
 	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, events) })

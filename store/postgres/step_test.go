@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -162,4 +163,43 @@ func TestParkingABacklogYieldsToTheEndOfOrdering(t *testing.T) {
 	if got := s.countRows(t, `surehook.pending WHERE `+row.AwaitsTurn); got != 0 {
 		t.Errorf("%d rows of an unordered endpoint are parked, want none", got)
 	}
+}
+
+// A replay of a range locks the delivery in flight, and adds earlier ones.
+func TestAStepSeesTheReplayThatItWaitedFor(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	first := orderedBacklog(t, s, 3)
+	second, err := stepFrom(t.Context(), s, first)
+	must(t, err)
+	replay, err := connect(t, dsn).Begin(t.Context())
+	must(t, err)
+	found, err := s.replayEvents(t.Context(), replay, []int64{first.EventKey, second.EventKey})
+	must(t, err)
+	_, err = s.requeue(t.Context(), replay, first.EndpointKey, found, millis(first.Due), false)
+	must(t, err)
+
+	var next surehook.Delivery
+	stepped := inBackground(func() (err error) {
+		next, err = stepFrom(t.Context(), s, second)
+		return err
+	})
+	testkit.WaitFor(t, time.Minute, "the step to wait", func() bool {
+		return s.countRows(t, `pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid'`) > 0
+	})
+	must(t, replay.Commit(t.Context()))
+	must(t, <-stepped)
+	if next.EventKey != first.EventKey {
+		t.Errorf("the step claimed event %d, want the replayed event %d", next.EventKey, first.EventKey)
+	}
+}
+
+// stepFrom returns the delivery that a step claims. It tries again, because a pause of the process makes a step do nothing.
+func stepFrom(ctx context.Context, s *Store, d surehook.Delivery) (surehook.Delivery, error) {
+	for range 5 {
+		if next, err := followSequence(ctx, s, d, 1); err != nil || next.ID != d.ID {
+			return next, err
+		}
+	}
+	return d, errors.New("no step has claimed the next delivery")
 }
