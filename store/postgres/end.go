@@ -46,6 +46,11 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 
 // EndDeliveries implements admin.Tx.
 func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error {
+	return t.endByEndpoint(rows, code, letters, len(rows))
+}
+
+// endByEndpoint is end for rows of any endpoints. At each, it unparks no more rows than it has ended.
+func (t *adminTx) endByEndpoint(rows []surehook.Delivery, code surehook.Code, letters bool, more int) error {
 	byEndpoint := make(map[int64][]surehook.Delivery)
 	for _, d := range rows {
 		byEndpoint[d.EndpointKey] = append(byEndpoint[d.EndpointKey], d)
@@ -56,7 +61,7 @@ func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, le
 			return err
 		}
 		group := byEndpoint[endpoint]
-		if err := t.s.end(t.ctx, t.tx, endpoint, group, code, millis(now), letters, len(group)); err != nil {
+		if err := t.s.end(t.ctx, t.tx, endpoint, group, code, millis(now), letters, min(more, len(group))); err != nil {
 			return err
 		}
 	}

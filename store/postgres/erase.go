@@ -50,7 +50,8 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 	if err != nil {
 		return err
 	}
-	if err := t.EndDeliveries(rows, surehook.EventUnavailable, true); err != nil {
+	// Only each sequence's first row is unparked. Claims would lock any others, and the erasure's next part would skip them.
+	if err := t.endByEndpoint(rows, surehook.EventUnavailable, true, 1); err != nil {
 		return err
 	}
 	out.Events, out.Deliveries = int(cleared), len(rows)

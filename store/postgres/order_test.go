@@ -174,3 +174,15 @@ func TestStrandedSequencesAreReleased(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErasureLeavesTheRestOfABacklogParked(t *testing.T) {
+	dsn := migrated(t)
+	s := reopenable(t, dsn, Options{})()
+	orderedBacklog(t, s, 30)
+	exec(t, dsn, `UPDATE surehook.pending SET due = 1::bigint << 60 WHERE owner IS NULL`)
+	erased, err := s.Erase(t.Context(), surehook.Erasure{Tenant: "acme"}, 10, nil)
+	must(t, err)
+	if due := s.countRows(t, `surehook.pending WHERE owner IS NULL AND due < 1::bigint << 60`); erased.Deliveries != 9 || due != 0 {
+		t.Errorf("the erasure ended %d deliveries and made %d due, want 9 and none", erased.Deliveries, due)
+	}
+}
