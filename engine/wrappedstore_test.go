@@ -3,6 +3,7 @@ package engine_test
 import (
 	"context"
 	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -48,6 +49,8 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 		if len(want) != len(all)-lacking {
 			t.Errorf("the store has only %v", want)
 		}
+		// A step would bypass the wrapper's Record and Claim, which the dispatcher calls instead.
+		want = slices.DeleteFunc(want, func(name string) bool { return name == "Stepper" })
 		wrapped := enginetest.New(t, engine.Options{Store: contextChecker{enginetest.Wrap(store)}})
 		if got := presentCapabilities(engineparts.Of(wrapped).Capabilities); !reflect.DeepEqual(got, want) {
 			t.Errorf("the wrapped store has %v, want %v", got, want)
