@@ -17,19 +17,36 @@ const (
 	readerCacheKiB = 1 << 10
 )
 
+// openReservedReaders sets up the readers. After an error, the caller must call closeReaders.
+func (s *Store) openReservedReaders() error {
+	s.reads = make(chan *conn, maxReaders)
+	s.unopened = make(chan struct{}, maxReaders)
+	for range maxReaders {
+		s.unopened <- struct{}{}
+	}
+	for range reservedReaders {
+		c, err := s.openReader()
+		if err != nil {
+			return err
+		}
+		s.reads <- c
+	}
+	return nil
+}
+
 // openReader opens one more connection. It returns nil if the store has all that it may
-// have, or is closing.
+// have, or is closed. It holds no lock, because SQLite may sleep until a commit has ended.
 func (s *Store) openReader() (*conn, error) {
-	s.opening.Lock()
-	defer s.opening.Unlock()
-	if s.open == maxReaders || s.readersClosed {
+	select {
+	case <-s.unopened:
+	default:
 		return nil, nil
 	}
 	c, err := open(s.path, true, readerCacheKiB, s.opt.Sync)
 	if err != nil {
+		s.unopened <- struct{}{}
 		return nil, err
 	}
-	s.open++
 	return c, nil
 }
 
@@ -67,15 +84,13 @@ func (s *Store) spareReader() *conn {
 
 // closeReaders waits for the reads that run; none lasts longer than readLimit.
 func (s *Store) closeReaders() error {
-	s.opening.Lock()
-	count := s.open
-	s.open = 0
-	s.readersClosed = true
-	s.opening.Unlock()
 	var err error
-	for range count {
-		c := <-s.reads
-		err = errors.Join(err, c.close())
+	for range maxReaders {
+		select {
+		case <-s.unopened:
+		case c := <-s.reads:
+			err = errors.Join(err, c.close())
+		}
 	}
 	return err
 }

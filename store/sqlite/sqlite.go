@@ -87,11 +87,9 @@ type Store struct {
 	jobs    *background.Runner
 	epoch   atomic.Int64
 
-	reads         chan *conn // idle readers
-	shares        *budget.Connections
-	opening       sync.Mutex // guards open and readersClosed
-	open          int        // readers, idle or not
-	readersClosed bool
+	reads    chan *conn    // idle readers
+	unopened chan struct{} // one token for each reader that may still be opened
+	shares   *budget.Connections
 
 	watch      atomic.Pointer[func(surehook.Change)]
 	config     atomic.Int64 // the configuration version that appends are checked against
@@ -165,14 +163,9 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.prepare(ctx, c); err != nil {
 		return closing(c, err)
 	}
-	s.reads = make(chan *conn, maxReaders)
 	s.shares = budget.NewConnections(cheapReaders, expensiveReaders)
-	for range reservedReaders {
-		r, err := s.openReader()
-		if err != nil {
-			return errors.Join(err, s.closeReaders(), c.close())
-		}
-		s.reads <- r
+	if err := s.openReservedReaders(); err != nil {
+		return errors.Join(err, s.closeReaders(), c.close())
 	}
 	s.restrictLog()
 	// A log that was recovered after a crash looks like a running checkpoint to the
