@@ -179,6 +179,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return preparePooled(ctx, c)
 	}
 	cfg.ConnConfig.OnNotice = noticed
+	cfg.ConnConfig.Tracer = idleMarker{}
 	s.base = cfg.ConnConfig
 	s.sockets.Store(newSocketGroup())
 	first, err := s.hosts.connect(ctx, s.base, s.sockets.Load())

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	fastsocket "github.com/surehook/surehook/internal/core/system/socket"
 )
@@ -33,6 +35,7 @@ type socket struct {
 	detach   func() bool
 
 	pooled       atomic.Bool  // so a read waits for a response, not for a notification
+	idle         atomic.Bool  // nothing was written since it was returned to the pool
 	begun, ended atomic.Int64 // calls of Read and Write
 	stuckAt      int64        // begun, if a call was in progress at the last check; guarded by the group
 }
@@ -46,10 +49,28 @@ func (s *socket) Read(p []byte) (int, error) {
 
 // Write implements net.Conn.
 func (s *socket) Write(p []byte) (int, error) {
+	s.idle.Store(false)
 	s.begun.Add(1)
 	defer s.ended.Add(1)
 	return s.Conn.Write(p)
 }
+
+// idleMarker marks the sockets that return to the pool. After a slow write, pgx can leave a
+// background read in progress, for which no call waits. AfterRelease would start a goroutine each time.
+type idleMarker struct{}
+
+// TraceRelease implements pgxpool.ReleaseTracer.
+func (idleMarker) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
+	socketOf(data.Conn.PgConn()).idle.Store(true)
+}
+
+// TraceQueryStart implements pgx.QueryTracer, which every tracer must.
+func (idleMarker) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	return ctx
+}
+
+// TraceQueryEnd implements pgx.QueryTracer.
+func (idleMarker) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // backendID identifies a row of pg_stat_activity. A process ID alone can belong to
 // another session by the time it is used, or on another server.
@@ -138,8 +159,11 @@ func (g *socketGroup) stuck() map[string]*socket {
 	defer g.mu.Unlock()
 	stuck := map[string]*socket{}
 	for _, s := range g.sessions {
+		if !s.pooled.Load() || s.idle.Load() {
+			continue
+		}
 		begun := s.begun.Load()
-		if !s.pooled.Load() || begun == s.ended.Load() {
+		if begun == s.ended.Load() {
 			continue
 		}
 		if begun == s.stuckAt {

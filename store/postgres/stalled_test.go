@@ -1,8 +1,10 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,6 +151,54 @@ func TestOnlyASilentConnectionIsClosed(t *testing.T) {
 	})
 	unlock()
 	must(t, <-waiting)
+}
+
+// lateWriter is a connection that calls a function before Write returns.
+type lateWriter struct {
+	net.Conn
+	afterWrite *atomic.Pointer[func()]
+}
+
+func (c lateWriter) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if f := c.afterWrite.Swap(nil); f != nil {
+		(*f)()
+	}
+	return n, err
+}
+
+func TestAnIdleConnectionIsNotSilentAfterASlowWrite(t *testing.T) {
+	t.Parallel()
+	s, err := dial(t.Context(), migrated(t), Options{}) // without the jobs, which would use the connection
+	must(t, err)
+	defer s.cancel()
+	defer s.pool.Close()
+	var afterWrite atomic.Pointer[func()]
+	s.base.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return lateWriter{conn, &afterWrite}, err
+	}
+	conn, err := s.pool.Acquire(t.Context())
+	must(t, err)
+	sock := socketOf(conn.Conn().PgConn())
+	defer conn.Release()
+	before := sock.ended.Load()
+	afterWrite.Store(new(func() {
+		testkit.WaitFor(t, time.Minute, "pgx to read the response, and to begin another read", func() bool {
+			ended := sock.ended.Load()
+			return ended > before && sock.begun.Load() == ended+2
+		})
+	}))
+	must(t, conn.Ping(t.Context()))
+	conn.Release()
+	if sock.begun.Load() == sock.ended.Load() {
+		t.Fatal("no read is in progress, want pgx to have left one")
+	}
+	for range 2 {
+		if stuck := s.sockets.Load().stuck(); len(stuck) > 0 {
+			t.Fatalf("%d connections count as stuck, want none while no call waits", len(stuck))
+		}
+	}
 }
 
 func TestSessionsHaveTCPTimeouts(t *testing.T) {
