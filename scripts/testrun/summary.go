@@ -48,16 +48,22 @@ func summarize(out io.Writer, log *testlog.Log) {
 func listFailures(out io.Writer, log *testlog.Log) {
 	for _, pkg := range log.FailedPackages {
 		fmt.Fprintf(out, "\nFAIL %s\n", pkg)
+		paused := 0
 		for _, test := range log.Tests {
 			if test.Package != pkg {
 				continue
 			}
-			switch test.Outcome {
-			case testlog.Fail:
+			switch {
+			case test.Paused:
+				paused++
+			case test.Outcome == testlog.Fail:
 				fmt.Fprintf(out, "    %s\n", test.Name)
-			case "":
+			case test.Outcome == "":
 				fmt.Fprintf(out, "    %s did not finish\n", test.Name)
 			}
+		}
+		if paused > 0 {
+			fmt.Fprintf(out, "    parallel tests that were still waiting to run: %d\n", paused)
 		}
 	}
 }

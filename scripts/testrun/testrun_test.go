@@ -140,8 +140,8 @@ func TestFailuresShowTheirOutput(t *testing.T) {
 	if !errors.Is(err, errTestsFailed) {
 		t.Errorf("got %v", err)
 	}
-	wantOutput(t, out, "the wrong result", "the last words", "FAIL\t", "1 passed, 2 failed, 0 skipped",
-		"testdata/fixture\n    TestBrokenAssertion\n    TestBrokenProcess did not finish\n")
+	wantOutput(t, out, "the wrong result", "the last words", "FAIL\t", "1 passed, 3 failed, 0 skipped",
+		"testdata/fixture\n    TestBrokenAssertion\n    TestBrokenProcess did not finish\n    parallel tests that were still waiting to run: 1\n")
 	if strings.Contains(out, "a passing test's log") {
 		t.Errorf("the output has a passing test's log:\n%s", out)
 	}

@@ -28,6 +28,7 @@ type Test struct {
 	Tier    string  // set if the test was left to a higher tier
 	Reason  string  // why it was
 	Reduced bool    // it was skipped or did less work because of the race detector
+	Paused  bool    // it called Parallel, and has not continued
 
 	output strings.Builder
 }
@@ -106,6 +107,10 @@ func (r *reader) handle(e event) {
 		if !isProgress(e.Output) {
 			r.test(e).output.WriteString(e.Output)
 		}
+	case "pause":
+		r.test(e).Paused = true
+	case "cont":
+		r.test(e).Paused = false
 	case "attr":
 		r.test(e).setAttr(e.Key, e.Value)
 	case Pass, Fail, Skip:
