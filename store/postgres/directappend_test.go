@@ -116,6 +116,7 @@ func countRoundTrips(t *testing.T, s *Store) (*Store, *atomic.Int64) {
 	cfg.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	cfg.BeforeConnect = nil
 	cfg.AfterConnect = preparePooled
+	cfg.ConnConfig.Tracer = nil
 	cfg.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, address)
 		return countingConn{conn, writes}, err
