@@ -22,9 +22,10 @@ const (
 	FormatCompressedEvents = 8  // adopted as soon as no older node is left
 	FormatNodeRegistry     = 9  // never adopted; it shows that a node registers its settings
 	FormatSubscriptions    = 10 // of MCP Events
+	FormatAddressing       = 11 // events with webhook_ids; profiles with key, {path} or {delivery_id}
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatSubscriptions
+	NewestFormat = FormatAddressing
 )
 
 // The portal features that settings belong to.
