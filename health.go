@@ -181,6 +181,9 @@ func (e *Event) ContentHash() [16]byte {
 		part([]byte(s))
 	}
 	part(e.Data)
+	for _, id := range e.WebhookIDs {
+		part([]byte(id))
+	}
 	var sum [sha256.Size]byte
 	return [16]byte(h.Sum(sum[:0]))
 }

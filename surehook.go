@@ -67,6 +67,11 @@ type Event struct {
 	// value is dropped, and a long one loses entries until it has at most 512 bytes.
 	TraceState string
 
+	// WebhookIDs, unless nil, limits the event to 1 to 20 endpoints of its tenant, or of the
+	// platform if it has none. Their states and filters still apply. Publish it with IDs or
+	// uids; a stored event has the sorted IDs.
+	WebhookIDs []string
+
 	// Damaged is set by the stores to the name of a column that cannot be decoded. The event
 	// is then incomplete, and is never sent.
 	Damaged string

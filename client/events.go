@@ -42,6 +42,9 @@ type Event struct {
 	// Headers are sent with each request for this event. They are absent in listings.
 	Headers map[string]string `json:"headers,omitempty"`
 
+	// WebhookIDs, unless nil, has the IDs or uids of the only endpoints that can get the event: 1 to 20 of its tenant's.
+	WebhookIDs []string `json:"webhook_ids,omitzero"`
+
 	// These fields are read only.
 	Alias           string          `json:"alias,omitempty"`            // the webhook-id at partner and platform endpoints, if another tenant used ID first
 	CloudEvent      json.RawMessage `json:"cloudevent,omitempty"`       // a CloudEvent's attributes; absent in listings

@@ -201,7 +201,7 @@ func hasNullHeader(event []byte) bool {
 	return json.Unmarshal(event, &e) == nil && slices.Contains(slices.Collect(maps.Values(e.Headers)), nil)
 }
 
-var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "headers", "created_at", "data"}
+var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "headers", "webhook_ids", "created_at", "data"}
 
 // misfit says why JSON isn't an event; the decoder speaks of Go's types.
 func misfit(raw []byte, err error) error {
@@ -216,7 +216,7 @@ func misfit(raw []byte, err error) error {
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		want := "a string"
-		if strings.HasPrefix(t.Field, "subjects") {
+		if strings.HasPrefix(t.Field, "subjects") || strings.HasPrefix(t.Field, "webhook_ids") {
 			want = "an array of strings"
 		}
 		if strings.HasPrefix(t.Field, "headers") {

@@ -58,7 +58,7 @@ func (o Outbox) Row(e Event) (string, error) {
 func (o Outbox) validate(e Event) (err error) {
 	event := surehook.Event{
 		ID: e.ID, Type: e.Type, Tenant: e.TenantID, Identity: e.IdentityID, Owner: e.Owner,
-		Subjects: e.Subjects, Headers: e.Headers, Data: e.Data,
+		Subjects: e.Subjects, Headers: e.Headers, WebhookIDs: e.WebhookIDs, Data: e.Data,
 	}
 	if event.OccurredAt, err = optionalTime("occurred_at", e.OccurredAt); err != nil {
 		return err

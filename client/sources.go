@@ -100,7 +100,8 @@ type PreviewedEvent struct {
 	DeliverAt  *string         `json:"deliver_at"`
 	Data       json.RawMessage `json:"data"`
 
-	Headers map[string]string `json:"headers,omitempty"` // forwarded to endpoints
+	Headers    map[string]string `json:"headers,omitempty"`     // forwarded to endpoints
+	WebhookIDs []string          `json:"webhook_ids,omitempty"` // the only endpoints that would get it
 }
 
 // PreviewSource decodes and validates a message as a source does, and stores nothing. It requires an admin key.

@@ -32,6 +32,9 @@ func (c *Client) PublishTerminal(ctx context.Context, e Event) (Receipt, error) 
 	if len(e.Headers) > 0 && e.CreatedAt == "" {
 		return Receipt{}, errors.New("a terminal event cannot have headers, because it is published as a CloudEvent")
 	}
+	if e.WebhookIDs != nil {
+		return Receipt{}, errors.New("a terminal event cannot have webhook_ids, because it is published as a CloudEvent")
+	}
 	attributes := terminalEvent{
 		SpecVersion: "1.0", Source: "surehook", Terminal: true,
 		ID: e.ID, Type: e.Type, Time: e.OccurredAt, DeliverAt: e.DeliverAt,

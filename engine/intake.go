@@ -48,7 +48,7 @@ func WithoutQuota(ctx context.Context) context.Context {
 // CheckEvent returns the error with which Enqueue would refuse an event's content. It stores
 // nothing, and checks neither quotas nor whether the ID is in use.
 func (e *Engine) CheckEvent(ctx context.Context, ev surehook.Event) error {
-	return e.appender.Rules.Accept(ctx, &ev, e.now(), &intake.ScheduleGuard{})
+	return e.publisher.CheckEvent(ctx, ev)
 }
 
 // CancelEvent cancels a tenant's scheduled event, and returns it without its data. The
@@ -59,6 +59,7 @@ func (e *Engine) CancelEvent(ctx context.Context, tenant, id string, by Actor) (
 }
 
 // Matching counts the endpoints that would receive an event now, among those that sees accepts.
+// It does not look up uids in WebhookIDs.
 func (e *Engine) Matching(ev surehook.Event, sees func(*surehook.Endpoint) bool) int {
 	return e.publisher.Matching(ev, sees)
 }

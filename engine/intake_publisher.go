@@ -32,18 +32,9 @@ func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]R
 	}
 	defer pb.gate.Leave()
 	receipts := make([]Receipt, len(events))
-	good := make([]*surehook.Event, 0, len(events))
-	where := make([]int, 0, len(events))
-	now := pb.now()
-	var guard intake.ScheduleGuard
-	for i := range events {
-		ev := events[i]
-		if err := pb.rules.Accept(ctx, &ev, now, &guard); err != nil {
-			receipts[i].Err = err
-			continue
-		}
-		receipts[i].ID = ev.ID
-		good, where = append(good, &ev), append(where, i)
+	good, where, err := pb.accept(ctx, events, receipts)
+	if err != nil {
+		return nil, err
 	}
 	if len(good) == 0 {
 		return receipts, ctx.Err()
@@ -69,6 +60,42 @@ func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]R
 		done += len(stored.Appended)
 	}
 	return receipts, nil
+}
+
+// accept returns copies of the valid events, ready to be stored, and their indexes. It fills in
+// each receipt's ID or refusal.
+func (pb *publisher) accept(ctx context.Context, events []surehook.Event, receipts []Receipt) (good []*surehook.Event, where []int, err error) {
+	good = make([]*surehook.Event, 0, len(events))
+	where = make([]int, 0, len(events))
+	now := pb.now()
+	var guard intake.FieldGuard
+	for i := range events {
+		ev := events[i]
+		if err := pb.rules.Accept(ctx, &ev, now, &guard); err != nil {
+			receipts[i].Err = err
+			continue
+		}
+		receipts[i].ID = ev.ID
+		good = append(good, &ev)
+		where = append(where, i)
+	}
+	refusals, err := pb.rules.Address(ctx, good)
+	for j, refusal := range slices.Backward(refusals) {
+		if refusal != nil {
+			receipts[where[j]] = Receipt{Err: refusal}
+			good = slices.Delete(good, j, j+1)
+			where = slices.Delete(where, j, j+1)
+		}
+	}
+	return good, where, err
+}
+
+func (pb *publisher) CheckEvent(ctx context.Context, ev surehook.Event) error {
+	var receipts [1]Receipt
+	if _, _, err := pb.accept(ctx, []surehook.Event{ev}, receipts[:]); err != nil {
+		return err
+	}
+	return receipts[0].Err
 }
 
 // describeDuplicates adds the stored schedule to the receipts of duplicates. The receipt of

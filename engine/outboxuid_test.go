@@ -73,21 +73,25 @@ func orderEvent(tenant, id string) surehook.Event {
 // commit adds events in a transaction of the application.
 func (u *uidOutbox) commit(events ...surehook.Event) {
 	u.t.Helper()
+	u.check(u.tryCommit(events...))
+}
+
+func (u *uidOutbox) tryCommit(events ...surehook.Event) error {
+	u.t.Helper()
 	ctx := u.t.Context()
 	if s, ok := u.store.Store.(*sqlite.Store); ok {
-		u.check(s.Tx(ctx, func(tx *sqlite.Tx) error {
+		return s.Tx(ctx, func(tx *sqlite.Tx) error {
 			_, err := tx.Enqueue(events...)
 			return err
-		}))
-		return
+		})
 	}
 	conn, err := pgx.Connect(ctx, u.dsn)
 	u.check(err)
-	u.check(pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+	defer func() { u.check(conn.Close(ctx)) }()
+	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		_, err := postgres.EnqueueTx(ctx, tx, events...)
 		return err
-	}))
-	u.check(conn.Close(ctx))
+	})
 }
 
 func (u *uidOutbox) drain() {

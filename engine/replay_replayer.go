@@ -178,6 +178,9 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 	if !ev.CanceledAt.IsZero() {
 		return storage.ErrCanceled
 	}
+	if fanout.ForOthers(ep, ev) {
+		return surehook.Errorf(surehook.Conflict, "the event's webhook_ids do not name this endpoint")
+	}
 	log, err := rp.messageLog()
 	if err != nil || !endpointstate.Of(ep).Queues {
 		return err

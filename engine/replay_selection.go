@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
+	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -138,6 +139,8 @@ func (rp *replayer) replayRefusal(ctx context.Context, ep *surehook.Endpoint, ev
 		return refusal{SkipCanceled, "is a canceled event, which cannot be replayed"}, nil
 	case ev.Type == surehook.TypeTest:
 		return refusal{SkipTest, "is a test event, which cannot be replayed"}, nil
+	case fanout.ForOthers(ep, ev):
+		return refusal{SkipUnsubscribed, "is an event whose webhook_ids do not name this endpoint"}, nil
 	}
 	subscribed, err := rp.finder.Subscribed(ctx, ep, ev)
 	if err != nil {

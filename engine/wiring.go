@@ -155,7 +155,7 @@ func (e *Engine) wireInboxes() {
 }
 
 func (e *Engine) wireIntake(texts accept.Texts) {
-	rules := &intake.Rules{Store: e.store, Schedule: e.caps.RequireSchedule, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion, CarryTrace: e.opt.CarryTrace,
+	rules := &intake.Rules{Store: e.store, Capabilities: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion, CarryTrace: e.opt.CarryTrace,
 		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, StoreNow: e.storeNow, NewULID: e.ids.newULID}
 	if len(e.opt.TextFields) > 0 {
 		rules.Texts = &texts

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,8 @@ func TestGoEnqueuesInItsTransaction(t *testing.T) {
 	})
 }
 
+var longestUID = strings.Repeat("a.-_", 64)
+
 // A row that a client accepts and the server refuses is noticed only after the commit.
 func TestClientsAndTheServerRefuseTheSameEvents(t *testing.T) {
 	t.Parallel()
@@ -118,6 +121,7 @@ func TestClientsAndTheServerRefuseTheSameEvents(t *testing.T) {
 		rows["Go"] = append(rows["Go"], row)
 	}
 	node := startNode(t, "")
+	node.Call(http.MethodPost, "/v1/webhooks", `{"tenant_id":"acme","target":"pull","uid":"`+longestUID+`"}`)
 	for i, event := range events {
 		body, err := json.Marshal(event)
 		check(t, err)
@@ -161,7 +165,11 @@ func borderlineEvents(random *rand.Rand) []client.Event {
 		add(func(e *client.Event) { e.IdentityID = text })
 		add(func(e *client.Event) { e.Subjects = []string{text} })
 	}
+	add(func(e *client.Event) { e.WebhookIDs = []string{} })
+	add(func(e *client.Event) { e.WebhookIDs = []string{"a:b"} })
 	for over := range 2 {
+		add(func(e *client.Event) { e.WebhookIDs = slices.Repeat([]string{longestUID}, 20+over) })
+		add(func(e *client.Event) { e.WebhookIDs = []string{longestUID + "a"[:over]} })
 		add(func(e *client.Event) { e.Data = []byte(`"` + strings.Repeat("x", 1<<20-2+over) + `"`) })
 		add(func(e *client.Event) { e.Subjects = strings.Split("abcdefghijklmnopq"[:16+over], "") })
 		add(func(e *client.Event) { e.Headers = map[string]string{"X-A": strings.Repeat("x", 8192-3+over)} })

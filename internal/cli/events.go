@@ -62,12 +62,13 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringVar(&ev.IdentityID, "identity", "", "identity that the event belongs to, such as a user or mailbox")
 	f.StringVar(&ev.Owner, "owner", "", "ordering key; events with the same owner form a sequence")
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
+	f.StringArrayVar(&ev.WebhookIDs, "webhook", nil, "send only to this endpoint, by ID or uid; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
 	f.StringVar(&ev.DeliverAt, "deliver-at", "", "deliver at this time, or after this duration (2h, 7d); at most 30 days ahead")
 	f.StringArrayVar(&headers, "header", nil, "header to send with the event, as 'Name: value'; may be repeated")
 	f.BoolVar(&terminal, "terminal", false, "mark the event as the last about its first subject, which ends the sentinels that watch it")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "occurred-at", "deliver-at", "header", "terminal"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "webhook", "occurred-at", "deliver-at", "header", "terminal"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
@@ -197,7 +198,7 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 				"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
 				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
 				"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "headers", headerList(ev.Headers),
-				"data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
+				"only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 			if err != nil || ev.Status == "canceled" {
 				return err
 			}

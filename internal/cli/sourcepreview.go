@@ -124,7 +124,7 @@ func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
 		}
 		fields = append(fields, "id", deref(ev.ID), "type", ev.Type, "tenant", printable(deref(ev.TenantID)),
 			"identity", printable(deref(ev.IdentityID)), "owner", printable(deref(ev.Owner)), "subjects", printable(strings.Join(ev.Subjects, ", ")),
-			"occurred at", deref(ev.OccurredAt), "deliver at", deref(ev.DeliverAt), "data", printableJSON(ev.Data))
+			"occurred at", deref(ev.OccurredAt), "deliver at", deref(ev.DeliverAt), "only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data))
 		for _, name := range slices.Sorted(maps.Keys(ev.Headers)) {
 			fields = append(fields, "header", printable(name+": "+ev.Headers[name]))
 		}

@@ -2,6 +2,7 @@ package move_test
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,7 +30,7 @@ func TestScheduledEventsSurviveABackupAndAMove(t *testing.T) {
 	check(nil, err)
 	at := time.Now().Add(time.Hour).Truncate(time.Second)
 	for _, id := range []string{"scheduled", "canceled"} {
-		check(e.Publish(ctx, surehook.Event{ID: id, Type: "t", Data: []byte("1"), DeliverAt: at}))
+		check(e.Publish(ctx, surehook.Event{ID: id, Type: "t", Data: []byte("1"), DeliverAt: at, WebhookIDs: []string{ep.ID}}))
 	}
 	check(e.CancelEvent(ctx, "", "canceled", engine.Actor{}))
 	backup := filepath.Join(t.TempDir(), "backup.db")
@@ -42,6 +43,9 @@ func TestScheduledEventsSurviveABackupAndAMove(t *testing.T) {
 		check(nil, err)
 		if ev.ScheduleStatus(time.Now()) != status || !ev.DeliverAt.Equal(at) {
 			t.Errorf("the %s event: %+v", status, ev)
+		}
+		if !slices.Equal(ev.WebhookIDs, []string{ep.ID}) {
+			t.Errorf("the %s event names %q, want %s", status, ev.WebhookIDs, ep.ID)
 		}
 	}
 	waiting, err := target.Waiting(ctx, ep.Key, 10)

@@ -64,7 +64,7 @@ func table(name string, groups ...[]Column) Table {
 var Tables = []Table{
 	table("settings", of(Text, "name"), of(Bytes, "value")),
 	table("outbox", of(Int, "created_at"), of(Text, "tenant", "event_id", "type", "identity", "owner"), of(List, "subjects"), of(Int, "occurred_at", "deliver_at"),
-		of(Text, "trace", "about", "partner", "headers"), of(Bytes, "hash", "data")),
+		of(Text, "trace", "about", "partner", "headers", "webhook_ids"), of(Bytes, "hash", "data")),
 	table("tenants", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Text, "partner"), of(Int32, "events_days"), of(Int, "created_at"), of(Text, "metadata", "uid"),
 		of(Int, "throttle_rate", "updated_at"), of(Text, "contact_emails", "text_bytes", "status", "quota")),
 	table("partners", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Bool, "suspended"), of(Int, "created_at", "updated_at")),
@@ -98,7 +98,7 @@ var Tables = []Table{
 	table("quota_notices", of(Int, "day", "quota_limit", "percent"), of(Text, "tenant", "quota")),
 	table("owners", of(Text, "tenant", "owner"), of(Int, "last")),
 	table("events", of(Key, "key"), of(Text, "tenant", "id", "type", "identity", "owner"), of(Int, "sequence"), of(List, "subjects"),
-		of(Int, "occurred_at", "deliver_at", "canceled_at"), of(Moment, "created_at"), of(Text, "trace", "about", "partner", "alias", "api_version", "message", "request_key", "headers"), of(MayBytes, "data")),
+		of(Int, "occurred_at", "deliver_at", "canceled_at"), of(Moment, "created_at"), of(Text, "trace", "about", "partner", "alias", "api_version", "message", "request_key", "headers", "webhook_ids"), of(MayBytes, "data")),
 	table("event_keys", of(Text, "id", "tenant"), of(Key, "key"), of(Bytes, "hash")),
 	table("message_keys", of(Text, "id"), of(Key, "key")),
 	table("sentinel_events", of(Int, "endpoint_key"), of(Text, "event_id", "tenant"), of(Key, "event_key")),

@@ -25,6 +25,7 @@ type EventView struct {
 	Owner      NullString      `json:"owner" doc:"The ordered sequence that the event belongs to."`
 	Sequence   NullInt         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner or was scheduled."`
 	Subjects   []string        `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
+	WebhookIDs []string        `json:"webhook_ids,omitempty" doc:"The IDs of the only endpoints that can get the event, if it named any."`
 	OccurredAt Timestamp       `json:"occurred_at" doc:"When the event occurred."`
 	CreatedAt  Timestamp       `json:"created_at" doc:"When the event was accepted."`
 	Erased     bool            `json:"erased,omitempty" doc:"Whether the event's data was erased."`
@@ -66,7 +67,7 @@ func viewFate(f surehook.Fate, disabled int) *Fate {
 
 func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
-		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased}
+		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
 	v.Status = string(e.ScheduleStatus(s.storeNow()))
 	if !e.DeliverAt.IsZero() {
 		v.DeliverAt = new(Timestamp(e.DeliverAt))

@@ -144,6 +144,9 @@ func unknownOutcome(err error, ids ...string) error {
 // counted leaves out of a receipt's deliveries those to endpoints that the caller
 // doesn't see: that others subscribe to a tenant's events isn't for it to know.
 func (s *Service) counted(c *Principal, ev *surehook.Event, r *engine.Receipt) {
+	if ev.WebhookIDs != nil { // the caller has named every recipient
+		return
+	}
 	if r.Deliveries > 0 && !c.IsPlatform() {
 		r.Deliveries = s.e.Matching(*ev, c.seesEndpoint)
 	}

@@ -50,7 +50,8 @@ type PreviewedEvent struct {
 	DeliverAt  Timestamp       `json:"deliver_at" doc:"When it would be delivered, if it is scheduled."`
 	Data       json.RawMessage `json:"data" doc:"The event's data."`
 
-	Headers map[string]string `json:"headers,omitempty" doc:"The headers that endpoints would get with it."`
+	Headers    map[string]string `json:"headers,omitempty" doc:"The headers that endpoints would get with it."`
+	WebhookIDs []string          `json:"webhook_ids,omitempty" doc:"The only endpoints that would get it, as the message names them."`
 }
 
 // PreviewSource decodes and validates a message as a source does, and stores nothing.
@@ -111,7 +112,7 @@ func previewedEvent(decoded SourceEvent) PreviewedEvent {
 	ev := &decoded.Event
 	view := PreviewedEvent{Type: ev.Type, TenantID: NullString(ev.Tenant), IdentityID: NullString(ev.Identity), Owner: NullString(ev.Owner),
 		Subjects: append([]string{}, ev.Subjects...), OccurredAt: Timestamp(ev.OccurredAt), DeliverAt: Timestamp(ev.DeliverAt), Data: ev.Content(),
-		Headers: ev.Headers}
+		Headers: ev.Headers, WebhookIDs: ev.WebhookIDs}
 	if !decoded.RandomID {
 		view.ID = NullString(ev.ID)
 	}

@@ -44,7 +44,7 @@ const batchSQL = `SELECT surehook.clock() AS ms, (SELECT value FROM surehook.cou
 // insertEvents and insertPending store what keysSQL let pass. Their last parameter is the
 // time of the transaction.
 var (
-	insertEvents  = insertEventsSQL(`key`, `$21::bigint`, `alias`, `sequence`, ``)
+	insertEvents  = insertEventsSQL(`key`, `$22::bigint`, `alias`, `sequence`, ``)
 	insertPending = insertPendingSQL(`event`, `nullif(owner, 0)`, `$9::bigint`, `sequence`, ``)
 )
 
@@ -61,15 +61,16 @@ const pendingParams = 8
 // to another one, so a later list would make both buffers grow and copy the data twice more.
 func insertEventsSQL(key, now, alias, sequence, join string) string {
 	return `INSERT INTO surehook.events (key, tenant, id, type, identity, owner, sequence, subjects, occurred_at, created_at, trace, about, partner, alias,
-		api_version, data, message, request_key, deliver_at, headers, original_size, padding)
+		api_version, data, message, request_key, deliver_at, headers, webhook_ids, original_size, padding)
 	SELECT ` + key + `, coalesce(tenant, ''), id, type, coalesce(identity, ''), coalesce(owner, ''), coalesce(` + sequence + `, 0), coalesce(subjects, '[]'), occurred_at,
 		` + now + `, coalesce(trace, ''), ` + storedAbout + `, coalesce(partner, ''), coalesce(` + alias + `, ''), coalesce(api_version, ''), data,
-		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(original_size, 0), ` + eventPadding + `
+		coalesce(message, ''), coalesce(request_key, ''), coalesce(deliver_at, 0), coalesce(headers, ''), coalesce(webhook_ids, ''),
+		coalesce(original_size, 0), ` + eventPadding + `
 	FROM (SELECT unnest($1::bigint[]) AS key, unnest($2::text[]) AS tenant, unnest($3::text[]) AS id, unnest($4::text[]) AS type, unnest($5::text[]) AS identity,
 		unnest($6::text[]) AS owner, unnest($7::bigint[]) AS sequence, unnest($8::text[]) AS subjects, unnest($9::bigint[]) AS occurred_at,
 		unnest($10::text[]) AS trace, unnest($11::text[]) AS about, unnest($12::text[]) AS partner, unnest($13::text[]) AS alias,
 		unnest($14::text[]) AS api_version, unnest($15::text[]) AS message, unnest($16::text[]) AS request_key, unnest($17::bigint[]) AS deliver_at,
-		unnest($18::text[]) AS headers, unnest($19::int[]) AS original_size, unnest($20::bytea[]) AS data) x` + join
+		unnest($18::text[]) AS headers, unnest($19::text[]) AS webhook_ids, unnest($20::int[]) AS original_size, unnest($21::bytea[]) AS data) x` + join
 }
 
 // insertPendingSQL is insertEventsSQL for the lists of pendingArgs.

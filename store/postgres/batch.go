@@ -156,7 +156,7 @@ func (b *appendBatch) eventArgs(in *incarnation) []any {
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
 	data := make([][]byte, 0, n)
 	var deliverAt []int64
-	var headers []string
+	var headers, webhookIDs []string
 	var originalSize []int32
 	text := make([][]string, 13)
 	for i := range text {
@@ -175,6 +175,7 @@ func (b *appendBatch) eventArgs(in *incarnation) []any {
 		stored := r.storedData(in)
 		deliverAt = appendRare(deliverAt, len(key), millis(e.DeliverAt))
 		headers = appendRare(headers, len(key), row.EventHeaders(e))
+		webhookIDs = appendRare(webhookIDs, len(key), row.WebhookIDs(e))
 		originalSize = appendRare(originalSize, len(key), int32(stored.OriginalSize))
 		key, sequence, occurred, data = append(key, r.key), append(sequence, r.sequence), append(occurred, millis(e.OccurredAt)), append(data, stored.Data)
 	}
@@ -184,7 +185,7 @@ func (b *appendBatch) eventArgs(in *incarnation) []any {
 	for c, nothing := range [...]string{5: "[]", 12: ""} {
 		text[c] = sparse(text[c], nothing)
 	}
-	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], text[11], text[12], deliverAt, headers, originalSize, data}
+	return []any{key, text[0], text[1], text[2], text[3], text[4], sparse(sequence, 0), text[5], occurred, text[6], text[7], text[8], text[9], text[10], text[11], text[12], deliverAt, headers, webhookIDs, originalSize, data}
 }
 
 // pendingArgs are the lists of insertPending; nil: there are none.

@@ -29,8 +29,8 @@ type Schema string
 // All events are added or none. An id that is there already, with the same
 // content, is the same event. After an error tx can only be rolled back, unless
 // the error is that an event is invalid. For events with a DeliverAt, the role must
-// be allowed to call the function enqueue_at, and for events with Headers,
-// enqueue_with_headers.
+// be allowed to call the function enqueue_at; with Headers, enqueue_with_headers;
+// and with WebhookIDs, enqueue_to. An unknown name in WebhookIDs aborts tx.
 //
 // In a serializable transaction, an ID is not checked until the event leaves the
 // outbox. An event whose ID has other content then becomes dead letters.
@@ -83,12 +83,15 @@ const enqueueAtSQL = `SELECT surehook.enqueue_at(x.deliver_at, ` + enqueueArgume
 // enqueueWithHeadersSQL is enqueueAtSQL for a call with an event that has headers.
 const enqueueWithHeadersSQL = `SELECT surehook.enqueue_with_headers(x.headers, ` + enqueueArguments + `, x.deliver_at)` + enqueueRows
 
+// enqueueToSQL is enqueueWithHeadersSQL for a call with an event that names its endpoints.
+const enqueueToSQL = `SELECT surehook.enqueue_to(x.webhook_ids, ` + enqueueArguments + `, x.deliver_at, x.headers)` + enqueueRows
+
 const enqueueArguments = `x.type, x.data::json, x.tenant, x.id, x.owner, x.identity,
 	ARRAY(SELECT json_array_elements_text(x.subjects)), x.occurred_at::timestamptz, x.trace`
 
 const enqueueRows = `
 	FROM json_to_recordset($1::text::json) AS x(type text, data text, tenant text, id text, owner text, identity text, subjects json,
-		occurred_at text, trace text, deliver_at timestamptz, headers json)`
+		occurred_at text, trace text, deliver_at timestamptz, headers json, webhook_ids text[])`
 
 // outboxEvent is an event as enqueueSQL reads it.
 type outboxEvent struct {
@@ -102,12 +105,16 @@ type outboxEvent struct {
 	OccurredAt string   `json:"occurred_at"`
 	Trace      string   `json:"trace"`
 
-	DeliverAt time.Time         `json:"deliver_at,omitzero"`
-	Headers   map[string]string `json:"headers,omitempty"`
+	DeliverAt  time.Time         `json:"deliver_at,omitzero"`
+	Headers    map[string]string `json:"headers,omitempty"`
+	WebhookIDs []string          `json:"webhook_ids,omitempty"`
 }
 
 // enqueueFunction returns the simplest function that can add the events, since each needs its own grant.
 func enqueueFunction(events []*surehook.Event) (name, statement string) {
+	if slices.ContainsFunc(events, func(e *surehook.Event) bool { return e.WebhookIDs != nil }) {
+		return "enqueue_to", enqueueToSQL
+	}
 	if slices.ContainsFunc(events, func(e *surehook.Event) bool { return len(e.Headers) > 0 }) {
 		return "enqueue_with_headers", enqueueWithHeadersSQL
 	}
@@ -135,7 +142,7 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 	for i, e := range accepted {
 		list[i] = outboxEvent{Type: e.Type, Data: string(e.Data), Tenant: e.Tenant, ID: e.ID, Owner: e.Owner, Identity: e.Identity,
 			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace, DeliverAt: e.DeliverAt,
-			Headers: e.Headers}
+			Headers: e.Headers, WebhookIDs: e.WebhookIDs}
 	}
 	var arg strings.Builder
 	enc := json.NewEncoder(&arg)
@@ -165,7 +172,12 @@ func (s Schema) refused(function string, err error) error {
 		return surehook.Errorf(surehook.Conflict, "an event with this ID already exists with different content").WithCause(err)
 	case "22023":
 		return surehook.Errorf(surehook.InvalidRequest, "the database rejected the event").WithCause(err)
+	case "23503":
+		return surehook.Invalid("webhook_ids", "has a name that is not the ID or uid of an endpoint of the event's tenant").WithCause(err)
 	case "55000":
+		if function == "enqueue_to" {
+			return errOlderNode("webhook_ids").WithCause(err)
+		}
 		return errOlderNode("deliver_at").WithCause(err)
 	case "42501":
 		return surehook.Errorf(surehook.Forbidden, "this role may not add events; it needs USAGE on the schema %s and EXECUTE on its function %s", s, function).WithCause(err)

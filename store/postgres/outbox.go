@@ -21,7 +21,7 @@ var outboxTenant = `CASE WHEN b.about = '' THEN ` + admin.TenantIDSQL(`b.tenant`
 // commit, and with the registered node that polls quickly. It has no parameters besides
 // those of filter, which is usually empty, so that PostgreSQL plans it only once.
 func outboxSQL(limit int, filter string) string {
-	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers,
+	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers, b.webhook_ids,
 	%s,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in)),
 	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
@@ -86,7 +86,7 @@ func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error)
 	var hash []byte
 	var tenantID string
 	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, intoSubjects{e}, intoTime{&e.OccurredAt}, &e.Trace, &e.About, &e.Partner, &e.Data,
-		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, &tenantID, &o.NotFor, &read.poller)
+		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, intoWebhookIDs{e}, &tenantID, &o.NotFor, &read.poller)
 	if err == nil {
 		restoreHash(e, hash) // the stored hash covers the name that the caller gave
 		e.Tenant = tenantID
@@ -129,12 +129,12 @@ func (s *Store) markOutbox(ctx context.Context, mark int64) error {
 // was, and tells whether it did.
 func (s *Store) putOutbox(ctx context.Context, tx pgx.Tx, e *surehook.Event) (bool, error) {
 	h := e.ContentHash()
-	tag, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.outbox (tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, hash, data, headers)
-		SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $14
+	tag, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.outbox (tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, hash, data, headers, webhook_ids)
+		SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $14, $15
 		WHERE NOT EXISTS (SELECT FROM surehook.event_keys k WHERE k.id IN ($2, $13) AND k.tenant = $1)
 		AND NOT EXISTS (SELECT FROM surehook.outbox b WHERE b.event_id = $2 AND b.tenant = $1)`),
 		e.Tenant, e.ID, e.Type, e.Identity, e.Owner, row.List(e.Subjects), millis(e.OccurredAt), e.Trace, e.About, e.Partner, h[:], orEmpty(e.Data), sharedID(e.ID, e.Tenant),
-		row.EventHeaders(e))
+		row.EventHeaders(e), row.WebhookIDs(e))
 	return tag.RowsAffected() == 1, err
 }
 

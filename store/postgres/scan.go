@@ -48,6 +48,13 @@ func (i intoHeaders) ScanText(v pgtype.Text) error {
 	return nil
 }
 
+type intoWebhookIDs struct{ to *surehook.Event }
+
+func (i intoWebhookIDs) ScanText(v pgtype.Text) error {
+	i.to.WebhookIDs = row.ParseWebhookIDs(v.String)
+	return nil
+}
+
 // intoEncoded reads text in a field's own format.
 type intoEncoded admin.Encoded
 
@@ -68,12 +75,12 @@ func scanNull(dest any) error {
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const eventColumns = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.occurred_at, e.created_at, e.trace, coalesce(e.about, ''), e.partner, e.alias, e.api_version,
-	e.data IS NULL, e.subjects, e.message, e.deliver_at, e.canceled_at, e.headers`
+	e.data IS NULL, e.subjects, e.message, e.deliver_at, e.canceled_at, e.headers, e.webhook_ids`
 
 func eventTargets(e *surehook.Event) []any {
 	return []any{&e.Key, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, &e.Sequence, intoTime{&e.OccurredAt},
 		intoTime{&e.CreatedAt}, &e.Trace, &e.About, &e.Partner, &e.Alias, &e.APIVersion, &e.Erased, intoSubjects{e}, intoMessage{e},
-		intoTime{&e.DeliverAt}, intoTime{&e.CanceledAt}, intoHeaders{e}}
+		intoTime{&e.DeliverAt}, intoTime{&e.CanceledAt}, intoHeaders{e}, intoWebhookIDs{e}}
 }
 
 func scanEvent(r pgx.CollectableRow) (*surehook.Event, error) {

@@ -14,8 +14,8 @@ import (
 
 const (
 	insertEvent = `INSERT INTO events (key, tenant, id, type, identity, owner, sequence, subjects,
-		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key, original_size, deliver_at, headers)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
+		occurred_at, created_at, trace, about, partner, alias, api_version, hash, data, message, request_key, original_size, deliver_at, headers, webhook_ids)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`
 
 	// A tenant's event with an id is in one of two indexes.
 	eventKeyByID = `SELECT key FROM events WHERE id = ?1 AND tenant = ?2 AND alias = ''
@@ -267,6 +267,7 @@ func insertEventRow(c *conn, e *surehook.Event, enc *encodedEvent) (bool, error)
 	h.num(20, int64(enc.OriginalSize))
 	h.time(21, e.DeliverAt)
 	h.text(22, enc.headers)
+	h.text(23, row.WebhookIDs(e))
 	n, err := h.run()
 	return n == 1, err
 }

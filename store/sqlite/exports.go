@@ -130,7 +130,7 @@ var exports = map[string]export{
 func contentHash(get func(column string) any) (any, error) {
 	subjects, err := row.ParseList(get("subjects").(string))
 	e := surehook.Event{Type: get("type").(string), Tenant: get("tenant").(string), Identity: get("identity").(string), Owner: get("owner").(string),
-		About: get("about").(string), Subjects: subjects, Data: get("data").([]byte)}
+		About: get("about").(string), Subjects: subjects, Data: get("data").([]byte), WebhookIDs: row.ParseWebhookIDs(get("webhook_ids").(string))}
 	given, _ := get("hash").([]byte)
 	copy(e.Given[:], given)
 	h := e.ContentHash()

@@ -13,14 +13,14 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers FROM outbox`
+const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers, webhook_ids FROM outbox`
 
 func scanOutbox(st *sqlite3.Stmt) surehook.OutboxEvent {
 	e := &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
 		Owner: st.ColumnText(5), OccurredAt: at(st.ColumnInt64(7)),
 		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil),
-		DeliverAt: at(st.ColumnInt64(14)),
+		DeliverAt: at(st.ColumnInt64(14)), WebhookIDs: row.ParseWebhookIDs(st.ColumnText(16)),
 	}
 	copy(e.Given[:], st.ColumnRawBlob(13))
 	row.DecodeSubjects(e, st.ColumnRawText(6))
@@ -79,9 +79,10 @@ func (s *Store) putOutbox(c *conn, e *surehook.Event) error {
 	if data == nil {
 		data = []byte{}
 	}
-	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, hash, deliver_at, headers)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
-		s.keys.take(1), e.Tenant, e.ID, e.Type, e.Identity, e.Owner, e.Subjects, e.OccurredAt, e.Trace, e.About, e.Partner, data, e.Given[:], e.DeliverAt, row.EventHeaders(e))
+	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, hash, deliver_at, headers, webhook_ids)
+		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
+		s.keys.take(1), e.Tenant, e.ID, e.Type, e.Identity, e.Owner, e.Subjects, e.OccurredAt, e.Trace, e.About, e.Partner, data, e.Given[:], e.DeliverAt, row.EventHeaders(e),
+		row.WebhookIDs(e))
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 
 // eventColumns are an event without its bytes, in the order of scanEvent.
 const (
-	eventColumns     = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version, e.data IS NULL, e.message, e.deliver_at, e.canceled_at, e.headers`
-	eventColumnCount = 20
+	eventColumns     = `e.key, e.tenant, e.id, e.type, e.identity, e.owner, e.sequence, e.subjects, e.occurred_at, e.created_at, e.trace, e.about, e.partner, e.alias, e.api_version, e.data IS NULL, e.message, e.deliver_at, e.canceled_at, e.headers, e.webhook_ids`
+	eventColumnCount = 21
 )
 
 func scanEvent(st *sqlite3.Stmt, i int) *surehook.Event {
@@ -20,6 +20,7 @@ func scanEvent(st *sqlite3.Stmt, i int) *surehook.Event {
 		OccurredAt: at(st.ColumnInt64(i + 8)), CreatedAt: at(st.ColumnInt64(i + 9)), Trace: st.ColumnText(i + 10),
 		About: st.ColumnText(i + 11), Partner: st.ColumnText(i + 12), Alias: st.ColumnText(i + 13), APIVersion: st.ColumnText(i + 14),
 		Erased: st.ColumnBool(i + 15), DeliverAt: at(st.ColumnInt64(i + 17)), CanceledAt: at(st.ColumnInt64(i + 18)),
+		WebhookIDs: row.ParseWebhookIDs(st.ColumnText(i + 20)),
 	}
 	row.DecodeSubjects(e, st.ColumnRawText(i+7))
 	row.DecodeMessage(e, st.ColumnText(i+16))

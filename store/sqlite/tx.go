@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const txLimit = 5 * time.Second
@@ -181,6 +182,9 @@ func (tx *Tx) Enqueue(events ...surehook.Event) ([]string, error) {
 		refused, err = c.savepoint(func() error {
 			for i, e := range accepted {
 				if err := tx.s.resolveTenant(c, e); err != nil {
+					return err
+				}
+				if err := admin.ResolveWebhookIDs(tx.s.adminTx(c), e); err != nil {
 					return err
 				}
 				h := e.ContentHash()

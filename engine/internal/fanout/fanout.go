@@ -264,6 +264,9 @@ func (x *Index) Match(ev *surehook.Event) ([]*surehook.Endpoint, int64) {
 			out = b.match(ev, out)
 		}
 	}
+	if ev.WebhookIDs != nil {
+		out = slices.DeleteFunc(out, func(e *surehook.Endpoint) bool { return ForOthers(e, ev) })
+	}
 	slices.SortFunc(out, func(a, b *surehook.Endpoint) int { return cmp.Compare(a.Key, b.Key) })
 	return slices.Compact(out), x.version // an endpoint may match by several patterns
 }
@@ -311,7 +314,12 @@ func Addresses(e *surehook.Endpoint, ev *surehook.Event) bool {
 	if ev.Type == surehook.TypeTest || e.ID == ev.About {
 		return false
 	}
-	return slices.Contains(visible(ev), scopeOf(e))
+	return !ForOthers(e, ev) && slices.Contains(visible(ev), scopeOf(e))
+}
+
+// ForOthers reports whether an event names its endpoints, and e is not among them.
+func ForOthers(e *surehook.Endpoint, ev *surehook.Event) bool {
+	return ev.WebhookIDs != nil && !slices.Contains(ev.WebhookIDs, e.ID)
 }
 
 // filters checks what the buckets don't: subjects and identities.

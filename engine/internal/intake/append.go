@@ -84,7 +84,7 @@ func countRows(rows []surehook.Delivery) int {
 }
 
 // Append stores as many of the first events as fit in one transaction, and at least one.
-// They must have passed Rules.Accept. After an error with the code Unavailable, it is
+// They must have passed Rules.Accept and Rules.Address. After an error with the code Unavailable, it is
 // unknown whether they were stored.
 func (ap *Appender) Append(ctx context.Context, events []*surehook.Event) (Result, error) {
 	return ap.append(ctx, events, nil)

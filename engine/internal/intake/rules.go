@@ -16,7 +16,7 @@ import (
 // Rules validates new events and gives them their stored form.
 type Rules struct {
 	Store         surehook.Store
-	Schedule      func() (storage.Schedule, error)
+	Capabilities  *storage.Capabilities
 	Index         *fanout.Index
 	Bounds        accept.Bounds
 	Texts         *accept.Texts // nil if no field is truncated
@@ -27,15 +27,25 @@ type Rules struct {
 	NewULID       func(time.Time) string
 }
 
-// ScheduleGuard lets the events of one request share the check whether the store accepts
-// scheduled events. The zero value is ready to use.
-type ScheduleGuard struct {
+// FieldGuard lets the events of one request share the checks whether the store accepts
+// DeliverAt and WebhookIDs. The zero value is ready to use.
+type FieldGuard struct{ schedule, addressing sharedCheck }
+
+type sharedCheck struct {
 	asked bool
 	err   error
 }
 
+func (c *sharedCheck) run(ctx context.Context, check func(context.Context) error) error {
+	if !c.asked {
+		c.asked = true
+		c.err = check(ctx)
+	}
+	return c.err
+}
+
 // Accept validates an event that arrived at now, and fills in its defaults. It stores nothing.
-func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *ScheduleGuard) error {
+func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *FieldGuard) error {
 	if !ev.DeliverAt.IsZero() {
 		now = r.StoreNow() // by a node's clock that is ahead, the event would be sent at once
 	}
@@ -45,22 +55,23 @@ func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, g
 	if err := accept.Event(ev, r.Bounds, now, r.NewULID); err != nil {
 		return err
 	}
+	if ev.WebhookIDs != nil {
+		if err := guard.addressing.run(ctx, r.Capabilities.AllowAddressing); err != nil {
+			return err
+		}
+	}
 	return r.checkSchedule(ctx, guard, ev)
 }
 
-func (r *Rules) checkSchedule(ctx context.Context, g *ScheduleGuard, ev *surehook.Event) error {
+func (r *Rules) checkSchedule(ctx context.Context, g *FieldGuard, ev *surehook.Event) error {
 	if ev.DeliverAt.IsZero() {
 		return nil
 	}
-	schedule, err := r.Schedule()
+	schedule, err := r.Capabilities.RequireSchedule()
 	if err != nil {
 		return err
 	}
-	if !g.asked {
-		g.asked = true
-		g.err = schedule.Allow(ctx)
-	}
-	return g.err
+	return g.schedule.run(ctx, schedule.Allow)
 }
 
 // AcceptExample prepares an event as if it were published, but allows reserved types.

@@ -44,6 +44,8 @@ func (r Router) Exclusion(ctx context.Context, ep storage.ScopedEndpoint, ev *su
 func mismatch(ep storage.ScopedEndpoint, ev *surehook.Event) (engineparts.Cause, bool) {
 	directed := ev.Message != nil && ev.Message.Directed
 	switch {
+	case fanout.ForOthers(ep.Endpoint, ev): // first, because no change of the endpoint would help
+		return engineparts.NotAddressed, true
 	case ep.CreatedLater:
 		return engineparts.CreatedLater, true
 	case !ev.CanceledAt.IsZero():

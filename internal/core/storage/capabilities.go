@@ -20,6 +20,7 @@ import (
 type Capabilities struct {
 	Shortcuts
 
+	Addressing   Addressing
 	Applications Applications
 	MessageLog   messagelog.Store
 	Attempts     attemptlog.Searcher

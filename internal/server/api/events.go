@@ -20,6 +20,7 @@ type EventInput struct {
 	IdentityID string          `json:"identity_id,omitempty" doc:"The user or account that the event is about, for filtering and erasure."`
 	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id."`
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`
+	WebhookIDs []string        `json:"webhook_ids,omitempty" minItems:"1" maxItems:"20" doc:"The IDs or uids of the only endpoints that can get the event, also in a replay. They must belong to the event's tenant, or to the platform if it has none. Their states and filters still apply."`
 	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"When the event occurred, in RFC 3339 format. Defaults to now."`
 	DeliverAt  *time.Time      `json:"deliver_at,omitempty" doc:"When to deliver the event, at most 30 days ahead. A past time means now. A scheduled event has no sequence, and is not ordered."`
 

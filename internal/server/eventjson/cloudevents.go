@@ -172,7 +172,7 @@ func binaryContent(data []byte) []byte {
 // list takes subjects as an array, which CloudEvents itself doesn't have.
 func (c *cloud) list(v []byte) {
 	var ev surehook.Event
-	c.decoder.subjects(v, &ev)
+	c.texts("subjects", v, &ev.Subjects)
 	for i, s := range ev.Subjects {
 		if strings.Contains(s, ",") {
 			c.Refuse(fmt.Sprintf("subjects[%d]", i), "must not contain a comma, because a CloudEvent's subjects are sent as one comma-separated string")

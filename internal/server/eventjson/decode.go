@@ -233,7 +233,8 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 	return s.end()
 }
 
-var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512}
+var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512,
+	"webhook_ids": 1024}
 
 func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	if name == "data" {
@@ -259,7 +260,10 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	case "deliver_at":
 		d.time(name, v, &ev.DeliverAt)
 	case "subjects":
-		d.subjects(v, ev)
+		d.texts(name, v, &ev.Subjects)
+	case "webhook_ids":
+		ev.WebhookIDs = []string{} // an empty list is refused, unlike a missing one
+		d.texts(name, v, &ev.WebhookIDs)
 	case "headers":
 		ev.Headers = d.headers(v)
 	}
@@ -321,21 +325,21 @@ func (d *decoder) setTime(path string, t time.Time, to *time.Time) {
 	*to = t
 }
 
-func (d *decoder) subjects(v []byte, ev *surehook.Event) {
+func (d *decoder) texts(path string, v []byte, to *[]string) {
 	if v[0] != '[' {
-		d.Refuse("subjects", "must be an array of strings")
+		d.Refuse(path, "must be an array of strings")
 		return
 	}
 	s := scanner{b: v}
 	err := s.items(func(i int, v []byte) error {
 		var one string
-		if i < 1000 && d.text(fmt.Sprintf("subjects[%d]", i), v, &one) {
-			ev.Subjects = append(ev.Subjects, one)
+		if i < 1000 && d.text(fmt.Sprintf("%s[%d]", path, i), v, &one) {
+			*to = append(*to, one)
 		}
 		return nil
 	})
 	if err != nil {
-		d.Refuse("subjects", "is not valid JSON")
+		d.Refuse(path, "is not valid JSON")
 	}
 }
 

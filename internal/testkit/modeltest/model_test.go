@@ -84,6 +84,7 @@ type event struct {
 
 	deliverAt time.Time // zero unless it was scheduled
 	canceled  bool
+	only      *endpoint // that its webhook_ids name, if any
 }
 
 // principal is an API key, an app token or a browser session.

@@ -24,8 +24,10 @@ func (w *world) step() {
 		w.register(t)
 	case ep == nil:
 		w.addEndpoint(t)
-	case n < 15:
+	case n < 11:
 		w.publish(t)
+	case n < 15:
+		w.publishTo(ep)
 	case n < 36:
 		oneOf(w, w.schedule, w.schedule, w.schedule, w.cancel, w.copyEvent, w.copyEvent, w.repeatEvent, w.disableInbox)(t)
 	case n < 45:

@@ -67,6 +67,7 @@ func (w *world) checkArrivals() {
 	}
 	for _, a := range w.receiver.arrivals() {
 		w.checkSchedule(a)
+		w.checkAddress(a)
 		if w.events[a.event].tenant != w.endpoints[a.endpoint].tenant {
 			w.t.Errorf("event %d reached endpoint %d of another tenant", a.event, a.endpoint)
 		}

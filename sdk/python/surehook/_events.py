@@ -30,6 +30,7 @@ class Event:
     occurred_at: datetime | None = None
     deliver_at: datetime | None = None
     headers: Mapping[str, str] | None = None
+    webhook_ids: Sequence[ID] | None = None
 
 
 class EventOptions(TypedDict, total=False):
@@ -41,6 +42,7 @@ class EventOptions(TypedDict, total=False):
     occurred_at: datetime | None
     deliver_at: datetime | None
     headers: Mapping[str, str] | None
+    webhook_ids: Sequence[ID] | None
 
 
 class OutboxOptions(EventOptions):
@@ -117,6 +119,8 @@ def _options(event: Event) -> dict[str, object]:
             raise invalid("deliver_at", "must be at most 30 days ahead")
     if event.headers is not None:
         fields["headers"] = _headers(event.headers)
+    if event.webhook_ids is not None:
+        fields["webhook_ids"] = _webhook_ids(event.webhook_ids)
     return fields
 
 
@@ -137,3 +141,16 @@ def _headers(headers: object) -> object:
     if sum(len(f"{name}{value}".encode(errors="surrogatepass")) for name, value in headers.items()) > 8192:
         raise invalid("headers", "must have at most 8192 bytes of names and values")
     return headers
+
+
+def _webhook_ids(names: object) -> list[str]:
+    if not isinstance(names, list | tuple) or not 1 <= len(names) <= 20:
+        raise invalid("webhook_ids", "must be a list of 1 to 20 endpoint IDs or uids")
+    return [_endpoint_name(f"webhook_ids[{i}]", name) for i, name in enumerate(names)]
+
+
+def _endpoint_name(field: str, value: object) -> str:
+    name = value if isinstance(value, str) else identifier(field, value)
+    if not re.fullmatch(r"[\w.-]{1,256}", name, re.ASCII):
+        raise invalid(field, "must be 1 to 256 letters, digits, underscores, dots and hyphens")
+    return name

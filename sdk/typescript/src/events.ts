@@ -17,6 +17,7 @@ export interface EventOptions {
   occurred_at?: Date;
   deliver_at?: Date;
   headers?: Record<string, string>;
+  webhook_ids?: readonly ID[];
 }
 
 export interface OutboxOptions extends EventOptions {
@@ -46,6 +47,7 @@ const optionEncoders = new Map<string, (field: string, value: unknown) => unknow
   ["occurred_at", timestamp],
   ["deliver_at", deliveryTime],
   ["headers", headers],
+  ["webhook_ids", webhookIds],
 ]);
 
 /** Returns the text to insert into the outbox table's `event` column. */
@@ -142,4 +144,16 @@ function headers(field: string, value: unknown): unknown {
   if (entries.length > 32) throw invalid(field, "must have at most 32 entries");
   if (byteLength(entries.flat().join("")) > 8192) throw invalid(field, "must have at most 8192 bytes of names and values");
   return value;
+}
+
+function webhookIds(field: string, value: unknown): string[] {
+  const fits = Array.isArray(value) && value.length >= 1 && value.length <= 20;
+  if (!fits) throw invalid(field, "must be an array of 1 to 20 endpoint IDs or uids");
+  return Array.from(value, (name, i) => endpointName(`${field}[${i}]`, name));
+}
+
+function endpointName(field: string, value: unknown): string {
+  const name = typeof value === "string" ? value : identifier(field, value);
+  if (!/^[\w.-]{1,256}$/.test(name)) throw invalid(field, "must be 1 to 256 letters, digits, underscores, dots and hyphens");
+  return name;
 }

@@ -24,6 +24,7 @@ func eventColumns(e *surehook.Event) columns {
 		{"owner", &e.Owner}, {"sequence", &e.Sequence}, {"subjects", &e.Subjects}, {"occurred_at", &e.OccurredAt}, {"created_at", &e.CreatedAt},
 		{"trace", &e.Trace}, {"alias", &e.Alias}, {"api_version", &e.APIVersion}, {"data IS NULL", &e.Erased},
 		{"message", encoded(&e.Message, nil, row.ParseMessage)}, {"deliver_at", &e.DeliverAt}, {"canceled_at", &e.CanceledAt},
+		{"webhook_ids", encoded(&e.WebhookIDs, nil, func(text string) ([]string, error) { return row.ParseWebhookIDs(text), nil })},
 	}.of("e"), columns{{`coalesce(e.about, '')`, &e.About}}...)
 }
 

@@ -47,7 +47,12 @@ func (cs columns) replacing(unique string) string {
 // selectEach evaluates an integer expression for each row, whose values are v.column2 and
 // the following columns. NULL gives 0.
 func selectEach(tx Tx, expression string, rows [][]string) ([]int64, error) {
-	results := make([]int64, len(rows))
+	return selectEachOr[int64](tx, expression, `0`, rows)
+}
+
+// selectEachOr is selectEach for any type. NULL gives the SQL value otherwise.
+func selectEachOr[T any](tx Tx, expression, otherwise string, rows [][]string) ([]T, error) {
+	results := make([]T, len(rows))
 	return results, eachChunk(len(rows), func(from, to int) error {
 		var q Query
 		var tuples []string
@@ -59,8 +64,8 @@ func selectEach(tx Tx, expression string, rows [][]string) ([]int64, error) {
 			tuples = append(tuples, `(`+strings.Join(values, ", ")+`)`)
 		}
 		var i int
-		var result int64
-		return tx.Query(`SELECT v.column1, coalesce(`+expression+`, 0) FROM (VALUES `+strings.Join(tuples, ", ")+`) v`,
+		var result T
+		return tx.Query(`SELECT v.column1, coalesce(`+expression+`, `+otherwise+`) FROM (VALUES `+strings.Join(tuples, ", ")+`) v`,
 			q.Args, []any{&i, &result}, func() { results[from+i] = result })
 	})
 }

@@ -106,6 +106,18 @@ func ParseEventHeaders[T string | []byte](raw T) (headers map[string]string, tra
 	return headers, traceState, err
 }
 
+// WebhookIDs returns the stored form of an event's WebhookIDs. An ID has no spaces.
+func WebhookIDs(e *surehook.Event) string { return strings.Join(e.WebhookIDs, " ") }
+
+// ParseWebhookIDs reverses WebhookIDs. Only the empty text gives nil, so damage cannot
+// open an event to every endpoint.
+func ParseWebhookIDs(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, " ")
+}
+
 // limits is how surehook.Limits are stored: durations in milliseconds.
 type limits struct {
 	Waits       []int64 `json:"waits,omitempty"`

@@ -49,6 +49,9 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	if err := checkHeaders(ev.Headers); err != nil {
 		return err
 	}
+	if err := checkWebhookIDs(ev.WebhookIDs); err != nil {
+		return err
+	}
 	if ev.DeliverAt, err = DeliverAt("deliver_at", ev.DeliverAt, now); err != nil {
 		return err
 	}

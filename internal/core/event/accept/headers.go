@@ -106,7 +106,7 @@ func validHeaderName(name string) bool {
 }
 
 // checkHeaders refuses headers that an event may not carry. An error contains no value,
-// and a name only if it is one of a valid header. The function surehook.enqueue_with_headers
+// and a name only if it is one of a valid header. The function surehook.stored_headers
 // of store/postgres has the same rules in SQL, so a change needs a migration.
 func checkHeaders(headers map[string]string) error {
 	if len(headers) == 0 {

@@ -1,0 +1,42 @@
+package service
+
+import (
+	"context"
+	"testing"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// duringUpgrade refuses webhook_ids as PostgreSQL does while an older node runs.
+type duringUpgrade struct{ storage.Addressing }
+
+func (duringUpgrade) Allow(context.Context) error {
+	return surehook.Errorf(surehook.Conflict, "an older node is registered")
+}
+
+func TestASourceWaitsAtAnAddressedEventDuringAnUpgrade(t *testing.T) {
+	s := newService(t, RequestLimits{})
+	if _, _, err := s.e.CreateWebhook(t.Context(), engine.Webhook{UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
+		t.Fatal(err)
+	}
+	message := func(id string, names ...string) SourceMessage {
+		return SourceMessage{{Event: surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte("1"), WebhookIDs: names}}}
+	}
+	messages := []SourceMessage{message("first"), message("second", "jobs"), message("refused", "unknown"), message("third")}
+	upgraded := s.caps.Addressing
+	s.caps.Addressing = duringUpgrade{upgraded}
+	if results, err := s.PublishFromSource(t.Context(), "", messages); len(results) != 1 || err == nil {
+		t.Fatalf("during the upgrade: got %+v and %v, want one result and an error", results, err)
+	}
+	s.caps.Addressing = upgraded
+	if results := must(s.PublishFromSource(t.Context(), "", messages[1:])); results[1].Refusal == nil {
+		t.Errorf("after the upgrade: got %+v, want the unknown name refused", results)
+	}
+	for i, id := range []string{"first", "second", "third"} {
+		if got := must(s.store.Event(t.Context(), nil, id)).Sequence; got != int64(i+1) {
+			t.Errorf("the %s event has the sequence number %d, want %d", id, got, i+1)
+		}
+	}
+}
