@@ -273,6 +273,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	}
 	must[client.Rotated](t)(c.RotateSecret(ctx, hook, 90*time.Minute))
 	must[client.Attempt](t)(c.TestWebhook(ctx, hook))
+	must[client.WebhookCheck](t)(c.CheckWebhook(ctx, hook))
 	must[client.Queued](t)(c.ReplayDeadLetters(ctx, []string{letter}))
 	if got := must[client.BulkReplay](t)(c.ReplayMatchingDeadLetters(ctx, client.DeadLetterFilter{TenantID: "nobody"})); got.Queued != 0 {
 		t.Errorf("%+v", got)

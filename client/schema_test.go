@@ -90,6 +90,8 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Tenant]():             "TenantView",
 	reflect.TypeFor[client.TenantInput]():        "TenantInput",
 	reflect.TypeFor[client.TestEvent]():          "TestInput",
+	reflect.TypeFor[client.WebhookCheck]():       "WebhookCheck",
+	reflect.TypeFor[client.AddressCheck]():       "AddressCheck",
 	reflect.TypeFor[client.TestResult]():         "TestResult",
 	reflect.TypeFor[client.Webhook]():            "WebhookCreated",
 	reflect.TypeFor[client.WebhookInput]():       "WebhookInput",

@@ -199,6 +199,7 @@ func (e *Engine) wireServerParts() {
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.RevealSecret = e.rotator.reveal
+	common.CheckConnections = connectionChecker{client: e.client, sender: e.disp.Sender(), gate: e.gate}.check
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }

@@ -18,7 +18,7 @@ import (
 func (c *cmd) webhooksCmd() *cobra.Command {
 	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
-		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
+		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookCheckCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
 		c.hookDestinationSetupCmd(), c.hookImportCmd())
 	return hooks
 }

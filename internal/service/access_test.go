@@ -160,6 +160,7 @@ func webhookChangeUseCases(f fixture) []useCase {
 		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
 		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
 		{"UpdateExpressions", service.UpdateExpressionsRequest{ByWebhook: hook}, write},
+		{"CheckWebhook", hook, write},
 		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
 		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
 		{"RevealSecret", service.ByWebhook{ID: f.idle}, write},

@@ -29,7 +29,7 @@ var capabilityGrants = []struct {
 	{operation.ViewEndpointSecret, secretReads},
 	{operation.ManageEndpointSecret, secretChanges},
 	{operation.ManageTransformations, "updateExpressions"},
-	{operation.CreateAttempts, "sendExample testWebhook replay sendUndelivered replayDelivery replayDeadLetters bulkReplayDeadLetters resendMessage startReplayTask"},
+	{operation.CreateAttempts, "sendExample testWebhook checkWebhook replay sendUndelivered replayDelivery replayDeadLetters bulkReplayDeadLetters resendMessage startReplayTask"},
 	{operation.ManageEndpoint, secretChanges + "updateExpressions createWebhook updateWebhook deleteWebhook getDestinationSetup checkURL " +
 		"createAppEndpoint updateAppEndpoint setAppHeaders deleteAppEndpoint"},
 }

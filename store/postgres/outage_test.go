@@ -83,6 +83,11 @@ func startBusyNode(t *testing.T, dsn string) *busyNode {
 		publishers.Wait()
 	}
 	t.Cleanup(n.stop)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the store's log:\n%s", n.log.String())
+		}
+	})
 	for range 4 {
 		publishers.Go(func() {
 			for running.Err() == nil {

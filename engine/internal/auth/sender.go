@@ -142,3 +142,6 @@ func redact(res *egress.Result, r credential.Redactor) {
 		}
 	}
 }
+
+// TLS returns the endpoint's TLS settings, or nil if it has none.
+func (s *Sender) TLS() *egress.TLSCredentials { return s.tls }

@@ -273,6 +273,7 @@ type attempt struct {
 
 	avoid      *originFailures // nil unless one of the host's addresses has failed
 	offerHTTP2 bool
+	checkOnly  bool // see CheckConnections; it shares no connection or TLS session with requests
 	// These describe the latest send.
 	peer   netip.Addr // invalid if there was no connection
 	noALPN bool       // the TLS handshake selected no protocol
@@ -340,6 +341,9 @@ func (a *attempt) poolKey() string {
 	if a.offerHTTP2 {
 		key += " h2"
 	}
+	if a.checkOnly {
+		key += " check"
+	}
 	return key
 }
 
@@ -405,7 +409,7 @@ func (c *Client) open(ctx context.Context, a *attempt, h *hostPool, ans *answer)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}
-	if err == nil {
+	if err == nil && !a.checkOnly {
 		err = c.speak(ctx, cn)
 	}
 	if err != nil {
@@ -439,6 +443,7 @@ func (c *Client) secure(ctx context.Context, a *attempt, cn *conn, at *time.Time
 	}
 	cfg.ServerName = t.host
 	cfg.ClientSessionCache = originSessions{cfg.ClientSessionCache, a.poolKey()}
+	cfg.SessionTicketsDisabled = a.checkOnly // a resumed session shows no certificate
 	if a.offerHTTP2 {
 		cfg.NextProtos = []string{alpnHTTP2, alpnHTTP1}
 	}

@@ -155,7 +155,7 @@ func tlsReason(err error) string {
 	case errors.As(err, &host):
 		return "the certificate is for another host"
 	case errors.As(err, &unknown):
-		return "the certificate is signed by an unknown authority"
+		return untrustedReason(err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "the certificate has expired or is not yet valid"
 	case errors.As(err, &invalid):
@@ -163,11 +163,11 @@ func tlsReason(err error) string {
 	case errors.As(err, &record):
 		return "the receiver does not use TLS on this port"
 	case errors.As(err, &op) && op.Op == "remote error":
-		return "the receiver refused: " + strings.TrimPrefix(op.Err.Error(), "tls: ")
+		return alertReason(op.Err)
 	case errors.Is(err, io.EOF), socket.Is(err, syscall.ECONNRESET):
 		return "the receiver aborted the TLS handshake"
 	}
-	return "the TLS handshake failed"
+	return untypedTLSReason(err)
 }
 
 // answered records what the answer's head says, which decides the outcome.

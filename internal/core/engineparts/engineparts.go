@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
@@ -47,6 +48,8 @@ type Common struct {
 	RequestRecipe func(ctx context.Context, a *surehook.Attempt, ev *surehook.Event, sent *surehook.SentRequest) *wire.Recipe
 	// ChargeTestData counts the data that a caller gave to a test, or returns the quota's refusal.
 	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
+	// CheckConnections is egress.Client.CheckConnections with an endpoint's settings.
+	CheckConnections func(ctx context.Context, ep *surehook.Endpoint) (checks []egress.ConnectionCheck, unchecked int, err error)
 	// EndpointLimit is the limit that the engine applies when it creates or updates an endpoint.
 	EndpointLimit storage.EndpointLimit
 	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.

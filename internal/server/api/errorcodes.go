@@ -25,7 +25,7 @@ var deliveryCodes = []reference.Code{
 	deliveryCode(surehook.DNS, "The host name did not resolve.",
 		"Check the URL and its DNS records. Give an internal host's full name, because search domains are not used."),
 	deliveryCode(surehook.TLS, "The TLS handshake failed, or the certificate is not trusted.",
-		"Check the certificate's expiry date, host names and chain."),
+		"Check the certificate's expiry date, host names and chain, and the server's TLS versions and cipher suites."),
 	deliveryCode(surehook.Connect, "The connection failed, or it closed before a valid response.",
 		"Check that the receiver is running and that its firewall allows the request."),
 	deliveryCode(surehook.Redirect, "The receiver responded with 3xx. Redirects are never followed.",

@@ -61,6 +61,8 @@ func (s *server) webhooks() {
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", spec: operation.TestWebhook, tag: tag, summary: "Send a test event",
 		about:   "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint.",
 		example: `{"type":"order.paid","data":{"order_id":"1042"}}`}, s.svc.TestWebhook)
+	route(s, op{method: "POST", path: "/v1/webhooks/{id}/check", spec: operation.CheckWebhook, tag: tag, summary: "Check an endpoint's connections",
+		about: "Resolves the host, and connects and shakes hands with each address, as a delivery would. It sends no request and changes nothing."}, s.svc.CheckWebhook)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled"}, s.svc.CountSkipped)
 	routeBody(s, op{method: "POST", path: "/v1/check-url", spec: operation.CheckURL, tag: tag, summary: "Check an endpoint URL",
 		about:   "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored.",

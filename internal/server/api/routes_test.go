@@ -48,7 +48,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"GET", s.latestAttempt(hook), ""}, {"POST", "/v1/preview", `{"event_id":"` + event + `"}`},
 		{"POST", "/v1/events/batch", `{"events":[{"type":"a","data":null},{"type":"a"}]}`},
 		{"GET", "/v1/webhooks?enabled=true&scope=platform", ""}, {"GET", h, ""}, {"PATCH", h, `{"description":"orders","limits":{"waits_ms":[10],"timeout_ms":2000}}`},
-		{"POST", h + "/rotate-secret", `{"overlap_hours":1.5}`}, {"DELETE", h + "/previous-secret", ""}, {"POST", h + "/test", ""},
+		{"POST", h + "/rotate-secret", `{"overlap_hours":1.5}`}, {"DELETE", h + "/previous-secret", ""}, {"POST", h + "/test", ""}, {"POST", h + "/check", ""},
 		{"GET", h + "/attempts", ""}, {"GET", h + "/stats?step_s=120", ""}, {"GET", h + "/lane", ""}, {"GET", h + "/pending", ""}, {"GET", h + "/skipped", ""}, {"GET", h + "/deliveries/" + event, ""},
 		{"GET", "/v1/deliveries?webhook_id=" + hook + "&status=dead", ""}, {"GET", "/v1/dead-letters", ""}, {"GET", "/v1/dead-letters/" + letter, ""},
 		{"POST", "/v1/dead-letters/replay", `{"ids":["` + letter + `"]}`}, {"POST", h + "/deliveries/" + event + "/replay", ""},
@@ -117,7 +117,7 @@ func testATenantCantTell(t *testing.T, dsn string) {
 	key := s.key("acme", "events:write", "webhooks:manage", "read")
 	for _, c := range [][3]string{
 		{"GET", "/v1/webhooks/%s", hook}, {"PATCH", "/v1/webhooks/%s", hook}, {"DELETE", "/v1/webhooks/%s", hook}, {"POST", "/v1/webhooks/%s/rotate-secret", hook},
-		{"DELETE", "/v1/webhooks/%s/previous-secret", hook}, {"POST", "/v1/webhooks/%s/test", hook}, {"POST", "/v1/webhooks/%s/replay", hook},
+		{"DELETE", "/v1/webhooks/%s/previous-secret", hook}, {"POST", "/v1/webhooks/%s/test", hook}, {"POST", "/v1/webhooks/%s/check", hook}, {"POST", "/v1/webhooks/%s/replay", hook},
 		{"GET", "/v1/webhooks/%s/attempts", hook}, {"GET", "/v1/webhooks/%s/stats", hook}, {"GET", "/v1/webhooks/%s/lane", hook}, {"GET", "/v1/webhooks/%s/pending", hook}, {"GET", "/v1/webhooks/%s/skipped", hook}, {"GET", "/v1/events?webhook_id=%s", hook}, {"GET", "/v1/webhooks/%s/deliveries/" + event, hook},
 		{"POST", "/v1/webhooks/%s/deliveries/" + event + "/replay", hook}, {"GET", "/v1/events/%s", event}, {"GET", "/v1/events/%s/deliveries", event}, {"GET", "/v1/events/%s/endpoints", event},
 		{"POST", "/v1/events/%s/cancel", event}, {"GET", "/v1/events/%s/attempts", event}, {"GET", "/v1/deliveries?webhook_id=%s", hook}, {"GET", "/v1/dead-letters?webhook_id=%s", hook},

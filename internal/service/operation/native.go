@@ -32,6 +32,7 @@ var (
 	TestWebhook          = declare(Spec{ID: "testWebhook", Access: createAttempts, Cost: Change, Outbound: Outbound{Limit: Tests}})
 	WebhookSkipped       = declare(Spec{ID: "webhookSkipped", Access: read, Cost: Expensive})
 	DestinationSetup     = declare(Spec{ID: "getDestinationSetup", Access: manageEndpoint, Cost: Lookup})
+	CheckWebhook         = declare(Spec{ID: "checkWebhook", Access: createAttempts, Cost: Change, Outbound: Outbound{Limit: Tests}})
 	CheckURL             = declare(Spec{ID: "checkURL", Access: manageEndpoint, Cost: Change, Outbound: Outbound{Limit: Lookups, Callers: AllButAdmins}})
 	Preview              = declare(Spec{ID: "preview", Access: read, Cost: Expensive, MayBeEmpty: []string{"subjects"}})
 	ListAttempts         = declare(Spec{ID: "listAttempts", Access: read, Cost: Lookup, CostWith: searchesBy("outcome", "status", "error", "http_status", "event_type")})

@@ -55,6 +55,15 @@ func (s *Sender) exchange(ctx context.Context, r *Route, a *surehook.Attempt, re
 	return res
 }
 
+// ConnectionSettings returns an empty request with the route's target, timeouts and TLS settings.
+func (r *Route) ConnectionSettings() *egress.Request {
+	req := r.newRequest(nil, nil, Params{})
+	if r.auth != nil {
+		req.TLS = r.auth.TLS()
+	}
+	return req
+}
+
 func (r *Route) extraSuccess(status int) bool {
 	return status >= 300 && slices.Contains(retry.SuccessStatuses(r.Endpoint), status)
 }

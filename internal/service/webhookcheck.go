@@ -1,0 +1,58 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+// WebhookCheck says whether the server can connect to an endpoint.
+type WebhookCheck struct {
+	WebhookID string         `json:"webhook_id" doc:"The endpoint's ID."`
+	Status    string         `json:"status" enum:"passed,partial,failed" doc:"Whether all, some or none of the addresses passed. A network to which the server has no route, such as IPv6, does not make it partial."`
+	Addresses []AddressCheck `json:"addresses" doc:"The result for each address, or one result without an address."`
+	Unchecked int            `json:"unchecked,omitempty" doc:"The number of addresses beyond the first 32."`
+}
+
+// AddressCheck is the result for one address.
+type AddressCheck struct {
+	Address    string `json:"address,omitempty" doc:"The IP address. Absent if the check failed before connecting, or an HTTP proxy chose the address."`
+	TLSVersion string `json:"tls_version,omitempty" doc:"The version of a completed handshake, such as TLS 1.3."`
+	Error      string `json:"error,omitempty" doc:"The error code that an attempt would have, such as dns, connect or tls."`
+	Message    string `json:"message,omitempty" doc:"The cause of the error."`
+}
+
+// CheckWebhook connects to each of an endpoint's addresses. It sends no request and stores nothing.
+func (s *Service) CheckWebhook(ctx context.Context, c *Principal, in ByWebhook) (*WebhookCheck, error) {
+	ep, err := s.beginWebhook(ctx, c, operation.CheckWebhook, &in, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	checks, unchecked, err := engineparts.Of(s.e).CheckConnections(ctx, ep)
+	if err != nil {
+		return nil, err
+	}
+	return &WebhookCheck{WebhookID: ep.ID, Status: checkStatus(checks), Addresses: mapSlice(checks, viewAddressCheck), Unchecked: unchecked}, nil
+}
+
+func checkStatus(checks []egress.ConnectionCheck) string {
+	switch {
+	case !slices.ContainsFunc(checks, func(c egress.ConnectionCheck) bool { return c.Code == surehook.OK }):
+		return "failed"
+	case slices.ContainsFunc(checks, func(c egress.ConnectionCheck) bool { return c.Code != surehook.OK && !c.NoRoute }):
+		return "partial"
+	}
+	return "passed"
+}
+
+func viewAddressCheck(c egress.ConnectionCheck) AddressCheck {
+	view := AddressCheck{TLSVersion: c.TLSVersion, Error: string(c.Code), Message: c.Err}
+	if c.Address.IsValid() {
+		view.Address = c.Address.String()
+	}
+	return view
+}
