@@ -17,7 +17,7 @@ type ProfileDefinition struct {
 	// These four fields are the wire format, which cannot change while endpoints use the profile.
 	Envelope      Envelope           `json:"envelope,omitempty" doc:"The format of the body: standard (default), payload, thin, cloudevents or pylota."`
 	Headers       map[string]string  `json:"headers,omitempty" doc:"Up to 32 headers, whose values may have placeholders such as {id} and {type}. An empty header is not sent."`
-	Signatures    []ProfileSignature `json:"signatures,omitempty" doc:"Up to 8 HMAC signatures. Their key is the endpoint's secret as text."`
+	Signatures    []ProfileSignature `json:"signatures,omitempty" doc:"Up to 8 HMAC signatures. Their key comes from the endpoint's secret."`
 	BodyTimestamp *BodyTimestamp     `json:"body_timestamp,omitempty" doc:"A top-level field of the body that gets each attempt's time."`
 
 	SecretPrefix    string          `json:"secret_prefix,omitempty" doc:"The start of generated secrets, before 64 hex digits."`
@@ -34,6 +34,7 @@ type ProfileSignature struct {
 	Separator string `json:"separator,omitempty" doc:"Joins the signatures of all live secrets, newest first. Without it, a rotation has no overlap."`
 	Algorithm string `json:"algorithm,omitempty" doc:"sha256 (default), sha1 or sha512."`
 	Encoding  string `json:"encoding,omitempty" doc:"hex (default) or base64."`
+	Key       string `json:"key,omitempty" doc:"How the secret becomes the key: text (default), or decoded from base64 or hex after an optional whsec_ prefix."`
 }
 
 // BodyTimestamp is a top-level field of the body that is set to each attempt's time.

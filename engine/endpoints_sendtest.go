@@ -276,6 +276,7 @@ func (ts *tester) recipe(ctx context.Context, a *surehook.Attempt, ev *surehook.
 const (
 	exampleSecret    = "whsec_ExampleOnlyNotARealSecret0000000" //nolint:gosec // published in documentation
 	exampleRawSecret = "example-only-not-a-real-secret"         //nolint:gosec // published in documentation
+	exampleDigits    = "00112233445566778899aabbccddeeff"       // both hex and base64
 	exampleTenant    = "example"
 	exampleURL       = "https://example.com/webhooks"
 	exampleULID      = "01kf0fz8e0examp1e000000000"
@@ -298,13 +299,16 @@ func (ts *tester) exampleLike(like *surehook.Endpoint, eventType string, data []
 	if p.TextSecret() {
 		secret = exampleRawSecret
 	}
+	if profiles.DecodesKey(p.Definition) {
+		secret = p.Definition.SecretPrefix + exampleDigits
+	}
 	keys, err := wire.ParseKeys(&p, secret)
 	if err != nil {
 		return nil, "", err
 	}
 	ep := &surehook.Endpoint{ID: "whk_" + exampleULID, Tenant: exampleTenant, Profile: p.Name, ProfileDefinition: p.Definition,
 		Envelope: cmp.Or(like.Envelope, surehook.EnvelopeStandard), Method: like.Method}
-	if p.Uses(profiles.URL) {
+	if p.Uses(profiles.URL) || p.Uses(profiles.Path) {
 		ep.URL = exampleURL
 	}
 	ev := &surehook.Event{ID: "evt_" + exampleULID, Tenant: exampleTenant, Type: eventType, Data: data, OccurredAt: exampleTime, APIVersion: ts.rules.APIVersion}

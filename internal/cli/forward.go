@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/forward"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -153,6 +154,9 @@ func (c *cmd) printForwardSecret(secret string) error {
 func explainForward(err error) error {
 	if _, ok := errors.AsType[*signing.KeyError](err); ok {
 		return badSecret(err)
+	}
+	if _, ok := errors.AsType[*hmacsig.KeyError](err); ok {
+		return fail(exitUsage, "set SUREHOOK_SECRET to such a secret, for example the output of: openssl rand -hex 32", "%w", err)
 	}
 	if _, ok := errors.AsType[*forward.UnsupportedError](err); ok {
 		return fail(exitUsage, "use --profile instead", "%w", err)

@@ -15,6 +15,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/signing"
 )
@@ -73,7 +75,7 @@ func (sc *Secrets) Parse(ep *surehook.Endpoint, given string) (raw []byte, shown
 	return s.Bytes(), s.Encode(), nil
 }
 
-// textSecret is Parse for a secret whose text is the key.
+// textSecret is Parse for a secret that is stored as text.
 func (sc *Secrets) textSecret(p *profiles.Profile, given string) (raw []byte, shown string, err error) {
 	switch {
 	case len(given) > maxTextSecret:
@@ -90,7 +92,11 @@ func (sc *Secrets) textSecret(p *profiles.Profile, given string) (raw []byte, sh
 	case p.SendsSecret() && !accept.ValidHeaderValue(given):
 		return nil, "", surehook.Invalid("secret", "cannot have control characters or surrounding whitespace, because the profile "+p.Name+" sends it in a header")
 	}
-	return []byte(given), given, nil
+	_, err = wire.ParseKeys(p, given)
+	if bad, ok := errors.AsType[*hmacsig.KeyError](err); ok {
+		return nil, "", surehook.Invalid("secret", bad.Rule()).WithCause(bad)
+	}
+	return []byte(given), given, err
 }
 
 // ChangeProfile stores ep's secrets in the form that its new profile needs, so that receivers
@@ -132,7 +138,11 @@ func (sc *Secrets) convert(ep, was *surehook.Endpoint, column, sealed string) (s
 		}
 	}
 	parsed := *ep
-	if raw, _, err = sc.Parse(&parsed, text); err != nil || parsed.Signature != ep.Signature {
+	raw, _, err = sc.Parse(&parsed, text)
+	if bad, ok := errors.AsType[*hmacsig.KeyError](err); ok {
+		return "", surehook.Invalid("profile", "cannot use this endpoint's secret, which "+bad.Rule()+"; first rotate it, without an overlap")
+	}
+	if err != nil || parsed.Signature != ep.Signature {
 		return "", surehook.Invalid("profile", "cannot use this endpoint's secret; first rotate it, without an overlap, to one that "+ep.Profile+" accepts")
 	}
 	return sc.Keys.Seal(seal.SecretTable, column, ep.ID, raw)

@@ -19,7 +19,7 @@ var ErrNothingSigned = errors.New("the profile has no signature and no {secret} 
 type ProfileInput struct {
 	Format    *recorded.Format
 	Receiver  recorded.Receiver
-	Secrets   []string // each is the key as text
+	Secrets   []string // as the endpoint has them
 	Request   *recorded.Request
 	Now       time.Time
 	Tolerance time.Duration // applies to times that are signed; 0 accepts any age
@@ -86,6 +86,9 @@ func explainProfile(in ProfileInput, keys []*wire.Keys, result recorded.Verifica
 	if mismatch && in.Format.Profile().Uses(profiles.URL) {
 		causes = append(causes, Cause{Code: "signed_url", Text: "the profile uses {url}, which a proxy or a tunnel may have changed",
 			Advice: "pass the endpoint's URL in --url, exactly as it is registered"})
+	} else if mismatch && in.Format.Profile().Uses(profiles.Path) {
+		causes = append(causes, Cause{Code: "signed_url", Text: "the profile uses {path}, which a proxy or a tunnel may have changed",
+			Advice: "pass the endpoint's URL in --url"})
 	}
 	return causes
 }

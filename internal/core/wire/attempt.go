@@ -1,11 +1,14 @@
 package wire
 
 import (
+	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/oklog/ulid/v2"
 	"github.com/tidwall/gjson"
@@ -19,10 +22,42 @@ import (
 // as a version 4 UUID, which every validator accepts. Built-in profiles send the ULID itself.
 func AttemptUUID(attemptID string) string {
 	id, _ := ulid.Parse(strings.TrimPrefix(attemptID, "dlv_")) // the engine made it
+	return formatUUID(id)
+}
+
+// deliveryUUID returns {delivery_id}. Receivers skip duplicates by it, so the derivation must
+// never change. It uses no key of the store, because migrate-store need not keep those.
+func deliveryUUID(endpointID, tenant, eventID string) string {
+	sum := sha256.Sum256([]byte("surehook delivery\x00" + endpointID + "\x00" + tenant + "\x00" + eventID))
+	return formatUUID([16]byte(sum[:16]))
+}
+
+func formatUUID(id [16]byte) string {
 	id[6] = id[6]&0x0f | 0x40
 	id[8] = id[8]&0x3f | 0x80
 	digits := hex.EncodeToString(id[:])
 	return digits[:8] + "-" + digits[8:12] + "-" + digits[12:16] + "-" + digits[16:20] + "-" + digits[20:]
+}
+
+// RequestPath returns {path}: the path and query of a URL, as the request line has them.
+// The URL may lack its scheme and host.
+func RequestPath(url string) string {
+	if !strings.HasPrefix(url, "/") {
+		_, url, _ = strings.Cut(url, "://")
+	}
+	start := strings.IndexAny(url, "/?")
+	if start < 0 {
+		return "/"
+	}
+	path := []byte("/")
+	for _, c := range []byte(strings.TrimPrefix(url[start:], "/")) {
+		if c < utf8.RuneSelf {
+			path = append(path, c)
+		} else {
+			path = fmt.Appendf(path, "%%%02X", c)
+		}
+	}
+	return string(path)
 }
 
 // formatTime returns the value of one of the three placeholders for an attempt's time.

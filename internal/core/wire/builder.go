@@ -32,6 +32,7 @@ type Request struct {
 	Tenant     string
 	OccurredAt string // in the form of a header
 	Sequence   int64
+	DeliveryID string // empty: derived from the event and the endpoint
 
 	AttemptID string // see AttemptUUID
 	Number    int    // of the attempt, from 1; 0 for a batch
@@ -154,7 +155,7 @@ func (v *values) header(h *header) string {
 		before := v.expand(s.before, "")
 		after := v.expand(s.after, "")
 		first := len(v.signed.digests)
-		for _, key := range v.keys.signing(s.Separator != "") {
+		for _, key := range v.keys.signing(s) {
 			v.signed.digests = append(v.signed.digests, hmacsig.Digest(s.Algorithm, s.Encoding, key, before, v.Body, after))
 		}
 		signature = strings.Join(v.signed.digests[first:], s.Separator)
@@ -189,12 +190,16 @@ func (v *values) of(p profiles.Placeholder) string {
 		return v.Tenant
 	case profiles.Endpoint:
 		return cmp.Or(e.UID, e.ID)
+	case profiles.DeliveryID:
+		return cmp.Or(v.DeliveryID, deliveryUUID(e.ID, v.Tenant, v.ID))
 	case profiles.AttemptID:
 		return v.AttemptID
 	case profiles.Retry:
 		return positive(int64(v.Number - 1))
 	case profiles.URL:
 		return cmp.Or(v.URL, e.URL)
+	case profiles.Path:
+		return RequestPath(cmp.Or(v.URL, e.URL))
 	case profiles.Method:
 		return cmp.Or(e.Method, http.MethodPost)
 	case profiles.Timestamp:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
 	"github.com/surehook/surehook/signing"
@@ -15,11 +16,13 @@ type Keys struct {
 	// Secondary is the endpoint's secondary signature with its secret in clear text, or nil.
 	Secondary *surehook.SecondarySignature
 
-	signer  *signing.Signer // of a built-in profile
-	secrets [][]byte        // of a custom profile
+	signer  *signing.Signer     // of a built-in profile
+	secrets [][]byte            // of a custom profile
+	decoded map[string][][]byte // the secrets as keys, by ProfileSignature.Key
 }
 
 // NewKeys takes the live keys, newest first. With a text secret, each is a signing.Secret.
+// A secret that a custom signature cannot decode gives a *hmacsig.KeyError.
 func NewKeys(p *profiles.Profile, live ...signing.Key) (keys *Keys, err error) {
 	keys = &Keys{}
 	switch p.Scheme {
@@ -31,8 +34,26 @@ func NewKeys(p *profiles.Profile, live ...signing.Key) (keys *Keys, err error) {
 		for _, key := range live {
 			keys.secrets = append(keys.secrets, key.(signing.Secret).Bytes())
 		}
+		err = keys.decode(p.Definition.Signatures)
 	}
 	return keys, err
+}
+
+func (k *Keys) decode(signatures []surehook.ProfileSignature) error {
+	k.decoded = map[string][][]byte{"": k.secrets}
+	for _, s := range signatures {
+		if k.decoded[s.Key] != nil {
+			continue
+		}
+		for _, secret := range k.secrets {
+			key, err := hmacsig.Key(s.Key, string(secret))
+			if err != nil {
+				return err
+			}
+			k.decoded[s.Key] = append(k.decoded[s.Key], key)
+		}
+	}
+	return nil
 }
 
 // ParseKeys is NewKeys for one symmetric secret in the form that a receiver has.
@@ -59,12 +80,12 @@ func (k *Keys) Texts() (texts []string) {
 	return texts
 }
 
-// signing returns the secrets of a custom signature, which may have room for only the newest.
-func (k *Keys) signing(all bool) [][]byte {
-	if all {
-		return k.secrets
+// signing returns the keys of a custom signature, which may have room for only the newest.
+func (k *Keys) signing(s *signature) [][]byte {
+	if s.Separator != "" {
+		return k.decoded[s.Key]
 	}
-	return k.secrets[:1]
+	return k.decoded[s.Key][:1]
 }
 
 // Signatures are the signatures of one request.

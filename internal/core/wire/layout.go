@@ -26,7 +26,8 @@ type Signature struct {
 	After     profiles.Template
 	Algorithm string
 	Encoding  string
-	DecodeKey bool // the key is the bytes that a whsec_ secret encodes, instead of its text
+	DecodeKey bool   // the key is the bytes that a whsec_ secret encodes, instead of its text
+	Key       string // of a custom profile; see hmacsig.Key
 }
 
 // Uses reports whether the header's value or signed text has one of the placeholders.
@@ -45,7 +46,7 @@ func (b *Builder) Layout() []Header {
 	for _, h := range b.templates {
 		described := Header{Name: h.name, Value: h.value}
 		if s := h.signature; s != nil {
-			described.Signature = &Signature{Before: s.before, After: s.after, Algorithm: s.Algorithm, Encoding: s.Encoding}
+			described.Signature = &Signature{Before: s.before, After: s.after, Algorithm: s.Algorithm, Encoding: s.Encoding, Key: s.Key}
 		} else if h.value.Index(profiles.Signature) >= 0 {
 			described.Value, described.Signature = builtInSignature(b.profile.Scheme)
 		}
@@ -83,14 +84,14 @@ func SecondaryLayout(s *surehook.SecondarySignature) []Header {
 // Recipe has what it takes to repeat a request at another time.
 type Recipe struct {
 	// Headers replace those of the request. Their only placeholders are for the time, the URL,
-	// the secret and a signature.
+	// its path, the secret and a signature.
 	Headers []Header
 
 	bodyTimestamp *surehook.BodyTimestamp
 }
 
 // unrecorded lists the placeholders whose values change or are hidden when a request is repeated.
-var unrecorded = []profiles.Placeholder{profiles.Timestamp, profiles.TimestampMS, profiles.TimestampRFC3339, profiles.URL, profiles.Secret, profiles.Signature}
+var unrecorded = []profiles.Placeholder{profiles.Timestamp, profiles.TimestampMS, profiles.TimestampRFC3339, profiles.URL, profiles.Path, profiles.Secret, profiles.Signature}
 
 // Recipe returns the recipe of a request. It includes the headers with the request's ID, because
 // a part of a batch is repeated under another ID.
@@ -160,9 +161,11 @@ var meanings = map[profiles.Placeholder]string{
 	profiles.Type:             "The event type's name.",
 	profiles.Tenant:           "The account that the event belongs to, if it has one.",
 	profiles.Endpoint:         "The UID of your endpoint, or its ID if it has none.",
+	profiles.DeliveryID:       "A UUID for this event at your endpoint, which is the same on every attempt.",
 	profiles.AttemptID:        "The ID of this attempt.",
 	profiles.Retry:            "The number of the retry, starting at 1. It is empty on the first attempt.",
 	profiles.URL:              "The URL of the request, exactly as it was entered for your endpoint.",
+	profiles.Path:             "The path of the request with any query, as in the request line.",
 	profiles.Method:           "The HTTP method, such as POST.",
 	profiles.Timestamp:        "The time of this attempt, in Unix seconds.",
 	profiles.TimestampMS:      "The time of this attempt, in Unix milliseconds.",

@@ -155,10 +155,14 @@ func (s Sender) signatureSteps(signature surehook.ProfileSignature) string {
 	if signature.Value == string(profiles.Signature) {
 		compare = "Compare the result with the header in constant time."
 	}
+	key := "The key is the whole text of your secret, including any prefix. Do not decode it."
+	if signature.Key != "" {
+		key = "For the key, remove any `whsec_` prefix from your secret, and decode the rest from " + signature.Key + "."
+	}
 	steps := []string{
 		"Read the raw body. Parsing and serializing it again changes the signed bytes.",
 		"Build the signed content: " + literal(signature.Content) + ". " + legend(content),
-		"Compute its HMAC-" + strings.ToUpper(signature.Algorithm) + ". The key is the whole text of your secret, including any prefix. Do not decode it.",
+		"Compute its HMAC-" + strings.ToUpper(signature.Algorithm) + ". " + key,
 		"Encode the result in " + encoding + ".",
 		compare,
 	}
@@ -182,6 +186,9 @@ func (s Sender) duplicates() string {
 	for _, h := range s.layout() {
 		if h.Signature == nil && h.Uses(profiles.ID) {
 			return intro + "The event's ID in the header " + literal(h.Name) + use
+		}
+		if h.Signature == nil && h.Uses(profiles.DeliveryID) {
+			return intro + "The delivery's ID in the header " + literal(h.Name) + use
 		}
 	}
 	if i := slices.IndexFunc(s.Body().Members, func(m Member) bool { return m.HasID }); i >= 0 && !s.Transformed {

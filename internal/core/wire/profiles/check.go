@@ -64,7 +64,7 @@ func Normalize(given *surehook.ProfileDefinition) (*surehook.ProfileDefinition, 
 		return nil, surehook.Invalid("secret_prefix", "must be at most 32 printable ASCII characters without spaces")
 	}
 	names := headerNames{}
-	err := cmp.Or(checkHeaders(d.Headers, names), checkSignatures(d.Signatures, names), checkBodyTimestamp(d.BodyTimestamp),
+	err := cmp.Or(checkHeaders(d.Headers, names), checkSignatures(d.Signatures, names), checkKeyPrefix(d), checkBodyTimestamp(d.BodyTimestamp),
 		CheckLimits(Limits(d)), CheckSuccessStatuses(d.SuccessStatuses), checkDisable(d.Disable))
 	if err != nil {
 		return nil, err
@@ -79,11 +79,7 @@ func withDefaults(given *surehook.ProfileDefinition) *surehook.ProfileDefinition
 	d.SuccessStatuses = slices.Clone(d.SuccessStatuses)
 	d.Signatures = slices.Clone(d.Signatures)
 	for i := range d.Signatures {
-		s := &d.Signatures[i]
-		s.Content = cmp.Or(s.Content, string(Body))
-		s.Value = cmp.Or(s.Value, string(Signature))
-		s.Algorithm = cmp.Or(s.Algorithm, "sha256")
-		s.Encoding = cmp.Or(s.Encoding, "hex")
+		d.Signatures[i] = SignatureWithDefaults(d.Signatures[i])
 	}
 	if t := d.BodyTimestamp; t != nil {
 		d.BodyTimestamp = &surehook.BodyTimestamp{Field: t.Field, Value: cmp.Or(t.Value, string(Timestamp))}
@@ -168,14 +164,43 @@ func checkSignatures(signatures []surehook.ProfileSignature, names headerNames) 
 		if IsDefaultHeader(s.Header) {
 			return surehook.Invalid(path+"header", "is a reserved header")
 		}
-		if strings.ContainsAny(s.Separator, "{}") {
-			return surehook.Invalid(path+"separator", "cannot have placeholders or braces")
-		}
-		err := cmp.Or(names.add(path+"header", s.Header), checkText(path+"content", s.Content, Body), checkHeaderTemplate(path+"value", s.Value, Signature),
-			credential.CheckText(path+"separator", s.Separator, maxSeparator), hmacsig.CheckHash(path, s.Algorithm, s.Encoding))
-		if err != nil {
+		if err := cmp.Or(names.add(path+"header", s.Header), CheckSignature(path, s)); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// SignatureWithDefaults fills in the omitted fields of a profile's or a source's signature.
+func SignatureWithDefaults(s surehook.ProfileSignature) surehook.ProfileSignature {
+	s.Content = cmp.Or(s.Content, string(Body))
+	s.Value = cmp.Or(s.Value, string(Signature))
+	s.Algorithm = cmp.Or(s.Algorithm, "sha256")
+	s.Encoding = cmp.Or(s.Encoding, "hex")
+	if s.Key == hmacsig.KeyText {
+		s.Key = "" // keeps the FormatID of profiles that predate the field
+	}
+	return s
+}
+
+// CheckSignature validates a signature with its defaults, except for the header's name.
+// Errors name the fields with the prefix path.
+func CheckSignature(path string, s surehook.ProfileSignature) error {
+	if strings.ContainsAny(s.Separator, "{}") {
+		return surehook.Invalid(path+"separator", "cannot have placeholders or braces")
+	}
+	if !slices.Contains([]string{"", hmacsig.KeyBase64, hmacsig.KeyHex}, s.Key) {
+		return surehook.Invalid(path+"key", "must be text, base64 or hex")
+	}
+	return cmp.Or(checkText(path+"content", s.Content, Body), checkHeaderTemplate(path+"value", s.Value, Signature),
+		credential.CheckText(path+"separator", s.Separator, maxSeparator), hmacsig.CheckHash(path, s.Algorithm, s.Encoding))
+}
+
+// checkKeyPrefix ensures that generated secrets decode: their 64 hex digits are also base64.
+// Decoding cannot skip the profile's own prefix, which may change while secrets have it.
+func checkKeyPrefix(d *surehook.ProfileDefinition) error {
+	if DecodesKey(d) && !slices.Contains([]string{"", hmacsig.KeyPrefix}, d.SecretPrefix) {
+		return surehook.Invalid("secret_prefix", "must be "+hmacsig.KeyPrefix+" or empty, because a signature decodes its key")
 	}
 	return nil
 }

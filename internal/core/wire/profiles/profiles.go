@@ -117,8 +117,8 @@ func (p *Profile) EnvelopeOf(e *surehook.Endpoint) surehook.Envelope {
 	return e.Envelope
 }
 
-// TextSecret reports whether the signing key is the secret's text, instead of the bytes that
-// a whsec_ secret encodes.
+// TextSecret reports whether a secret is stored as its text, instead of the bytes that a whsec_
+// secret encodes. A custom signature may still decode that text.
 func (p *Profile) TextSecret() bool { return p.Scheme != profile.StandardWebhooks }
 
 // AllowsBatchesAndDestinations reports whether a request may be anything but one event for a webhook receiver.
@@ -138,6 +138,11 @@ func (p *Profile) Uses(placeholder Placeholder) bool {
 		return strings.Contains(s.Content+s.Value, string(placeholder))
 	}
 	return headersUse(p.Definition, placeholder) || slices.ContainsFunc(p.Definition.Signatures, inSignature)
+}
+
+// DecodesKey reports whether a normalized definition has a signature whose key is not the secret's text. d may be nil.
+func DecodesKey(d *surehook.ProfileDefinition) bool {
+	return d != nil && slices.ContainsFunc(d.Signatures, func(s surehook.ProfileSignature) bool { return s.Key != "" })
 }
 
 func headersUse(d *surehook.ProfileDefinition, placeholder Placeholder) bool {

@@ -16,9 +16,11 @@ const (
 	Type             Placeholder = "{type}"
 	Tenant           Placeholder = "{tenant}"
 	Endpoint         Placeholder = "{endpoint}"
+	DeliveryID       Placeholder = "{delivery_id}"
 	AttemptID        Placeholder = "{attempt_id}"
 	Retry            Placeholder = "{retry}"
 	URL              Placeholder = "{url}"
+	Path             Placeholder = "{path}"
 	Method           Placeholder = "{method}"
 	Timestamp        Placeholder = "{timestamp}"
 	TimestampMS      Placeholder = "{timestamp_ms}"
@@ -30,7 +32,7 @@ const (
 )
 
 // common lists the placeholders that every template may have.
-var common = []Placeholder{ID, Type, Tenant, Endpoint, AttemptID, Retry, URL, Method, Timestamp, TimestampMS, TimestampRFC3339}
+var common = []Placeholder{ID, Type, Tenant, Endpoint, DeliveryID, AttemptID, Retry, URL, Path, Method, Timestamp, TimestampMS, TimestampRFC3339}
 
 // Part is a piece of a template: a placeholder, or else literal text.
 type Part struct {

@@ -22,6 +22,7 @@ const (
 // ends if no literal text does.
 var shapes = map[profiles.Placeholder]string{
 	profiles.ID:               `[A-Za-z0-9_:-]+`,
+	profiles.DeliveryID:       uuidShape,
 	profiles.AttemptID:        uuidShape,
 	profiles.Retry:            `(?:[1-9][0-9]{0,5})?`,
 	profiles.Method:           `[A-Z]+`,
@@ -91,7 +92,7 @@ func (p *pattern) shape(placeholder profiles.Placeholder) string {
 	switch placeholder {
 	case profiles.Signature:
 		return p.signatureShape()
-	case profiles.Type, profiles.Endpoint, profiles.URL:
+	case profiles.Type, profiles.Endpoint, profiles.URL, profiles.Path:
 		return `[^ ]+?`
 	case profiles.Tenant:
 		return `[^ ]*?`

@@ -75,7 +75,7 @@ type Identity struct {
 // Identify returns what a request says about its event and its endpoint.
 func (f *Format) Identify(r *Request) Identity {
 	rd := f.read(r, f.profile.Envelope, nil)
-	id := Identity{ID: rd.values[profiles.ID], Tenant: rd.values[profiles.Tenant], Endpoint: rd.values[profiles.Endpoint]}
+	id := Identity{ID: cmp.Or(rd.values[profiles.ID], rd.values[profiles.DeliveryID]), Tenant: rd.values[profiles.Tenant], Endpoint: rd.values[profiles.Endpoint]}
 	if retry, err := strconv.Atoi(rd.values[profiles.Retry]); err == nil {
 		id.Attempt = retry + 1
 	}
@@ -96,6 +96,8 @@ type reading struct {
 func (f *Format) read(r *Request, envelope surehook.Envelope, given values) *reading {
 	rd := &reading{request: r, values: values{}, sources: map[profiles.Placeholder]string{}, own: map[*pattern]values{}}
 	maps.Copy(rd.values, given)
+	rd.values[profiles.Path] = wire.RequestPath(cmp.Or(given[profiles.URL], r.Target))
+	given = maps.Clone(rd.values)
 	stamp := f.profile.Definition.BodyTimestamp
 	rd.readEnvelope(envelope, stamp)
 	for _, p := range f.patterns {
@@ -189,6 +191,8 @@ func checkForm(placeholder profiles.Placeholder, text string) (fault, hint strin
 		return "", ""
 	case placeholder == profiles.AttemptID:
 		return "is not a lowercase UUID with hyphens", "if it stays the same in a retry, use {id}"
+	case placeholder == profiles.DeliveryID:
+		return "is not a lowercase UUID with hyphens", "use {id}, and publish the value as the event's ID"
 	case placeholder == profiles.Retry:
 		return "is not a retry number", "{retry} is empty on the first attempt, and then counts from 1"
 	case placeholder == profiles.Method:
@@ -265,14 +269,15 @@ func (rd *reading) wireRequest(p *pattern) *wire.Request {
 	retry, _ := strconv.Atoi(v[profiles.Retry]) // empty on the first attempt
 	at, _ := rd.timeFor(p)
 	return &wire.Request{
-		ID:        cmp.Or(v[profiles.ID], unknown),
-		Type:      cmp.Or(v[profiles.Type], unknown),
-		AttemptID: cmp.Or(v[profiles.AttemptID], unknown),
-		Tenant:    v[profiles.Tenant],
-		URL:       v[profiles.URL],
-		Number:    retry + 1,
-		Time:      at,
-		Body:      rd.request.Body,
+		ID:         cmp.Or(v[profiles.ID], unknown),
+		Type:       cmp.Or(v[profiles.Type], unknown),
+		AttemptID:  cmp.Or(v[profiles.AttemptID], unknown),
+		DeliveryID: cmp.Or(v[profiles.DeliveryID], unknown),
+		Tenant:     v[profiles.Tenant],
+		URL:        cmp.Or(v[profiles.URL], v[profiles.Path]),
+		Number:     retry + 1,
+		Time:       at,
+		Body:       rd.request.Body,
 	}
 }
 

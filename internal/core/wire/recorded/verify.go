@@ -119,7 +119,7 @@ func (rd *reading) checkSecret(p *pattern, built []string) *Difference {
 	header := rd.request.Header
 	value := header.Get(p.name)
 	d := &Difference{Kind: NoMatch, Header: p.name, Message: "the signature in " + p.name + " does not match",
-		Hint: "check the secret, and the signature's content in the profile"}
+		Hint: "check the secret, and the signature's content and key in the profile"}
 	switch {
 	case len(header.Values(p.name)) == 0:
 		return &Difference{Kind: MissingHeader, Header: p.name, Message: "the header " + p.name + " is missing", Expected: p.text}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
@@ -51,6 +52,9 @@ func curlCommand(r *httpMessage, e display.Endpoint) command {
 	if s.used["url"] { // a reader who replaces a masked part does it in one place
 		b.WriteString("url=" + url + "\n")
 		url = `"$url"`
+	}
+	if s.used["target"] {
+		b.WriteString(`target=/$(printf '%s\n' "$url" | sed -e 's|^[^/]*//[^/?]*||' -e 's|^/||')` + "\n")
 	}
 	b.WriteString(s.definitions.String())
 	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + url + curlTLSOptions(e))
@@ -98,6 +102,9 @@ func (s *script) value(p profiles.Placeholder) string {
 	switch p {
 	case profiles.Secret:
 		return s.variable(secretVariable)
+	case profiles.Path:
+		s.used["url"] = true
+		return s.variable("target") // zsh ties $path to $PATH
 	case profiles.Signature:
 		return s.variable("signature" + strconv.Itoa(s.signatures))
 	default:
@@ -164,8 +171,8 @@ func (s *script) sign(signature *wire.Signature, secret string) {
 	n := strconv.Itoa(s.signatures)
 	s.function("content"+n, s.print(signature.Before)+"  body\n"+s.print(signature.After))
 	key := "-hmac " + s.variable(secret)
-	if signature.DecodeKey {
-		s.definitions.WriteString(`key=$(printf %s "${` + secret + `#whsec_}" | openssl base64 -d -A | ` + toHex + ")\n")
+	if commands := decodeKey(signature, secret); commands != "" {
+		s.definitions.WriteString(commands + "\n")
 		key = `-mac HMAC -macopt "hexkey:$key"`
 	}
 	encode := toHex
@@ -173,6 +180,21 @@ func (s *script) sign(signature *wire.Signature, secret string) {
 		encode = "openssl base64 -A"
 	}
 	s.definitions.WriteString("signature" + n + "=$(content" + n + " |\n  openssl dgst " + shellWord("-"+signature.Algorithm) + " " + key + " -binary | " + encode + ")\n")
+}
+
+// decodeKey returns the commands that set $key in hex, or "" if the key is the secret's text.
+func decodeKey(signature *wire.Signature, secret string) string {
+	encoded := `"${` + secret + `#whsec_}"`
+	const decode = " | openssl base64 -d -A | " + toHex + ")"
+	switch {
+	case signature.DecodeKey:
+		return "key=$(printf %s " + encoded + decode
+	case signature.Key == hmacsig.KeyBase64: // OpenSSL needs the padding that such a secret may lack
+		return "key=" + encoded + "\n" + `while [ $((${#key} % 4)) -ne 0 ]; do key="$key="; done` + "\n" + `key=$(printf %s "$key"` + decode
+	case signature.Key == hmacsig.KeyHex:
+		return "key=" + encoded
+	}
+	return ""
 }
 
 const toHex = `od -An -vtx1 | tr -d ' \n'`
