@@ -60,6 +60,8 @@ func (l *loader) checkWebhookURLs(c *Config) {
 		switch {
 		case s.Webhook.Provider == "twilio" && c.PublicURL == nil:
 			l.refuse("sources", from, "the provider twilio requires public-url, because Twilio signs the URL that it requests")
+		case s.Webhook.HMAC.UsesURL() && c.PublicURL == nil:
+			l.refuse("sources", from, "{url} requires public-url, because a request does not state the URL that was signed")
 		case strings.HasPrefix(c.PathPrefix()+"/", "/inbound/"):
 			l.refuse("sources", from, "a webhook source requires a public-url whose path does not start with /inbound, which is its own route")
 		}

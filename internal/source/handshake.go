@@ -76,7 +76,7 @@ func (r *reader) handshake(v yamlfile.Value, provider string) *Handshake {
 	if h.Token != "" {
 		h.TokenIn = location(get("token_in"), required(v, get("token_in")), h.Method)
 	}
-	onlyFor(provider, "hmac", get, "hmac_field")
+	onlyFor(provider, []string{"hmac"}, get, "hmac_field")
 	if h.HMACField != "" && h.HMACField == h.EchoField {
 		get("hmac_field").Fault("must differ from echo_field")
 	}

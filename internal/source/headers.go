@@ -75,6 +75,9 @@ func (w *Webhook) SecretHeader(name string) bool {
 	if w.HMAC != nil && name == accept.FoldHeader(w.HMAC.Signature.Header) {
 		return true
 	}
+	if w.Credential != nil && name == accept.FoldHeader(w.Credential.Header) {
+		return true
+	}
 	if w.Handshake != nil && w.Handshake.TokenIn.Part == InHeader && name == accept.FoldHeader(w.Handshake.TokenIn.Name) {
 		return true
 	}
@@ -118,8 +121,8 @@ func isHeaderName(name string) bool {
 }
 
 func defaultHeaders(w *Webhook) HeaderPatterns {
-	if patterns, ok := providerHeaders[w.Provider]; ok || w.HMAC == nil {
+	if patterns, ok := providerHeaders[w.Provider]; ok || w.Labels == (Labels{}) {
 		return patterns
 	}
-	return slices.DeleteFunc(HeaderPatterns{w.HMAC.TypeHeader, w.HMAC.IDHeader}, func(name string) bool { return name == "" })
+	return slices.DeleteFunc(HeaderPatterns{w.Labels.TypeHeader, w.Labels.IDHeader}, func(name string) bool { return name == "" })
 }

@@ -10,18 +10,18 @@ import (
 // preset is a provider that consists of settings of the provider hmac and a handshake.
 type preset struct {
 	hmac      HMAC
+	labels    Labels
 	handshake Handshake
 }
 
 var presets = map[string]preset{
 	"zoom": {
 		hmac: HMAC{
-			Signature: surehook.SecondarySignature{Format: "hmac", Header: "X-Zm-Signature", Algorithm: "sha256", Encoding: "hex", Prefix: "v0=",
-				TimestampHeader: "X-Zm-Request-Timestamp", Content: "v0:{timestamp}:{body}"},
-			Tolerance:  signing.Tolerance,
-			TypeField:  "event",
-			UniqueBody: true, // it has event_ts
+			Signature: surehook.ProfileSignature{Header: "X-Zm-Signature", Content: "v0:{timestamp}:{body}", Value: "v0={signature}"},
+			Headers:   map[string]string{"X-Zm-Request-Timestamp": "{timestamp}"},
+			Tolerance: signing.Tolerance,
 		},
+		labels: Labels{TypeField: "event", UniqueBody: true}, // it has event_ts
 		handshake: Handshake{
 			Method:    http.MethodPost,
 			Signed:    true,
@@ -32,11 +32,8 @@ var presets = map[string]preset{
 		},
 	},
 	"meta": {
-		hmac: HMAC{
-			Signature:  surehook.SecondarySignature{Format: "hmac", Header: "X-Hub-Signature-256", Algorithm: "sha256", Encoding: "hex", Prefix: "sha256="},
-			TypeField:  "object",
-			UniqueBody: true, // its entries have times or message IDs
-		},
+		hmac:   HMAC{Signature: surehook.ProfileSignature{Header: "X-Hub-Signature-256", Value: "sha256={signature}"}},
+		labels: Labels{TypeField: "object", UniqueBody: true}, // its entries have times or message IDs
 		handshake: Handshake{
 			Method:    http.MethodGet,
 			When:      map[Location]string{{InQuery, "hub.mode"}: "subscribe"},
@@ -46,7 +43,7 @@ var presets = map[string]preset{
 	},
 	// Dropbox's body only lists the accounts that changed, so equal bodies are distinct events.
 	"dropbox": {
-		hmac:      HMAC{Signature: surehook.SecondarySignature{Format: "hmac", Header: "X-Dropbox-Signature", Algorithm: "sha256", Encoding: "hex"}},
+		hmac:      HMAC{Signature: surehook.ProfileSignature{Header: "X-Dropbox-Signature"}},
 		handshake: Handshake{Method: http.MethodGet, Challenge: Location{InQuery, "challenge"}},
 	},
 }

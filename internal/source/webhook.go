@@ -9,32 +9,29 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
 	"github.com/surehook/surehook/internal/core/wire/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )
 
 // Webhook is the URL /inbound/NAME, to which a provider sends signed requests.
 type Webhook struct {
-	Provider   string     // standard, stripe, github, shopify, slack, twilio, hmac, or a key of presets
-	Secrets    []Secret   // the current one, and the previous one during a rotation
-	EndpointID string     // standard only: selects v2a signatures, and the secrets are public keys
-	HMAC       *HMAC      // hmac and the presets only
-	Handshake  *Handshake // nil: none, or one that the provider's own code answers
-	Line       int        // of the entry in the sources file
+	Provider   string      // standard, stripe, github, shopify, slack, twilio, hmac, token, basic, or a key of presets
+	Secrets    []Secret    // the current one, and the previous one during a rotation
+	EndpointID string      // standard only: selects v2a signatures, and the secrets are public keys
+	HMAC       *HMAC       // hmac and the presets only
+	Credential *Credential // token and basic only
+	Labels     Labels      // with HMAC or Credential
+	Handshake  *Handshake  // nil: none, or one that the provider's own code answers
+	Line       int         // of the entry in the sources file
 }
 
-// HMAC describes the requests of a provider that needs no code of its own.
-type HMAC struct {
-	Signature surehook.SecondarySignature // normalized, and without a secret
-	Tolerance time.Duration               // of the timestamp, in both directions
-
+// Labels says how the requests of a provider without code of its own name their event.
+type Labels struct {
 	// The ID and the type each come from a header or from a dotted path in the body.
 	IDHeader   string
 	IDField    string
@@ -44,19 +41,17 @@ type HMAC struct {
 	UniqueBody bool // distinct events have distinct bodies, so the body identifies a retry
 }
 
-const maxTolerance = 24 * time.Hour
-
 var (
-	hmacFields = []string{"header", "algorithm", "encoding", "prefix", "content", "timestamp_header", "tolerance",
-		"id_header", "id_field", "type_header", "type_field"}
+	labelFields = []string{"id_header", "id_field", "type_header", "type_field", "unique_body"}
 
 	// webhookFields are the fields of a webhook source besides name, type and tenant.
-	webhookFields = slices.Concat([]string{"provider", "secret_env", "secret_file", "previous_secret_env", "previous_secret_file", "endpoint_id", "handshake"}, hmacFields)
+	webhookFields = slices.Concat([]string{"provider", "secret_env", "secret_file", "previous_secret_env", "previous_secret_file", "endpoint_id", "handshake",
+		"header", "prefix", "username"}, hmacFields, labelFields)
 
 	fieldPath = regexp.MustCompile(`^[^.\s]+(\.[^.\s]+){0,7}$`)
 )
 
-// Receiver returns the verifier of any provider but twilio, hmac and the presets.
+// Receiver returns the verifier of a provider that package receiver knows.
 func (w *Webhook) Receiver(options ...receiver.Option) (*receiver.Receiver, error) {
 	scheme := map[string]func(...string) receiver.Scheme{"standard": receiver.Standard, "stripe": receiver.Stripe,
 		"github": receiver.GitHub, "shopify": receiver.Shopify, "slack": receiver.Slack}[w.Provider]
@@ -86,11 +81,10 @@ const standardPrefix = "whsec_"
 // The Standard Webhooks libraries do not require padding, and ignore unused trailing bits.
 // Any other text is returned as it is, for the parser to explain.
 func canonicalSecret(text string) string {
-	encoded, ok := strings.CutPrefix(text, standardPrefix)
-	if !ok || strings.ContainsAny(encoded, "\r\n") {
+	if !strings.HasPrefix(text, standardPrefix) {
 		return text
 	}
-	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	key, err := hmacsig.Key(hmacsig.KeyBase64, text)
 	if err != nil {
 		return text
 	}
@@ -103,19 +97,28 @@ func canonicalSecret(text string) string {
 
 func (r *reader) webhook(v yamlfile.Value, get fields) *Webhook {
 	w := &Webhook{
-		Provider: requiredChoice(v, get("provider"), "standard", "stripe", "github", "shopify", "slack", "twilio", "zoom", "meta", "dropbox", "hmac"),
+		Provider: requiredChoice(v, get("provider"), "standard", "stripe", "github", "shopify", "slack", "twilio", "zoom", "meta", "dropbox", "hmac", "token", "basic"),
 		Line:     v.Node.Line,
 	}
-	onlyFor(w.Provider, "standard", get, "endpoint_id")
-	onlyFor(w.Provider, "hmac", get, hmacFields...)
+	onlyFor(w.Provider, []string{"standard"}, get, "endpoint_id")
+	onlyFor(w.Provider, []string{"hmac"}, get, hmacFields...)
+	onlyFor(w.Provider, []string{"hmac", "token"}, get, "header", "prefix")
+	onlyFor(w.Provider, []string{"hmac", "token", "basic"}, get, labelFields...)
+	onlyFor(w.Provider, []string{"basic"}, get, "username")
 	switch w.Provider {
 	case "standard":
 		w.EndpointID = endpointID(get("endpoint_id"))
 	case "hmac":
-		w.HMAC = readHMAC(v, get)
+		w.Labels = readLabels(get)
+		w.HMAC = readHMAC(v, get, w.Labels)
+	case "token", "basic":
+		w.Labels = readLabels(get)
+		w.Credential = readCredential(v, get, w)
 	}
 	if p, ok := presets[w.Provider]; ok {
+		p.hmac.Signature = profiles.SignatureWithDefaults(p.hmac.Signature)
 		w.HMAC = &p.hmac
+		w.Labels = p.labels
 		w.Handshake = r.presetHandshake(v, get("handshake"), p.handshake)
 	} else {
 		w.Handshake = r.handshake(get("handshake"), w.Provider)
@@ -126,22 +129,35 @@ func (r *reader) webhook(v yamlfile.Value, get fields) *Webhook {
 			continue
 		}
 		w.Secrets = append(w.Secrets, secret)
-		if w.Provider == "standard" {
-			checkStandardKey(secretField(get, stem), secret, w.EndpointID)
-		}
+		w.checkSecret(secretField(get, stem), secret)
 	}
 	checkToken(get("handshake"), w)
 	return w
 }
 
+func (w *Webhook) checkSecret(v yamlfile.Value, secret Secret) {
+	switch w.Provider {
+	case "standard":
+		checkStandardKey(v, secret, w.EndpointID)
+	case "hmac":
+		if _, err := hmacsig.Key(w.HMAC.Signature.Key, string(secret)); err != nil {
+			v.Fault("%s", err)
+		}
+	case "token":
+		if !accept.ValidHeaderValue(string(secret)) {
+			v.Fault("names a token with line breaks or control characters, which a header cannot carry")
+		}
+	}
+}
+
 // onlyFor reports the fields that belong to another provider.
-func onlyFor(provider, owner string, get fields, names ...string) {
-	if provider == owner || provider == "" {
+func onlyFor(provider string, owners []string, get fields, names ...string) {
+	if slices.Contains(owners, provider) || provider == "" {
 		return
 	}
 	for _, name := range names {
 		if v := get(name); v.Given() {
-			v.Fault("can only be set with the provider %s", owner)
+			v.Fault("can only be set with the provider %s", strings.Join(owners, " or "))
 		}
 	}
 }
@@ -168,58 +184,14 @@ func checkStandardKey(v yamlfile.Value, secret Secret, endpointID string) {
 	v.Fault("does not name a Standard Webhooks %s: %s%s", bad.Kind, bad.Detail, hint)
 }
 
-func readHMAC(v yamlfile.Value, get fields) *HMAC {
-	h := &HMAC{Signature: readSignature(v, get), Tolerance: tolerance(get)}
-	h.IDHeader, h.IDField = headerOrField(get, "id")
-	h.TypeHeader, h.TypeField = headerOrField(get, "type")
-	if h.TypeHeader == "" {
-		h.TypeField = cmp.Or(h.TypeField, "type")
+func readLabels(get fields) Labels {
+	l := Labels{UniqueBody: get("unique_body").Flag(false)}
+	l.IDHeader, l.IDField = headerOrField(get, "id")
+	l.TypeHeader, l.TypeField = headerOrField(get, "type")
+	if l.TypeHeader == "" {
+		l.TypeField = cmp.Or(l.TypeField, "type")
 	}
-	return h
-}
-
-func readSignature(v yamlfile.Value, get fields) surehook.SecondarySignature {
-	s := surehook.SecondarySignature{
-		Format:          "hmac",
-		Header:          required(v, get("header")),
-		Algorithm:       strings.ToLower(optional(get("algorithm"))),
-		Encoding:        strings.ToLower(optional(get("encoding"))),
-		Prefix:          get("prefix").Text(), // spaces count in these two
-		Content:         get("content").Text(),
-		TimestampHeader: optional(get("timestamp_header")),
-	}
-	if s.Header == "" {
-		return s
-	}
-	if invalid, ok := errors.AsType[*surehook.Error](hmacsig.Normalize(&s, "")); ok {
-		get(invalid.Fields[0].Path).Fault("%s", invalid.Fields[0].Message)
-		return s
-	}
-	switch signed := hmacsig.SignsTimestamp(&s); {
-	case signed && s.TimestampHeader == "":
-		get("content").Fault("has {timestamp}, which requires timestamp_header")
-	case !signed && s.TimestampHeader != "":
-		get("content").Fault("must contain {timestamp}, because an unsigned timestamp_header does not prevent replays")
-	}
-	return s
-}
-
-func tolerance(get fields) time.Duration {
-	v := get("tolerance")
-	text := optional(v)
-	if text == "" {
-		return signing.Tolerance
-	}
-	d, err := parse.Duration(text)
-	switch {
-	case !get("timestamp_header").Given():
-		v.Fault("requires timestamp_header")
-	case err != nil:
-		v.Fault("%s", err)
-	case d < time.Second || d > maxTolerance:
-		v.Fault("must be from 1s to %s", parse.FormatDuration(maxTolerance))
-	}
-	return d
+	return l
 }
 
 // headerOrField reads <stem>_header and <stem>_field, which exclude each other.

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -79,7 +78,7 @@ func (h *handshake) value(at source.Location) string {
 // state; any other refusal is just counted.
 func (h *handshake) serve(w http.ResponseWriter, rt *route) *httperror.Problem {
 	if h.hook.Handshake.Signed {
-		if problem := rt.authenticate(h.req); problem != nil {
+		if problem := rt.authenticate(w, h.req); problem != nil {
 			return problem
 		}
 	}
@@ -142,9 +141,7 @@ func (h *handshake) respond(w http.ResponseWriter, challenge string) {
 // digest uses the secret that signed the request, because the provider may still have the
 // previous one. An unsigned request gets the current secret.
 func (h *handshake) digest(challenge string) string {
-	format := h.hook.HMAC.Signature
-	format.Content = ""
-	format.Secret = string(h.hook.Secrets[h.req.secretIndex])
-	_, digest := hmacsig.Sign(&format, time.Time{}, []byte(challenge))
-	return digest
+	s := h.hook.HMAC.Signature
+	key, _ := hmacsig.Key(s.Key, string(h.hook.Secrets[h.req.secretIndex])) // hmacProvider has decoded it
+	return hmacsig.Digest(s.Algorithm, s.Encoding, key, "", []byte(challenge), "")
 }

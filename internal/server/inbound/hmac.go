@@ -2,10 +2,13 @@ package inbound
 
 import (
 	"errors"
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/wire/hmacsig"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/signing"
 )
@@ -15,77 +18,68 @@ var errSignableBody = errors.New("the body could be a handshake's challenge, so 
 // customHMAC is a provider whose format the operator or a preset describes.
 type customHMAC struct {
 	*source.HMAC
-	secrets         []source.Secret
+	authenticator   *recorded.Authenticator
 	signsChallenges bool
+
+	// The source's public URL, which a proxy may have changed in the request.
+	origin string
+	path   string
 }
 
-func hmacProvider(hook *source.Webhook) provider {
-	c := &customHMAC{HMAC: hook.HMAC, secrets: hook.Secrets}
+func hmacProvider(name string, hook *source.Webhook, public *url.URL) (p provider, err error) {
+	c := &customHMAC{HMAC: hook.HMAC, path: pathPrefix + name}
 	c.signsChallenges = hook.Handshake != nil && hook.Handshake.HMACField != ""
-	return provider{verify: c.verify, decode: single(jsonData, c.describe)}
+	if public != nil {
+		c.origin = public.Scheme + "://" + public.Host
+		c.path = strings.TrimRight(public.EscapedPath(), "/") + c.path
+	} else if c.UsesURL() {
+		return provider{}, errors.New("{url} requires public-url")
+	}
+	var secrets []string
+	for _, secret := range hook.Secrets {
+		secrets = append(secrets, string(secret))
+	}
+	if c.authenticator, err = recorded.NewAuthenticator(c.Signature, c.Headers, secrets); err != nil {
+		return provider{}, err
+	}
+	return provider{verify: c.verify, decode: labeled(hook.Labels)}, nil
 }
 
 func (c *customHMAC) verify(req *request) error {
-	signature := req.Header.Get(c.Signature.Header)
-	if signature == "" {
+	value := req.Header.Get(c.Signature.Header)
+	if value == "" {
 		return signing.ErrMissingHeader
 	}
 	if c.signsChallenges && signable(req.body) {
 		return errSignableBody
 	}
-	signedAt, err := c.signedAt(req)
+	value, ok := strings.CutPrefix(value, c.Prefix)
+	if !ok {
+		return signing.ErrNoMatch
+	}
+	r := &recorded.Request{Method: req.Method, Target: c.path + req.querySuffix(), Header: req.Header.Clone(), Body: req.body}
+	r.Header.Set(c.Signature.Header, value)
+	proof, err := c.authenticator.Authenticate(r, c.origin+r.Target)
 	if err != nil {
 		return err
 	}
-	format := c.Signature
-	for i, secret := range c.secrets {
-		format.Secret = string(secret)
-		if hmacsig.Matches(&format, signedAt, req.body, signature) {
-			req.secretIndex = i
-			return nil
-		}
+	req.secretIndex = proof.Secret
+	req.verified.ID = proof.ID
+	// A second is too coarse to stand in for an ID: distinct events can share it and their body.
+	if c.Signs(profiles.TimestampMS) {
+		req.signedMillis = strconv.FormatInt(proof.Time.UnixMilli(), 10)
 	}
-	return signing.ErrNoMatch
+	return c.checkAge(proof.Time)
 }
 
-// signedAt returns the zero time if the format has no timestamp.
-func (c *customHMAC) signedAt(req *request) (time.Time, error) {
-	if c.Signature.TimestampHeader == "" {
-		return time.Time{}, nil
-	}
-	text := req.Header.Get(c.Signature.TimestampHeader)
-	if text == "" {
-		return time.Time{}, signing.ErrMissingHeader
-	}
-	seconds, err := strconv.ParseInt(text, 10, 40) // milliseconds do not fit
-	if err != nil {
-		return time.Time{}, signing.ErrMalformedTimestamp
-	}
-	signedAt := time.Unix(seconds, 0)
+func (c *customHMAC) checkAge(signedAt time.Time) error {
 	switch age := time.Since(signedAt); {
+	case !c.SignsTime():
+		return nil
 	case age > c.Tolerance:
-		return time.Time{}, signing.ErrTooOld
+		return signing.ErrTooOld
 	case age < -c.Tolerance:
-		return time.Time{}, signing.ErrTooNew
+		return signing.ErrTooNew
 	}
-	return signedAt, nil
-}
-
-func (c *customHMAC) describe(req *request, m *message) {
-	if c.TypeHeader != "" {
-		m.kind = req.Header.Get(c.TypeHeader)
-	} else {
-		m.kind = m.field(c.TypeField)
-	}
-	if c.UniqueBody {
-		m.identity = []string{} // not nil, so the type and data alone identify it
-	}
-	if id := req.Header.Get(c.IDHeader); id != "" {
-		m.identity = []string{id}
-	}
-	if c.IDField == "" {
-		return
-	}
-	m.signedID = m.field(c.IDField)
-	m.objectID = true
+	return nil
 }

@@ -34,7 +34,7 @@ type Options struct {
 	Statuses  map[string]*source.Status
 	Service   *service.Service
 	Logger    *slog.Logger
-	PublicURL *url.URL // required for Twilio, which signs the URL
+	PublicURL *url.URL // required for providers that sign the URL
 	MaxBytes  int      // of a body and of an event's data
 }
 
@@ -124,7 +124,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, name string) *ht
 	if rt.provider.probe != nil && rt.provider.probe(w, req) {
 		return nil
 	}
-	if problem := rt.authenticate(req); problem != nil {
+	if problem := rt.authenticate(w, req); problem != nil {
 		return problem
 	}
 	return h.receive(w, rt, req)
@@ -139,9 +139,12 @@ func (rt *route) methods() []string {
 }
 
 // authenticate verifies a request's signature, and reports the result to the source's status.
-func (rt *route) authenticate(req *request) *httperror.Problem {
+func (rt *route) authenticate(w http.ResponseWriter, req *request) *httperror.Problem {
 	if err := rt.provider.verify(req); err != nil {
 		rt.health.rejected(err)
+		if rt.provider.challenge != "" {
+			w.Header().Set("WWW-Authenticate", rt.provider.challenge)
+		}
 		return httperror.New(surehook.Unauthorized, withoutPackage(err), nil)
 	}
 	rt.health.verified()

@@ -26,7 +26,16 @@ type request struct {
 	malformed error      // why an authentic body is unusable
 	form      url.Values // the fields that Twilio signed
 
-	secretIndex int // of the secret that matched a custom HMAC, for a handshake's response
+	secretIndex  int    // of the secret that matched a custom HMAC, for a handshake's response
+	signedMillis string // a custom HMAC's {timestamp_ms}
+}
+
+// querySuffix returns the query as it was sent, with its question mark.
+func (req *request) querySuffix() string {
+	if req.URL.RawQuery != "" || req.URL.ForceQuery {
+		return "?" + req.URL.RawQuery
+	}
+	return ""
 }
 
 // provider holds one sender's rules. Only verify and decode are required. probe and
@@ -37,6 +46,8 @@ type provider struct {
 	decode      func(*request) ([]message, error) // returns at least one message, or why there is none
 	handshake   func(http.ResponseWriter, *request, *message) bool
 	acknowledge func(http.ResponseWriter) // replaces the JSON receipt
+
+	challenge string // the WWW-Authenticate header of a 401
 }
 
 func newProvider(name string, hook *source.Webhook, opt Options) (provider, error) {
@@ -44,7 +55,9 @@ func newProvider(name string, hook *source.Webhook, opt Options) (provider, erro
 	case hook.Provider == "twilio":
 		return twilioProvider(name, hook, opt.PublicURL)
 	case hook.HMAC != nil:
-		return hmacProvider(hook), nil
+		return hmacProvider(name, hook, opt.PublicURL)
+	case hook.Credential != nil:
+		return credentialProvider(hook), nil
 	}
 	rc, err := hook.Receiver(receiver.WithMaxBody(int64(opt.MaxBytes)))
 	if err != nil {
@@ -100,6 +113,29 @@ func single(data func(*request) ([]byte, error), describe func(*request, *messag
 		describe(req, &m)
 		return []message{m}, nil
 	}
+}
+
+// labeled returns the decoder of a provider whose settings say where the type and the ID are.
+func labeled(l source.Labels) func(*request) ([]message, error) {
+	return single(jsonData, func(req *request, m *message) {
+		if l.TypeHeader != "" {
+			m.kind = req.Header.Get(l.TypeHeader)
+		} else {
+			m.kind = m.field(l.TypeField)
+		}
+		switch id := cmp.Or(req.Header.Get(l.IDHeader), req.verified.ID); {
+		case id != "":
+			m.identity = []string{id}
+		case l.UniqueBody:
+			m.identity = []string{} // not nil, so the type and data alone identify it
+		case req.signedMillis != "":
+			m.identity = []string{req.signedMillis}
+		}
+		if l.IDField != "" {
+			m.signedID = m.field(l.IDField)
+			m.objectID = true
+		}
+	})
 }
 
 // decodeStandard splits the batches that another Surehook can send, because a retry may

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/signing"
 )
@@ -33,7 +34,8 @@ func (w *signatureWatch) addValid(now time.Time) {
 }
 
 func (w *signatureWatch) addRejected(cause error, now time.Time) {
-	if w.proven() && errors.Is(cause, signing.ErrMissingHeader) {
+	anonymous := errors.Is(cause, signing.ErrMissingHeader) || errors.Is(cause, errNoCredential)
+	if w.proven() && anonymous {
 		return // the provider is known to sign its requests
 	}
 	if w.expired(now) {
@@ -72,6 +74,10 @@ func (w *signatureWatch) describe() error {
 	switch {
 	case errors.Is(w.cause, errTwilioSignature):
 		advice = errTwilioSignature.Error()
+	case errors.Is(w.cause, errNoCredential), errors.Is(w.cause, errWrongCredential):
+		advice = w.cause.Error() + "; check the source's secret, and its header or username"
+	case errors.Is(w.cause, recorded.ErrLayout):
+		advice = w.cause.Error() + "; check the source's content, value and headers"
 	case errors.Is(w.cause, signing.ErrMissingHeader):
 		advice = "a signature header is missing; check the source's provider, and that the sender has a secret"
 	case errors.Is(w.cause, signing.ErrTooOld), errors.Is(w.cause, signing.ErrTooNew), errors.Is(w.cause, signing.ErrMalformedTimestamp):

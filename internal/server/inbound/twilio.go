@@ -63,10 +63,7 @@ func (t *twilio) verify(req *request) error {
 	} else if req.form, err = parseForm(req.body); err != nil {
 		return err
 	}
-	var query string
-	if req.URL.RawQuery != "" || req.URL.ForceQuery {
-		query = "?" + req.URL.RawQuery
-	}
+	query := req.querySuffix()
 	fields := signedFields(req.form)
 	for _, secret := range t.secrets {
 		for _, address := range t.urls {

@@ -116,21 +116,6 @@ const HeaderRule = "must be a header name of 1 to 100 letters, digits and hyphen
 // ValidHeader reports whether a setting can name this header.
 func ValidHeader(name string) bool { return len(name) <= 100 && egress.ValidHeader(name, "") }
 
-// SignsTimestamp reports whether the signed text of a normalized hmac format has the timestamp.
-func SignsTimestamp(s *surehook.SecondarySignature) bool {
-	return strings.Contains(s.Content, timestampPlaceholder)
-}
-
-// Matches reports whether a header's value is the signature of body. Hex digits may have either case.
-func Matches(s *surehook.SecondarySignature, at time.Time, body []byte, value string) bool {
-	prefix, digest := Sign(s, at, body)
-	given, ok := strings.CutPrefix(value, prefix)
-	if s.Encoding == "hex" {
-		given = strings.ToLower(given)
-	}
-	return ok && hmac.Equal([]byte(given), []byte(digest))
-}
-
 // Timestamp returns a time as it is signed.
 func Timestamp(at time.Time) string { return strconv.FormatInt(at.Unix(), 10) }
 

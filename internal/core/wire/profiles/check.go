@@ -110,6 +110,9 @@ func (seen headerNames) add(path, name string) error {
 	return nil
 }
 
+// CheckHeaders validates the header templates of a source, as Normalize does for a profile.
+func CheckHeaders(headers map[string]string) error { return checkHeaders(headers, headerNames{}) }
+
 func checkHeaders(headers map[string]string, names headerNames) error {
 	if len(headers) > maxHeaders {
 		return surehook.Invalid("headers", fmt.Sprintf("must have at most %d entries", maxHeaders))

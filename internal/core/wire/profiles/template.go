@@ -34,6 +34,9 @@ const (
 // common lists the placeholders that every template may have.
 var common = []Placeholder{ID, Type, Tenant, Endpoint, DeliveryID, AttemptID, Retry, URL, Path, Method, Timestamp, TimestampMS, TimestampRFC3339}
 
+// Times lists the placeholders for an attempt's time, the most precise first.
+var Times = []Placeholder{TimestampMS, Timestamp, TimestampRFC3339}
+
 // Part is a piece of a template: a placeholder, or else literal text.
 type Part struct {
 	Placeholder Placeholder

@@ -41,6 +41,7 @@ type pattern struct {
 	fields    []profiles.Placeholder     // in the order of the expressions' groups
 	strict    *regexp.Regexp             // accepts the values that Surehook writes
 	loose     *regexp.Regexp             // accepts any values between the literal texts
+	anyCase   bool                       // a signature's hex digits may be uppercase
 }
 
 func newPattern(name, text string, s *surehook.ProfileSignature) *pattern {
@@ -102,7 +103,7 @@ func (p *pattern) shape(placeholder profiles.Placeholder) string {
 }
 
 func (p *pattern) signatureShape() string {
-	one := strings.Repeat("[0-9a-f]", len(p.digest))
+	one := strings.Repeat("[0-9a-fA-F]", len(p.digest))
 	if p.signature.Encoding == "base64" {
 		digits := strings.TrimRight(p.digest, "=")
 		one = strings.Repeat("[A-Za-z0-9+/]", len(digits)) + p.digest[len(digits):]

@@ -15,8 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-// times lists the placeholders for an attempt's time, the most precise first.
-var times = []profiles.Placeholder{profiles.TimestampMS, profiles.Timestamp, profiles.TimestampRFC3339}
+var times = profiles.Times
 
 // Format reads the requests of one custom profile. It is safe for concurrent use.
 type Format struct {

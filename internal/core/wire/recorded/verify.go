@@ -165,7 +165,13 @@ func (p *pattern) sameSignature(value, built string) bool {
 	ours := p.signatures(built)
 	separator := p.signature.Separator
 	layout := strings.Replace(built, strings.Join(ours, separator), "", 1)
-	return anyEqual(theirs, ours) && layout == strings.Replace(value, strings.Join(theirs, separator), "", 1)
+	sameLayout := layout == strings.Replace(value, strings.Join(theirs, separator), "", 1)
+	if p.anyCase {
+		for i := range theirs {
+			theirs[i] = strings.ToLower(theirs[i])
+		}
+	}
+	return anyEqual(theirs, ours) && sameLayout
 }
 
 func anyEqual(these, those []string) (found bool) {
