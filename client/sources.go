@@ -75,6 +75,7 @@ type SampleMessage struct {
 	Base64  bool              `json:"base64,omitempty"` // Body is in base64
 	Key     string            `json:"key,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
+	Query   string            `json:"query,omitempty"` // of a webhook's URL, such as order=17&step=paid
 }
 
 // SourcePreview is what a source would do with a message.

@@ -40,7 +40,8 @@ them. Nothing is stored. Requires an admin key. The exit code is 1 if the messag
 	f.String("body", "", "body of a sample, byte for byte: text, @FILE, or - for standard input")
 	f.String("message-key", "", "key of the sample")
 	f.StringArrayVar(&headers, "header", nil, "header of the sample, as 'name: value'; may be repeated")
-	for _, flag := range []string{"body", "message-key", "header"} {
+	f.String("query", "", "query of a sample webhook's URL, such as 'order=17&step=paid'")
+	for _, flag := range []string{"body", "message-key", "header", "query"} {
 		cc.MarkFlagsMutuallyExclusive("refusal", flag)
 	}
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
@@ -55,6 +56,7 @@ them. Nothing is stored. Requires an admin key. The exit code is 1 if the messag
 			if in.Message, err = c.sampleMessage(files.value("body"), files.value("message-key"), headers); err != nil {
 				return err
 			}
+			in.Message.Query = files.value("query")
 		} else if in.RefusalID == "" {
 			return usage("missing message: set --body or --refusal")
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
@@ -27,6 +28,7 @@ type SampleMessage struct {
 	Base64  bool              `json:"base64,omitempty" doc:"Whether body is in base64."`
 	Key     string            `json:"key,omitempty" doc:"Kafka's key, RabbitMQ's routing key or SQS's message group."`
 	Headers map[string]string `json:"headers,omitempty" doc:"The headers or message attributes."`
+	Query   string            `json:"query,omitempty" maxLength:"65536" doc:"The query of a webhook's URL, such as order=17&step=paid."`
 }
 
 // SourcePreview is what a source would do with a message.
@@ -177,5 +179,6 @@ func (m *SampleMessage) message() (*source.Message, error) {
 			return nil, surehook.Invalid("message.body", "must be base64")
 		}
 	}
-	return &source.Message{Body: body, Envelope: source.Envelope{Key: []byte(m.Key), Headers: m.Headers}}, nil
+	query := source.Query(strings.TrimPrefix(m.Query, "?"))
+	return &source.Message{Body: body, Envelope: source.Envelope{Key: []byte(m.Key), Headers: m.Headers, Query: query}}, nil
 }

@@ -23,6 +23,7 @@ type Envelope struct {
 	Block            string    // optional, and not stored; messages with the same Time and Block get adjacent event IDs
 	Key              []byte
 	Headers          map[string]string
+	Query            Query // of a webhook's URL
 }
 
 // storedEnvelope is an Envelope in the store. It has bytes, because JSON strings would
@@ -33,6 +34,7 @@ type storedEnvelope struct {
 	UnixMilli        *int64            `json:"time,omitempty"`
 	Key              []byte            `json:"key,omitempty"`
 	Headers          map[string][]byte `json:"headers,omitempty"`
+	Query            []byte            `json:"query,omitempty"`
 }
 
 // storedEnvelope returns nil for a message that cannot be reprocessed.
@@ -41,7 +43,7 @@ func (r *Refusal) storedEnvelope() []byte {
 	if e == nil {
 		return nil
 	}
-	stored := storedEnvelope{Identity: []byte(e.Identity), ProducerIdentity: e.ProducerIdentity, Key: e.Key, Headers: map[string][]byte{}}
+	stored := storedEnvelope{Identity: []byte(e.Identity), ProducerIdentity: e.ProducerIdentity, Key: e.Key, Query: []byte(e.Query), Headers: map[string][]byte{}}
 	for name, value := range e.Headers {
 		stored.Headers[name] = []byte(value)
 	}
@@ -63,7 +65,7 @@ func RefusedMessage(r *storage.SourceRefusal) (*Message, error) {
 	if err := json.Unmarshal(r.Envelope, &stored); err != nil {
 		return nil, fmt.Errorf("reading the message's key and headers: %w", err)
 	}
-	e := Envelope{Identity: string(stored.Identity), ProducerIdentity: stored.ProducerIdentity, Key: stored.Key, Headers: map[string]string{}}
+	e := Envelope{Identity: string(stored.Identity), ProducerIdentity: stored.ProducerIdentity, Key: stored.Key, Query: Query(stored.Query), Headers: map[string]string{}}
 	for name, value := range stored.Headers {
 		e.Headers[name] = string(value)
 	}

@@ -27,7 +27,7 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.Sour
 		return nil, err
 	}
 	body := withoutFrame(m.Body)
-	out, err := decodeContent(c.Transform, expr.Message{Body: body, Key: withoutFrame(m.Key), Headers: m.Headers})
+	out, err := decodeContent(c.Transform, expr.Message{Body: body, Key: withoutFrame(m.Key), Headers: m.Headers, Query: m.Query.Lazy()})
 	if err != nil {
 		if format := foreignFormat(body, m.Headers); format != "" {
 			err = fmt.Errorf("the message appears to be %s, and a source needs JSON in UTF-8: %w", format, err)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
@@ -23,7 +24,8 @@ func Decode(c *source.Config, sample *source.Message, maxBytes int) (service.Sou
 	if err != nil {
 		return nil, err
 	}
-	req := &request{Request: &http.Request{Method: http.MethodPost, URL: &url.URL{Path: pathPrefix + c.Name}, Header: http.Header{}}, body: sample.Body}
+	target := &url.URL{Path: pathPrefix + c.Name, RawQuery: string(sample.Query)}
+	req := &request{Request: &http.Request{Method: http.MethodPost, URL: target, Header: http.Header{}}, body: sample.Body}
 	for name, value := range sample.Headers {
 		req.Header.Add(name, value)
 	}
@@ -40,6 +42,7 @@ func Decode(c *source.Config, sample *source.Message, maxBytes int) (service.Sou
 	}
 	envelope := sample.Envelope
 	envelope.Headers = plainHeaders(c, req.Header)
+	envelope.Query = c.Webhook.PlainQuery(sample.Query)
 	return newEvents(c, &messages[0], &envelope, maxBytes)
 }
 
@@ -68,13 +71,18 @@ func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes
 		return nil, surehook.Errorf(surehook.TooLarge, "the body exceeds max-event-bytes (%d bytes) as JSON", maxBytes)
 	}
 	events := service.SourceMessage{{Event: surehook.Event{Data: m.data}}}
+	var query map[string]string // stays nil unless the transform reads it
 	if c.Transform != nil {
+		readQuery := sync.OnceValue(func() map[string]string {
+			query = envelope.Query.Values()
+			return query
+		})
 		var err error
-		if events, err = transformed(c.Transform, m.data, envelope.Headers); err != nil {
+		if events, err = transformed(c.Transform, m.data, envelope.Headers, readQuery); err != nil {
 			return nil, err
 		}
 	}
-	identity := envelope.Identity
+	identity := withQuery(envelope.Identity, query)
 	var distinct string
 	if envelope.ProducerIdentity {
 		distinct = distinctIdentity(identity, m.data)
@@ -107,9 +115,9 @@ func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes
 
 // transformed returns the fields that a transform sets. Only a single event has the body as
 // its default data, because the body of a list can hold the data of several tenants.
-func transformed(mapping *expr.Mapping, data []byte, headers map[string]string) (service.SourceMessage, error) {
+func transformed(mapping *expr.Mapping, data []byte, headers map[string]string, query func() map[string]string) (service.SourceMessage, error) {
 	whole := surehook.Event{Data: data}
-	result, err := mapping.Apply(expr.Message{Body: whole.Content(), Headers: headers})
+	result, err := mapping.Apply(expr.Message{Body: whole.Content(), Headers: headers, Query: query})
 	if err != nil {
 		return nil, fmt.Errorf("the transform failed: %w", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook/internal/core/event/accept"
@@ -12,6 +14,9 @@ import (
 
 // defaultType is the type of a message that names none.
 const defaultType = "event"
+
+// signedKeyPrefix starts the key of a message whose signed ID is sufficient.
+const signedKeyPrefix = "id "
 
 // message is an authentic message, before it becomes an event.
 type message struct {
@@ -39,11 +44,28 @@ func (m *message) key() string {
 	case m.sharesID():
 		return fmt.Sprintf("typed %x %s", m.kind, m.signedID)
 	case m.signedID != "":
-		return "id " + m.signedID
+		return signedKeyPrefix + m.signedID
 	case m.identity != nil:
 		return fmt.Sprintf("data %x %x %x", sha256.Sum256(m.data), m.kind, m.identity)
 	}
 	return "random " + rand.Text()
+}
+
+// withQuery binds a key to the query that a transform has read, because callbacks for two orders
+// may differ in nothing else. A signed event ID stays sufficient, so that an unsigned query cannot
+// repeat that event. The result identifies retries, so its derivation must never change.
+func withQuery(key string, query map[string]string) string {
+	if key == "" || len(query) == 0 {
+		return key
+	}
+	if strings.HasPrefix(key, signedKeyPrefix) {
+		return key
+	}
+	digest := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		fmt.Fprintf(digest, "%x=%x&", name, query[name])
+	}
+	return fmt.Sprintf("query %x %s", digest.Sum(nil), key)
 }
 
 // sharesID reports whether another message can have this message's key.

@@ -39,9 +39,10 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 	var candidates []candidate
 	var decoded []service.SourceMessage
 	headers := plainHeaders(rt.source, req.Header)
+	query := rt.source.Webhook.PlainQuery(source.Query(req.URL.RawQuery))
 	for i := range messages {
 		m := &messages[i]
-		envelope := &source.Envelope{Identity: m.key(), ProducerIdentity: m.sharesID(), Headers: headers}
+		envelope := &source.Envelope{Identity: m.key(), ProducerIdentity: m.sharesID(), Headers: headers, Query: query}
 		switch events, err := newEvents(rt.source, m, envelope, h.opt.MaxBytes); {
 		case err != nil:
 			out.refuse(m, envelope, "", err)

@@ -93,7 +93,7 @@ func compile(kind Kind, source string) (*program, error) {
 	variablesHint := "; the published data is in event.data"
 	if kind == mapping {
 		newEnv = messageEnvironment
-		variablesHint = "; the variables are body, key and headers"
+		variablesHint = "; the variables are body, key, headers and query"
 	}
 	env, err := newEnv()
 	if err != nil {

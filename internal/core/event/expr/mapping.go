@@ -18,6 +18,7 @@ var messageEnvironment = environment(
 	cel.Variable("body", cel.DynType),
 	cel.Variable("key", cel.StringType),
 	cel.Variable("headers", cel.MapType(cel.StringType, cel.DynType)),
+	cel.Variable("query", cel.MapType(cel.StringType, cel.DynType)),
 )
 
 // Message is a broker's message.
@@ -25,6 +26,7 @@ type Message struct {
 	Body    []byte
 	Key     []byte
 	Headers map[string]string
+	Query   func() map[string]string // of a webhook's URL; optional, and called each time the expression reads it
 }
 
 // Mapping is an expression that turns a Message into JSON. It is safe for concurrent use.
@@ -60,15 +62,24 @@ func (e *evaluation) messageVariable(name string) (any, bool) {
 	case "key":
 		return types.String(strings.ToValidUTF8(string(e.message.Key), "\uFFFD")), true
 	case "headers":
-		e.charge(3 * len(e.message.Headers))
-		values := make(map[string]any, len(e.message.Headers))
-		for name, value := range e.message.Headers {
-			values[strings.ToValidUTF8(name, "\uFFFD")] = types.String(strings.ToValidUTF8(value, "\uFFFD"))
+		return e.stringMap(e.message.Headers), true
+	case "query":
+		if e.message.Query == nil {
+			return e.stringMap(nil), true
 		}
-		names := types.NewStringList(nodeAdapter{}, slices.Sorted(maps.Keys(values)))
-		return &orderedMap{Mapper: types.NewStringInterfaceMap(nodeAdapter{}, values), keys: names}, true
+		return e.stringMap(e.message.Query()), true
 	}
 	return nil, false
+}
+
+func (e *evaluation) stringMap(texts map[string]string) *orderedMap {
+	e.charge(3 * len(texts))
+	values := make(map[string]any, len(texts))
+	for name, value := range texts {
+		values[strings.ToValidUTF8(name, "\uFFFD")] = types.String(strings.ToValidUTF8(value, "\uFFFD"))
+	}
+	names := types.NewStringList(nodeAdapter{}, slices.Sorted(maps.Keys(values)))
+	return &orderedMap{Mapper: types.NewStringInterfaceMap(nodeAdapter{}, values), keys: names}
 }
 
 // messageBody returns null for an empty body, the value of a JSON body, and otherwise

@@ -36,7 +36,7 @@ func TestMapping(t *testing.T) {
 
 func TestMappingNamesItsVariables(t *testing.T) {
 	_, err := CompileMapping(`event.data`)
-	if err == nil || !strings.Contains(err.Error(), "body, key and headers") {
+	if err == nil || !strings.Contains(err.Error(), "body, key, headers and query") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,0 +1,60 @@
+package source
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Query is the query of a URL as it was sent, without the question mark.
+type Query string
+
+// Values returns the decoded parameters. The values of a repeated name are joined by commas.
+// Unlike url.ParseQuery, it drops nothing: a semicolon or a malformed escape is kept as text.
+func (q Query) Values() map[string]string {
+	lists := map[string][]string{}
+	for pair := range strings.SplitSeq(string(q), "&") {
+		if pair != "" {
+			name, value := parameter(pair)
+			lists[name] = append(lists[name], value)
+		}
+	}
+	values := make(map[string]string, len(lists))
+	for name, list := range lists {
+		values[name] = strings.Join(list, ",")
+	}
+	return values
+}
+
+// Lazy returns a function that decodes the query once, or nil if the query is empty.
+func (q Query) Lazy() func() map[string]string {
+	if q == "" {
+		return nil
+	}
+	return sync.OnceValue(q.Values)
+}
+
+func parameter(pair string) (name, value string) {
+	name, value, _ = strings.Cut(pair, "=")
+	return unescape(name), unescape(value)
+}
+
+func unescape(text string) string {
+	if decoded, err := url.QueryUnescape(text); err == nil {
+		return decoded
+	}
+	return text
+}
+
+// PlainQuery returns a query without the handshake's verify token, which must not be stored.
+func (w *Webhook) PlainQuery(q Query) Query {
+	if w.Handshake == nil {
+		return q
+	}
+	pairs := slices.DeleteFunc(strings.Split(string(q), "&"), func(pair string) bool {
+		name, _ := parameter(pair)
+		return w.Handshake.TokenIn == Location{InQuery, name}
+	})
+	return Query(strings.Join(pairs, "&"))
+}
