@@ -192,7 +192,7 @@ func (l *listener) trust(list []string) error {
 		if !l.custom.format.Authenticates() {
 			return usage("%s", diagnose.ErrNothingSigned)
 		}
-		return nil
+		return l.custom.checkSecrets(list)
 	}
 	scheme, err := receiving(l.scheme, list)
 	if err != nil {

@@ -18,6 +18,16 @@ type listenedProfile struct {
 	receiver recorded.Receiver
 }
 
+// checkSecrets refuses a secret with which no request could be valid.
+func (p *listenedProfile) checkSecrets(secrets []string) error {
+	for _, secret := range secrets {
+		if _, err := wire.ParseKeys(p.format.Profile(), secret); err != nil {
+			return badSecret(err)
+		}
+	}
+	return nil
+}
+
 // verify is listener.verify for a custom profile. Without secrets, it accepts every request.
 func (p *listenedProfile) verify(r *received, secrets []string, now time.Time) (right bool) {
 	request := r.request()

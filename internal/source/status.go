@@ -162,6 +162,9 @@ func (r *Refusal) digest(webhook bool) string {
 	text := fmt.Appendf(nil, "%x %s", sha256.Sum256(r.Body), r.Position)
 	if webhook && r.Envelope != nil {
 		text = fmt.Appendf(text, " %s", r.Envelope.Identity)
+		if r.Envelope.Query != "" { // a corrected transform may read it
+			text = fmt.Appendf(text, " ?%s", r.Envelope.Query)
+		}
 	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:16])

@@ -92,11 +92,17 @@ func (sc *Secrets) textSecret(p *profiles.Profile, given string) (raw []byte, sh
 	case p.SendsSecret() && !accept.ValidHeaderValue(given):
 		return nil, "", surehook.Invalid("secret", "cannot have control characters or surrounding whitespace, because the profile "+p.Name+" sends it in a header")
 	}
-	_, err = wire.ParseKeys(p, given)
-	if bad, ok := errors.AsType[*hmacsig.KeyError](err); ok {
-		return nil, "", surehook.Invalid("secret", bad.Rule()).WithCause(bad)
+	if bad := undecodable(p, given); bad != nil {
+		return nil, "", surehook.Invalid("secret", bad.Rule())
 	}
-	return []byte(given), given, err
+	return []byte(given), given, nil
+}
+
+// undecodable returns why a custom profile cannot decode a secret, or nil.
+func undecodable(p *profiles.Profile, secret string) *hmacsig.KeyError {
+	_, err := wire.ParseKeys(p, secret)
+	bad, _ := errors.AsType[*hmacsig.KeyError](err)
+	return bad
 }
 
 // ChangeProfile stores ep's secrets in the form that its new profile needs, so that receivers
@@ -137,12 +143,11 @@ func (sc *Secrets) convert(ep, was *surehook.Endpoint, column, sealed string) (s
 			return "", err
 		}
 	}
-	parsed := *ep
-	raw, _, err = sc.Parse(&parsed, text)
-	if bad, ok := errors.AsType[*hmacsig.KeyError](err); ok {
+	if bad := undecodable(new(profiles.Of(ep)), text); bad != nil {
 		return "", surehook.Invalid("profile", "cannot use this endpoint's secret, which "+bad.Rule()+"; first rotate it, without an overlap")
 	}
-	if err != nil || parsed.Signature != ep.Signature {
+	parsed := *ep
+	if raw, _, err = sc.Parse(&parsed, text); err != nil || parsed.Signature != ep.Signature {
 		return "", surehook.Invalid("profile", "cannot use this endpoint's secret; first rotate it, without an overlap, to one that "+ep.Profile+" accepts")
 	}
 	return sc.Keys.Seal(seal.SecretTable, column, ep.ID, raw)

@@ -94,6 +94,9 @@ type Signatures struct {
 	digests []string // the others, without their layout
 }
 
+// First returns a custom profile's first signature, without its layout. The request must have one.
+func (s Signatures) First() string { return s.digests[0] }
+
 // Redact removes the signatures from a receiver's text, so that a reader of the response
 // cannot repeat the request.
 func (s Signatures) Redact(text string) string {

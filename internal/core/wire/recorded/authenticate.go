@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -39,7 +40,6 @@ type Proof struct {
 func NewAuthenticator(s surehook.ProfileSignature, headers map[string]string, secrets []string) (*Authenticator, error) {
 	f := NewFormat(&surehook.ProfileDefinition{Envelope: surehook.EnvelopePayload, Headers: headers, Signatures: []surehook.ProfileSignature{s}})
 	a := &Authenticator{format: f, signature: f.pattern(s.Header)}
-	a.signature.anyCase = s.Encoding == "hex"
 	for _, secret := range secrets {
 		keys, err := wire.ParseKeys(&f.profile, secret)
 		if err != nil {
@@ -64,13 +64,30 @@ func (a *Authenticator) Authenticate(r *Request, url string) (Proof, error) {
 	p := a.signature
 	proof := Proof{Time: stated.Time, ID: cmp.Or(rd.values[profiles.DeliveryID], rd.values[profiles.ID])}
 	proof.Secret = slices.IndexFunc(a.keys, func(keys *wire.Keys) bool {
-		built, _ := builder.Build(stated, keys)
-		return p.sameSignature(r.Header.Get(p.name), valueOf(built, p.name))
+		built, signed := builder.Build(stated, keys)
+		return p.carries(r.Header.Get(p.name), valueOf(built, p.name), signed.First())
 	})
 	if proof.Secret < 0 {
 		return Proof{}, signing.ErrNoMatch
 	}
 	return proof, nil
+}
+
+// carries reports whether value is the built header, with any other signatures beside digest.
+// It does not parse the built header, in which a stated value could pose as a signature.
+func (p *pattern) carries(value, built, digest string) bool {
+	before, after, _ := strings.Cut(built, digest)
+	list, starts := strings.CutPrefix(value, before)
+	list, ends := strings.CutSuffix(list, after)
+	if !starts || !ends {
+		return false
+	}
+	return slices.ContainsFunc(p.split(list), func(given string) bool {
+		if p.signature.Encoding == "hex" {
+			given = strings.ToLower(given)
+		}
+		return equal(given, digest)
+	})
 }
 
 func (a *Authenticator) checkLengths(r *Request) error {

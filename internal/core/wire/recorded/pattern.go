@@ -41,7 +41,6 @@ type pattern struct {
 	fields    []profiles.Placeholder     // in the order of the expressions' groups
 	strict    *regexp.Regexp             // accepts the values that Surehook writes
 	loose     *regexp.Regexp             // accepts any values between the literal texts
-	anyCase   bool                       // a signature's hex digits may be uppercase
 }
 
 func newPattern(name, text string, s *surehook.ProfileSignature) *pattern {
@@ -149,7 +148,7 @@ func (p *pattern) agrees(texts []string, known values) bool {
 }
 
 // signatures returns the signatures in a header's value, or nil if it has another layout.
-func (p *pattern) signatures(value string) (digests []string) {
+func (p *pattern) signatures(value string) []string {
 	groups := p.strict.FindStringSubmatch(value)
 	if groups == nil {
 		groups = p.loose.FindStringSubmatch(value) // another placeholder may be the cause
@@ -157,7 +156,11 @@ func (p *pattern) signatures(value string) (digests []string) {
 	if groups == nil {
 		return nil
 	}
-	rest := groups[1+slices.Index(p.fields, profiles.Signature)]
+	return p.split(groups[1+slices.Index(p.fields, profiles.Signature)])
+}
+
+// split returns the signatures in the text of {signature}, or nil if it is not a list of them.
+func (p *pattern) split(rest string) (digests []string) {
 	for len(rest) >= len(p.digest) {
 		digests = append(digests, rest[:len(p.digest)])
 		rest = rest[len(p.digest):]

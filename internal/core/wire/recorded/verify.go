@@ -119,7 +119,7 @@ func (rd *reading) checkSecret(p *pattern, built []string) *Difference {
 	header := rd.request.Header
 	value := header.Get(p.name)
 	d := &Difference{Kind: NoMatch, Header: p.name, Message: "the signature in " + p.name + " does not match",
-		Hint: "check the secret, and the signature's content and key in the profile"}
+		Hint: "check the secret, and the signature's content in the profile"}
 	switch {
 	case len(header.Values(p.name)) == 0:
 		return &Difference{Kind: MissingHeader, Header: p.name, Message: "the header " + p.name + " is missing", Expected: p.text}
@@ -165,13 +165,7 @@ func (p *pattern) sameSignature(value, built string) bool {
 	ours := p.signatures(built)
 	separator := p.signature.Separator
 	layout := strings.Replace(built, strings.Join(ours, separator), "", 1)
-	sameLayout := layout == strings.Replace(value, strings.Join(theirs, separator), "", 1)
-	if p.anyCase {
-		for i := range theirs {
-			theirs[i] = strings.ToLower(theirs[i])
-		}
-	}
-	return anyEqual(theirs, ours) && sameLayout
+	return anyEqual(theirs, ours) && layout == strings.Replace(value, strings.Join(theirs, separator), "", 1)
 }
 
 func anyEqual(these, those []string) (found bool) {
