@@ -47,3 +47,21 @@ func TestACustomProfileIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 		t.Errorf("read %+v, %v", stored, err)
 	}
 }
+
+func TestNewerProfileFeaturesAreRefusedWhileAnOlderNodeRuns(t *testing.T) {
+	o := newOutboxTest(t, Options{})
+	downgradeNodes(t, o.dsn, endpointsettings.FormatAddressing)
+	put := func(s surehook.ProfileSignature) error {
+		s.Header = "X-Mac"
+		_, err := storage.Resolve(o.s).Profiles.Put(t.Context(), "acme", &surehook.ProfileDefinition{Signatures: []surehook.ProfileSignature{s}}, nil, nil)
+		return err
+	}
+	for _, s := range []surehook.ProfileSignature{{Key: "hex"}, {Content: "{path}{body}"}, {Value: "{delivery_id},{signature}"}} {
+		if err := put(s); surehook.CodeOf(err) != surehook.Conflict {
+			t.Errorf("%+v: got %v, want a conflict", s, err)
+		}
+	}
+	if err := put(surehook.ProfileSignature{}); err != nil {
+		t.Errorf("a profile without them: got %v, want no error", err)
+	}
+}

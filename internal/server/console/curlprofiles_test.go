@@ -3,6 +3,7 @@ package console_test
 import (
 	"crypto/hmac"
 	"crypto/sha1"
+	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
@@ -99,6 +100,26 @@ func TestCopyAsCurlFollowsTheProfileOfTheAttempt(t *testing.T) {
 		}
 		if slices.Contains([]string{"", batch.ID()}, got.Get(prefix+"id")) {
 			t.Errorf("a part of a batch has the ID %q", got.Get(prefix+"id"))
+		}
+	}
+}
+
+func TestCopyAsCurlDecodesTheKeyAndSignsThePath(t *testing.T) {
+	t.Parallel()
+	s := lite(t)
+	s.rest("PUT", "/v1/profiles/keys", `{"headers":{"X-Id":"{delivery_id}"},"signatures":[
+		{"header":"X-Hex","content":"{path}{delivery_id}{body}","key":"hex"},{"header":"X-Base64","content":"{path}{delivery_id}{body}","key":"base64"}]}`)
+	r := receivertest.New(t, nil)
+	const secret = "whsec_414243"
+	id := s.hook(`{"profile":"keys","url":"` + r.URL + `/in?key=a-token","secret":"` + secret + `"}`)
+	s.publish(`{"type":"a.b","data":1}`)
+	first := r.Wait(t, 1)[0]
+	s.sendCopy(t, id, secret, "key=a-token")
+	for i, got := range r.Wait(t, 2) {
+		for name, key := range map[string]string{"X-Hex": "ABC", "X-Base64": "\xe3\x5e\x36\xe3"} {
+			if want := hex.EncodeToString(digest(sha256.New, key, "/in?key=a-token"+first.Get("X-Id")+string(got.Body))); got.Get(name) != want {
+				t.Errorf("request %d: %s is %q, want %q", i, name, got.Get(name), want)
+			}
 		}
 	}
 }

@@ -110,13 +110,18 @@ type site struct {
 
 func open(t *testing.T) *site {
 	t.Helper()
+	return openSources(t, sourcesFile)
+}
+
+func openSources(t *testing.T, file string) *site {
+	t.Helper()
 	s := &site{t: t, store: &watchedStore{Store: enginetest.SQLite(t)}, log: &testkit.Buffer{}}
 	path := filepath.Join(t.TempDir(), "sources.yaml")
-	text := strings.ReplaceAll(sourcesFile, "COMMON", "type: webhook, secret_env: CURRENT, previous_secret_env: PREVIOUS")
+	text := strings.ReplaceAll(file, "COMMON", "type: webhook, secret_env: CURRENT, previous_secret_env: PREVIOUS")
 	check(t, os.WriteFile(path, []byte(text), 0o600))
 	publicKey := "whpk_" + base64.StdEncoding.EncodeToString(ed25519.NewKeyFromSeed(v2aSeed)[ed25519.SeedSize:])
 	sources, err := source.Load(path, func(name string) (string, bool) {
-		return map[string]string{"CURRENT": current, "PREVIOUS": previous, "PUBLIC_KEY": publicKey, "TOKEN": verifyToken}[name], true
+		return map[string]string{"CURRENT": current, "PREVIOUS": previous, "PUBLIC_KEY": publicKey, "TOKEN": verifyToken, "DIGITS": digits}[name], true
 	})
 	check(t, err)
 	// The statuses get a store of their own, because a wrapped store has no capabilities.

@@ -190,7 +190,7 @@ func randomDefinition(random *rand.Rand) *surehook.ProfileDefinition {
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	template := func() (text string) {
 		for range random.IntN(4) {
-			text += pick("{id}", "{type}", "{tenant}", "{endpoint}", "{attempt_id}", "{retry}", "{url}", "{method}", "{timestamp}", "{timestamp_ms}", "{timestamp_rfc3339}")
+			text += pick("{id}", "{type}", "{tenant}", "{endpoint}", "{attempt_id}", "{retry}", "{url}", "{path}", "{delivery_id}", "{method}", "{timestamp}", "{timestamp_ms}", "{timestamp_rfc3339}")
 			text += pick(".", "-", " ", ";x=", " (+) ")
 		}
 		return text
@@ -198,7 +198,7 @@ func randomDefinition(random *rand.Rand) *surehook.ProfileDefinition {
 	return &surehook.ProfileDefinition{
 		Envelope: surehook.EnvelopePayload,
 		Headers: map[string]string{"X-Id": "{id}", "X-Type": "{type}", "X-Attempt": "{attempt_id}", "X-Retry": "{retry}", "X-Time": "{timestamp_ms}",
-			"X-A": strings.TrimSpace(template()), "X-B": template() + pick("{secret}", "{retry}")},
+			"X-Delivery": "{delivery_id}", "X-A": strings.TrimSpace(template()), "X-B": template() + pick("{secret}", "{retry}")},
 		Signatures: []surehook.ProfileSignature{{Header: "X-Signature", Content: template() + "{body}" + template(), Value: template() + "{signature}",
 			Separator: pick("", " ", ",v1=", "/"), Algorithm: pick("sha1", "sha256", "sha512"), Encoding: pick("hex", "base64")}},
 	}
