@@ -47,14 +47,15 @@ func unescape(text string) string {
 	return text
 }
 
-// PlainQuery returns a query without the handshake's verify token, which must not be stored.
+// PlainQuery returns a query without the source's secrets and verify token, which must not be stored.
 func (w *Webhook) PlainQuery(q Query) Query {
-	if w.Handshake == nil {
-		return q
-	}
 	pairs := slices.DeleteFunc(strings.Split(string(q), "&"), func(pair string) bool {
-		name, _ := parameter(pair)
-		return w.Handshake.TokenIn == Location{InQuery, name}
+		name, value := parameter(pair)
+		if w.Handshake != nil && w.Handshake.TokenIn == (Location{InQuery, name}) {
+			return true
+		}
+		_, raw, _ := strings.Cut(pair, "=") // a pasted secret may have an unescaped plus sign
+		return slices.Contains(w.Secrets, Secret(value)) || slices.Contains(w.Secrets, Secret(raw))
 	})
 	return Query(strings.Join(pairs, "&"))
 }

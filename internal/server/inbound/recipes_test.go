@@ -55,6 +55,7 @@ func TestTheManualsRecipesAcceptEachEventOnce(t *testing.T) {
 			t.Errorf("got the type %s, want %s", got, kind)
 		}
 	}
+	s.post(recipeRequests(current, first, 1)["ghost.post.added"].to("ghost"), http.StatusOK) // its query is optional
 }
 
 func TestACredentialIsCheckedAndNotKept(t *testing.T) {
