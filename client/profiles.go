@@ -43,6 +43,8 @@ type PlannedProfile struct {
 	Name    string   `json:"name"`
 	Action  string   `json:"action"` // create, update or none
 	Changed []string `json:"changed,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Profiles manages custom profiles. Its methods need a platform key.

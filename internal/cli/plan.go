@@ -107,6 +107,9 @@ func (p *plan) warnings() []string {
 			unchecked++
 		}
 	}
+	for _, planned := range p.Profiles {
+		warnings = append(warnings, planned.Warnings...)
+	}
 	if archived > 0 {
 		warnings = append(warnings, "customers cannot see "+plural(archived, "archived type", "archived types"))
 	}

@@ -24,6 +24,8 @@ type PlannedProfile struct {
 	Name    string   `json:"name" doc:"The profile's name."`
 	Action  string   `json:"action" enum:"create,update,none" doc:"What happens to the profile."`
 	Changed []string `json:"changed,omitempty" doc:"The fields that an update changes."`
+
+	Warnings []string `json:"warnings,omitempty" doc:"Probable mistakes, such as a default profile that changes the bodies in the catalog."`
 }
 
 // profilePlan is the part of ApplyWebhooks that precedes the endpoints.
@@ -52,7 +54,23 @@ func (s *Service) planProfiles(ctx context.Context, list []NamedProfile) (*profi
 	if len(plan.stored) > profiles.MaxProfiles {
 		invalid.Refuse("profiles", fmt.Sprintf("would exceed the limit of %d custom profiles", profiles.MaxProfiles))
 	}
+	s.warnOfDefault(ctx, plan)
 	return plan, invalid.Err()
+}
+
+// warnOfDefault adds defaultChangeWarnings to the new default profile, or else to the old one.
+func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
+	before, err := s.DefaultProfile(ctx)
+	if err != nil {
+		return
+	}
+	name := before.Name
+	if chosen := plan.drafts.Default; chosen != nil && profiles.IsCustom(*chosen) {
+		name = *chosen
+	}
+	if i := slices.IndexFunc(plan.items, func(item PlannedProfile) bool { return item.Name == name }); i >= 0 {
+		plan.items[i].Warnings = s.defaultChangeWarnings(profiles.WithDrafts(ctx, plan.drafts), &before)
+	}
 }
 
 // unlisted returns the names of the stored profiles that the list lacks.

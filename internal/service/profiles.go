@@ -45,12 +45,20 @@ func (s *Service) PutProfile(ctx context.Context, c *Principal, in PutProfileReq
 	if err := s.begin(c, operation.PutProfile, &in); err != nil {
 		return nil, err
 	}
+	before, beforeErr := s.DefaultProfile(ctx) // this call may store a default that is missing
 	defer s.defaultProfile.forget()
 	stored, err := s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
 	if err != nil {
 		return nil, err
 	}
-	return s.viewProfile(ctx, stored)
+	view, err := s.viewProfile(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
+	if beforeErr == nil {
+		view.Warnings = append(view.Warnings, s.defaultChangeWarnings(ctx, &before)...)
+	}
+	return view, nil
 }
 
 // GetProfile returns a custom profile.

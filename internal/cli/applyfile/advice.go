@@ -41,6 +41,8 @@ func advice(path string, d *apidoc.Disagreement, profile string, sent *apidoc.En
 		text.WriteString("  Otherwise, do one of these:\n")
 	case d.Envelope == "":
 		text.WriteString("  To send the documented body, import with --data-path / (data_path in a file), publish the whole body, and do one of these:\n")
+	case d.DataPath != "" && sent.Name == string(surehook.EnvelopePayload):
+		text.WriteString("  To send the documented body, import with --data-path / (data_path in a file), and publish the whole body. Otherwise, do one of these:\n")
 	default:
 		text.WriteString("  To send the documented body, do one of these:\n")
 	}
