@@ -3,7 +3,6 @@ package recorded
 import (
 	"bytes"
 	"cmp"
-	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -33,12 +32,23 @@ type Options struct {
 	EventHeaders  []string // the application will publish these with its events
 	IgnoreHeaders []string // not compared, unless they have a signature or the secret
 	MaxEventBytes int
+
+	AcceptUnsigned bool
+	TypeField      string // the body's field with the event's type, if the profile does not send it
+	Type           string // of the events whose requests state none
 }
 
 // Result is the comparison of one request.
 type Result struct {
 	Differences []Difference
 	Notes       []string // what could not be compared, or deserves a check
+
+	// Event would make Surehook send the request. Fields that the request does not state are empty.
+	Event surehook.Event
+
+	BodyNotCompared    bool
+	UnknownSecret      bool // one signature matches, and another is by a secret that the endpoint lacks
+	OnlyPreviousSecret bool // no signature is by the endpoint's current secret
 }
 
 // Compare lists the differences between a request and the one that Surehook would send to an
@@ -86,6 +96,10 @@ func (f *Format) compareAt(r *Request, to *wire.Signer, opt Options, url string)
 		}
 	}
 	c.headers()
+	c.Event = c.event(envelope)
+	if hasUID(c.Event.Data, e.UID) {
+		c.note("the body has the endpoint's uid, but all endpoints of an event get the same data; publish one event for each endpoint, and name it in webhook_ids")
+	}
 	at, _ := c.reading.timeFor(nil)
 	if len(c.Differences) == 0 && !r.Time.IsZero() && at.Sub(r.Time).Abs() > maxDelay {
 		c.note("the request's time is over 5 minutes from its arrival; Surehook sends the time of each attempt, not that of the event")
@@ -93,9 +107,24 @@ func (f *Format) compareAt(r *Request, to *wire.Signer, opt Options, url string)
 	return c.Result
 }
 
-func (c *comparison) add(d Difference) { c.Differences = append(c.Differences, d) }
+func (c *comparison) add(d Difference) {
+	if c.format.builtIn != nil {
+		c.addForBuiltIn(d)
+		return
+	}
+	c.Differences = append(c.Differences, d)
+}
 
-func (c *comparison) note(text string) { c.Notes = append(c.Notes, text) }
+func (c *comparison) note(text string) {
+	if !slices.Contains(c.Notes, text) {
+		c.Notes = append(c.Notes, text)
+	}
+}
+
+// isOwn reports whether a header comes from the endpoint's settings.
+func (c *comparison) isOwn(header string) bool {
+	return hasName(slices.Collect(maps.Keys(wire.OwnHeaders(c.to.Endpoint))), header)
+}
 
 func hasName(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
@@ -142,11 +171,15 @@ func (c *comparison) body(envelope surehook.Envelope) {
 	body := c.request.Body
 	switch {
 	case c.to.Endpoint.Transform != "":
+		c.BodyNotCompared = true
 		c.note("the endpoint's transform needs an event, so the body was not compared")
 	case len(body) > c.opt.MaxEventBytes:
 		c.add(Difference{Kind: OtherBody, Message: fmt.Sprintf("the body is larger than the server's limit of %d bytes for an event", c.opt.MaxEventBytes),
 			Hint: "raise --max-event-bytes"})
+	case envelopeFields[envelope] != nil:
 	case envelope != surehook.EnvelopePayload:
+		c.BodyNotCompared = true
+		c.note("a body in the " + string(envelope) + " envelope is not compared")
 	case !utf8.Valid(body) || !rawjson.Valid(body, rawjson.MaxDepth):
 		c.add(Difference{Kind: OtherBody, Message: "the body is not JSON that an event can have as its data", Hint: "an endpoint's transform can send a form, XML or text"})
 	case len(bytes.TrimSpace(body)) != len(body):
@@ -161,11 +194,9 @@ func (c *comparison) headers() {
 			request.Time = at
 		}
 	}
-	request.EventHeaders = map[string]string{}
-	for name, found := range c.request.Header {
-		if hasName(c.opt.EventHeaders, name) && accept.ForwardableHeader(name) {
-			request.EventHeaders[name] = found[0]
-		}
+	request.EventHeaders = c.eventHeaders()
+	if p := c.format.builtIn; p != nil {
+		readBuiltIn(p, c.request.Header, request)
 	}
 	built, _ := c.to.Builder.Build(request, c.to.Keys)
 	sent := map[string]bool{}
@@ -199,15 +230,18 @@ func (c *comparison) header(field egress.Field) {
 	name := field.Name
 	found := c.request.Header.Values(name)
 	p := c.format.pattern(name)
-	own := hasName(slices.Collect(maps.Keys(wire.OwnHeaders(c.to.Endpoint))), name)
+	own := c.isOwn(name)
+	secret := p != nil && p.secret()
 	switch {
+	case secret && c.format.unsigned(c.request):
+		c.unsignedHeader(p)
 	case len(found) == 0:
 		c.missing(field, p, own)
 	case len(found) > 1:
 		c.add(*repeated(name))
 	case own:
 		c.ownHeader(field, found[0])
-	case p != nil && p.secret():
+	case secret:
 		c.secretHeader(p)
 	case found[0] == field.Value:
 	case c.reported(name):
@@ -263,17 +297,6 @@ func (c *comparison) ownHeader(field egress.Field, value string) {
 	c.add(Difference{Kind: OtherHeader, Header: field.Name, Message: "the header " + field.Name + " differs from the endpoint's", Hint: "check the endpoint's headers and authentication"})
 }
 
-func (c *comparison) secretHeader(p *pattern) {
-	built := c.reading.build(c.to.Builder, p, c.to.Keys)
-	if d := c.reading.checkSecret(p, []string{built}); d != nil {
-		c.add(*d)
-		return
-	}
-	if p.signature != nil && len(p.signatures(c.request.Header.Get(p.name))) > len(p.signatures(built)) {
-		c.note("the old sender signed " + p.name + " with more secrets than Surehook has; a receiver that knows only another one would refuse Surehook's requests")
-	}
-}
-
 // extra reports a header that Surehook does not send. Its value may be a credential.
 func (c *comparison) extra(name string) {
 	d := Difference{Kind: ExtraHeader, Header: name, Message: "the recorded request has the header " + name + ", but Surehook does not send it"}
@@ -309,13 +332,7 @@ func (c *comparison) shown(value string) string {
 		return ""
 	}
 	secrets := slices.Concat(c.to.Keys.Texts(), credential.Secrets(c.to.Credentials), slices.Collect(maps.Values(c.to.Endpoint.Headers)))
-	found := 0
-	for _, secret := range secrets {
-		for i := 0; secret != "" && i+len(secret) <= len(value); i++ {
-			found |= subtle.ConstantTimeCompare([]byte(value[i:i+len(secret)]), []byte(secret))
-		}
-	}
-	if found != 0 {
+	if containsAny(value, secrets) {
 		return ""
 	}
 	return value

@@ -21,6 +21,8 @@ var times = profiles.Times
 type Format struct {
 	profile  profiles.Profile
 	patterns []*pattern // those with fewer placeholders first, because they are less ambiguous
+
+	builtIn *profiles.Profile // see FormatOf; nil for a custom profile
 }
 
 // NewFormat takes a normalized definition.
