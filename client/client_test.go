@@ -246,6 +246,11 @@ func customProfiles(t *testing.T, c *client.Client) {
 	if p := must[client.Profile](t)(c.Profiles().Get(ctx, "legacy")); p.Envelope != "standard" || len(must[[]client.Profile](t)(c.Profiles().List(ctx))) != 1 {
 		t.Errorf("%+v", p)
 	}
+	for _, err := range c.Profiles().ComparedEndpoints(ctx, "") {
+		if err != nil {
+			t.Errorf("got %v, want the compared endpoints", err)
+		}
+	}
 	compared := must[[]client.Comparison](t)(c.Profiles().Compare(ctx, client.ComparisonInput{Requests: []client.RecordedRequest{{Method: http.MethodPost, Target: "/unknown"}}}))
 	if len(compared) != 1 || compared[0].Matches {
 		t.Errorf("%+v", compared)

@@ -25,6 +25,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.BatchResult]():        "BatchResult",
 	reflect.TypeFor[client.BulkReplay]():         "BulkReplayResult",
 	reflect.TypeFor[client.CheckedURL]():         "CheckURLOutBody",
+	reflect.TypeFor[client.ComparedEndpoint]():   "ComparedEndpoint",
 	reflect.TypeFor[client.Comparison]():         "Comparison",
 	reflect.TypeFor[client.ComparisonInput]():    "ComparisonInput",
 	reflect.TypeFor[client.DeadLetter]():         "DeadLetterView",

@@ -8,10 +8,8 @@ import (
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
-
-// draftProfile names a profile that is not stored. No stored profile can have this name.
-const draftProfile = "(draft)"
 
 // signers implements engineparts.Signers.
 type signers struct {
@@ -19,6 +17,7 @@ type signers struct {
 	index         *fanout.Index
 	secrets       *endpoint.Secrets
 	sender        *request.Sender
+	suspended     func(*surehook.Endpoint) bool
 	maxEventBytes int
 }
 
@@ -29,13 +28,13 @@ func (s *signers) Endpoints(ctx context.Context) (map[int64]*surehook.Endpoint, 
 	return s.index.Endpoints(), nil
 }
 
-func (s *signers) Signer(ep *surehook.Endpoint, draft *surehook.ProfileDefinition) (*wire.Signer, error) {
+func (s *signers) Signer(ep *surehook.Endpoint, draft *profiles.Profile) (*wire.Signer, error) {
 	if draft == nil {
 		return s.sender.Signer(ep)
 	}
 	moved := *ep
-	moved.Profile = draftProfile
-	moved.ProfileDefinition = draft
+	moved.Profile = draft.Name
+	moved.ProfileDefinition = draft.Definition
 	if err := endpoint.Check(&moved, ep); err != nil {
 		return nil, err
 	}
@@ -46,3 +45,5 @@ func (s *signers) Signer(ep *surehook.Endpoint, draft *surehook.ProfileDefinitio
 }
 
 func (s *signers) MaxEventBytes() int { return s.maxEventBytes }
+
+func (s *signers) Suspended(ep *surehook.Endpoint) bool { return s.suspended(ep) }

@@ -190,7 +190,8 @@ func (e *Engine) wireEndpoints() {
 }
 
 func (e *Engine) wireServerParts() {
-	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(), maxEventBytes: e.opt.MaxEventBytes}
+	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(),
+		suspended: e.suspensions.Held, maxEventBytes: e.opt.MaxEventBytes}
 	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
 		Differences: e.member.Differences, Stalls: e.stalls.Describe}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,

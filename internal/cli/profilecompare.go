@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
@@ -25,6 +26,7 @@ const (
 func (c *cmd) profileCompareCmd() *cobra.Command {
 	var in client.ComparisonInput
 	var draft string
+	var requireReady bool
 	cc := &cobra.Command{
 		Use:   "compare FILE|-",
 		Short: "Compare another sender's recorded requests with Surehook's",
@@ -33,16 +35,20 @@ secret, and list every difference. Nothing is sent or stored. Of a signature or 
 the command says only whether it matches.
 
 Each request's endpoint is found by the profile's {tenant} and {endpoint} headers, or by its
-path among the endpoints' URLs. The API key must be a platform key with webhooks:manage.
+path and its signature. The API key must be a platform key with webhooks:manage.
 
-Exits with 0 only if the file has requests and all of them match.`,
+The output ends with a line for each tenant: ready to switch, or why not. That also checks
+states, subscriptions, filters and schemas, and that each enabled endpoint has a request.
+
+Exits with 0 only if the file has requests and all of them match. With --require-ready,
+every listed tenant must also be ready.`,
 		Example: "  surehook profiles compare old.jsonl\n  surehook profiles compare old.jsonl --profile draft.yaml --tenant acme --uid orders",
 		Args:    exactly("FILE"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
-			if draft != "" {
-				if in.Profile, err = c.readDefinition(ctx, draft); err != nil {
-					return err
-				}
+			if !profiles.IsCustom(draft) {
+				in.BuiltInProfile = draft
+			} else if in.Profile, err = c.readDefinition(ctx, draft); err != nil {
+				return err
 			}
 			file, err := c.openCompared(args[0])
 			if err != nil {
@@ -53,16 +59,20 @@ Exits with 0 only if the file has requests and all of them match.`,
 			if err := run.read(ctx, newRecordingReader(file, maxComparedLine)); err != nil {
 				return err
 			}
-			return run.report.finish()
+			return run.finish(ctx, requireReady)
 		}),
 	}
 	f := cc.Flags()
-	f.StringVar(&draft, "profile", "", "compare with the profile in this file, or a stored one, instead of each endpoint's own")
+	f.StringVar(&draft, "profile", "", "compare with the profile in this file, or a stored or built-in one, instead of each endpoint's own")
 	f.StringVar(&in.WebhookID, "webhook", "", "ID of the endpoint of all requests")
 	f.StringVar(&in.TenantID, "tenant", "", "tenant of all requests")
 	f.StringVar(&in.UID, "uid", "", "uid of the endpoint of all requests")
 	f.StringSliceVar(&in.EventHeaders, "event-header", nil, "accept this header, because the application will publish it with each event")
 	f.StringSliceVar(&in.IgnoreHeaders, "ignore-header", nil, "do not compare this header; signatures and secrets are always compared")
+	f.BoolVar(&in.AcceptUnsigned, "accept-unsigned", false, "accept requests whose signatures are all empty or absent")
+	f.StringVar(&in.TypeField, "type-field", "", "the body's field with the event's type, such as topic or meta.event")
+	f.StringVar(&in.EventType, "type", "", "event type of the requests that state none")
+	f.BoolVar(&requireReady, "require-ready", false, "exit with 1 unless every listed tenant is ready to switch")
 	cc.MarkFlagsMutuallyExclusive("webhook", "tenant")
 	cc.MarkFlagsMutuallyExclusive("webhook", "uid")
 	return cc
@@ -150,15 +160,46 @@ func nextCompared(in *recordingReader) (out client.RecordedRequest, err error) {
 	return out, nil
 }
 
-func (run *comparisonRun) flush(ctx context.Context) (err error) {
-	var results []client.Comparison
-	if len(run.input.Requests) > 0 {
-		if results, err = run.api.Compare(ctx, run.input); err != nil {
-			return err
+// compare returns a result for each request of the batch, and repeats those that the server postpones.
+func (run *comparisonRun) compare(ctx context.Context) (all []client.Comparison, err error) {
+	for in := run.input; len(in.Requests) > 0; in.Requests = run.input.Requests[len(all):] {
+		results, err := run.api.Compare(ctx, in)
+		if err != nil {
+			return nil, err
 		}
+		if len(results) != len(in.Requests) {
+			return nil, fmt.Errorf("the server returned %d results for %d requests", len(results), len(in.Requests))
+		}
+		if i := slices.IndexFunc(results, func(c client.Comparison) bool { return c.Postponed }); i > 0 {
+			results = results[:i]
+		}
+		all = append(all, results...)
 	}
-	if len(results) != len(run.input.Requests) {
-		return fmt.Errorf("the server returned %d results for %d requests", len(results), len(run.input.Requests))
+	return all, nil
+}
+
+// finish prints the summary. Unless readiness is required, a server that cannot check it causes only a warning.
+func (run *comparisonRun) finish(ctx context.Context, requireReady bool) error {
+	report := run.report
+	tenants, err := report.readiness.finish(ctx, run.api, &run.input)
+	if err != nil {
+		report.c.warn("cannot tell which tenants are ready, which needs a server newer than 1.1.0: " + err.Error())
+	}
+	report.summary.Tenants = tenants
+	report.summary.Ready = len(tenants) > 0 && countReady(tenants) == len(tenants)
+	if err := report.finish(); err != nil {
+		return err
+	}
+	if requireReady && !report.summary.Ready {
+		return &exitError{code: exitFailed, err: errSilent}
+	}
+	return nil
+}
+
+func (run *comparisonRun) flush(ctx context.Context) error {
+	results, err := run.compare(ctx)
+	if err != nil {
+		return err
 	}
 	for _, line := range run.lines {
 		if line.Error == "" {

@@ -125,7 +125,8 @@ func findEachEndpoint(m *migration) {
 	m.expect(strings.Repeat(good, 400), "profiles compare -", exitOK, "1200 requests to 3 endpoints: 1200 matching, 0 different")
 
 	ambiguous := oldRecord(m.T, "a", listener, "/hook", "secret-a1")
-	m.expect(ambiguous, "profiles compare -", exitFailed, "several endpoints have this tenant and path")
+	m.expect(ambiguous, "profiles compare - --json", exitOK, first, "tenant and path and signature")
+	m.expect(oldRecord(m.T, "a", listener, "/hook", "secret-b1"), "profiles compare -", exitFailed, "several endpoints have this tenant and path")
 	m.expect(ambiguous, "profiles compare - --webhook "+first, exitOK)
 	m.expect(ambiguous, "profiles compare - --tenant a --uid one", exitOK)
 	m.expect(ambiguous, "profiles compare - --tenant a --uid two", exitFailed, "the signature in X-Signature does not match")
@@ -167,7 +168,7 @@ func TestCompareUsesTheSecretAsADraftWouldGetIt(t *testing.T) {
 	m := startMigration(t, "")
 	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: listenSecret})
 	record := oldRecord(t, "a", "", "/hook", listenSecret)
-	m.expect(record, "profiles compare -", exitFailed, "standard is not a stored custom profile")
+	m.expect(record, "profiles compare -", exitFailed, "the endpoint has a built-in profile")
 	m.expect(record, "profiles compare - --profile old", exitOK)
 	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), exitOK)
 	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", strings.Replace(oldProfile, "Old/1", "Old/2", 1)), exitFailed, `recorded "Old/1", expected "Old/2"`)
@@ -197,13 +198,18 @@ func TestSurehooksOwnRequestsMatch(t *testing.T) {
 		m.endpoint(client.WebhookInput{Profile: "as-" + string(envelope), TenantID: "a", URL: url + "/a%2Fb?c=é", Method: http.MethodPut, Headers: map[string]string{"X-Own": "1"},
 			SecondarySignature: &client.SecondarySignature{Format: "stripe", Secret: "secret-2"}})
 	}
+	builtIn := []string{"standard", "svix", "pylota", "sentinel", "purple-wolf"}
+	for _, name := range builtIn {
+		m.endpoint(client.WebhookInput{Profile: name, TenantID: "a", URL: url + "/built-in"})
+	}
+	m.endpoint(client.WebhookInput{Signature: "v1a", URL: url + "/built-in"})
 	m.expect("", `events publish --type order.paid --tenant a --data {"n":1}`, exitOK)
 	var lines []byte
 	testkit.WaitFor(t, time.Minute, "the deliveries", func() bool {
 		lines, err = os.ReadFile(recording.Name())
-		return err == nil && bytes.Count(lines, []byte("\n")) == len(envelopes)
+		return err == nil && bytes.Count(lines, []byte("\n")) == len(envelopes)+len(builtIn)+1
 	})
-	m.expect(string(lines), "profiles compare -", exitOK, "5 requests to 5 endpoints: 5 matching")
+	m.expect(string(lines), "profiles compare -", exitOK, "11 requests to 11 endpoints: 11 matching")
 }
 
 func TestVerifyChecksACustomProfile(t *testing.T) {

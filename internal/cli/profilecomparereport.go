@@ -32,6 +32,8 @@ type comparisonSummary struct {
 	Endpoints   int                `json:"endpoints"`
 	Differences []*comparisonGroup `json:"differences,omitempty"`
 	Notes       []*comparisonGroup `json:"notes,omitempty"`
+	Ready       bool               `json:"ready"`
+	Tenants     []*tenantReadiness `json:"tenants,omitempty"`
 }
 
 // comparisonGroup counts the requests with the same difference or note.
@@ -49,11 +51,11 @@ type comparisonReport struct {
 	c         *cmd
 	summary   comparisonSummary
 	groups    map[string]*comparisonGroup // by message
-	endpoints map[string]bool
+	readiness *readiness
 }
 
 func newComparisonReport(c *cmd) *comparisonReport {
-	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, endpoints: map[string]bool{}}
+	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, readiness: newReadiness()}
 }
 
 func (r *comparisonReport) add(line comparedLine) error {
@@ -66,9 +68,7 @@ func (r *comparisonReport) add(line comparedLine) error {
 	default:
 		s.Different++
 	}
-	if line.WebhookID != "" {
-		r.endpoints[line.WebhookID] = true
-	}
+	r.readiness.addLine(&line)
 	for _, d := range line.Differences {
 		r.count(&s.Differences, comparisonGroup{Kind: d.Kind, Header: d.Header, Message: d.Message, Hint: d.Hint}, line.Line)
 	}
@@ -139,7 +139,7 @@ func describeCompared(c client.Comparison) string {
 func (r *comparisonReport) finish() error {
 	s := &r.summary
 	s.Requests = s.Matching + s.Different
-	s.Endpoints = len(r.endpoints)
+	s.Endpoints = len(r.readiness.endpoints)
 	if s.Requests+s.BadLines == 0 {
 		return fail(exitFailed, "record the old sender's requests with surehook listen --record", "the file has no requests, so nothing was compared")
 	}
@@ -170,6 +170,7 @@ func (r *comparisonReport) printSummary() {
 		total += "; " + plural(s.BadLines, "line", "lines") + " could not be read"
 	}
 	out.line("%s", total)
+	printReadiness(out, s.Tenants)
 }
 
 func (r *comparisonReport) printGroups(heading string, groups []*comparisonGroup) {

@@ -208,6 +208,7 @@ func adminUseCases(f fixture) []useCase {
 		{"GetProfile", service.ByProfile{Name: "legacy"}, readPlatform},
 		{"ListProfiles", service.NoInput{}, readPlatform},
 		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
+		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
 		{"DeleteProfile", service.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", service.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},

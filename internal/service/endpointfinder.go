@@ -2,10 +2,13 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
@@ -39,18 +42,18 @@ func (q endpointQuery) String() string {
 
 // endpointMatch is the result of a query.
 type endpointMatch struct {
-	query    endpointQuery
-	count    int
-	endpoint *surehook.Endpoint // one of those that match
+	query     endpointQuery
+	endpoints []*surehook.Endpoint
+	signed    bool // the signature chose among several
 }
 
 // failure explains a match of no endpoint, or of several.
 func (m endpointMatch) failure() RequestDifference {
 	d := RequestDifference{Kind: string(recorded.NoEndpoint), Message: "no endpoint that receives webhooks has this " + m.query.String(),
 		Hint: "import the endpoint, or name it with --webhook, or with --tenant and --uid"}
-	if m.count > 1 {
+	if len(m.endpoints) > 1 {
 		d.Message = "several endpoints have this " + m.query.String()
-		d.Hint = "name the endpoint with --webhook, or with --tenant and --uid"
+		d.Hint = "the signature does not single one out, or they are too many to try; check the secret, or name the endpoint with --webhook, or with --tenant and --uid"
 	}
 	return d
 }
@@ -71,7 +74,7 @@ func findEndpoints(endpoints map[int64]*surehook.Endpoint, chosen endpointQuery,
 		}
 	}
 	for _, e := range endpoints {
-		if e.Pulled() || e.Sentinel != nil || e.Credentials.Destination != nil {
+		if !receivesWebhooks(e) {
 			continue
 		}
 		address := recorded.AddressOf(e.URL)
@@ -80,15 +83,14 @@ func findEndpoints(endpoints map[int64]*surehook.Endpoint, chosen endpointQuery,
 			// An endpoint without a tenant gives a query of another shape, which must not count twice.
 			q := all.only(shape)
 			if m := matches[q]; m != nil && q.shape() == shape {
-				m.count++
-				m.endpoint = e
+				m.endpoints = append(m.endpoints, e)
 			}
 		}
 	}
 	found := make([]endpointMatch, len(requests))
 	for i := range requests {
 		for _, q := range queries[i] {
-			if found[i] = *matches[q]; found[i].count > 0 {
+			if found[i] = *matches[q]; len(found[i].endpoints) > 0 {
 				break
 			}
 		}
@@ -125,4 +127,59 @@ func queriesFor(r *recorded.Request, chosen endpointQuery, formats []*recorded.F
 		}
 	}
 	return queries
+}
+
+func receivesWebhooks(e *surehook.Endpoint) bool {
+	return !e.Pulled() && e.Sentinel == nil && e.Credentials.Destination == nil
+}
+
+// statedTenant returns the tenant that a request names, or "" if the formats find none or disagree.
+func statedTenant(r *recorded.Request, formats []*recorded.Format) (tenant string) {
+	for _, f := range formats {
+		switch named := f.Identify(r).Tenant; {
+		case named == "", !accept.Printable(named):
+		case tenant == "":
+			tenant = named
+		case tenant != named:
+			return ""
+		}
+	}
+	return tenant
+}
+
+// A secret counts as one trial for each trialBytes of the body.
+const (
+	maxSignatureTrials = 500_000   // after which a call starts no further search
+	maxRequestTrials   = 1_000_000 // of one search
+	trialBytes         = 1 << 10
+)
+
+// bySignature narrows a match of several endpoints, if exactly one has a secret that signed the request.
+func (c *comparer) bySignature(ctx context.Context, r *recorded.Request, m endpointMatch) endpointMatch {
+	trials := len(m.endpoints) * (1 + len(r.Body)/trialBytes)
+	if trials > maxRequestTrials {
+		return m
+	}
+	c.trials += trials
+	tests := map[*recorded.Format]func(*wire.Signer) bool{}
+	var signers []*surehook.Endpoint
+	for _, e := range m.endpoints {
+		if len(signers) > 1 || ctx.Err() != nil {
+			return m
+		}
+		to := c.sender(e)
+		if to.err != nil {
+			continue
+		}
+		if tests[to.format] == nil {
+			tests[to.format] = to.format.SignedBy(r)
+		}
+		if tests[to.format](to.signer) {
+			signers = append(signers, e)
+		}
+	}
+	if len(signers) != 1 {
+		return m
+	}
+	return endpointMatch{query: m.query, endpoints: signers, signed: true}
 }

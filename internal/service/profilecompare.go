@@ -1,19 +1,25 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/profile"
 )
 
 // ComparisonInput is the input of CompareRequests.
@@ -25,6 +31,11 @@ type ComparisonInput struct {
 	UID           string                      `json:"uid,omitempty" doc:"The uid of the endpoint of all requests."`
 	EventHeaders  []string                    `json:"event_headers,omitempty" maxItems:"100" doc:"Names of headers that the application will publish with its events."`
 	IgnoreHeaders []string                    `json:"ignore_headers,omitempty" maxItems:"100" doc:"Names of headers that are not compared. Signatures and secrets always are."`
+
+	BuiltInProfile string `json:"built_in_profile,omitempty" doc:"The name of a built-in profile to compare with, instead of each endpoint's own."`
+	AcceptUnsigned bool   `json:"accept_unsigned,omitempty" doc:"Lets a request match although all its signatures are empty or absent."`
+	TypeField      string `json:"type_field,omitempty" maxLength:"200" doc:"The body's field with the event's type, such as topic or meta.event, if the profile does not send the type."`
+	EventType      string `json:"event_type,omitempty" doc:"The type of the events whose requests state none."`
 }
 
 // RecordedRequest is a request that another sender made.
@@ -57,6 +68,12 @@ type Comparison struct {
 	FoundBy     string              `json:"found_by,omitempty" doc:"What identified the endpoint, such as tenant and uid, or path."`
 	Differences []RequestDifference `json:"differences,omitempty" doc:"Every difference from the request that Surehook would send."`
 	Notes       []string            `json:"notes,omitempty" doc:"What could not be compared, or deserves a check. A note is no difference."`
+
+	Ready         bool       `json:"ready" doc:"Whether the request matches and has no obstacles."`
+	Obstacles     []Obstacle `json:"obstacles,omitempty" doc:"The reasons, besides the differences, why the receiver may not get this event from Surehook."`
+	EventType     string     `json:"event_type,omitempty" doc:"The type with which routing and validation were checked."`
+	EventTenantID string     `json:"event_tenant_id,omitempty" doc:"The tenant that the call or the request's headers name, even if no endpoint was found."`
+	Postponed     bool       `json:"postponed,omitempty" doc:"Several endpoints match, and this call has reached its limit of secrets to try. Send the request again. Never true of the first request."`
 }
 
 // RequestDifference is one way in which a recorded request differs from Surehook's.
@@ -93,10 +110,12 @@ func (s *Service) CompareRequests(ctx context.Context, c *Principal, in Comparis
 	}
 	list := &ComparisonList{}
 	for i, found := range findEndpoints(endpoints, chosen, comparer.identifying, requests) {
-		if err := ctx.Err(); err != nil {
+		item, err := comparer.compare(ctx, requests[i], found)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		list.Items = append(list.Items, comparer.compare(requests[i], found))
+		item.EventTenantID = cmp.Or(chosen.tenant, statedTenant(requests[i], comparer.identifying))
+		list.Items = append(list.Items, item)
 	}
 	return list, nil
 }
@@ -104,6 +123,9 @@ func (s *Service) CompareRequests(ctx context.Context, c *Principal, in Comparis
 func (in *ComparisonInput) check() ([]*recorded.Request, error) {
 	if in.WebhookID != "" && in.TenantID+in.UID != "" {
 		return nil, surehook.Invalid("webhook_id", "cannot be combined with tenant_id or uid")
+	}
+	if in.EventType != "" && !accept.ValidType(in.EventType) {
+		return nil, surehook.Invalid("event_type", "is not a valid event type")
 	}
 	for i, name := range in.EventHeaders {
 		if !accept.ForwardableHeader(name) {
@@ -146,74 +168,138 @@ func (s *Service) chosenEndpoints(ctx context.Context, c *Principal, in *Compari
 	return endpointQuery{tenant: tenant, uid: in.UID}, err
 }
 
-// comparer is the state of one CompareRequests.
-type comparer struct {
-	signers     engineparts.Signers
-	options     recorded.Options
-	draft       *surehook.ProfileDefinition // nil without one
-	formats     map[*surehook.ProfileDefinition]*recorded.Format
-	identifying []*recorded.Format // those whose requests may name their tenant or endpoint
+// draftProfile names a profile that is not stored. No stored profile can have this name.
+const draftProfile = "(draft)"
+
+// draft returns the profile that replaces each endpoint's own, or nil.
+func (in *ComparisonInput) draft() (*profiles.Profile, error) {
+	switch {
+	case in.BuiltInProfile == "":
+	case in.Profile != nil:
+		return nil, surehook.Invalid("built_in_profile", "cannot be combined with profile")
+	case !slices.Contains(profile.Names(), in.BuiltInProfile):
+		return nil, surehook.Invalid("built_in_profile", "must be one of "+strings.Join(profile.Names(), ", "))
+	default:
+		return new(profiles.New(in.BuiltInProfile, nil)), nil
+	}
+	if in.Profile == nil {
+		return nil, nil
+	}
+	d, err := profiles.Normalize(in.Profile)
+	if e, ok := errors.AsType[*surehook.Error](err); ok && len(e.Fields) > 0 {
+		return nil, surehook.Invalid("profile."+e.Fields[0].Path, e.Fields[0].Message)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return new(profiles.New(draftProfile, d)), nil
 }
 
-func (s *Service) newComparer(ctx context.Context, in *ComparisonInput) (*comparer, error) {
-	signers := s.parts.Signers
-	c := &comparer{signers: signers, formats: map[*surehook.ProfileDefinition]*recorded.Format{},
-		options: recorded.Options{EventHeaders: in.EventHeaders, IgnoreHeaders: in.IgnoreHeaders, MaxEventBytes: signers.MaxEventBytes()}}
-	if in.Profile != nil {
-		draft, err := profiles.Normalize(in.Profile)
-		if e, ok := errors.AsType[*surehook.Error](err); ok && len(e.Fields) > 0 {
-			return nil, surehook.Invalid("profile."+e.Fields[0].Path, e.Fields[0].Message)
-		}
-		if err != nil {
-			return nil, err
-		}
-		c.draft = draft
-		c.identifyWith(draft)
+// comparer is the state of one CompareRequests.
+type comparer struct {
+	service     *Service
+	signers     engineparts.Signers
+	catalog     *catalog.Snapshot
+	options     recorded.Options
+	draft       *profiles.Profile           // nil without one
+	formats     map[string]*recorded.Format // by the profile's name
+	identifying []*recorded.Format          // those whose requests may name their tenant or endpoint
+	senders     map[*surehook.Endpoint]comparedSender
+	trials      int // see maxSignatureTrials
+}
+
+// comparedSender rebuilds and reads an endpoint's requests, unless err is set.
+type comparedSender struct {
+	signer *wire.Signer
+	format *recorded.Format
+	err    error
+}
+
+func (s *Service) newComparer(ctx context.Context, in *ComparisonInput) (c *comparer, err error) {
+	c = &comparer{service: s, signers: s.parts.Signers, formats: map[string]*recorded.Format{}, senders: map[*surehook.Endpoint]comparedSender{}}
+	c.options = recorded.Options{EventHeaders: in.EventHeaders, IgnoreHeaders: in.IgnoreHeaders, MaxEventBytes: c.signers.MaxEventBytes(),
+		AcceptUnsigned: in.AcceptUnsigned, TypeField: in.TypeField, Type: in.EventType}
+	if c.draft, err = in.draft(); err != nil {
+		return nil, err
+	}
+	if c.catalog, err = s.types.Current(ctx); err != nil {
+		return nil, err
+	}
+	if c.draft != nil {
+		c.identifyWith(c.draft)
 		return c, nil
 	}
 	stored, err := s.e.Profiles(ctx)
 	for _, custom := range stored {
-		c.identifyWith(&custom.Definition)
+		c.identifyWith(new(profiles.New(custom.Name, &custom.Definition)))
 	}
 	return c, err
 }
 
-func (c *comparer) identifyWith(d *surehook.ProfileDefinition) {
-	p := profiles.New("custom", d)
+func (c *comparer) identifyWith(p *profiles.Profile) {
 	if p.Uses(profiles.Tenant) || p.Uses(profiles.Endpoint) {
-		c.identifying = append(c.identifying, c.format(d))
+		c.identifying = append(c.identifying, recorded.FormatOf(p))
 	}
 }
 
-func (c *comparer) format(d *surehook.ProfileDefinition) *recorded.Format {
-	if c.formats[d] == nil {
-		c.formats[d] = recorded.NewFormat(d)
+func (c *comparer) sender(e *surehook.Endpoint) comparedSender {
+	to, ok := c.senders[e]
+	if ok {
+		return to
 	}
-	return c.formats[d]
+	if c.draft == nil && profiles.Missing(e) {
+		return comparedSender{err: surehook.Errorf(surehook.Conflict, "%s is not a stored custom profile", e.Profile)}
+	}
+	if to.signer, to.err = c.signers.Signer(e, c.draft); to.err == nil {
+		to.format = c.format(to.signer.Endpoint)
+	}
+	c.senders[e] = to
+	return to
 }
 
-func (c *comparer) compare(r *recorded.Request, found endpointMatch) Comparison {
-	if found.count != 1 {
-		return Comparison{Differences: []RequestDifference{found.failure()}}
+func (c *comparer) format(e *surehook.Endpoint) *recorded.Format {
+	if c.formats[e.Profile] == nil {
+		c.formats[e.Profile] = recorded.FormatOf(new(profiles.Of(e)))
 	}
-	e := found.endpoint
-	out := Comparison{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, FoundBy: found.query.String()}
-	if c.draft == nil && e.ProfileDefinition == nil {
-		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint's profile " + e.Profile + " is not a stored custom profile",
-			Hint: "compare with --profile, or import the endpoint with a custom profile"}}
-		return out
+	return c.formats[e.Profile]
+}
+
+func (c *comparer) compare(ctx context.Context, r *recorded.Request, found endpointMatch) (out Comparison, err error) {
+	switch {
+	case len(found.endpoints) <= 1:
+	case c.trials >= maxSignatureTrials:
+		out.Postponed = true
+	default:
+		found = c.bySignature(ctx, r, found)
 	}
-	signer, err := c.signers.Signer(e, c.draft)
-	if err != nil {
-		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint cannot send with this profile: " + publicMessage(err)}}
-		return out
+	if len(found.endpoints) != 1 {
+		out.Differences = []RequestDifference{found.failure()}
+		return out, nil
 	}
-	result := c.format(signer.Endpoint.ProfileDefinition).Compare(r, signer, c.options)
+	e := found.endpoints[0]
+	out = Comparison{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, FoundBy: found.query.String()}
+	if found.signed {
+		out.FoundBy += " and signature"
+	}
+	to := c.sender(e)
+	if to.signer == nil {
+		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint cannot send with this profile: " + publicMessage(to.err)}}
+		return out, nil
+	}
+	result := to.format.Compare(r, to.signer, c.options)
 	for _, d := range result.Differences {
 		out.Differences = append(out.Differences, RequestDifference{Kind: string(d.Kind), Header: d.Header, Message: d.Message, Hint: d.Hint,
 			Recorded: d.Recorded, Expected: d.Expected})
 	}
 	out.Matches = len(out.Differences) == 0
 	out.Notes = result.Notes
-	return out
+	if accept.ValidType(result.Event.Type) {
+		out.EventType = result.Event.Type
+		if len(c.catalog.Types) > 0 && c.catalog.ByName[out.EventType] == nil {
+			out.Notes = append(out.Notes, "the event's type is not in the catalog, so no schema was checked")
+		}
+	}
+	out.Obstacles, err = c.obstacles(ctx, e, &result)
+	out.Ready = out.Matches && len(out.Obstacles) == 0
+	return out, err
 }

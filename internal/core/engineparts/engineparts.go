@@ -74,9 +74,11 @@ type Common struct {
 type Signers interface {
 	// Endpoints returns all endpoints by key, from memory. They must not be changed.
 	Endpoints(ctx context.Context) (map[int64]*surehook.Endpoint, error)
-	// Signer decrypts an endpoint's secrets. With a normalized draft, it returns the
+	// Signer decrypts an endpoint's secrets. With a draft, it returns the
 	// endpoint as it would be after a move to that profile, or why it cannot move.
-	Signer(e *surehook.Endpoint, draft *surehook.ProfileDefinition) (*wire.Signer, error)
+	Signer(e *surehook.Endpoint, draft *profiles.Profile) (*wire.Signer, error)
+	// Suspended reports whether an endpoint's tenant or partner is suspended.
+	Suspended(e *surehook.Endpoint) bool
 	// MaxEventBytes returns the limit of an event's data.
 	MaxEventBytes() int
 }

@@ -69,6 +69,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"POST", "/v1/sources/preview", `{"message":{"body":"{\"type\":\"a\",\"data\":1}"}}`}, {"POST", "/v1/sources/orders/reprocess", `{}`},
 		{"GET", "/v1/destination-setup", ""},
 		{"POST", "/v1/profiles/compare", `{"requests":[{"time":"2020-01-01T00:00:00Z","method":"POST","target":"/","headers":[{"name":"A","value":""}]}]}`},
+		{"POST", "/v1/profiles/compare/endpoints", `{}`},
 		{"POST", "/v1/check-url", `{"url":"https://example.com/in"}`}, {"POST", "/v1/portal-links", `{"tenant_id":"acme"}`},
 		{"POST", "/v1/mcp/call", `{"method":"events/list"}`}, {"POST", "/v1/mcp/end", `{"tenant_id":"acme","user":"u"}`},
 		{"POST", "/v1/mcp/forward", `{"tenant_id":"acme","user":"u","method":"events/list"}`},

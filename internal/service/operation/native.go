@@ -50,6 +50,7 @@ var (
 	// A comparison tells whether a secret is right, so reading is not enough.
 	CompareRequests = declare(Spec{ID: "compareRequests", Access: managePlatform, Cost: Export,
 		MayBeEmpty: append([]string{"headers", "value", "host"}, profileInputs...)})
+	ComparedEndpoints = declare(Spec{ID: "comparedEndpoints", Access: managePlatform, Cost: Expensive})
 
 	profileInputs = []string{"signatures", "separator", "secret_prefix"}
 )
