@@ -12,6 +12,11 @@ type WebhookImport struct {
 	DryRun    bool              `json:"dry_run,omitempty"`
 
 	AllowPlatform bool `json:"allow_platform,omitempty"` // accepts endpoints without a tenant or partner
+
+	Sync                  bool   `json:"sync,omitempty"`                    // like Update, and resets the settings in each endpoint's Empty
+	EmptyEventTypes       string `json:"empty_event_types,omitempty"`       // "all" or "disable"; without it, Sync refuses empty event types
+	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty"`       // lets a replaced signing secret sign again
+	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty"` // lets stored credentials follow a URL to another host despite Sync or Empty
 }
 
 // ImportedWebhook is one endpoint of an import. It needs a UID. A zero field gets its default
@@ -20,6 +25,13 @@ type WebhookImport struct {
 type ImportedWebhook struct {
 	WebhookInput
 	Paused *bool `json:"paused,omitempty"`
+
+	PreviousSecret          string `json:"previous_secret,omitempty"`            // also signs, as after a rotation
+	PreviousSecretExpiresAt string `json:"previous_secret_expires_at,omitempty"` // RFC 3339; required with PreviousSecret
+
+	// Empty has the JSON names of the zero fields for which the source has a column. Sync resets
+	// them, except url, secret, profile, enabled and paused.
+	Empty []string `json:"empty,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -43,6 +55,14 @@ type WebhookImportResult struct {
 	Capacity  int      `json:"capacity,omitempty"` // with create: how many more endpoints the owner could have before the request; 0 is unlimited
 	Code      string   `json:"code,omitempty"`     // with refuse: the error code
 	Reason    string   `json:"reason,omitempty"`   // with refuse: why
+
+	Kept             []string `json:"kept,omitempty"`              // the settings in Empty that keep a stored value
+	MovedCredentials []string `json:"moved_credentials,omitempty"` // the stored credentials that follow the URL to another host
+	OldSecrets       []string `json:"old_secrets,omitempty"`       // why the update needed AllowOldSecrets
+	AllEventTypes    bool     `json:"all_event_types,omitempty"`   // no event types were given, and it receives all
+	DisabledReason   string   `json:"disabled_reason,omitempty"`   // why it is disabled afterward
+	WasDisabled      string   `json:"was_disabled,omitempty"`      // why the server had disabled it, if the update ends that state
+	Warnings         []string `json:"warnings,omitempty"`          // probable mistakes, such as a type that is not in the catalog
 }
 
 // ImportWebhooks creates endpoints with their existing secrets, and returns a result for each,

@@ -1,11 +1,15 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -58,8 +62,8 @@ func (m *profileMemo) Get(ctx context.Context, name string) (*surehook.CustomPro
 	return r.profile, r.err
 }
 
-// PlanCreation validates a new endpoint, except for its scope's limit, and gives it its secret.
-func (im *importer) PlanCreation(ctx context.Context, w Webhook, by Actor) (*storage.NewEndpoint, error) {
+// PlanCreation validates a new endpoint, except for its scope's limit, and gives it its secrets.
+func (im *importer) PlanCreation(ctx context.Context, w Webhook, previous engineparts.PreviousSecret, by Actor) (*storage.NewEndpoint, error) {
 	ed := &im.editor
 	ep, err := ed.draft(ctx, ed.newID("whk"), w)
 	if err != nil {
@@ -71,37 +75,70 @@ func (im *importer) PlanCreation(ctx context.Context, w Webhook, by Actor) (*sto
 	if _, err := ed.setFirstSecret(ep, w.Secret); err != nil {
 		return nil, err
 	}
+	if err := ed.secrets.SetPrevious(ep, previous.Secret, previous.Until); err != nil {
+		return nil, err
+	}
 	return &storage.NewEndpoint{Endpoint: ep, Limit: ed.endpointLimit(ep), Audit: ed.audit(by, "webhook.create", ep.ID, ep.Tenant, "")}, nil
 }
 
-// PlanUpdate validates a patch and a secret, which replaces the current one at once unless it
-// is empty. It returns the update, with its expected Result, and the settings that it changes.
-func (im *importer) PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p Patch, secret string, by Actor) (*storage.EndpointUpdate, []string, error) {
+// PlanUpdate validates a patch and the rest of its row.
+func (im *importer) PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p Patch, row engineparts.ImportedRow, by Actor) (*engineparts.ImportPlan, error) {
+	if row.Sync {
+		if err := im.resetEmpty(stored, &p, row.Empty); err != nil {
+			return nil, err
+		}
+	}
 	checked, err := im.editor.checkPatch(ctx, stored, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	change := func(ep *surehook.Endpoint) error {
+		if ep.Version != stored.Version { // the plan may have missed a rotation or a new credential
+			return surehook.Errorf(surehook.Conflict, "the endpoint was changed meanwhile; try again")
+		}
+		return im.change(ep, *checked, row)
 	}
 	u := &storage.EndpointUpdate{
 		Key:      stored.Key,
-		Change:   func(ep *surehook.Endpoint) error { return im.change(ep, *checked, secret) },
+		Change:   change,
 		Reorders: p.Ordered != nil,
 		Limit:    im.editor.endpointLimit,
 		Audit:    im.editor.audit(by, "webhook.update", stored.ID, stored.Tenant, ""),
 		Result:   new(*stored),
 	}
 	if err := u.Change(u.Result); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	changed := endpointsettings.Changed(stored, u.Result)
-	if stored.Enabled == u.Result.Enabled && stored.DisabledReason != u.Result.DisabledReason { // a hold ends
-		changed = append(changed, "enabled")
-	}
-	return u, changed, nil
+	return im.describe(stored, u, &checked.Patch, row), nil
 }
 
-// change applies a patch and a secret. The endpoint keeps its state and its
+// resetEmpty adds the defaults of the empty settings to a patch. The URL, the event types, the
+// profile, the secret and the state have no safe default, and stay.
+func (im *importer) resetEmpty(ep *surehook.Endpoint, p *Patch, empty []string) error {
+	defaults, err := im.editor.PatchTo(ep, Webhook{Pull: ep.Pulled(), Signature: ep.Signature, Urgency: ep.Urgency})
+	if err != nil {
+		return err
+	}
+	defaults.EventTypes = nil
+	endpointsettings.Fill(p, &defaults, empty)
+	if slices.Contains(empty, "limits") {
+		p.Limits = cmp.Or(p.Limits, defaults.Limits)
+	}
+	return nil
+}
+
+// endsOverlap reports whether a row says that its secret is the only one.
+func endsOverlap(row engineparts.ImportedRow) bool {
+	onlySecret := row.Secret != "" && row.Previous.Secret == ""
+	return row.Sync && onlySecret && slices.Contains(row.Empty, endpoint.PreviousSecret)
+}
+
+// change applies a patch and a row's secrets. The endpoint keeps its state and its
 // count of failures, unless the patch enables or disables it.
-func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, secret string) error {
+func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, row engineparts.ImportedRow) error {
+	if endsOverlap(row) && im.editor.secrets.HasOverlap(ep) {
+		endpoint.EndOverlap(ep)
+	}
 	wasUntested := endpointstate.Of(ep).Has(endpointstate.Untested)
 	p.KeepHold = true
 	if ep.Enabled && p.Enabled != nil && *p.Enabled {
@@ -114,7 +151,7 @@ func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, secret string)
 		ep.URL = *p.URL
 		p.URL = nil
 	}
-	if p.Profile != nil && im.isNewSecret(ep, secret) { // the old secret need not suit the new profile
+	if p.Profile != nil && im.isNewSecret(ep, row.Secret) { // the old secret need not suit the new profile
 		ep.Profile = *p.Profile
 		ep.ProfileDefinition = p.definition
 	}
@@ -124,7 +161,10 @@ func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, secret string)
 	if !wasUntested && endpointstate.Of(ep).Has(endpointstate.Untested) {
 		return surehook.Errorf(surehook.Conflict, "this change would disable the endpoint until a test passes; make it with webhooks update")
 	}
-	return im.replaceSecret(ep, secret)
+	if err := im.replaceSecret(ep, row.Secret); err != nil {
+		return err
+	}
+	return im.editor.secrets.SetPrevious(ep, row.Previous.Secret, row.Previous.Until)
 }
 
 // requiresTest reports whether even a trusted URL must pass a test before it gets events.

@@ -71,8 +71,8 @@ func (rt *rotator) RotateSvixSecret(ctx context.Context, id, secret string, grac
 
 func (rt *rotator) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
 	return rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
-		ep.Secrets.Previous, ep.Secrets.PreviousUntil, ep.UpdatedAt = "", time.Time{}, rt.now()
-		ep.RetiredSecrets = nil
+		endpoint.EndOverlap(ep)
+		ep.UpdatedAt = rt.now()
 		return nil
 	}, rt.audit(by, endpoint.ActionRevoke, id, "", ""))
 }

@@ -117,16 +117,7 @@ func (p *plan) warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", plural(unchecked, "type", "types")))
 	}
 	for _, endpoint := range p.Endpoints {
-		if endpoint.WasDisabled != "" {
-			warnings = append(warnings, fmt.Sprintf("the server had disabled endpoint %s (%s); check that its receiver works again", endpoint.UID, endpoint.WasDisabled))
-		}
-		switch endpoint.DisabledReason {
-		case "", surehook.ReasonManual:
-		case surehook.ReasonURLChanged:
-			warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled until this passes: surehook webhooks test %s", endpoint.UID, endpoint.ID))
-		default:
-			warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled (%s); set enabled: true to enable it", endpoint.UID, endpoint.DisabledReason))
-		}
+		warnings = append(warnings, disablingWarnings(endpoint.UID, endpoint.ID, endpoint.WasDisabled, endpoint.DisabledReason)...)
 	}
 	return warnings
 }
@@ -181,4 +172,20 @@ func affected(endpoints int) string {
 		return "1 endpoint is affected"
 	}
 	return fmt.Sprintf("%d endpoints are affected", endpoints)
+}
+
+// disablingWarnings reports an endpoint that the server has disabled. It takes the reason that a
+// change ends, and the reason afterward.
+func disablingWarnings(uid, id, was, is string) (warnings []string) {
+	if was != "" {
+		warnings = append(warnings, fmt.Sprintf("the server had disabled endpoint %s (%s); check that its receiver works again", uid, was))
+	}
+	switch is {
+	case "", surehook.ReasonManual:
+	case surehook.ReasonURLChanged:
+		warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled until this passes: surehook webhooks test %s", uid, id))
+	default:
+		warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled (%s); set enabled: true to enable it", uid, is))
+	}
+	return warnings
 }

@@ -28,12 +28,10 @@ const (
 
 // webhookImport is one run of webhooks import.
 type webhookImport struct {
-	file          endpointfile.Options
-	update        bool
-	dryRun        bool
-	allowPlatform bool
-	profile       string
-	tenants       []string
+	file    endpointfile.Options
+	request client.WebhookImport // without its endpoints
+	profile string
+	tenants []string
 
 	api       *client.Client
 	survey    *endpointfile.Survey
@@ -41,6 +39,7 @@ type webhookImport struct {
 	batch     []endpointfile.Row
 	batchSize int
 	planned   map[[2]string]int // in a dry run, the new endpoints of each tenant or partner
+	accepted  map[string]bool   // with --sync, the IDs of the rows' endpoints
 }
 
 func (c *cmd) hookImportCmd() *cobra.Command {
@@ -53,26 +52,34 @@ the API's fields, such as uid, tenant_id, url, secret, event_types, enabled, pau
 description, headers and profile. SUREHOOK_KEY must be a platform key.
 
 Endpoints are found by tenant and uid, so run the same command again to resume. An existing
-endpoint changes only with --update, and an empty cell never changes it. Secrets are kept
-byte for byte, and are never printed.
+endpoint changes only with --update, where an empty cell keeps the stored value, or with
+--sync, where it resets the setting. Secrets are kept byte for byte, and are never printed.
 
 A refused row does not stop the others, and makes the exit code 1.`,
 		Example: `  surehook webhooks import endpoints.csv --dry-run
-  surehook webhooks import endpoints.csv --update --tenant acme`,
+  surehook webhooks import endpoints.csv --sync --tenant acme`,
 		Args: exactly("FILE"),
 	}
 	f := cc.Flags()
-	f.BoolVar(&im.dryRun, "dry-run", false, "report refused rows, missing secrets and shared secrets, and change nothing")
-	f.BoolVar(&im.update, "update", false, "give existing endpoints the file's values; a new URL or secret applies at once")
+	f.BoolVar(&im.request.DryRun, "dry-run", false, "report what the import would do, and change nothing")
+	f.BoolVar(&im.request.Update, "update", false, "give existing endpoints the file's values; a new URL or secret applies at once")
+	f.BoolVar(&im.request.Sync, "sync", false, "like --update, but empty cells reset their settings, and endpoints that are not in the file are listed")
+	f.StringVar(&im.request.EmptyEventTypes, "empty-event-types", "", "all: an endpoint with empty event_types gets every event; disable: it is disabled")
+	offer(cc, "empty-event-types", "all", "disable")
+	f.BoolVar(&im.request.AllowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
+	f.BoolVar(&im.request.AllowMovedCredentials, "allow-moved-credentials", false, "let stored headers and credentials follow a URL to another host")
 	f.StringVar(&im.profile, "profile", "", "profile for rows that name none")
 	f.StringSliceVar(&im.tenants, "tenant", nil, "import only the rows of these tenants")
-	f.BoolVar(&im.allowPlatform, "allow-platform", false, "accept rows without a tenant or partner, whose endpoints receive every tenant's events")
+	f.BoolVar(&im.request.AllowPlatform, "allow-platform", false, "accept rows without a tenant or partner, whose endpoints receive every tenant's events")
 	f.StringSliceVar(&im.file.Ignore, "ignore-columns", nil, "columns to leave out, by name or position")
 	f.StringVar((*string)(&im.file.Dialect), "dialect", "", `sql: NULL and \N are empty, and backslashes escape in a tab-separated file; text: every character is kept`)
 	offer(cc, "dialect", string(endpointfile.SQL), string(endpointfile.Text))
 	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
 		if d := im.file.Dialect; d != "" && d != endpointfile.SQL && d != endpointfile.Text {
 			return usage("--dialect must be sql or text")
+		}
+		if !slices.Contains([]string{"", "all", "disable"}, im.request.EmptyEventTypes) {
+			return usage("--empty-event-types must be all or disable")
 		}
 		in, closeFile, err := openRereadable(c.env, args[0])
 		if err != nil {
@@ -128,7 +135,7 @@ func openRereadable(env Env, path string) (in io.ReadSeeker, closeFile func(), e
 // run reads the file twice: first for everything that makes it unusable or that depends on
 // several rows, and then to send it.
 func (im *webhookImport) run(ctx context.Context, c *cmd, in io.ReadSeeker) error {
-	total, err := im.surveyFile(ctx, in)
+	total, err := im.surveyFile(ctx, c, in)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -139,16 +146,20 @@ func (im *webhookImport) run(ctx context.Context, c *cmd, in io.ReadSeeker) erro
 		return err
 	}
 	im.planned = map[[2]string]int{}
-	im.report = newImportReport(c, im.dryRun, total)
+	im.accepted = map[string]bool{}
+	im.report = newImportReport(c, im.request.DryRun, total)
 	err = endpointfile.Read(in, im.file, func(row endpointfile.Row) error { return im.add(ctx, row) })
 	if err == nil {
 		err = im.flush(ctx)
+	}
+	if err == nil && im.request.Sync {
+		err = im.listAbsent(ctx)
 	}
 	return im.report.finish(err)
 }
 
 // surveyFile returns the number of selected rows.
-func (im *webhookImport) surveyFile(ctx context.Context, in io.Reader) (selected int, err error) {
+func (im *webhookImport) surveyFile(ctx context.Context, c *cmd, in io.Reader) (selected int, err error) {
 	im.survey = endpointfile.NewSurvey()
 	absent := slices.Clone(im.tenants)
 	err = endpointfile.Read(in, im.file, func(row endpointfile.Row) error {
@@ -162,6 +173,10 @@ func (im *webhookImport) surveyFile(ctx context.Context, in io.Reader) (selected
 	switch {
 	case err != nil:
 		return 0, err
+	case len(absent) > 0 && im.request.Sync: // their last endpoints may have left the file
+		for _, tenant := range absent {
+			c.warn("the file has no row for the tenant " + tenant)
+		}
 	case len(absent) > 0:
 		return 0, fmt.Errorf("the file has no row for the tenant %s", absent[0])
 	case selected == 0:
@@ -188,6 +203,7 @@ func (im *webhookImport) add(ctx context.Context, row endpointfile.Row) error {
 		}
 	}
 	row.Endpoint.Profile = cmp.Or(row.Endpoint.Profile, im.profile)
+	row.Endpoint.Empty = row.Empty
 	row.Err = cmp.Or(row.Err, im.survey.Check(row))
 	im.batch = append(im.batch, row)
 	im.batchSize += row.Size
@@ -196,7 +212,7 @@ func (im *webhookImport) add(ctx context.Context, row endpointfile.Row) error {
 
 // flush sends the queued rows and reports them.
 func (im *webhookImport) flush(ctx context.Context) (err error) {
-	request := client.WebhookImport{Update: im.update, DryRun: im.dryRun, AllowPlatform: im.allowPlatform}
+	request := im.request
 	for _, row := range im.batch {
 		if row.Err == nil {
 			request.Endpoints = append(request.Endpoints, row.Endpoint)
@@ -219,6 +235,9 @@ func (im *webhookImport) flush(ctx context.Context) (err error) {
 			result = im.withinLimit(results[0])
 			results = results[1:]
 		}
+		if im.request.Sync {
+			im.accepted[result.ID] = true
+		}
 		if err := im.report.add(im.describe(row, result)); err != nil {
 			return err
 		}
@@ -231,7 +250,7 @@ func (im *webhookImport) flush(ctx context.Context) (err error) {
 
 // withinLimit applies the endpoint limit across a dry run's requests, which the server sees one by one.
 func (im *webhookImport) withinLimit(result client.WebhookImportResult) client.WebhookImportResult {
-	if !im.dryRun || result.Capacity == 0 {
+	if !im.request.DryRun || result.Capacity == 0 {
 		return result
 	}
 	owner := [2]string{result.TenantID, result.PartnerID}

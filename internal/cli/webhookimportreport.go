@@ -16,21 +16,39 @@ const (
 	importCreate = "create"
 	importUpdate = "update"
 	importRefuse = "refuse"
+	importAbsent = "absent" // only in the output: no row names the endpoint
 )
 
-// maxListedRanges limits the rows without a secret that a real run lists. A dry run lists all.
+// maxListedRanges limits the lines that a real run lists for a finding. A dry run lists all.
 const maxListedRanges = 20
 
 // importedRow is the result of one row, and a line of the output with --json.
 type importedRow struct {
-	Line int `json:"line"`
+	Line int `json:"line,omitempty"`
 	client.WebhookImportResult
 	UID          string `json:"uid,omitempty"`
 	NoSecret     bool   `json:"no_secret,omitempty"`
 	SharedSecret int    `json:"shared_secret,omitempty"` // the same number in all rows that have that secret
 }
 
+func (row *importedRow) owner() string { return cmp.Or(row.TenantID, row.PartnerID, "platform") }
+
 type lineRange struct{ first, last int }
+
+// lineSet holds the lines of some rows, which are added in order.
+type lineSet struct {
+	count  int
+	ranges []lineRange
+}
+
+func (s *lineSet) add(line int) {
+	s.count++
+	if last := len(s.ranges) - 1; last >= 0 && line <= s.ranges[last].last+1 {
+		s.ranges[last].last = line
+		return
+	}
+	s.ranges = append(s.ranges, lineRange{line, line})
+}
 
 // secretHolder is a row whose secret another tenant has too. owner is empty if the row was not accepted.
 type secretHolder struct {
@@ -45,16 +63,18 @@ type importReport struct {
 	progress    progress
 	done, total int
 
-	created, updated, unchanged, differing, refused int
+	created, updated, unchanged, differing, refused, absent int
 
-	noSecret      int
-	noSecretLines []lineRange
-	sharing       map[int][]secretHolder // by importedRow.SharedSecret
-	shared        map[int]bool           // the keys of sharing that a selected row has
+	noSecret, allTypes, disabled lineSet
+
+	warnings map[string]lineSet
+	sharing  map[int][]secretHolder // by importedRow.SharedSecret
+	shared   map[int]bool           // the keys of sharing that a selected row has
 }
 
 func newImportReport(c *cmd, dryRun bool, total int) *importReport {
-	return &importReport{c: c, dryRun: dryRun, total: total, progress: c.progress(), sharing: map[int][]secretHolder{}, shared: map[int]bool{}}
+	return &importReport{c: c, dryRun: dryRun, total: total, progress: c.progress(), sharing: map[int][]secretHolder{}, shared: map[int]bool{},
+		warnings: map[string]lineSet{}}
 }
 
 func (r *importReport) showProgress() {
@@ -79,29 +99,26 @@ func (r *importReport) say(format string, args ...any) {
 
 func (r *importReport) add(row importedRow) error {
 	r.done++
-	owner := cmp.Or(row.TenantID, row.PartnerID, "platform")
-	var note string
+	owner := row.owner()
+	changed := strings.Join(row.Changed, ", ")
+	var notes []string
 	switch {
 	case row.Action == importRefuse:
 		r.refused++
 		owner = ""
-		note = "refused: " + row.Reason
+		notes = append(notes, "refused: "+row.Reason)
 	case row.Action == importCreate:
 		r.created++
 	case row.Action == importUpdate:
 		r.updated++
-		if r.dryRun {
-			note = "would change " + strings.Join(row.Changed, ", ")
-		}
+		notes = append(notes, r.tense("changed ", "would change ")+changed)
 	case len(row.Changed) > 0:
 		r.differing++
-		note = "exists, and differs in " + strings.Join(row.Changed, ", ")
+		notes = append(notes, "exists, and differs in "+changed)
 	default:
 		r.unchanged++
 	}
-	if row.NoSecret {
-		r.noteNoSecret(row.Line)
-	}
+	r.noteFindings(row)
 	if row.SharedSecret != 0 {
 		r.shared[row.SharedSecret] = true
 		r.noteSharing(row.SharedSecret, row.Line, owner)
@@ -109,19 +126,50 @@ func (r *importReport) add(row importedRow) error {
 	if r.c.json {
 		return r.c.out.value(row)
 	}
-	if note != "" {
+	for _, note := range append(notes, r.remarks(row)...) {
 		r.say("line %d: %s", row.Line, note)
 	}
 	return nil
 }
 
-func (r *importReport) noteNoSecret(line int) {
-	r.noSecret++
-	if last := len(r.noSecretLines) - 1; last >= 0 && line <= r.noSecretLines[last].last+1 {
-		r.noSecretLines[last].last = line
-		return
+func (r *importReport) tense(done, planned string) string {
+	if r.dryRun {
+		return planned
 	}
-	r.noSecretLines = append(r.noSecretLines, lineRange{line, line})
+	return done
+}
+
+// remarks describes the effects of a row that the file does not show.
+func (r *importReport) remarks(row importedRow) (notes []string) {
+	if len(row.Kept) > 0 {
+		notes = append(notes, r.tense("kept", "would keep")+" the stored "+strings.Join(row.Kept, ", ")+" (empty in the file)")
+	}
+	warnings := slices.Concat(row.OldSecrets, disablingWarnings(row.UID, row.ID, row.WasDisabled, row.DisabledReason))
+	if len(row.MovedCredentials) > 0 {
+		warnings = append(warnings, "the stored "+strings.Join(row.MovedCredentials, ", ")+r.tense(" followed", " would follow")+" the URL to another host")
+	}
+	for _, warning := range warnings {
+		notes = append(notes, "warning: "+warning)
+	}
+	return notes
+}
+
+// noteFindings records the findings that many rows may share, for the summary.
+func (r *importReport) noteFindings(row importedRow) {
+	if row.NoSecret {
+		r.noSecret.add(row.Line)
+	}
+	if row.AllEventTypes {
+		r.allTypes.add(row.Line)
+	}
+	if row.DisabledReason != "" {
+		r.disabled.add(row.Line)
+	}
+	for _, warning := range row.Warnings {
+		lines := r.warnings[warning]
+		lines.add(row.Line)
+		r.warnings[warning] = lines
+	}
 }
 
 // noteSharing records a row with a shared secret. group may be 0 for none.
@@ -137,7 +185,8 @@ func (r *importReport) finish(err error) error {
 	if err != nil && r.done == 0 {
 		return err
 	}
-	r.printMissingSecrets()
+	r.printAbsent()
+	r.printFindings()
 	r.printSharedSecrets()
 	format := "%d created, %d updated, %d unchanged, %d different but left alone, %d refused"
 	if r.dryRun {
@@ -157,12 +206,9 @@ func (r *importReport) finish(err error) error {
 	return nil
 }
 
-func (r *importReport) printMissingSecrets() {
-	if r.noSecret == 0 {
-		return
-	}
+func (r *importReport) listLines(set lineSet) string {
 	var lines []string
-	for i, span := range r.noSecretLines {
+	for i, span := range set.ranges {
 		if !r.dryRun && i == maxListedRanges {
 			lines = append(lines, "and more, which --dry-run lists")
 			break
@@ -173,8 +219,23 @@ func (r *importReport) printMissingSecrets() {
 		}
 		lines = append(lines, text)
 	}
-	r.say("%s no secret: %s %s", plural(r.noSecret, "row has", "rows have"), one(r.noSecret, "line", "lines"), strings.Join(lines, ", "))
-	r.say("  A new endpoint gets a generated secret that is not shown. If its receiver verifies signatures, add the secret and use --update.")
+	return one(set.count, "line ", "lines ") + strings.Join(lines, ", ")
+}
+
+func (r *importReport) printFindings() {
+	for _, warning := range slices.Sorted(maps.Keys(r.warnings)) {
+		r.say("%s: warning: %s", r.listLines(r.warnings[warning]), warning)
+	}
+	if n := r.allTypes.count; n > 0 {
+		r.say("%s no event_types, and %s every event (*): %s", plural(n, "row has", "rows have"), one(n, "gets", "get"), r.listLines(r.allTypes))
+	}
+	if n := r.disabled.count; n > 0 {
+		r.say("%s disabled: %s", plural(n, "row is", "rows are"), r.listLines(r.disabled))
+	}
+	if n := r.noSecret.count; n > 0 {
+		r.say("%s no secret: %s", plural(n, "row has", "rows have"), r.listLines(r.noSecret))
+		r.say("  A new endpoint gets a generated secret that is not shown. If its receiver verifies signatures, add the secret and use --update.")
+	}
 }
 
 func (r *importReport) printSharedSecrets() {

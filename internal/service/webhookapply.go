@@ -12,7 +12,6 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -282,9 +281,7 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	}
 	change := newEndpointChange(nameOf(ep), ep.ID, actionNone)
 	change.DisabledReason = updated.DisabledReason
-	if disabledByServer(ep) && updated.DisabledReason != ep.DisabledReason {
-		change.WasDisabled = ep.DisabledReason
-	}
+	change.WasDisabled = endedDisabling(ep, updated)
 	change.Changed = endpointsettings.Changed(ep, updated)
 	if len(change.Changed) == 0 && ep.DisabledReason != updated.DisabledReason { // a hold ends
 		change.Changed = []string{"enabled"}
@@ -298,40 +295,8 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	if len(change.Changed) > 0 {
 		change.Action = actionUpdate
 	}
-	if err := p.noteOldSecret(ctx, ep, "secret", change.secret, change); err != nil {
-		return nil, err
-	}
-	if secondarySecret(updated.Credentials) == secondarySecret(ep.Credentials) { // an unchanged secret keeps its ciphertext
-		return change, nil
-	}
-	return change, p.noteOldSecret(ctx, ep, credential.SignatureSecret, secondarySecret(w.Credentials), change)
-}
-
-func disabledByServer(ep *surehook.Endpoint) bool {
-	return endpointstate.Of(ep).Has(endpointstate.Disabled) && ep.DisabledReason != surehook.ReasonManual
-}
-
-func secondarySecret(c surehook.Credentials) string {
-	if c.SecondarySignature == nil {
-		return ""
-	}
-	return c.SecondarySignature.Secret
-}
-
-// noteOldSecret finds a file that is older than a rotation, and would let a leaked secret sign
-// again. Other credentials need no such check, because the receiver issues and revokes them.
-func (p *endpointPlanner) noteOldSecret(ctx context.Context, ep *surehook.Endpoint, field, secret string, change *endpointChange) error {
-	if secret == "" {
-		return nil
-	}
-	had, unknown, err := p.parts.HadSecret(ctx, ep, secret)
-	switch {
-	case had:
-		change.OldSecrets = append(change.OldSecrets, field+" was replaced earlier, and would sign again")
-	case unknown && field == "secret":
-		change.OldSecrets = append(change.OldSecrets, field+" may be the one that was revoked before the upgrade, of which there is no record, so even a new secret must be allowed")
-	}
-	return err
+	change.OldSecrets, err = p.oldSecrets(ctx, ep, newSecrets{current: change.secret, secondary: newSecondarySecret(ep, updated, w.Credentials)})
+	return change, err
 }
 
 // checkUpdate returns an update's result and its patches. A new URL normally holds an endpoint

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -23,6 +24,8 @@ const MaxImportedWebhooks = 500
 
 const actionRefuse = "refuse"
 
+const isPlaceholder = "is the placeholder " + credential.Hidden + "; give the real value, or omit it"
+
 // ImportWebhooksInput is the input of ImportWebhooks.
 type ImportWebhooksInput struct {
 	Endpoints []ImportedWebhook `json:"endpoints" minItems:"1" maxItems:"500" doc:"The endpoints, each with a uid. An omitted setting gets its default in a new endpoint, and is kept in an existing one."`
@@ -30,15 +33,24 @@ type ImportWebhooksInput struct {
 	DryRun    bool              `json:"dry_run,omitempty" doc:"Returns the results, and changes nothing."`
 
 	AllowPlatform bool `json:"allow_platform,omitempty" doc:"Accepts endpoints without a tenant or partner, which receive every tenant's events."`
+
+	Sync                  bool   `json:"sync,omitempty" doc:"Like update, and resets the settings that an endpoint lists in empty, except url, secret, profile, enabled and paused. It deletes no endpoint."`
+	EmptyEventTypes       string `json:"empty_event_types,omitempty" enum:"all,disable" doc:"Whether an endpoint with empty event types gets all types, or is disabled. Without it, sync refuses such an endpoint."`
+	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty" doc:"Lets an endpoint sign with a secret that was replaced earlier. Without it, such an endpoint is refused."`
+	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty" doc:"Lets stored credentials follow a URL to another scheme, host or port. It is needed with sync, and for a credential that is listed in empty."`
 }
 
 // ImportedWebhook is one endpoint of an import.
 type ImportedWebhook struct {
 	WebhookInput
 	Paused *bool `json:"paused,omitempty" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
+
+	PreviousSecret          string   `json:"previous_secret,omitempty" maxLength:"16384" doc:"A second secret that also signs, as after a rotation. The profile must carry two signatures."`
+	PreviousSecretExpiresAt string   `json:"previous_secret_expires_at,omitempty" maxLength:"100" doc:"When previous_secret stops signing, with a time zone. Required with it, and at most the profile's longest overlap from now."`
+	Empty                   []string `json:"empty,omitempty" maxItems:"100" doc:"The omitted fields for which the source has a column without a value. With sync they are reset, and otherwise reported in kept."`
 }
 
-// WebhookImportReport is the result of ImportWebhooks. It holds no setting's value.
+// WebhookImportReport is the result of ImportWebhooks. It holds no secret.
 type WebhookImportReport struct {
 	Items []WebhookImportResult `json:"items" doc:"One result for each endpoint, in order."`
 }
@@ -53,30 +65,42 @@ type WebhookImportResult struct {
 	Capacity  int      `json:"capacity,omitempty" doc:"For a new endpoint, or a gone one that a dry run would enable, how many more its owner could have before this request. Absent if there is no limit."`
 	Code      string   `json:"code,omitempty" doc:"The error code of a refused endpoint."`
 	Reason    string   `json:"reason,omitempty" doc:"Why the endpoint is refused."`
+
+	Kept             []string `json:"kept,omitempty" doc:"The settings listed in empty that keep a stored value other than the default."`
+	MovedCredentials []string `json:"moved_credentials,omitempty" doc:"The stored credentials that the request does not give, and that follow the URL to another scheme, host or port."`
+	OldSecrets       []string `json:"old_secrets,omitempty" doc:"Why the update needed allow_old_secrets, with one sentence for each signing secret."`
+	AllEventTypes    bool     `json:"all_event_types,omitempty" doc:"Whether the request has no event types for the endpoint, and it receives all of them."`
+	DisabledReason   string   `json:"disabled_reason,omitempty" doc:"Why the endpoint is disabled afterward. Absent if it is enabled."`
+	WasDisabled      string   `json:"was_disabled,omitempty" doc:"Why the server had disabled the endpoint, if the update ends that state."`
+	Warnings         []string `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type that is not in the catalog."`
 }
 
 // importEngine is the part of the engine that validates and stores imported endpoints.
 type importEngine interface {
-	PlanCreation(ctx context.Context, w engine.Webhook, by engine.Actor) (*storage.NewEndpoint, error)
-	PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p engine.Patch, secret string, by engine.Actor) (*storage.EndpointUpdate, []string, error)
+	PlanCreation(ctx context.Context, w engine.Webhook, previous engineparts.PreviousSecret, by engine.Actor) (*storage.NewEndpoint, error)
+	PlanUpdate(ctx context.Context, stored *surehook.Endpoint, p engine.Patch, row engineparts.ImportedRow, by engine.Actor) (*engineparts.ImportPlan, error)
 	Save(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error
 }
 
 // importBatch is one call of ImportWebhooks.
 type importBatch struct {
-	s      *Service
-	engine importEngine
+	s        *Service
+	engine   importEngine
+	in       *ImportWebhooksInput
+	warnings map[string][]string // by the list of event types
 }
 
 // importRow is the progress of one endpoint through ImportWebhooks.
 type importRow struct {
-	in      *ImportedWebhook
-	name    storage.EndpointName
-	stored  *surehook.Endpoint
-	changed []string
-	create  *storage.NewEndpoint
-	update  *storage.EndpointUpdate
-	err     error
+	in         *ImportedWebhook
+	name       storage.EndpointName
+	stored     *surehook.Endpoint
+	plan       engineparts.ImportPlan // zero for a new endpoint
+	oldSecrets []string
+	noTypes    bool
+	create     *storage.NewEndpoint
+	update     *storage.EndpointUpdate
+	err        error
 }
 
 // ImportWebhooks creates the endpoints that do not exist, and may update the others. An
@@ -90,22 +114,25 @@ func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWeb
 		return nil, surehook.Invalid("endpoints", "must not be empty")
 	case len(in.Endpoints) > MaxImportedWebhooks:
 		return nil, surehook.Invalid("endpoints", fmt.Sprintf("must have at most %d entries", MaxImportedWebhooks))
+	case !slices.Contains([]string{"", emptyMeansAll, emptyMeansDisable}, in.EmptyEventTypes):
+		return nil, surehook.Invalid("empty_event_types", "must be all or disable")
 	}
+	in.Update = in.Update || in.Sync
 	// A resumed import waits for the last request of the interrupted one.
 	unlock, err := s.flights.enter(ctx, "import endpoints")
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	batch := importBatch{s: s, engine: engineparts.Of(s.e).NewImporter()}
-	rows, err := batch.plan(ctx, c.withCachedTenants(), &in)
+	batch := importBatch{s: s, engine: engineparts.Of(s.e).NewImporter(), in: &in, warnings: map[string][]string{}}
+	rows, err := batch.plan(ctx, c.withCachedTenants())
 	if err != nil {
 		return nil, err
 	}
 	if err := batch.save(ctx, rows, in.DryRun); err != nil {
 		return nil, err
 	}
-	return &WebhookImportReport{Items: mapSlice(rows, func(r *importRow) WebhookImportResult { return r.result(in.DryRun) })}, nil
+	return &WebhookImportReport{Items: mapSlice(rows, func(r *importRow) WebhookImportResult { return batch.result(ctx, c, r) })}, nil
 }
 
 // cachedTenants resolves names as publishing does, without a read of the store for each.
@@ -121,12 +148,12 @@ func (c *Principal) withCachedTenants() *Principal {
 	return &cached
 }
 
-func (im *importBatch) plan(ctx context.Context, c *Principal, in *ImportWebhooksInput) ([]*importRow, error) {
+func (im *importBatch) plan(ctx context.Context, c *Principal) ([]*importRow, error) {
 	var rows, named []*importRow
-	for i := range in.Endpoints {
-		r := &importRow{in: &in.Endpoints[i]}
+	for _, in := range im.in.Endpoints {
+		r := &importRow{in: &in}
 		rows = append(rows, r)
-		if r.name, r.err = r.in.identify(c, in.AllowPlatform); r.err == nil {
+		if r.name, r.err = r.in.identify(c, im.in); r.err == nil {
 			named = append(named, r)
 		} else if _, refused := refusalOf(r.err); !refused {
 			return nil, r.err
@@ -141,13 +168,10 @@ func (im *importBatch) plan(ctx context.Context, c *Principal, in *ImportWebhook
 		if r.stored = stored[i]; r.stored != nil {
 			r.name.UID = r.stored.ID // another row may name it by its ID
 		}
-		switch {
-		case listed[r.name]:
+		if listed[r.name] {
 			r.err = surehook.Invalid("uid", "is listed twice in its scope")
-		case r.stored == nil:
-			r.err = im.planCreation(ctx, c, r)
-		default:
-			r.err = im.planUpdate(ctx, c, r, in.Update)
+		} else {
+			r.err = im.planRow(ctx, c, r)
 		}
 		listed[r.name] = true
 		if _, refused := refusalOf(r.err); r.err != nil && !refused {
@@ -158,21 +182,21 @@ func (im *importBatch) plan(ctx context.Context, c *Principal, in *ImportWebhook
 }
 
 // identify validates the fields as begin would, and returns the endpoint's name.
-func (b *ImportedWebhook) identify(c *Principal, allowPlatform bool) (storage.EndpointName, error) {
+func (b *ImportedWebhook) identify(c *Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
 	check := inputCheck{operation: operation.ImportWebhooks}
-	if err := cmp.Or(check.value(reflect.ValueOf(b), reflect.StructField{}, "", false), b.refusePlaceholders()); err != nil {
+	if err := cmp.Or(check.value(reflect.ValueOf(b), reflect.StructField{}, "", false), b.refusePlaceholders(), b.checkEmpty(in.EmptyEventTypes)); err != nil {
 		return storage.EndpointName{}, err
 	}
 	if b.UID == "" {
 		return storage.EndpointName{}, surehook.Invalid("uid", "is required")
 	}
 	if b.Secret == credential.Hidden {
-		return storage.EndpointName{}, surehook.Invalid("secret", "is the placeholder "+credential.Hidden+"; give the real value, or omit it")
+		return storage.EndpointName{}, surehook.Invalid("secret", isPlaceholder)
 	}
 	if b.SessionID != "" {
 		return storage.EndpointName{}, surehook.Invalid("session_id", "cannot be imported, because the endpoint would end with its session")
 	}
-	if b.TenantID == "" && b.PartnerID == "" && !allowPlatform {
+	if b.TenantID == "" && b.PartnerID == "" && !in.AllowPlatform {
 		return storage.EndpointName{}, surehook.Invalid("tenant_id", "is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform (allow_platform in the API)")
 	}
 	owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
@@ -182,33 +206,53 @@ func (b *ImportedWebhook) identify(c *Principal, allowPlatform bool) (storage.En
 	return storage.EndpointName{Tenant: owner.Tenant, Partner: owner.Partner, UID: b.UID}, nil
 }
 
-func (im *importBatch) planCreation(ctx context.Context, c *Principal, r *importRow) error {
+func (im *importBatch) planRow(ctx context.Context, c *Principal, r *importRow) error {
+	previous, err := r.in.previous()
+	if err != nil {
+		return err
+	}
+	if err := im.resolveEmptyTypes(r); err != nil {
+		return err
+	}
+	if r.stored == nil {
+		return im.planCreation(ctx, c, r, previous)
+	}
+	return im.planUpdate(ctx, c, r, previous)
+}
+
+func (im *importBatch) planCreation(ctx context.Context, c *Principal, r *importRow, previous engineparts.PreviousSecret) error {
 	w, err := im.s.newWebhook(ctx, c, &r.in.WebhookInput)
 	if err != nil {
 		return err
 	}
 	assign(&w.Limits.Paused, r.in.Paused)
-	r.create, err = im.engine.PlanCreation(ctx, *w, c.Actor())
+	r.create, err = im.engine.PlanCreation(ctx, *w, previous, c.Actor())
 	return err
 }
 
-func (im *importBatch) planUpdate(ctx context.Context, c *Principal, r *importRow, allowed bool) error {
+func (im *importBatch) planUpdate(ctx context.Context, c *Principal, r *importRow, previous engineparts.PreviousSecret) error {
 	patch, err := im.patch(ctx, c, r.stored, r.in)
 	if err != nil {
 		return err
 	}
-	update, changed, err := im.engine.PlanUpdate(ctx, r.stored, patch, r.in.Secret, c.Actor())
+	row := engineparts.ImportedRow{Secret: r.in.Secret, Previous: previous, Empty: r.in.Empty, Sync: im.in.Sync}
+	plan, err := im.engine.PlanUpdate(ctx, r.stored, patch, row, c.Actor())
 	if err != nil {
 		return err
 	}
-	r.changed = changed
-	if !allowed || len(changed) == 0 {
+	r.plan = *plan
+	if !im.in.Update || len(plan.Changed) == 0 {
 		return nil
 	}
-	if r.stored.Managed {
-		return surehook.Errorf(surehook.Conflict, "the endpoint is managed by apply; change it in that file")
+	secondary := newSecondarySecret(r.stored, plan.Update.Result, r.in.credentials())
+	r.oldSecrets, err = im.s.oldSecrets(ctx, r.stored, newSecrets{current: plan.NewSecret, previous: plan.NewPrevious, secondary: secondary})
+	if err != nil {
+		return err
 	}
-	r.update = update
+	if err := im.permitUpdate(r); err != nil {
+		return err
+	}
+	r.update = plan.Update
 	return nil
 }
 
@@ -269,27 +313,39 @@ func (im *importBatch) save(ctx context.Context, rows []*importRow, dryRun bool)
 	return im.engine.Save(ctx, creates, updates)
 }
 
-func (r *importRow) result(dryRun bool) WebhookImportResult {
-	out := WebhookImportResult{Action: actionNone, TenantID: r.name.Tenant, PartnerID: r.name.Partner, Changed: r.changed}
-	if r.stored != nil {
-		out.ID = r.stored.ID
+// outcome returns the endpoint as the import leaves it, or why the row is refused.
+func (r *importRow) outcome() (*surehook.Endpoint, error) {
+	switch {
+	case r.update != nil:
+		return r.update.Result, r.update.Err
+	case r.create != nil:
+		return r.create.Endpoint, r.create.Err
 	}
-	err := r.err
+	return r.stored, r.err
+}
+
+func (im *importBatch) result(ctx context.Context, c *Principal, r *importRow) WebhookImportResult {
+	ep, err := r.outcome()
+	if err != nil {
+		refusal, _ := refusalOf(err)
+		return refusal
+	}
+	out := WebhookImportResult{Action: actionNone, ID: ep.ID, TenantID: r.name.Tenant, PartnerID: r.name.Partner,
+		Changed: r.plan.Changed, Kept: r.plan.Kept, DisabledReason: ep.DisabledReason,
+		AllEventTypes: r.noTypes && ep.Enabled && slices.Contains(ep.EventTypes, "*"), Warnings: im.subscriptionWarnings(ctx, c, ep.EventTypes)}
 	switch {
 	case r.update != nil:
 		out.Action = actionUpdate
 		out.Capacity = r.update.Capacity
-		err = r.update.Err
+		out.WasDisabled = endedDisabling(r.stored, ep)
+		out.OldSecrets = r.oldSecrets
+		out.MovedCredentials = r.plan.Moved
 	case r.create != nil:
 		out.Action = actionCreate
 		out.Capacity = r.create.Capacity
-		err = r.create.Err
-		if !dryRun {
-			out.ID = r.create.Endpoint.ID
+		if im.in.DryRun {
+			out.ID = ""
 		}
-	}
-	if err != nil {
-		out, _ = refusalOf(err)
 	}
 	return out
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/configcache"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -143,7 +142,7 @@ func auditDetails(was, is *surehook.Endpoint) string {
 		Paused  *bool    `json:"paused,omitempty"`
 
 		URLApplied bool `json:"url_applied,omitempty"` // the new URL needed no test
-	}{Changed: endpointsettings.Changed(was, is), URLApplied: was.URL != is.URL && MovesWithoutTest(was, is)}
+	}{Changed: Changed(was, is), URLApplied: was.URL != is.URL && MovesWithoutTest(was, is)}
 	if was.Enabled != is.Enabled {
 		out.Enabled = &is.Enabled
 		out.Reason = is.DisabledReason

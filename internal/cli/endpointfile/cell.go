@@ -35,11 +35,16 @@ func (col *column) identifies() bool {
 	return col.name == "uid" || col.name == "tenant_id" || col.name == "partner_id"
 }
 
+func (col *column) isSecret() bool { return col.name == "secret" || col.name == "previous_secret" }
+
 // isFreeText reports whether a column keeps its surrounding spaces.
-func (col *column) isFreeText() bool { return col.name == "secret" || col.name == "description" }
+func (col *column) isFreeText() bool { return col.isSecret() || col.name == "description" }
 
 // nullMarkers are what database clients and data frames write for a missing value.
 var nullMarkers = []string{`\N`, "NULL", "null", "(NULL)", "(null)", "<null>", "[NULL]", "NaN", "nan"}
+
+// emptyAggregates are the lists that an outer join gives for an endpoint without subscriptions.
+var emptyAggregates = []string{"{NULL}", "[null]"}
 
 // set gives the endpoint a cell's value. An empty or null cell leaves the field zero.
 func (col *column) set(e *client.ImportedWebhook, c cell) error {
@@ -62,6 +67,9 @@ func (col *column) set(e *client.ImportedWebhook, c cell) error {
 	}
 	if c.text == "" {
 		return nil
+	}
+	if col.name == "event_types" && slices.Contains(emptyAggregates, c.text) {
+		c.text = "[]"
 	}
 	if err := col.parse(c.text, col.field(e).Addr().Interface()); err != nil {
 		return col.refuse(err)
@@ -97,9 +105,9 @@ func (col *column) parse(text string, field any) (err error) {
 
 func (col *column) checkText(text string) error {
 	switch {
-	case col.name == "secret" && strings.ContainsRune(text, unicode.ReplacementChar):
+	case col.isSecret() && strings.ContainsRune(text, unicode.ReplacementChar):
 		return errors.New("has a character that was lost in a change of encoding; export it again as UTF-8")
-	case col.name != "secret" && looksLikeSecret(text):
+	case !col.isSecret() && looksLikeSecret(text):
 		return errors.New("looks like a signing secret; check the order of the columns")
 	}
 	return nil

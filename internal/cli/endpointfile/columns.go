@@ -26,6 +26,7 @@ var knownColumns = func() map[string]*column {
 			columns[fold(name)] = &column{name: name, index: field.Index}
 		}
 	}
+	delete(columns, "empty") // it describes the other columns
 	return columns
 }()
 

@@ -46,9 +46,16 @@ type Row struct {
 	Line     int // where it starts
 	Size     int // in bytes
 	Endpoint client.ImportedWebhook
-	Err      error // why the row is refused; Endpoint is then incomplete
+	Empty    []string // the columns in which it has no value
+	Err      error    // why the row is refused; Endpoint is then incomplete
 
 	escaping escaping
+}
+
+func (r *Row) noteEmpty(col *column) {
+	if col.field(&r.Endpoint).IsZero() {
+		r.Empty = append(r.Empty, col.name)
+	}
 }
 
 var (
@@ -75,6 +82,8 @@ func Read(r io.Reader, opt Options, visit func(Row) error) error {
 		return visit(row)
 	}
 	switch {
+	case errors.Is(err, io.EOF) && isBlank(string(head)): // how sqlite3 and psql -At export no rows
+		return nil
 	case bytes.HasPrefix(head, []byte("PK\x03\x04")), bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")), bytes.HasPrefix(head, []byte("\x1f\x8b")):
 		return errors.New("the file is a workbook or an archive; save it as CSV")
 	case documentStart.Match(head):

@@ -117,6 +117,7 @@ func visitObject(text string, line int, opt Options, visit func(Row) error) erro
 	for i, col := range columns {
 		if col != nil {
 			row.Err = cmp.Or(row.Err, setMember(&row, col, values[i]))
+			row.noteEmpty(col)
 		}
 	}
 	return visit(row)

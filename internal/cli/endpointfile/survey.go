@@ -51,10 +51,15 @@ func (s *Survey) Add(row Row) {
 		use := s.names[name]
 		s.names[name] = nameUse{first: cmp.Or(use.first, row.Line), last: row.Line, count: use.count + 1}
 	}
-	if row.Endpoint.Secret == "" {
+	s.addSecret(row, row.Endpoint.Secret)
+	s.addSecret(row, row.Endpoint.PreviousSecret)
+}
+
+func (s *Survey) addSecret(row Row, text string) {
+	if text == "" {
 		return
 	}
-	secret := digestOf(row.Endpoint.Secret)
+	secret := digestOf(text)
 	owner := digestOf(ownerOf(row))
 	use, seen := s.secrets[secret]
 	if !seen {
@@ -84,14 +89,20 @@ func (s *Survey) Check(row Row) error {
 	return fmt.Errorf("uid: line %d has the same tenant and uid; keep one of them", other)
 }
 
+// Has reports whether any row, even a refused one, has an owner and a uid.
+func (s *Survey) Has(tenant, partner, uid string) bool {
+	var row Row
+	row.Endpoint.TenantID = tenant
+	row.Endpoint.PartnerID = partner
+	row.Endpoint.UID = uid
+	return s.names[nameOf(row)].count > 0
+}
+
 // HasSecrets reports whether any row has a secret.
 func (s *Survey) HasSecrets() bool { return len(s.secrets) > 0 }
 
 // SharedSecret returns a number that is the same for all rows with this row's secret, if
-// several owners have it. Otherwise it returns 0.
+// several owners have it. Otherwise it returns the number of its previous secret, or 0.
 func (s *Survey) SharedSecret(row Row) int {
-	if row.Endpoint.Secret == "" {
-		return 0
-	}
-	return s.secrets[digestOf(row.Endpoint.Secret)].group
+	return cmp.Or(s.secrets[digestOf(row.Endpoint.Secret)].group, s.secrets[digestOf(row.Endpoint.PreviousSecret)].group)
 }

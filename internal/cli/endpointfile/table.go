@@ -45,7 +45,7 @@ func readTable(lines *lineReader, opt Options, visit func(Row) error) error {
 			return atLine(row.Line, err)
 		}
 		if held != nil && t.mayContinue(held, cells) {
-			held.Err = cmp.Or(held.Err, fmt.Errorf("secret: may continue on line %d; quote it", lines.number))
+			held.Err = cmp.Or(held.Err, fmt.Errorf("%s: may continue on line %d; quote it", t.lastColumn().name, lines.number))
 		}
 		if row.Size == 0 {
 			continue
@@ -114,13 +114,16 @@ func (t *table) isEmpty(cells []cell) bool {
 	return !t.drawnByPsql() && !slices.ContainsFunc(cells, func(c cell) bool { return !isBlank(c.text) })
 }
 
+func (t *table) lastColumn() *column { return t.columns[len(t.columns)-1] }
+
 // mayContinue reports whether a row's last cell is a secret that may go on in the next line,
 // which has that many cells. After a backslash, even an empty line may be a part of it.
 func (t *table) mayContinue(row *Row, cells int) bool {
-	if t.columns[len(t.columns)-1] != knownColumns["secret"] {
+	last := t.lastColumn()
+	if last == nil || !last.isSecret() {
 		return false
 	}
-	return cells == 1 || cells == 0 && strings.HasSuffix(row.Endpoint.Secret, `\`)
+	return cells == 1 || cells == 0 && strings.HasSuffix(last.field(&row.Endpoint).String(), `\`)
 }
 
 // mayNotQuote reports whether a quoted text could come from a program that never quotes, such as
@@ -143,6 +146,7 @@ func (t *table) fill(row *Row, cells []cell) {
 		var err error
 		if col := t.columns[i]; col != nil {
 			err = t.fillColumn(row, col, c, i)
+			row.noteEmpty(col)
 		} else if !t.ignored[i] && !isBlank(c.text) {
 			err = fmt.Errorf("column %d has a value but no name; name it, or add --ignore-columns %[1]d", i+1)
 		}
@@ -163,10 +167,10 @@ func (t *table) fillColumn(row *Row, col *column, c cell, position int) error {
 	case t.spaced && position > 0:
 		c.text = strings.TrimPrefix(c.text, " ")
 	}
-	if !c.quoted && t.padded && col.name == "secret" && strings.Trim(c.text, " ") != c.text {
+	if !c.quoted && t.padded && col.isSecret() && strings.Trim(c.text, " ") != c.text {
 		return col.refuse(errors.New("has spaces around it that may be padding; export it as CSV, in quotes"))
 	}
-	if c.quoted && col.name == "secret" && t.mayNotQuote(c.text) {
+	if c.quoted && col.isSecret() && t.mayNotQuote(c.text) {
 		return col.refuse(errors.New("has quotes around it that may be part of it; export it as CSV or JSON"))
 	}
 	var err error
@@ -178,7 +182,7 @@ func (t *table) fillColumn(row *Row, col *column, c cell, position int) error {
 		err = errors.New("has a backslash that may be an escape; add --dialect sql if COPY or mysql without --raw wrote the file, and otherwise --dialect text")
 	case !t.aligned:
 		row.escaping = max(row.escaping, c.escaping())
-	case t.drawnByPsql() && col.name == "secret" && drawnControl.MatchString(c.text):
+	case t.drawnByPsql() && col.isSecret() && drawnControl.MatchString(c.text):
 		err = errors.New("may have a control character that the table has rewritten; export it as CSV, or add --dialect text if this is its text")
 	}
 	if err := cmp.Or(err, checkUndamaged(col, c)); err != nil {
@@ -199,7 +203,7 @@ var (
 // checkUndamaged refuses an identifier or a secret that the exporting program has rewritten.
 func checkUndamaged(col *column, c cell) error {
 	switch {
-	case col.name != "secret" && !col.identifies():
+	case !col.isSecret() && !col.identifies():
 	case damaged.MatchString(strings.TrimSpace(c.text)):
 		return errors.New("a spreadsheet has turned it into a number or a formula; export the column as text")
 	case c.dialect != Text && formatted.MatchString(strings.TrimSpace(c.text)):

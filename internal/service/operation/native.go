@@ -21,7 +21,7 @@ var (
 	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
 	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: append([]string{"endpoints", "profiles"}, profileInputs...)})
-	ImportWebhooks       = declare(Spec{ID: "importWebhooks", Access: managePlatform, Cost: Change})
+	ImportWebhooks       = declare(Spec{ID: "importWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: []string{"event_types", "empty"}})
 	ExportWebhooks       = declare(Spec{ID: "exportWebhooks", Access: managePlatform, Cost: Expensive})
 	UpdateWebhook        = declare(Spec{ID: "updateWebhook", Access: manageEndpoint, Cost: Change, Outbound: endpointLookup})
 	UpdateExpressions    = declare(Spec{ID: "updateExpressions", Access: manageTransforms, Cost: Change})

@@ -92,6 +92,18 @@ func CopyNonZero(to, from any, except ...string) {
 	}
 }
 
+// Fill copies the named settings that are still zero in to, from a struct of the same type.
+func Fill[T any](to, from *T, names []string) {
+	for _, s := range table {
+		if !slices.Contains(names, s.name) {
+			continue
+		}
+		if target := s.In(to); target.IsValid() && target.IsZero() {
+			target.Set(s.In(from))
+		}
+	}
+}
+
 func assign(target, source reflect.Value) {
 	if o, ok := source.Interface().(Optional); ok {
 		source = reflect.ValueOf(o.Change())
