@@ -24,6 +24,9 @@ func (r *reader) readFolder(dir string) error {
 			return err
 		}
 	}
+	if err := r.readCallbacks(); err != nil {
+		return err
+	}
 	if len(r.entries) == 0 && len(r.warnings) > 0 {
 		return fmt.Errorf("%s has no event types: %s", r.label(dir), strings.Join(r.warnings, "; "))
 	}
@@ -79,10 +82,13 @@ func (r *reader) selectDocuments(dir string, docs []*document) (selected []*docu
 	var shared, other []string
 	for _, doc := range docs {
 		name := relative(dir, doc.path)
+		if doc.root.has("openapi") && !describesEvents(doc.root) {
+			r.openAPIs = append(r.openAPIs, doc.root)
+		}
 		switch {
 		case describesEvents(doc.root), !hasAPI && storedTypes(doc.root) != nil:
 			selected = append(selected, doc)
-		case hasAPI && referenced[doc] != 0:
+		case hasAPI && referenced[doc] != 0, hasCallbacks(doc.root):
 		case hasAPI, isAPIDescription(doc.root), !isSchema(doc.root):
 			other = append(other, name)
 		case inSharedFolder(name), !describesValue(doc.root), referenced[doc] == asWhole && !r.namesEvent(doc):

@@ -9,21 +9,31 @@ import (
 
 var (
 	webhookSections = []string{"webhooks", "x-webhooks"}
+	flagKeys        = []string{extensionFlags, "x-svix-feature-flag"}
 	methods         = []string{"post", "put", "patch", "get", "delete"} // in the order of preference
 )
 
 // maxAlternatives bounds the media types and examples of one webhook that are looked at.
 const maxAlternatives = 100
 
-func (r *reader) readOpenAPI(root *node) error {
+func (r *reader) openAPIDialect(root *node) (dialect, error) {
 	d := dialect{draft: draft2020, inAPI: true}.declared(root.get("jsonSchemaDialect").str())
 	switch version := first(root.get("openapi"), root.get("swagger")); {
 	case version == nil:
 	case version.text == "3", strings.HasPrefix(version.text, "3.0"):
 		d.draft = openAPI30
 	case !strings.HasPrefix(version.text, "3."):
-		return r.errorf(version, "version %s is not supported; convert the document to OpenAPI 3", quote(version.text))
+		return d, r.errorf(version, "version %s is not supported; convert the document to OpenAPI 3", quote(version.text))
 	}
+	return d, nil
+}
+
+func (r *reader) readOpenAPI(root *node) error {
+	d, err := r.openAPIDialect(root)
+	if err != nil {
+		return err
+	}
+	r.openAPIs = append(r.openAPIs, root)
 	for _, name := range webhookSections {
 		section, err := r.followObject(root.get(name))
 		if err != nil {
@@ -59,21 +69,30 @@ func (r *reader) followObject(n *node) (*node, error) {
 }
 
 func (r *reader) readWebhook(root *node, key string, at *node, d dialect) error {
+	e, err := r.webhookEntry(root, key, at, d)
+	if err != nil || e == nil {
+		return err
+	}
+	return r.addType(e)
+}
+
+// webhookEntry reads a Path Item Object. It returns nil if that has no operation.
+func (r *reader) webhookEntry(root *node, key string, at *node, d dialect) (*entry, error) {
 	item, err := r.followObject(at)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	present := slices.DeleteFunc(slices.Clone(methods), func(method string) bool { return !item.has(method) })
 	if len(present) == 0 {
 		r.warnf(at, "the webhook has no operation such as post, and is left out")
-		return nil
+		return nil, nil
 	}
 	if len(present) > 1 {
 		r.warnf(at, "the webhook has several operations; only %s is read", present[0])
 	}
 	operation, err := r.followObject(item.get(present[0]))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	e := &entry{at: at, key: key, keyFrom: "webhook key", operationID: operation.get("operationId").str(), dialect: d}
 	e.Description = cmp.Or(r.describe(operation.get("description"), operation.get("summary")), r.describe(item.get("description"), item.get("summary")))
@@ -81,21 +100,21 @@ func (r *reader) readWebhook(root *node, key string, at *node, d dialect) error 
 	e.tags = operation.get("tags")
 	e.internal = r.isInternal(at, item.get(present[0]), operation.get("requestBody")) || r.inInternalPart(root, e.tags)
 	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
-	if e.FeatureFlags, err = r.featureFlags(append(r.chain(at), r.chain(item.get(present[0]))...), extensionFlags, "x-svix-feature-flag"); err != nil {
-		return err
+	if e.FeatureFlags, err = r.featureFlags(append(r.chain(at), r.chain(item.get(present[0]))...), flagKeys...); err != nil {
+		return nil, err
 	}
 	if err := r.readRequestBody(e, operation); err != nil {
-		return err
+		return nil, err
 	}
 	if extension := operation.get(extensionType); extension != nil {
 		readExtension(e, operation, extension)
 		for version, schema := range e.SchemaVersions {
 			if !json.Valid(schema) {
-				return r.errorf(extension.get("schema_versions", version), "must be a string of JSON")
+				return nil, r.errorf(extension.get("schema_versions", version), "must be a string of JSON")
 			}
 		}
 	}
-	return r.addType(e)
+	return e, nil
 }
 
 // inInternalPart reports whether a type's whole document is marked, or one of its tags.

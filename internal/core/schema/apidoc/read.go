@@ -117,6 +117,8 @@ type reader struct {
 	sources map[string]string // the place of each name
 	spent   int               // bytes of the result
 
+	openAPIs []*node // the documents whose callbacks have not been read
+
 	internalTags map[*node]map[string]bool // by document
 	privateNames map[string]bool           // of the internal and the flagged types
 
@@ -153,11 +155,14 @@ func (r *reader) readDocument(doc *document, schemaName string) error {
 }
 
 func (r *reader) result(label string) (*Result, error) {
+	if err := r.readCallbacks(); err != nil {
+		return nil, err
+	}
 	if len(r.entries) == 0 && len(r.warnings) > 0 {
 		return nil, fmt.Errorf("%s describes no event types: %s", label, sample(r.warnings))
 	}
 	if len(r.entries) == 0 {
-		return nil, fmt.Errorf("%s describes no event types; they are read from OpenAPI's webhooks or x-webhooks, AsyncAPI's messages, and JSON Schemas", label)
+		return nil, fmt.Errorf("%s describes no event types; they are read from OpenAPI's webhooks, x-webhooks or callbacks, AsyncAPI's messages, and JSON Schemas", label)
 	}
 	r.checkNames()
 	result := &Result{}
