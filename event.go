@@ -103,4 +103,6 @@ type EventTypeAttributes struct {
 	Tags     []string                   `json:"tags,omitempty"`
 	Examples map[string]json.RawMessage `json:"examples,omitempty"` // in addition to EventType.Example, by name
 	Managed  bool                       `json:"managed,omitempty"`  // created by surehook apply, which may prune it
+
+	ExampleHeaders map[string]string `json:"example_headers,omitempty"` // the event headers of a test that gives none
 }

@@ -90,6 +90,7 @@ type EventTypeLabels struct {
 	Examples     map[string]json.RawMessage `json:"examples,omitzero"` // in addition to Example, by name
 
 	SchemaVersions map[string]json.RawMessage `json:"schema_versions,omitzero"` // of the Svix API, besides version 1, which is Schema
+	ExampleHeaders map[string]string          `json:"example_headers,omitzero"` // the event headers of a test that gives none
 }
 
 // EventTypes lists the catalogue.

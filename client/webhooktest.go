@@ -10,6 +10,8 @@ import (
 type TestEvent struct {
 	Type string          `json:"type,omitempty"` // default: webhook.test
 	Data json.RawMessage `json:"data,omitempty"` // default: the type's example, or {"message":"hello"}
+
+	Headers map[string]string `json:"headers,omitzero"` // as in a published event; nil: the type's ExampleHeaders
 }
 
 // TestResult is the attempt that a test delivery made.

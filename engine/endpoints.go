@@ -237,6 +237,8 @@ func (e *Engine) IsCurrentSecret(ep *surehook.Endpoint, secret string) (bool, er
 type TestEvent struct {
 	Type string // default: webhook.test
 	Data []byte // one JSON value; default: the type's stored or generated example, or {"message":"hello"}
+
+	Headers map[string]string // as in a published event; nil: the type's ExampleHeaders
 }
 
 // TestWebhook makes one attempt with a webhook.test event, and returns it. It works on a

@@ -60,11 +60,9 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	if mcpevents.Is(ep) {
 		return nil, surehook.Errorf(surehook.Conflict, "an MCP subscription cannot be tested, because its agent would take the test for a real event")
 	}
-	ownData := test.Data != nil
-	if test.Data == nil {
-		if test.Data, err = ts.exampleOf(ctx, test.Type); err != nil {
-			return nil, err
-		}
+	ownData := test.Data != nil || len(test.Headers) > 0
+	if err := ts.addExample(ctx, &test); err != nil {
+		return nil, err
 	}
 	if err := ts.checkTest(ep, &test); err != nil {
 		return nil, err
@@ -75,7 +73,7 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	}
 	defer leave()
 	ev := &surehook.Event{ID: ts.ids.newID("evt"), Type: surehook.TypeTest, Tenant: ep.Tenant, Partner: ts.index.PartnerOf(ep), OccurredAt: ts.now(), About: ep.ID,
-		Data: test.Data}
+		Data: test.Data, Headers: test.Headers}
 	if ownData {
 		if err := ts.appender.ChargeTestData(ctx, ev); err != nil {
 			return nil, err
@@ -152,31 +150,36 @@ func (ts *tester) restartFailurePeriod(ctx context.Context, tested *surehook.End
 // errNoFailurePeriod ends a change that has nothing to write.
 var errNoFailurePeriod = errors.New("the tested receiver is not failing")
 
-// exampleOf returns the stored or generated example of an event type, or nil if it has none.
-func (ts *tester) exampleOf(ctx context.Context, name string) ([]byte, error) {
-	if name == "" {
-		return nil, nil
+// addExample gives a test the example data and headers of its type, unless it has its own.
+func (ts *tester) addExample(ctx context.Context, test *TestEvent) error {
+	if test.Type == "" {
+		return nil
 	}
 	types, err := ts.types.All(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("loading the example of an event type: %w", err)
+		return fmt.Errorf("loading the example of an event type: %w", err)
 	}
 	for _, t := range surehook.OperationalEventTypes() {
 		types = append(types, &t)
 	}
 	for _, t := range types {
-		if t.Name == name {
-			data, _ := outline.Example(t)
-			return data, nil
+		if t.Name != test.Type {
+			continue
+		}
+		if test.Data == nil {
+			test.Data, _ = outline.Example(t)
+		}
+		if test.Headers == nil && t.Attributes != nil {
+			test.Headers = t.Attributes.ExampleHeaders
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // checkTest fills in the defaults and applies the rules for published events.
 func (ts *tester) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 	test.Type = cmp.Or(test.Type, surehook.TypeTest)
-	checked, bounds := surehook.Event{Type: test.Type, Data: test.Data}, accept.Bounds{Bytes: ts.rules.Bounds.Bytes}
+	checked, bounds := surehook.Event{Type: test.Type, Data: test.Data, Headers: test.Headers}, accept.Bounds{Bytes: ts.rules.Bounds.Bytes}
 	if test.Data == nil {
 		test.Data = []byte(`{"message":"hello"}`)
 		checked.Data, bounds = test.Data, accept.Usual

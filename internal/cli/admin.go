@@ -70,7 +70,8 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		if t.Validate {
 			validated = "yes"
 		}
-		return c.out.fields("name", t.Name, "description", printable(cmp.Or(t.FullDescription, t.Description)), "example", printableJSON(t.Example), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
+		return c.out.fields("name", t.Name, "description", printable(cmp.Or(t.FullDescription, t.Description)), "example", printableJSON(t.Example),
+			"example headers", printable(headerList(t.ExampleHeaders)), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
 			"group", printable(deref(t.Group)), "tags", printable(strings.Join(t.Tags, ", ")), "status", typeStatus(&t), "updated", moment(t.UpdatedAt))
 	}
 	get := &cobra.Command{
@@ -116,6 +117,7 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 func (c *cmd) typePutCmd(show func(client.EventType) error) *cobra.Command {
 	var t client.EventType
 	var example, schema string
+	var headers []string
 	put := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Create or update an event type",
@@ -128,6 +130,7 @@ match the schema are rejected.`,
 	f := put.Flags()
 	f.StringVar(&t.Description, "description", "", "description shown in the catalog")
 	f.StringVar(&example, "example", "", "example data: JSON, @FILE, or - for standard input")
+	f.StringArrayVar(&headers, "example-header", nil, "event header that tests send, as 'Name: value'; may be repeated, and '' removes all")
 	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE in JSON or YAML, or - for standard input")
 	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
 	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
@@ -153,6 +156,9 @@ match the schema are rejected.`,
 			if *x.to, err = x.read(x.flag, x.from); err != nil {
 				return err
 			}
+		}
+		if t.ExampleHeaders, err = parseExampleHeaders(headers); err != nil {
+			return err
 		}
 		made, err := api.PutEventType(ctx, t)
 		if err != nil {

@@ -294,6 +294,8 @@ func fill(t *testing.T, v reflect.Value) {
 			value.Set(reflect.ValueOf([]string{field.Name}))
 		case []byte:
 			value.SetBytes([]byte(`{"title":"` + field.Name + `"}`))
+		case map[string]string:
+			value.Set(reflect.ValueOf(map[string]string{"X-Number": "007"}))
 		case map[string]json.RawMessage:
 			value.Set(reflect.ValueOf(map[string]json.RawMessage{"2": []byte(`{"title":"` + field.Name + `"}`)}))
 		case *surehook.EventTypeAttributes:

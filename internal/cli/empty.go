@@ -22,7 +22,7 @@ var mayBeEmpty = map[string][]string{
 	"webhooks create":    {"description", "profile", "envelope", "ordering", "waits", "signature"},
 	"webhooks update":    {"description", "profile", "envelope", "ordering", "waits"},
 	"events publish":     {"id", "owner", "occurred-at", "data"}, // empty data has its own error
-	"event-types put":    {"description", "example", "schema", "requires"},
+	"event-types put":    {"description", "example", "example-header", "schema", "requires"},
 	"event-types import": {"data-path"},
 	"tenants put":        {"name", "partner"},
 	"partners put":       {"name", "status"},

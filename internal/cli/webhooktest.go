@@ -12,6 +12,7 @@ import (
 func (c *cmd) hookTestCmd() *cobra.Command {
 	var event client.TestEvent
 	var data string
+	var headers []string
 	cc := &cobra.Command{
 		Use: "test ID", Short: "Send a test event now and show the response", Args: exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
@@ -19,6 +20,9 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 				if event.Data, err = c.input("data", data); err != nil {
 					return err
 				}
+			}
+			if event.Headers, err = parseHeaders(headers); err != nil {
+				return err
 			}
 			a, err := api.SendTest(ctx, args[0], event)
 			if err != nil {
@@ -39,6 +43,7 @@ func (c *cmd) hookTestCmd() *cobra.Command {
 	}
 	cc.Flags().StringVar(&event.Type, "type", "", "event type to send (default webhook.test)")
 	cc.Flags().StringVar(&data, "data", "", `event data: JSON, @FILE, or - for standard input (default: the type's example, or {"message":"hello"})`)
+	cc.Flags().StringArrayVar(&headers, "header", nil, "event header, as 'Name: value'; may be repeated (default: the type's example headers)")
 	return cc
 }
 
@@ -64,4 +69,16 @@ func said(status int) string {
 		return "error"
 	}
 	return "HTTP status"
+}
+
+// parseExampleHeaders returns nil to keep the stored headers, and an empty map to remove them.
+func parseExampleHeaders(flags []string) (map[string]string, error) {
+	if len(flags) == 1 && flags[0] == "" {
+		return map[string]string{}, nil
+	}
+	headers, err := parseHeaders(flags)
+	if err != nil {
+		return nil, usage("--example-header must be 'Name: value'")
+	}
+	return headers, nil
 }

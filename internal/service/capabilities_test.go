@@ -120,6 +120,7 @@ func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
 		{method: "SendUndelivered", in: service.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},
 		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: moved}},
 		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Data: []byte("{}")}}},
+		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Headers: map[string]string{"X-Shop": "a"}}}},
 	} {
 		if _, err := invoke(t, s, c, u.method, u.in); !isForbidden(err) {
 			t.Errorf("%s(%+v): got %v, want forbidden", u.method, u.in, err)

@@ -104,6 +104,9 @@ func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
 	if len(a.Examples) > 0 {
 		v.Examples = a.Examples
 	}
+	if len(a.ExampleHeaders) > 0 {
+		v.ExampleHeaders = a.ExampleHeaders
+	}
 	if len(a.Schemas) > 0 {
 		v.SchemaVersions = a.Schemas
 	}

@@ -15,7 +15,11 @@ import (
 type TestInput struct {
 	Type string          `json:"type,omitempty" doc:"The event type to send. Default: webhook.test."`
 	Data json.RawMessage `json:"data,omitempty" doc:"Any JSON value. Default: the type's example in the catalog, which is generated from its schema if none is stored, or else {\"message\":\"hello\"}."`
+
+	Headers map[string]string `json:"headers,omitzero" required:"false" doc:"Headers to forward, as in a published event. Default: the type's example_headers."`
 }
+
+func (in *TestInput) isEmpty() bool { return in.Type == "" && in.Data == nil && in.Headers == nil }
 
 // TestResult is the attempt that a test delivery made.
 type TestResult struct {
@@ -39,8 +43,8 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	}
 	var event engine.TestEvent
 	var request any // nil for both an absent and an empty body
-	if b := in.Body; b != nil && (b.Type != "" || b.Data != nil) {
-		event, request = engine.TestEvent{Type: b.Type, Data: b.Data}, b
+	if b := in.Body; b != nil && !b.isEmpty() {
+		event, request = engine.TestEvent{Type: b.Type, Data: b.Data, Headers: b.Headers}, b
 	}
 	if err := c.requireIf(surehook.IsOperational(event.Type), FeatureOperationalEvents); err != nil {
 		return nil, err
@@ -95,6 +99,8 @@ func (s *Service) permitTest(ctx context.Context, c *Principal, ep *surehook.End
 		return nil
 	case event.Data != nil:
 		return surehook.Errorf(surehook.Forbidden, "a test with your own data requires the capability ManageEndpoint")
+	case event.Headers != nil:
+		return surehook.Errorf(surehook.Forbidden, "a test with your own headers requires the capability ManageEndpoint")
 	case endpointstate.Of(ep).Has(endpointstate.Untested):
 		return surehook.Errorf(surehook.Forbidden, "a test would enable this endpoint, which requires the capability ManageEndpoint")
 	case event.Type == "":

@@ -15,7 +15,7 @@ import (
 var (
 	// settingFields apply to an inline type, or to every type of an import.
 	settingFields = []string{"validate", "requires", "group", "tags", "deprecated", "archived", "feature_flags"}
-	inlineFields  = slices.Concat([]string{"name", "description", "schema", "schema_file", "schema_versions", "example", "examples"}, settingFields)
+	inlineFields  = slices.Concat([]string{"name", "description", "schema", "schema_file", "schema_versions", "example", "examples", "example_headers"}, settingFields)
 	importFields  = slices.Concat([]string{"import", "root", "prefix", "data_path", "name_from", "include", "received"}, settingFields)
 
 	jsonNull = json.RawMessage("null")
@@ -26,6 +26,7 @@ var (
 func FromDocument(t *apidoc.EventType) client.ImportedEventType {
 	out := client.ImportedEventType{Name: t.Name, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
 	out.SchemaVersions = t.SchemaVersions
+	out.ExampleHeaders = t.ExampleHeaders
 	if t.Description != "" {
 		out.Description = &t.Description
 	}
@@ -150,6 +151,12 @@ func (r *reader) readContent(get func(string) yamlfile.Value, t *client.Imported
 	if examples := get("examples"); examples.Mapping() {
 		t.Examples = jsonMembers(examples)
 	}
+	if headers := get("example_headers"); headers.Mapping() {
+		t.ExampleHeaders = map[string]string{}
+		for name, value := range headers.Pairs() {
+			t.ExampleHeaders[name.Value] = headers.Field(name.Value, value).Text()
+		}
+	}
 	if versions := get("schema_versions"); versions.Mapping() {
 		t.SchemaVersions = jsonMembers(versions)
 	}
@@ -222,7 +229,7 @@ func texts(list yamlfile.Value) []string {
 }
 
 // clearOmitted makes the server match the file. The API keeps the fields that a request omits.
-// The schema versions stay, because the files of version 1.0 cannot list them.
+// The schema versions and example headers stay, because older files cannot list them.
 func clearOmitted(t *client.ImportedEventType) {
 	t.Description = cmp.Or(t.Description, new(""))
 	t.Requires = cmp.Or(t.Requires, new(""))

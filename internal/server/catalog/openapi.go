@@ -100,7 +100,7 @@ func (c *Catalog) writeDocument(views []service.EventTypeView, sender typepage.S
 		t := typepage.TypeOf(view)
 		types[i] = apidoc.EventType{Name: t.Name, Description: t.Description, Group: t.Group, Tags: t.Tags, Deprecated: t.Deprecated,
 			Schema: t.Schema, Example: t.Example, Examples: t.Examples, Validate: &view.Validate, Requires: &view.Requires, FeatureFlags: view.FeatureFlags,
-			SchemaVersions: view.SchemaVersions}
+			SchemaVersions: view.SchemaVersions, ExampleHeaders: view.ExampleHeaders}
 		if view.Archived != nil {
 			types[i].Archived = *view.Archived
 		}

@@ -37,6 +37,7 @@ type EventTypeLabels struct {
 	Examples     map[string]json.RawMessage `json:"examples,omitzero" required:"false" doc:"Up to 20 further examples of the event data, by name. Kept if omitted."`
 
 	SchemaVersions map[string]json.RawMessage `json:"schema_versions,omitzero" required:"false" doc:"Further versions of the schema, which the Svix API shows. Version 1 is schema. Kept if omitted."`
+	ExampleHeaders map[string]string          `json:"example_headers,omitzero" required:"false" doc:"The event headers that a test of this type sends by default. They are as public as the example. Kept if omitted."`
 }
 
 // ApplyTo returns the stored attributes with the given labels.
@@ -55,6 +56,9 @@ func (l *EventTypeLabels) ApplyTo(a surehook.EventTypeAttributes) *surehook.Even
 	}
 	if l.SchemaVersions != nil {
 		a.Schemas = l.SchemaVersions
+	}
+	if l.ExampleHeaders != nil {
+		a.ExampleHeaders = l.ExampleHeaders
 	}
 	return &a
 }
@@ -136,7 +140,7 @@ func (c *Catalog) checkType(t *surehook.EventType) error {
 			return surehook.Invalid("examples", fmt.Sprintf("must each be at most %d bytes", maxExampleBytes))
 		}
 	}
-	return nil
+	return accept.ExampleHeaders(AttributesOf(t).ExampleHeaders)
 }
 
 // CheckVersions checks the form and the size of a Svix type's schemas, which need not compile.

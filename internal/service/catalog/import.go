@@ -228,6 +228,7 @@ func changedTypeFields(before, after *surehook.EventType) []string {
 		{"description", before.Description == after.Description},
 		{"example", sameJSON(before.Example, after.Example)},
 		{"examples", maps.EqualFunc(a.Examples, b.Examples, sameJSON)},
+		{"example_headers", maps.Equal(a.ExampleHeaders, b.ExampleHeaders)},
 		{"schema", sameJSON(before.Schema, after.Schema)},
 		{"schema_versions", maps.EqualFunc(a.Schemas, b.Schemas, sameJSON)},
 		{"validate", before.Validate == after.Validate},

@@ -88,7 +88,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 func importedType(t *apidoc.EventType) catalog.ImportedEventType {
 	out := catalog.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
 	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples,
-		SchemaVersions: t.SchemaVersions}
+		SchemaVersions: t.SchemaVersions, ExampleHeaders: t.ExampleHeaders}
 	if t.Requires != nil && *t.Requires != "" { // an outdated document must not lift a restriction
 		out.Requires = t.Requires
 	}

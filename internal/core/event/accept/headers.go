@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -103,6 +104,15 @@ func HeaderPath(name string) string {
 
 func validHeaderName(name string) bool {
 	return len(name) <= MaxHeaderName && egress.ValidHeader(name, "")
+}
+
+// ExampleHeaders applies the rules for an event's headers to an event type's example_headers.
+func ExampleHeaders(headers map[string]string) error {
+	err := checkHeaders(headers)
+	if invalid, ok := errors.AsType[*surehook.Error](err); ok {
+		return surehook.Invalid("example_"+invalid.Fields[0].Path, invalid.Fields[0].Message)
+	}
+	return err
 }
 
 // checkHeaders refuses headers that an event may not carry. An error contains no value,

@@ -44,6 +44,7 @@ type EventType struct {
 	Archived     bool // false also means that the document does not say
 
 	SchemaVersions map[string]json.RawMessage // of a Svix type, besides Schema, which is version 1
+	ExampleHeaders map[string]string          // the event headers of a test
 
 	Source   string // the file and the place
 	NameFrom string // the field that gave the name, such as "webhook key"

@@ -153,7 +153,7 @@ func TestOutputOfTheCLI(t *testing.T) {
 	got := mustRead(t, one, Options{}).Types[0]
 	got.Source = ""
 	wantSameValue(t, got, decode(t, []byte(`{"Name":"/a","Description":" d ","Group":"","Tags":["t"],"Deprecated":false,"Schema":{"$defs":{"unused":{}}},
-		"Example":null,"Examples":{"x":1},"Validate":true,"Requires":"r","FeatureFlags":null,"Archived":false,"SchemaVersions":null,"Source":"","NameFrom":"name","DataPath":""}`)))
+		"Example":null,"Examples":{"x":1},"Validate":true,"Requires":"r","FeatureFlags":null,"Archived":false,"ExampleHeaders":null,"SchemaVersions":null,"Source":"","NameFrom":"name","DataPath":""}`)))
 	for _, list := range []string{one + "\n" + two + "\n", "[" + one + "," + two + "]", `{"items":[` + one + "," + two + "]}"} {
 		wantNames(t, mustRead(t, list, Options{}), "/a", "b")
 	}

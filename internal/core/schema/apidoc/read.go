@@ -183,7 +183,7 @@ func (r *reader) result(label string) (*Result, error) {
 	return result, nil
 }
 
-var storedFields = strings.Fields("name description full_description group tags deprecated archived schema example examples requires " +
+var storedFields = strings.Fields("name description full_description group tags deprecated archived schema example examples example_headers requires " +
 	"feature_flags schema_versions managed warnings created_at updated_at")
 
 // isStoredType recognizes an event type as the CLI prints it, or as /v1 does, which leaves out
@@ -227,6 +227,7 @@ func (r *reader) readStored(list *node) error {
 		if examples := t.get("examples"); examples.is(kindObject) {
 			e.examples = examples.members
 		}
+		e.ExampleHeaders = textMembers(t.get("example_headers"))
 		e.SchemaVersions = rawMembers(t.get("schema_versions"))
 		var err error
 		if e.FeatureFlags, err = r.featureFlags([]*node{t}, "feature_flags"); err != nil {
@@ -246,6 +247,17 @@ func rawMembers(n *node) map[string]json.RawMessage {
 	members := map[string]json.RawMessage{}
 	for key, value := range n.all() {
 		members[key] = value.json()
+	}
+	return members
+}
+
+func textMembers(n *node) map[string]string {
+	if !n.is(kindObject) {
+		return nil
+	}
+	members := map[string]string{}
+	for key, value := range n.all() {
+		members[key] = value.text
 	}
 	return members
 }

@@ -229,6 +229,13 @@ func (w *writer) extension(t EventType, schema *publishedComponent) (*node, erro
 	if t.Requires != nil {
 		extension.add("requires", text(*t.Requires))
 	}
+	if len(t.ExampleHeaders) > 0 {
+		headers := object()
+		for _, name := range slices.Sorted(maps.Keys(t.ExampleHeaders)) {
+			headers.add(name, text(t.ExampleHeaders[name]))
+		}
+		extension.add("example_headers", headers)
+	}
 	if len(t.SchemaVersions) > 0 {
 		versions := object()
 		for _, version := range slices.Sorted(maps.Keys(t.SchemaVersions)) {
@@ -315,6 +322,7 @@ func readExtension(e *entry, operation, extension *node) {
 	if requires := extension.get("requires"); requires != nil {
 		e.Requires = new(requires.text)
 	}
+	e.ExampleHeaders = textMembers(extension.get("example_headers"))
 	e.Archived = extension.get("archived").isTrue()
 	if versions := extension.get("schema_versions"); versions.is(kindObject) {
 		e.SchemaVersions = map[string]json.RawMessage{}

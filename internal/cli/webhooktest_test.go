@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
+)
+
+func TestATestCarriesEventHeaders(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		f := newApplyFixture(t, dsn)
+		receiver := receivertest.New(t, nil)
+		f.run("uid,tenant_id,url\n1,acme,"+receiver.URL, "", 0)
+		test := "webhooks test " + f.endpoint("acme", "1").ID + " --type a.b "
+		expect := func(flags, want string) {
+			t.Helper()
+			before := len(receiver.Requests())
+			f.command(test+flags, 0)
+			if got := receiver.Wait(t, before+1)[before].Get("X-Shop"); got != want {
+				t.Errorf("%q: want X-Shop %q, got %q", flags, want, got)
+			}
+		}
+		f.command("event-types put a.b --example-header X-Shop:example", 0, "X-Shop: example")
+		f.command("event-types put a.b --description kept", 0)
+		expect("", "example")
+		expect("--data {}", "example")
+		expect("--header X-Shop:own", "own")
+		f.command(test+"--header Authorization:x", exitUsage, "headers.Authorization")
+		f.command("event-types put a.b --example-header Authorization:x", exitUsage, "example_headers.Authorization")
+
+		exported, _ := f.command("export", 0)
+		f.command("event-types put a.b --example-header=", 0)
+		expect("", "")
+		f.apply(exported, "", 0, "example_headers")
+		expect("", "example")
+	})
+}
