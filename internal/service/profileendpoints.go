@@ -7,7 +7,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
-	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -88,16 +87,4 @@ func comparedPage(all map[int64]*surehook.Endpoint, tenant, after string) (page 
 func wantsOnlyServerEvents(e *surehook.Endpoint) bool {
 	published := func(pattern string) bool { return pattern == "*" || !needsNoCatalog(pattern) }
 	return len(e.EventTypes) > 0 && !slices.ContainsFunc(e.EventTypes, published)
-}
-
-// matchesCatalog returns a test for entries of event_types, which searches the types once for each.
-func matchesCatalog(types []*surehook.EventType) func(pattern string) bool {
-	known := map[string]bool{}
-	return func(pattern string) bool {
-		if _, ok := known[pattern]; !ok {
-			selected := func(t *surehook.EventType) bool { return accept.MatchesType([]string{pattern}, t.Name) }
-			known[pattern] = needsNoCatalog(pattern) || slices.ContainsFunc(types, selected)
-		}
-		return known[pattern]
-	}
 }

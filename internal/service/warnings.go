@@ -65,10 +65,7 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patter
 	if len(listed) == 0 {
 		return nil
 	}
-	unknown := slices.DeleteFunc(patterns, func(pattern string) bool {
-		only := []string{pattern}
-		return slices.ContainsFunc(listed, func(t *surehook.EventType) bool { return accept.MatchesType(only, t.Name) })
-	})
+	unknown := slices.DeleteFunc(patterns, matchesCatalog(listed))
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -77,6 +74,18 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patter
 		warning += didYouMean(nearest...)
 	}
 	return []string{warning}
+}
+
+// matchesCatalog returns a test for entries of event_types, which searches the types once for each.
+func matchesCatalog(types []*surehook.EventType) func(pattern string) bool {
+	known := map[string]bool{}
+	return func(pattern string) bool {
+		if _, ok := known[pattern]; !ok {
+			selected := func(t *surehook.EventType) bool { return accept.MatchesType([]string{pattern}, t.Name) }
+			known[pattern] = needsNoCatalog(pattern) || slices.ContainsFunc(types, selected)
+		}
+		return known[pattern]
+	}
 }
 
 // scopeWarnings reports a new endpoint that has no tenant, and so receives the events of several.

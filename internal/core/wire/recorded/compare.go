@@ -252,7 +252,8 @@ func (c *comparison) header(field egress.Field) {
 	default:
 		d := Difference{Kind: OtherHeader, Header: name, Message: "the header " + name + " differs from the profile's", Expected: p.text,
 			Hint: "correct the template, or the endpoint's uid or tenant if it has those; if only the application knows the value, " + eventHeaderHint}
-		if !accept.SecretHeader(name) && !p.has(profiles.URL) {
+		hasAddress := p.has(profiles.URL) || p.has(profiles.Path) // its query may hold a token
+		if !accept.SecretHeader(name) && !hasAddress {
 			d.Recorded = c.shown(found[0])
 		}
 		c.add(d)
