@@ -34,6 +34,7 @@ func TestACheckAndAnAttemptNameTheSameTLSCause(t *testing.T) {
 			c.MinVersion = tls.VersionTLS10
 			c.MaxVersion = tls.VersionTLS11
 		},
+		"failed: invalid signature by the server certificate": func(c *tls.Config) { c.Certificates[0].PrivateKey = foreign.PrivateKey },
 		"negative serial number": func(c *tls.Config) {
 			chain := c.Certificates[0].Certificate
 			chain[0] = bytes.Replace(chain[0], []byte{2, 1, 2, 2, 1, 2}, []byte{2, 1, 2, 2, 1, 0x82}, 1) // the version, and then the serial number

@@ -69,5 +69,11 @@ func untypedTLSReason(err error) string {
 	case strings.Contains(text, unsupportedVersion):
 		return "the receiver chose an old TLS version; " + versionRequirement
 	}
-	return "the TLS handshake failed"
+	const failed = "the TLS handshake failed"
+	cause, found := strings.CutPrefix(text, "tls: ") // these texts contain no part of the request
+	if !found {
+		return failed
+	}
+	cause, _, _ = strings.Cut(cause, " (see ") // a link to Go's documentation
+	return failed + ": " + printable(cause, 100)
 }
