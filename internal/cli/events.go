@@ -72,7 +72,8 @@ positions then count events, and an event that spans lines loses its indentation
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
-	publish.MarkFlagsMutuallyExclusive("terminal", "header")     // a terminal event is a CloudEvent
+	publish.MarkFlagsMutuallyExclusive("terminal", "webhook")
+	publish.MarkFlagsMutuallyExclusive("terminal", "header") // a terminal event is a CloudEvent
 	return publish
 }
 

@@ -32,3 +32,13 @@ func TestPublishingToNamedEndpoints(t *testing.T) {
 		t.Errorf("the event's endpoints are %s, want %s not_addressed", got, other)
 	}
 }
+
+func TestACloudEventThatNamesEndpointsIsRefused(t *testing.T) {
+	s := open(t)
+	for member, path := range map[string]string{`"webhookids":"a"`: "webhookids", `"webhookIds":"a"`: "webhookids", `"webhook_ids":["a"]`: "webhook_ids"} {
+		event := `{"specversion":"1.0","id":"e","source":"/s","type":"a",` + member + `}`
+		s.admin("POST", "/v1/events", event, "Content-Type", "application/cloudevents+json").refused(400, surehook.InvalidRequest, path)
+	}
+	s.admin("POST", "/v1/events", "{}", "Ce-Specversion", "1.0", "Ce-Id", "e", "Ce-Source", "/s", "Ce-Type", "a", "Ce-Webhookids", "a").
+		refused(400, surehook.InvalidRequest, "webhookids")
+}

@@ -108,6 +108,12 @@ func lowercaseExtension(name string) (string, bool) {
 	return lower, lower != name && extensionName(lower) && !slices.Contains(interpretedAttributes, lower)
 }
 
+const cannotNameEndpoints = "cannot be used, because a CloudEvent goes to every subscribed endpoint; publish a plain event with webhook_ids"
+
+// namesEndpoints reports whether an attribute is an attempt to set webhook_ids. As an ordinary
+// extension it would be ignored, and the event would reach endpoints that it is not meant for.
+func namesEndpoints(name string) bool { return name == "webhookids" || name == "webhook_ids" }
+
 // addMissing takes the members that the event does not have yet. Debezium writes both
 // iodebeziumtxId and iodebeziumtxid, and the valid spelling wins unless it is null.
 func (c *cloud) addMissing(members map[string][]byte) {
@@ -137,6 +143,8 @@ func (c *cloud) member(name string, v []byte) {
 			return
 		}
 		c.content(binaryContent(data), true)
+	case namesEndpoints(name):
+		c.Refuse(name, cannotNameEndpoints)
 	case v[0] == '"':
 		var s string
 		if c.text(name, v, &s) {
@@ -359,6 +367,8 @@ func (d *decoder) cloudHeaders(h http.Header, body []byte, ev *surehook.Event) {
 			d.Refuse(name, "appears more than once")
 		case name == "datacontenttype":
 			d.Refuse(name, "must be sent as the Content-Type header in binary mode")
+		case namesEndpoints(name):
+			d.Refuse(name, cannotNameEndpoints)
 		case !ok:
 			d.Refuse(name, "must be valid UTF-8 after percent-decoding")
 		default:
