@@ -50,12 +50,24 @@ func unescape(text string) string {
 // PlainQuery returns a query without the source's secrets and verify token, which must not be stored.
 func (w *Webhook) PlainQuery(q Query) Query {
 	pairs := slices.DeleteFunc(strings.Split(string(q), "&"), func(pair string) bool {
-		name, value := parameter(pair)
+		name, _ := parameter(pair)
 		if w.Handshake != nil && w.Handshake.TokenIn == (Location{InQuery, name}) {
 			return true
 		}
-		_, raw, _ := strings.Cut(pair, "=") // a pasted secret may have an unescaped plus sign
-		return slices.Contains(w.Secrets, Secret(value)) || slices.Contains(w.Secrets, Secret(raw))
+		return slices.ContainsFunc(w.Secrets, func(secret Secret) bool { return reveals(pair, string(secret)) })
 	})
 	return Query(strings.Join(pairs, "&"))
+}
+
+// minSearchedSecret is the length from which a secret is not part of a parameter by chance.
+const minSearchedSecret = 8
+
+// reveals reports whether a parameter has a secret. It also reads the parameter as it was sent,
+// because a pasted secret may have an unescaped plus sign.
+func reveals(pair, secret string) bool {
+	if len(secret) >= minSearchedSecret {
+		return strings.Contains(pair, secret) || strings.Contains(unescape(pair), secret)
+	}
+	_, value, _ := strings.Cut(pair, "=")
+	return value == secret || unescape(value) == secret
 }

@@ -2,6 +2,7 @@ package inbound
 
 import (
 	"net/http"
+	"net/url"
 	"testing"
 
 	"github.com/surehook/surehook"
@@ -43,7 +44,7 @@ func TestTheQueryTellsEventsApartOnlyIfItIsRead(t *testing.T) {
 func TestARefusalKeepsItsQueryWithoutCredentials(t *testing.T) {
 	s := openSources(t, `sources: [{name: a, provider: github, transform: body.missing, handshake: {challenge: query.c, token_in: query.t, token_env: TOKEN}, COMMON}]`)
 	for _, order := range []string{"1", "2", "1"} {
-		s.post(now("github", "1", "{}").to("a?t=private&s="+current+"&order="+order), http.StatusBadRequest)
+		s.post(now("github", "1", "{}").to("a?t=private&s=Bearer+"+current+"&"+url.QueryEscape(previous)+"&order="+order), http.StatusBadRequest)
 	}
 	refusals, err := s.tracker.Refusals(t.Context(), "a", surehook.Page{Limit: 10})
 	check(t, err)
