@@ -51,7 +51,7 @@ func matchHandshake(hook *source.Webhook, req *request) *handshake {
 	h := &handshake{hook: hook, req: req}
 	h.body.data, _ = jsonData(req) // any other body has no fields
 	for at, want := range settings.When {
-		if h.value(at) != want {
+		if !h.meets(at, want) {
 			return nil
 		}
 	}
@@ -59,6 +59,17 @@ func matchHandshake(hook *source.Webhook, req *request) *handshake {
 		return nil
 	}
 	return h
+}
+
+// meets checks one condition. A media type matches with any parameters, because HTTP clients
+// add a charset on their own.
+func (h *handshake) meets(at source.Location, want string) bool {
+	value := h.value(at)
+	if at.Part == source.InHeader && strings.EqualFold(at.Name, "Content-Type") {
+		mediaType, _, _ := strings.Cut(value, ";")
+		return value == want || mediaType == want
+	}
+	return value == want
 }
 
 func (h *handshake) value(at source.Location) string {

@@ -17,6 +17,12 @@ func basic(username, password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(username+":"+password))
 }
 
+func fromHubSpot(secret, body string, at time.Time) delivery {
+	signature := mac(secret, fmt.Sprint("POST", publicURL, "/inbound/hubspot", body, at.UnixMilli()))
+	return delivery{target: "hubspot", body: body}.with("X-HubSpot-Request-Timestamp", fmt.Sprint(at.UnixMilli()),
+		"X-HubSpot-Signature-v3", base64.StdEncoding.EncodeToString(signature))
+}
+
 // recipeRequests returns an attempt of each provider, by the type of its event.
 func recipeRequests(secret string, first time.Time, attempt int) map[string]delivery {
 	b64 := base64.StdEncoding.EncodeToString
@@ -31,8 +37,7 @@ func recipeRequests(secret string, first time.Time, attempt int) map[string]deli
 			fmt.Sprintf("sha256=%x, t=%d", mac(secret, fmt.Sprint("{}", first.UnixMilli())), first.UnixMilli())),
 		"paddle.transaction.paid": delivery{target: "paddle", body: paddle}.with("Paddle-Signature",
 			fmt.Sprintf("ts=%d;h1=%x;h1=%x", at.Unix(), mac("another", ""), mac(secret, fmt.Sprint(at.Unix(), ":", paddle)))),
-		"hubspot.deal.creation": delivery{target: "hubspot", body: hubspot}.with("X-HubSpot-Request-Timestamp", fmt.Sprint(at.UnixMilli()),
-			"X-HubSpot-Signature-v3", b64(mac(secret, fmt.Sprint("POST", publicURL, "/inbound/hubspot", hubspot, at.UnixMilli())))),
+		"hubspot.deal.creation": fromHubSpot(secret, hubspot, at),
 		"pipedrive.deal.create": delivery{target: "pipedrive", body: pipedrive}.with("Authorization", basic("pipedrive", secret)),
 		"adyen.CAPTURE":         delivery{target: "adyen", body: adyen}.with("Authorization", basic("adyen", secret)),
 		"woocommerce.order.created": delivery{target: "woocommerce", body: "{}"}.with("X-WC-Webhook-Signature", b64(mac(secret, "{}")),
@@ -40,12 +45,19 @@ func recipeRequests(secret string, first time.Time, attempt int) map[string]deli
 	}
 }
 
-func TestTheManualsRecipesAcceptEachEventOnce(t *testing.T) {
+func openRecipes(t *testing.T) *site {
+	t.Helper()
 	manual, err := os.ReadFile("../../../docs/inbound.md")
 	check(t, err)
 	file := regexp.MustCompile("sources:\n  - name: gitlab\n[^`]*").FindString(string(manual))
-	s := openSources(t, regexp.MustCompile(`[A-Z]+_SECRET`).ReplaceAllString(file, "CURRENT"))
-	s.post(delivery{target: "woocommerce", body: "webhook_id=9"}.with("Content-Type", formType), http.StatusOK)
+	return openSources(t, regexp.MustCompile(`[A-Z]+_SECRET`).ReplaceAllString(file, "CURRENT"))
+}
+
+func TestTheManualsRecipesAcceptEachEventOnce(t *testing.T) {
+	s := openRecipes(t)
+	for _, contentType := range []string{formType, formType + "; charset=UTF-8"} {
+		s.post(delivery{target: "woocommerce", body: "webhook_id=9"}.with("Content-Type", contentType), http.StatusOK)
+	}
 	first := time.Now()
 	for kind, d := range recipeRequests(current, first, 1) {
 		s.post(recipeRequests(unknown, first, 1)[kind], http.StatusUnauthorized)
@@ -56,6 +68,22 @@ func TestTheManualsRecipesAcceptEachEventOnce(t *testing.T) {
 		}
 	}
 	s.post(recipeRequests(current, first, 1)["ghost.post.added"].to("ghost"), http.StatusOK) // its query is optional
+}
+
+// HubSpot's eventId is not unique, and it may send a notification twice.
+func TestTheHubSpotRecipeAcceptsBatchesWithSharedIDs(t *testing.T) {
+	s := openRecipes(t)
+	batch := func(objects ...string) delivery {
+		var items []string
+		for attempt, object := range objects {
+			items = append(items, fmt.Sprintf(`{"eventId":1,"subscriptionId":2,"portalId":3,"occurredAt":4,"subscriptionType":"a.b","attemptNumber":%d,%s}`, attempt, object))
+		}
+		return fromHubSpot(current, "["+strings.Join(items, ",")+"]", time.Now())
+	}
+	s.post(batch(`"objectId":1`, `"objectId":2`, `"objectId":1`), http.StatusOK)
+	s.newEvents(2)
+	s.post(batch(`"objectId":2`, `"fromObjectId":1,"toObjectId":2`, `"fromObjectId":1,"toObjectId":3`), http.StatusOK)
+	s.newEvents(2)
 }
 
 func TestACredentialIsCheckedAndNotKept(t *testing.T) {
