@@ -147,6 +147,9 @@ func TestImportStoresAPreviousSecret(t *testing.T) {
 			first := file(name, 2, hushSecret(1), time.Hour)
 			f.run(first, "--profile "+name, 0, "1 created")
 			f.run(first, "--sync", 0, "1 unchanged")
+			if out := f.run(first, "--sync --ignore-columns secret", 0); strings.Contains(out, "no secret") {
+				t.Errorf("want no warning about an ignored column:\n%s", out)
+			}
 			expectSignatures(name, 2)
 			_, err := f.engine.RevokePrevious(t.Context(), f.endpoint("acme", name).ID, engine.Actor{})
 			f.check(err)

@@ -24,6 +24,8 @@ type Survey struct {
 	secrets  map[digest]secretUse
 	groups   int // of rows that share a secret
 	escaping escaping
+
+	hasSecrets bool
 }
 
 type nameUse struct {
@@ -51,6 +53,7 @@ func (s *Survey) Add(row Row) {
 		use := s.names[name]
 		s.names[name] = nameUse{first: cmp.Or(use.first, row.Line), last: row.Line, count: use.count + 1}
 	}
+	s.hasSecrets = s.hasSecrets || row.Endpoint.Secret != ""
 	s.addSecret(row, row.Endpoint.Secret)
 	s.addSecret(row, row.Endpoint.PreviousSecret)
 }
@@ -98,8 +101,8 @@ func (s *Survey) Has(tenant, partner, uid string) bool {
 	return s.names[nameOf(row)].count > 0
 }
 
-// HasSecrets reports whether any row has a secret.
-func (s *Survey) HasSecrets() bool { return len(s.secrets) > 0 }
+// HasSecrets reports whether any row has a current secret.
+func (s *Survey) HasSecrets() bool { return s.hasSecrets }
 
 // SharedSecret returns a number that is the same for all rows with this row's secret, if
 // several owners have it. Otherwise it returns the number of its previous secret, or 0.
