@@ -56,6 +56,7 @@ type Comparison struct {
 	Obstacles     []Obstacle `json:"obstacles,omitempty"`
 	EventType     string     `json:"event_type,omitempty"`
 	EventTenantID string     `json:"event_tenant_id,omitempty"` // named by the input or the request's headers
+	AlsoProves    []string   `json:"also_proves,omitempty"`     // the IDs of further endpoints that would send it to the same URL
 	// Postponed means that several endpoints match, and that the call has reached its limit of
 	// secrets to try. Send the request again. The first request of a call is never postponed.
 	Postponed bool `json:"postponed,omitempty"`
@@ -77,6 +78,9 @@ type ComparedEndpoint struct {
 	Disabled     bool       `json:"disabled,omitempty"`      // by a person or an import; this is not among Obstacles
 	UnknownTypes []string   `json:"unknown_types,omitempty"` // its subscriptions that match no type in the catalog
 	Obstacles    []Obstacle `json:"obstacles,omitempty"`
+
+	EventTypes              []string `json:"event_types,omitempty"`
+	PreviousSecretExpiresAt string   `json:"previous_secret_expires_at,omitempty"` // while a second secret signs
 }
 
 // RequestDifference is one way in which a recorded request differs from Surehook's.

@@ -25,7 +25,7 @@ const (
 
 func (c *cmd) profileCompareCmd() *cobra.Command {
 	var in client.ComparisonInput
-	var draft string
+	var draft, onlyTenant string
 	var requireReady bool
 	cc := &cobra.Command{
 		Use:   "compare FILE|-",
@@ -41,7 +41,7 @@ The output ends with a line for each tenant: ready to switch, or why not. That a
 states, subscriptions, filters and schemas, and that each enabled endpoint has a request.
 
 Exits with 0 only if the file has requests and all of them match. With --require-ready,
-every listed tenant must also be ready.`,
+every listed tenant must also be ready. --only-tenant limits both to one tenant.`,
 		Example: "  surehook profiles compare old.jsonl\n  surehook profiles compare old.jsonl --profile draft.yaml --tenant acme --uid orders",
 		Args:    exactly("FILE"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
@@ -55,7 +55,7 @@ every listed tenant must also be ready.`,
 				return err
 			}
 			defer func() { _ = file.Close() }() // it was only read
-			run := &comparisonRun{api: api.Profiles(), input: in, report: newComparisonReport(c)}
+			run := &comparisonRun{api: api.Profiles(), input: in, report: newComparisonReport(c, onlyTenant)}
 			if err := run.read(ctx, newRecordingReader(file, maxComparedLine)); err != nil {
 				return err
 			}
@@ -66,6 +66,7 @@ every listed tenant must also be ready.`,
 	f.StringVar(&draft, "profile", "", "compare with the profile in this file, or a stored or built-in one, instead of each endpoint's own")
 	f.StringVar(&in.WebhookID, "webhook", "", "ID of the endpoint of all requests")
 	f.StringVar(&in.TenantID, "tenant", "", "tenant of all requests")
+	f.StringVar(&onlyTenant, "only-tenant", "", "report on the tenant with this ID, and skip other tenants' requests")
 	f.StringVar(&in.UID, "uid", "", "uid of the endpoint of all requests")
 	f.StringSliceVar(&in.EventHeaders, "event-header", nil, "accept this header, because the application will publish it with each event")
 	f.StringSliceVar(&in.IgnoreHeaders, "ignore-header", nil, "do not compare this header; signatures and secrets are always compared")
@@ -73,8 +74,8 @@ every listed tenant must also be ready.`,
 	f.StringVar(&in.TypeField, "type-field", "", "the body's field with the event's type, such as topic or meta.event")
 	f.StringVar(&in.EventType, "type", "", "event type of the requests that state none")
 	f.BoolVar(&requireReady, "require-ready", false, "exit with 1 unless every listed tenant is ready to switch")
-	cc.MarkFlagsMutuallyExclusive("webhook", "tenant")
-	cc.MarkFlagsMutuallyExclusive("webhook", "uid")
+	cc.MarkFlagsMutuallyExclusive("webhook", "tenant", "only-tenant")
+	cc.MarkFlagsMutuallyExclusive("webhook", "uid", "only-tenant")
 	return cc
 }
 
@@ -181,7 +182,7 @@ func (run *comparisonRun) compare(ctx context.Context) (all []client.Comparison,
 // finish prints the summary. Unless readiness is required, a server that cannot check it causes only a warning.
 func (run *comparisonRun) finish(ctx context.Context, requireReady bool) error {
 	report := run.report
-	tenants, err := report.readiness.finish(ctx, run.api, &run.input)
+	tenants, err := report.readiness.finish(ctx, run.api, &run.input, report.onlyTenant)
 	if err != nil {
 		report.c.warn("cannot tell which tenants are ready, which needs a server newer than 1.1.0: " + err.Error())
 	}

@@ -29,6 +29,7 @@ type comparisonSummary struct {
 	Matching    int                `json:"matching"`
 	Different   int                `json:"different"`
 	BadLines    int                `json:"bad_lines"`
+	Skipped     int                `json:"skipped,omitempty"` // requests of other tenants
 	Endpoints   int                `json:"endpoints"`
 	Differences []*comparisonGroup `json:"differences,omitempty"`
 	Notes       []*comparisonGroup `json:"notes,omitempty"`
@@ -51,14 +52,31 @@ type comparisonReport struct {
 	c         *cmd
 	summary   comparisonSummary
 	groups    map[string]*comparisonGroup // by message
+	endpoints map[string]bool
 	readiness *readiness
+
+	onlyTenant string // empty for all
 }
 
-func newComparisonReport(c *cmd) *comparisonReport {
-	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, readiness: newReadiness()}
+func newComparisonReport(c *cmd, onlyTenant string) *comparisonReport {
+	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, endpoints: map[string]bool{},
+		readiness: newReadiness(), onlyTenant: onlyTenant}
+}
+
+// skips reports whether a request is known to concern only tenants that are not selected.
+func (r *comparisonReport) skips(line *comparedLine) bool {
+	if r.onlyTenant == "" || line.TenantID+line.EventTenantID == "" {
+		return false
+	}
+	return line.TenantID != r.onlyTenant && line.EventTenantID != r.onlyTenant
 }
 
 func (r *comparisonReport) add(line comparedLine) error {
+	r.readiness.addLine(&line) // a skipped request can still prove a type, or cast doubt on every tenant
+	if r.skips(&line) {
+		r.summary.Skipped++
+		return nil
+	}
 	s := &r.summary
 	switch {
 	case line.Error != "":
@@ -68,7 +86,9 @@ func (r *comparisonReport) add(line comparedLine) error {
 	default:
 		s.Different++
 	}
-	r.readiness.addLine(&line)
+	for _, id := range append(line.AlsoProves, line.WebhookID) {
+		r.endpoints[id] = true
+	}
 	for _, d := range line.Differences {
 		r.count(&s.Differences, comparisonGroup{Kind: d.Kind, Header: d.Header, Message: d.Message, Hint: d.Hint}, line.Line)
 	}
@@ -139,8 +159,13 @@ func describeCompared(c client.Comparison) string {
 func (r *comparisonReport) finish() error {
 	s := &r.summary
 	s.Requests = s.Matching + s.Different
-	s.Endpoints = len(r.readiness.endpoints)
-	if s.Requests+s.BadLines == 0 {
+	delete(r.endpoints, "") // of the requests without one
+	s.Endpoints = len(r.endpoints)
+	switch {
+	case s.Requests+s.BadLines > 0:
+	case s.Skipped > 0:
+		return fail(exitFailed, "check the tenant's ID, and record a request for each of its endpoints", "the file has no request of the tenant %s", r.onlyTenant)
+	default:
 		return fail(exitFailed, "record the old sender's requests with surehook listen --record", "the file has no requests, so nothing was compared")
 	}
 	slices.SortStableFunc(s.Differences, func(a, b *comparisonGroup) int { return b.Count - a.Count })
@@ -168,6 +193,9 @@ func (r *comparisonReport) printSummary() {
 	total := fmt.Sprintf("%s to %s: %d matching, %d different", plural(s.Requests, "request", "requests"), plural(s.Endpoints, "endpoint", "endpoints"), s.Matching, s.Different)
 	if s.BadLines > 0 {
 		total += "; " + plural(s.BadLines, "line", "lines") + " could not be read"
+	}
+	if s.Skipped > 0 {
+		total += fmt.Sprintf("; %d of other tenants skipped", s.Skipped)
 	}
 	out.line("%s", total)
 	printReadiness(out, s.Tenants)

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	maxTenantObstacles = 20
-	maxNamedEndpoints  = 5 // for each obstacle in the text; --json has all
+	maxFindings       = 20 // in each list of a tenant
+	maxNamedEndpoints = 5  // for each obstacle in the text; --json has all
 )
 
 var (
@@ -30,14 +30,16 @@ var (
 
 // tenantReadiness says whether a tenant can switch to Surehook.
 type tenantReadiness struct {
-	TenantID  string            `json:"tenant_id"` // empty for the endpoints without a tenant
-	Ready     bool              `json:"ready"`
-	Endpoints int               `json:"endpoints"`
-	Obstacles []*tenantObstacle `json:"obstacles,omitempty"`
-	Disabled  []string          `json:"disabled,omitempty"` // and without a recorded request
+	TenantID  string   `json:"tenant_id"` // empty for the endpoints without a tenant
+	Ready     bool     `json:"ready"`
+	Endpoints int      `json:"endpoints"`
+	Obstacles findings `json:"obstacles,omitempty"`
+	Cautions  findings `json:"cautions,omitempty"` // do not prevent a switch
+	Disabled  []string `json:"disabled,omitempty"` // and without a recorded request
 }
 
-type tenantObstacle struct {
+// finding is an obstacle or a caution, with the places where it applies.
+type finding struct {
 	client.Obstacle
 	Endpoints []string `json:"endpoints,omitempty"` // the uid of each, or else its ID
 	FirstLine int      `json:"first_line,omitempty"`
@@ -45,18 +47,20 @@ type tenantObstacle struct {
 	listed map[string]bool
 }
 
-// block adds an obstacle. endpoint and line may be zero.
-func (t *tenantReadiness) block(o client.Obstacle, endpoint string, line int) {
-	same := func(other *tenantObstacle) bool { return other.Message == o.Message }
-	if len(t.Obstacles) >= maxTenantObstacles && !slices.ContainsFunc(t.Obstacles, same) {
-		o = client.Obstacle{Kind: "other", Message: "further obstacles"}
+type findings []*finding
+
+// add groups findings by their message. endpoint and line may be zero.
+func (list *findings) add(o client.Obstacle, endpoint string, line int) {
+	same := func(other *finding) bool { return other.Message == o.Message }
+	if len(*list) >= maxFindings && !slices.ContainsFunc(*list, same) {
+		o = client.Obstacle{Kind: "other", Message: "further findings"}
 	}
-	i := slices.IndexFunc(t.Obstacles, same)
+	i := slices.IndexFunc(*list, same)
 	if i < 0 {
-		i = len(t.Obstacles)
-		t.Obstacles = append(t.Obstacles, &tenantObstacle{Obstacle: o, FirstLine: line, listed: map[string]bool{}})
+		i = len(*list)
+		*list = append(*list, &finding{Obstacle: o, FirstLine: line, listed: map[string]bool{}})
 	}
-	if found := t.Obstacles[i]; endpoint != "" && !found.listed[endpoint] {
+	if found := (*list)[i]; endpoint != "" && !found.listed[endpoint] {
 		found.listed[endpoint] = true
 		found.Endpoints = append(found.Endpoints, endpoint)
 	}
@@ -65,7 +69,7 @@ func (t *tenantReadiness) block(o client.Obstacle, endpoint string, line int) {
 // readiness adds up the server's verdicts on requests and endpoints by tenant.
 type readiness struct {
 	tenants   map[string]*tenantReadiness
-	everyone  tenantReadiness              // has the obstacles whose tenant is unknown
+	everyone  findings                     // the obstacles whose tenant is unknown
 	endpoints map[string]*recordedEndpoint // by ID
 	types     map[string]bool              // of the recorded requests
 	patterns  map[string]bool              // caches recordedType
@@ -87,15 +91,24 @@ func (r *readiness) tenant(id string) *tenantReadiness {
 	return r.tenants[id]
 }
 
+func (r *readiness) endpoint(id string) *recordedEndpoint {
+	if r.endpoints[id] == nil {
+		r.endpoints[id] = &recordedEndpoint{}
+	}
+	return r.endpoints[id]
+}
+
 func (r *readiness) addLine(line *comparedLine) {
 	if line.Error != "" {
-		r.everyone.block(unreadableObstacle, "", line.Line)
+		r.everyone.add(unreadableObstacle, "", line.Line)
 		return
 	}
 	r.types[line.EventType] = true
 	var affected []*tenantReadiness
 	if line.WebhookID != "" {
 		r.addRecorded(line)
+	}
+	if line.WebhookID+line.TenantID != "" {
 		affected = append(affected, r.tenant(line.TenantID))
 	}
 	if line.Ready {
@@ -104,11 +117,11 @@ func (r *readiness) addLine(line *comparedLine) {
 	if line.EventTenantID != "" {
 		affected = append(affected, r.tenant(line.EventTenantID))
 	} else if line.TenantID == "" {
-		r.everyone.block(unassignedObstacle, "", line.Line)
+		r.everyone.add(unassignedObstacle, "", line.Line)
 	}
 	for _, t := range affected {
 		for _, o := range line.obstacles() {
-			t.block(o, cmp.Or(line.UID, line.WebhookID), line.Line)
+			t.Obstacles.add(o, cmp.Or(line.UID, line.WebhookID), line.Line)
 		}
 	}
 }
@@ -127,8 +140,10 @@ func (line *comparedLine) obstacles() []client.Obstacle {
 // addRecorded notes that an endpoint has a request. If its address also gets requests with
 // another secret or uid, those may be for a hook of any tenant that was not imported.
 func (r *readiness) addRecorded(line *comparedLine) {
-	e := cmp.Or(r.endpoints[line.WebhookID], &recordedEndpoint{})
-	r.endpoints[line.WebhookID] = e
+	for _, id := range line.AlsoProves {
+		r.endpoint(id).matched = true
+	}
+	e := r.endpoint(line.WebhookID)
 	e.matched = e.matched || line.Matches
 	byAddress := line.EventTenantID == "" && !strings.Contains(line.FoundBy, "uid")
 	for _, d := range line.Differences {
@@ -137,11 +152,11 @@ func (r *readiness) addRecorded(line *comparedLine) {
 		case d.Kind == string(recorded.NoMatch):
 			e.doubtful = cmp.Or(e.doubtful, line.Line)
 		case strings.Contains(d.Expected, string(profiles.Endpoint)):
-			r.everyone.block(unassignedObstacle, "", line.Line)
+			r.everyone.add(unassignedObstacle, "", line.Line)
 		}
 	}
 	if e.matched && e.doubtful > 0 {
-		r.everyone.block(unassignedObstacle, "", e.doubtful)
+		r.everyone.add(unassignedObstacle, "", e.doubtful)
 	}
 }
 
@@ -151,7 +166,7 @@ func (r *readiness) addEndpoint(e *client.ComparedEndpoint) {
 	t.Endpoints++
 	name := cmp.Or(e.UID, e.WebhookID)
 	for _, o := range e.Obstacles {
-		t.block(o, name, 0)
+		t.Obstacles.add(o, name, 0)
 	}
 	switch {
 	case r.endpoints[e.WebhookID] != nil:
@@ -159,11 +174,21 @@ func (r *readiness) addEndpoint(e *client.ComparedEndpoint) {
 		t.Disabled = append(t.Disabled, name)
 		return
 	default:
-		t.block(unrecordedObstacle, name, 0)
+		t.Obstacles.add(unrecordedObstacle, name, 0)
 	}
-	if unknown := slices.DeleteFunc(e.UnknownTypes, r.recordedType); len(unknown) > 0 {
-		t.block(client.Obstacle{Kind: "subscription", Message: "no type in the catalog or the recording matches " + usertext.FirstFew(unknown, 5),
+	unknown := slices.DeleteFunc(e.UnknownTypes, r.recordedType)
+	if len(unknown) > 0 {
+		t.Obstacles.add(client.Obstacle{Kind: "subscription", Message: "no type in the catalog or the recording matches " + usertext.FirstFew(unknown, 5),
 			Hint: "correct the endpoint's event_types, or add the type to the catalog"}, name, 0)
+	}
+	needsNoCaution := func(pattern string) bool { return r.recordedType(pattern) || slices.Contains(unknown, pattern) }
+	if unproven := slices.DeleteFunc(e.EventTypes, needsNoCaution); len(unproven) > 0 {
+		t.Cautions.add(client.Obstacle{Kind: "subscription", Message: "no recorded request has the type " + usertext.FirstFew(unproven, 5),
+			Hint: "record one, to prove that the old sender's requests name the type as its subscriptions do"}, name, 0)
+	}
+	if e.PreviousSecretExpiresAt != "" {
+		t.Cautions.add(client.Obstacle{Kind: "secret", Message: "the previous secret stops signing at " + moment(e.PreviousSecretExpiresAt),
+			Hint: "its receiver must have the current secret by then; if it does not, import a later previous_secret_expires_at in time"}, name, 0)
 	}
 }
 
@@ -180,9 +205,13 @@ func (r *readiness) recordedType(pattern string) bool {
 }
 
 // finish reads the server's endpoints, and returns the verdicts in the order of the tenants' IDs.
-func (r *readiness) finish(ctx context.Context, api client.Profiles, in *client.ComparisonInput) ([]*tenantReadiness, error) {
+// onlyTenant may be empty.
+func (r *readiness) finish(ctx context.Context, api client.Profiles, in *client.ComparisonInput, onlyTenant string) ([]*tenantReadiness, error) {
+	if onlyTenant != "" {
+		maps.DeleteFunc(r.tenants, func(id string, _ *tenantReadiness) bool { return id != onlyTenant })
+	}
 	allTenants := in.WebhookID+in.UID == ""
-	for e, err := range api.ComparedEndpoints(ctx, in.TenantID) {
+	for e, err := range api.ComparedEndpoints(ctx, cmp.Or(in.TenantID, onlyTenant)) {
 		if err != nil {
 			return nil, err
 		}
@@ -192,7 +221,7 @@ func (r *readiness) finish(ctx context.Context, api client.Profiles, in *client.
 	}
 	tenants := slices.SortedFunc(maps.Values(r.tenants), func(a, b *tenantReadiness) int { return cmp.Compare(a.TenantID, b.TenantID) })
 	for _, t := range tenants {
-		t.Obstacles = append(t.Obstacles, r.everyone.Obstacles...)
+		t.Obstacles = append(t.Obstacles, r.everyone...)
 		t.Ready = len(t.Obstacles) == 0
 	}
 	return tenants, nil
@@ -213,7 +242,7 @@ func printReadiness(out *output, tenants []*tenantReadiness) {
 		return
 	}
 	printRemedies(out, tenants)
-	out.line("\n%d of %s can switch:", countReady(tenants), plural(len(tenants), "tenant", "tenants"))
+	out.line("\n%d of %s can switch, once surehook webhooks check passes:", countReady(tenants), plural(len(tenants), "tenant", "tenants"))
 	for _, t := range tenants {
 		verdict := out.paint(red, "not ready")
 		var parts []string
@@ -224,6 +253,9 @@ func printReadiness(out *output, tenants []*tenantReadiness) {
 		for _, o := range t.Obstacles {
 			parts = append(parts, o.Message+" ("+o.place()+")")
 		}
+		for _, o := range t.Cautions {
+			parts = append(parts, "caution: "+o.Message+" ("+o.place()+")")
+		}
 		if len(t.Disabled) > 0 {
 			parts = append(parts, "disabled and not recorded: "+usertext.FirstFew(t.Disabled, maxNamedEndpoints))
 		}
@@ -231,11 +263,11 @@ func printReadiness(out *output, tenants []*tenantReadiness) {
 	}
 }
 
-// printRemedies prints each hint once, under the first obstacle that has it.
+// printRemedies prints each hint once, under the first finding that has it.
 func printRemedies(out *output, tenants []*tenantReadiness) {
 	printed := map[string]bool{}
 	for _, t := range tenants {
-		for _, o := range t.Obstacles {
+		for _, o := range slices.Concat(t.Obstacles, t.Cautions) {
 			if o.Hint == "" || printed[o.Hint] {
 				continue
 			}
@@ -248,7 +280,7 @@ func printRemedies(out *output, tenants []*tenantReadiness) {
 	}
 }
 
-func (o *tenantObstacle) place() string {
+func (o *finding) place() string {
 	var parts []string
 	if o.FirstLine > 0 {
 		parts = append(parts, fmt.Sprintf("line %d", o.FirstLine))

@@ -73,7 +73,7 @@ func TestATenantIsReadyOnlyIfItsEventsWouldArrive(t *testing.T) {
 		in   client.WebhookInput
 		want string
 	}{
-		"good":      {client.WebhookInput{EventTypes: []string{"order.paid", "order.sent"}, Filter: "event.data.n == 1"}, "ready: 2 endpoints; disabled and not recorded: off"},
+		"good":      {client.WebhookInput{EventTypes: []string{"order.paid", "order.sent"}, Filter: "event.data.n == 1"}, "ready: 2 endpoints; caution: no recorded request has the type order.sent"},
 		"typo":      {client.WebhookInput{EventTypes: []string{"ORDER_PAID"}}, "not ready: the endpoint does not subscribe to order.paid"},
 		"rare-typo": {client.WebhookInput{EventTypes: []string{"order.paid", "ORDER_SENT"}}, "not ready: no type in the catalog or the recording matches ORDER_SENT"},
 		"disabled":  {client.WebhookInput{Enabled: new(false)}, "not ready: the endpoint is disabled"},
@@ -87,7 +87,7 @@ func TestATenantIsReadyOnlyIfItsEventsWouldArrive(t *testing.T) {
 		"partly":    {want: "not ready: no request was recorded (endpoint quiet)"},
 	}
 	recording := m.topicRecord("/invalid", `{"meta":{"topic":"order.paid"}}`, "secret-1") + m.topicRecord("/untyped", `{}`, "secret-1")
-	want := []string{"14 matching, 0 different", "1 of 13 tenants can switch", "silent is not ready: no request was recorded"}
+	want := []string{"14 matching, 0 different", "1 of 13 tenants can switch", "silent is not ready: no request was recorded", "; disabled and not recorded: off"}
 	for tenant, c := range cases {
 		m.hook(tenant, c.in)
 		recording += m.topicRecord("/"+tenant, paidBody, "secret-1")
@@ -129,6 +129,55 @@ func TestALineOfAnUnknownTenantKeepsAllFromSwitching(t *testing.T) {
 	m.expect(both+m.record("/d", paidBody, http.Header{"X-Hook": {"forgotten"}}), compareTopic, exitFailed, "a is not ready: a failed request")
 }
 
+func TestOneTenantIsCheckedWithARecordingOfAll(t *testing.T) {
+	t.Parallel()
+	m := startTopicMigration(t)
+	for _, tenant := range []string{"a", "b", "unrecorded"} {
+		m.hook(tenant, client.WebhookInput{})
+	}
+	all := m.topicRecord("/a", paidBody, "secret-1") + m.topicRecord("/b", paidBody, "secret-2")
+	const command = compareTopic + " --require-ready --only-tenant "
+	m.expect(all, command+"a", exitOK, "1 request to 1 endpoint: 1 matching, 0 different; 1 of other tenants skipped", "1 of 1 tenant can")
+	m.expect(all, command+"b", exitFailed, "b is not ready: the signature")
+	m.expect(all, command+"unrecorded", exitFailed, "no request of the tenant unrecorded")
+	m.expect(all+m.topicRecord("/c", paidBody, "secret-1"), command+"a", exitFailed, "a is not ready: a failed request")
+	m.expect(all+m.topicRecord("/b", paidBody, "secret-1"), command+"a", exitFailed, "a is not ready: a failed request")
+}
+
+func TestARequestProvesEachEndpointThatWouldSendItToItsURL(t *testing.T) {
+	t.Parallel()
+	m := startTopicMigration(t)
+	m.hook("ci", client.WebhookInput{UID: "one", Filter: "event.data.n == 1"})
+	m.hook("ci", client.WebhookInput{UID: "two", Filter: "event.data.n == 2"})
+	m.hook("ci", client.WebhookInput{UID: "low", Filter: "event.data.n < 3"})
+	record := func(n string) string { return m.topicRecord("/ci", strings.Replace(paidBody, "1", n, 1), "secret-1") }
+	m.expect(record("1"), compareTopic, exitOK, "ci is not ready: no request was recorded (endpoint two)\n")
+	m.expect(record("1")+record("2"), compareTopic+" --require-ready", exitOK, "2 requests to 3 endpoints")
+	m.expect(record("1")+record("2")+record("3"), compareTopic, exitOK, "ci is not ready: the endpoint's filter rejects")
+	m.expect(m.topicRecord("/ci", paidBody, "secret-2"), compareTopic, exitFailed, "ci is not ready: the signature")
+
+	// Another origin is another receiver, which this request does not prove.
+	m.endpoint(client.WebhookInput{TenantID: "ci", URL: "http://127.0.0.1:2002/ci", Secret: "secret-1"})
+	m.hook("other", client.WebhookInput{})
+	m.expect(record("1")+m.topicRecord("/other", paidBody, "secret-1"), compareTopic, exitFailed, "ci is not ready: several endpoints", "other is ready")
+}
+
+func TestCompareNotesAnEventThatOtherEndpointsWouldGet(t *testing.T) {
+	t.Parallel()
+	m := startTopicMigration(t)
+	const note = "other endpoints for this type would get the event too"
+	m.hook("a", client.WebhookInput{})
+	m.hook("a", client.WebhookInput{URL: "/filtered", Filter: "event.data.n == 2"})
+	m.hook("a", client.WebhookInput{URL: "/unsubscribed", EventTypes: []string{"user.*"}})
+	m.hook("b", client.WebhookInput{})
+	record := m.topicRecord("/a", paidBody, "secret-1")
+	if out := m.expect(record, compareTopic, exitOK); strings.Contains(out, note) {
+		t.Errorf("want no note while no other endpoint would get the event:\n%s", out)
+	}
+	m.hook("a", client.WebhookInput{URL: "/wide"})
+	m.expect(record, compareTopic, exitOK, note)
+}
+
 func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
 	t.Parallel()
 	m := startTopicMigration(t)
@@ -146,7 +195,7 @@ func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
 		t.Fatalf("exit code %d, want a rotation: %s", code, stderr)
 	}
 	current := gjson.Get(out, "secret").Str
-	m.expect(signed("secret-1", current), command, exitOK, "before the overlap ends")
+	m.expect(signed("secret-1", current), command, exitOK, "a is ready: 1 endpoint; caution: the previous secret stops signing at 2")
 	m.expect(signed("secret-3", current), command, exitFailed, "a secret that Surehook lacks")
 	m.expect(signed("secret-1"), command, exitFailed, "only with the endpoint's previous secret")
 }

@@ -44,7 +44,15 @@ func (q endpointQuery) String() string {
 type endpointMatch struct {
 	query     endpointQuery
 	endpoints []*surehook.Endpoint
-	signed    bool // the signature chose among several
+	signed    bool // the signature chose among several; they then belong to one tenant
+}
+
+// String names what identified the endpoints.
+func (m endpointMatch) String() string {
+	if m.signed {
+		return m.query.String() + " and signature"
+	}
+	return m.query.String()
 }
 
 // failure explains a match of no endpoint, or of several.
@@ -54,6 +62,9 @@ func (m endpointMatch) failure() RequestDifference {
 	if len(m.endpoints) > 1 {
 		d.Message = "several endpoints have this " + m.query.String()
 		d.Hint = "the signature does not single one out, or they are too many to try; check the secret, or name the endpoint with --webhook, or with --tenant and --uid"
+	}
+	if m.signed {
+		d.Hint = "they also share the secret; record with the original Host header, or give each a path of its own"
 	}
 	return d
 }
@@ -151,20 +162,29 @@ func statedTenant(r *recorded.Request, formats []*recorded.Format) (tenant strin
 const (
 	maxSignatureTrials = 500_000   // after which a call starts no further search
 	maxRequestTrials   = 1_000_000 // of one search
+	comparisonTrials   = 100       // the cost of comparing a request with one more endpoint
 	trialBytes         = 1 << 10
 )
 
-// bySignature narrows a match of several endpoints, if exactly one has a secret that signed the request.
-func (c *comparer) bySignature(ctx context.Context, r *recorded.Request, m endpointMatch) endpointMatch {
-	trials := len(m.endpoints) * (1 + len(r.Body)/trialBytes)
+// afford counts the trials of a search, unless they are too many.
+func (c *comparer) afford(r *recorded.Request, trials int) bool {
+	trials *= 1 + len(r.Body)/trialBytes
 	if trials > maxRequestTrials {
-		return m
+		return false
 	}
 	c.trials += trials
+	return true
+}
+
+// bySignature narrows a match to the endpoints whose secret signed the request, if they belong to one tenant.
+func (c *comparer) bySignature(ctx context.Context, r *recorded.Request, m endpointMatch) endpointMatch {
+	if !c.afford(r, len(m.endpoints)) {
+		return m
+	}
 	tests := map[*recorded.Format]func(*wire.Signer) bool{}
 	var signers []*surehook.Endpoint
 	for _, e := range m.endpoints {
-		if len(signers) > 1 || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			return m
 		}
 		to := c.sender(e)
@@ -174,12 +194,27 @@ func (c *comparer) bySignature(ctx context.Context, r *recorded.Request, m endpo
 		if tests[to.format] == nil {
 			tests[to.format] = to.format.SignedBy(r)
 		}
-		if tests[to.format](to.signer) {
-			signers = append(signers, e)
+		if !tests[to.format](to.signer) {
+			continue
 		}
+		if len(signers) > 0 && signers[0].Tenant != e.Tenant {
+			return m
+		}
+		signers = append(signers, e)
 	}
-	if len(signers) != 1 {
+	if len(signers) == 0 {
 		return m
 	}
 	return endpointMatch{query: m.query, endpoints: signers, signed: true}
+}
+
+// sameReceiver reports whether a match has several endpoints, all with one owner and one URL.
+func (m endpointMatch) sameReceiver() bool {
+	if len(m.endpoints) < 2 {
+		return false
+	}
+	first := m.endpoints[0]
+	return !slices.ContainsFunc(m.endpoints, func(e *surehook.Endpoint) bool {
+		return e.URL != first.URL || e.Tenant != first.Tenant || e.Partner != first.Partner
+	})
 }

@@ -73,6 +73,7 @@ type Comparison struct {
 	Obstacles     []Obstacle `json:"obstacles,omitempty" doc:"The reasons, besides the differences, why the receiver may not get this event from Surehook."`
 	EventType     string     `json:"event_type,omitempty" doc:"The type with which routing and validation were checked."`
 	EventTenantID string     `json:"event_tenant_id,omitempty" doc:"The tenant that the call or the request's headers name, even if no endpoint was found."`
+	AlsoProves    []string   `json:"also_proves,omitempty" doc:"The IDs of further endpoints of the tenant that would send this request to the same URL."`
 	Postponed     bool       `json:"postponed,omitempty" doc:"Several endpoints match, and this call has reached its limit of secrets to try. Send the request again. Never true of the first request."`
 }
 
@@ -272,15 +273,52 @@ func (c *comparer) compare(ctx context.Context, r *recorded.Request, found endpo
 	default:
 		found = c.bySignature(ctx, r, found)
 	}
-	if len(found.endpoints) != 1 {
-		out.Differences = []RequestDifference{found.failure()}
-		return out, nil
+	switch {
+	case len(found.endpoints) == 1:
+		return c.compareWith(ctx, r, found.endpoints[0], found.String())
+	case out.Postponed:
+	case found.sameReceiver() && c.afford(r, comparisonTrials*len(found.endpoints)):
+		return c.compareWithEach(ctx, r, found)
+	case found.signed:
+		out.TenantID = found.endpoints[0].Tenant
 	}
-	e := found.endpoints[0]
-	out = Comparison{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, FoundBy: found.query.String()}
-	if found.signed {
-		out.FoundBy += " and signature"
+	out.Differences = []RequestDifference{found.failure()}
+	return out, nil
+}
+
+// compareWithEach handles endpoints that no recording can tell apart, such as one URL for several
+// repositories. The request proves each one that would send it. It returns the best result.
+func (c *comparer) compareWithEach(ctx context.Context, r *recorded.Request, found endpointMatch) (best Comparison, err error) {
+	byID := func(a, b *surehook.Endpoint) int { return cmp.Compare(a.ID, b.ID) }
+	for _, e := range slices.SortedFunc(slices.Values(found.endpoints), byID) {
+		item, err := c.compareWith(ctx, r, e, found.String())
+		switch {
+		case err != nil:
+			return Comparison{}, err
+		case item.Ready && best.Ready:
+			best.AlsoProves = append(best.AlsoProves, e.ID)
+		case item.rank() > best.rank():
+			best = item
+		}
 	}
+	return best, nil
+}
+
+// rank orders results from none to ready.
+func (c *Comparison) rank() int {
+	switch {
+	case c.Ready:
+		return 3
+	case c.Matches:
+		return 2
+	case c.WebhookID != "":
+		return 1
+	}
+	return 0
+}
+
+func (c *comparer) compareWith(ctx context.Context, r *recorded.Request, e *surehook.Endpoint, foundBy string) (out Comparison, err error) {
+	out = Comparison{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, FoundBy: foundBy}
 	to := c.sender(e)
 	if to.signer == nil {
 		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint cannot send with this profile: " + publicMessage(to.err)}}
@@ -295,9 +333,7 @@ func (c *comparer) compare(ctx context.Context, r *recorded.Request, found endpo
 	out.Notes = result.Notes
 	if accept.ValidType(result.Event.Type) {
 		out.EventType = result.Event.Type
-		if len(c.catalog.Types) > 0 && c.catalog.ByName[out.EventType] == nil {
-			out.Notes = append(out.Notes, "the event's type is not in the catalog, so no schema was checked")
-		}
+		out.Notes = append(out.Notes, c.eventNotes(e, result.Event)...)
 	}
 	out.Obstacles, err = c.obstacles(ctx, e, &result)
 	out.Ready = out.Matches && len(out.Obstacles) == 0

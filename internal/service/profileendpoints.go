@@ -32,6 +32,9 @@ type ComparedEndpoint struct {
 	Disabled     bool       `json:"disabled,omitempty" doc:"Whether a person or an import disabled the endpoint. That is an obstacle only if it has a recorded request."`
 	UnknownTypes []string   `json:"unknown_types,omitempty" doc:"The entries of event_types that match no type in the catalog."`
 	Obstacles    []Obstacle `json:"obstacles,omitempty" doc:"Other reasons why the endpoint sends nothing."`
+
+	EventTypes              []string   `json:"event_types,omitempty" doc:"The endpoint's subscriptions."`
+	PreviousSecretExpiresAt *Timestamp `json:"previous_secret_expires_at,omitempty" doc:"When its previous secret stops signing, if it has one."`
 }
 
 // ComparedEndpoints lists the endpoints that a recording should cover. It is separate from
@@ -56,7 +59,11 @@ func (s *Service) ComparedEndpoints(ctx context.Context, c *Principal, in Compar
 	list := &ComparedEndpointList{Items: []ComparedEndpoint{}, NextCursor: next}
 	known := matchesCatalog(current.Types)
 	for _, e := range page {
-		item := ComparedEndpoint{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, UnknownTypes: slices.DeleteFunc(slices.Clone(e.EventTypes), known)}
+		item := ComparedEndpoint{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, EventTypes: e.EventTypes,
+			UnknownTypes: slices.DeleteFunc(slices.Clone(e.EventTypes), known)}
+		if until := e.Secrets.PreviousUntil; until.After(s.storeNow()) {
+			item.PreviousSecretExpiresAt = new(Timestamp(until))
+		}
 		var ignored endpointstate.Reason
 		if !e.Enabled && e.DisabledReason == surehook.ReasonManual {
 			item.Disabled = true

@@ -44,7 +44,7 @@ func (c *comparer) obstacles(ctx context.Context, e *surehook.Endpoint, result *
 	found := c.service.stateObstacles(e, 0)
 	if c.draft != nil && !hasProfile(e, c.draft) {
 		found = append(found, Obstacle{Kind: "profile", Message: "the endpoint does not have the compared profile yet",
-			Hint: "move it with surehook webhooks import --update --profile"})
+			Hint: "move it with surehook webhooks import --sync --profile"})
 	}
 	if result.UnknownSecret {
 		found = append(found, Obstacle{Kind: "secret", Message: "the old sender also signs with a secret that Surehook lacks",
@@ -63,6 +63,20 @@ func (c *comparer) obstacles(ctx context.Context, e *surehook.Endpoint, result *
 	}
 	ofEvent, err := c.eventObstacles(ctx, e, result.Event)
 	return append(found, ofEvent...), err
+}
+
+// eventNotes returns the doubts about an event that a recording cannot settle.
+func (c *comparer) eventNotes(e *surehook.Endpoint, ev surehook.Event) (notes []string) {
+	if len(c.catalog.Types) > 0 && c.catalog.ByName[ev.Type] == nil {
+		notes = append(notes, "the event's type is not in the catalog, so no schema was checked")
+	}
+	unfiltered := func(other *surehook.Endpoint) bool {
+		return other.ID != e.ID && other.Tenant == e.Tenant && other.Filter == ""
+	}
+	if c.service.e.Matching(ev, unfiltered) > 0 {
+		notes = append(notes, "the tenant's other endpoints for this type would get the event too; if a hook covers less in the old sender, such as one repository, give its endpoint a filter")
+	}
+	return notes
 }
 
 func hasProfile(e *surehook.Endpoint, p *profiles.Profile) bool {
@@ -114,7 +128,7 @@ func refusalObstacles(subject string, err error) ([]Obstacle, error) {
 func subscriptionObstacle(e *surehook.Endpoint, eventType string) Obstacle {
 	if accept.MatchesType(e.EventTypes, eventType) {
 		return Obstacle{Kind: "subscription", Message: "the endpoint selects subjects or identities that the request does not state",
-			Hint: "it gets only the events that are published with them"}
+			Hint: "a recording cannot prove those; publish each event with them, or select by the data with a filter, which is checked"}
 	}
 	return Obstacle{Kind: "subscription", Message: "the endpoint does not subscribe to " + eventType + ", only to " + usertext.FirstFew(e.EventTypes, 3),
 		Hint: "correct its event_types"}
