@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ func randomProfile(random *rand.Rand) *surehook.ProfileDefinition {
 		joint := pick("", ".", ":", "\n", " é ")
 		s.Content = pick(p+joint+s.Content, s.Content+joint+p)
 		place := pick("header", "value", "both")
-		if strings.Contains("{url}{path}{method}", p) {
+		if slices.Contains([]string{"{url}", "{path}", "{method}"}, p) {
 			place = pick(place, "nowhere")
 		}
 		if place == "header" || place == "both" {
