@@ -21,7 +21,7 @@ var coreGroups = []struct {
 	{"wire", []string{"text", "system", "secret", "egress", "event"}},
 	{"endpoint", []string{"text", "system", "secret", "event", "wire"}},
 	{"storage", []string{"text", "system", "secret"}},
-	{"engineparts", []string{"text", "system", "secret", "wire", "storage"}},
+	{"engineparts", []string{"text", "system", "secret", "egress", "wire", "storage"}},
 }
 
 // pinnedStorage lists the packages of the storage group that cannot move into its
