@@ -18,7 +18,7 @@ func TestPublishingToNamedEndpoints(t *testing.T) {
 	publish := func(names string) answer {
 		return s.do(key, "POST", "/v1/events", `{"id":"e","type":"a.b","data":1,"webhook_ids":`+names+`}`)
 	}
-	for names, path := range map[string]string{`[]`: "webhook_ids", `"jobs"`: "webhook_ids", `[null]`: "webhook_ids[0]", `["jobs","job"]`: "webhook_ids[1]"} {
+	for names, path := range map[string]string{`[]`: "webhook_ids", `"jobs"`: "webhook_ids", `[null]`: "webhook_ids[0]", `[""]`: "webhook_ids[0]", `["jobs","job"]`: "webhook_ids[1]"} {
 		publish(names).refused(400, surehook.InvalidRequest, path)
 	}
 	if got := publish(`["jobs"]`).Raw; gjson.GetBytes(got, "deliveries").Int() != 1 {

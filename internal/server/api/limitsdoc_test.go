@@ -49,7 +49,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 	for _, row := range [][]string{
 		{"Requests per second, per key", count(c.KeyRate), "`key-rate`", "429 `key_rate`"},
 		{"Requests per second, per tenant or partner", count(c.TenantRate), "`tenant-rate`", "429 `tenant_rate`"},
-		{"Test events per minute, per account", count(c.TestRate), "`test-rate`", "429 `tests`"},
+		{"Test events and connection checks per minute, per account", count(c.TestRate), "`test-rate`", "429 `tests`"},
 		{"Other outbound calls per minute, per account, except a platform admin key's URL checks", count(api.LookupsPerTest * c.TestRate), f("%d × `test-rate`", api.LookupsPerTest), "429 `lookups`"},
 		{"Long polls and streams, per inbox", count(c.InboxReaders), "`inbox-readers`", "429 `inbox_readers`"},
 		{"Long polls and streams, per account", count(c.KeyReaders), "`key-readers`", "429 `key_readers`"},
@@ -69,6 +69,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},
 		{"[`deliver_at`](publishing.md#schedule-an-event)", f("%.0f days ahead", surehook.MaxScheduleAhead.Hours()/24), "", "400"},
+		{"[`webhook_ids`](publishing.md#send-to-specific-endpoints)", f("%d endpoints", accept.MaxWebhookIDs), "", "400"},
 		{"[CloudEvents](publishing.md#cloudevents) `id`, `type` and `subject`", f("%d bytes each", api.MaxAttributeBytes), "", "400"},
 		{"An event's [headers](publishing.md#send-headers-with-an-event)", f("%d, with names of up to %d bytes; %d KiB in total", accept.MaxHeaders, accept.MaxHeaderName, accept.MaxHeaderBytes>>10), "", "400"},
 		{"Event IDs in an erasure", count(engine.MaxEraseIDs), "", "400"},
