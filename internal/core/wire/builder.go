@@ -191,7 +191,10 @@ func (v *values) of(p profiles.Placeholder) string {
 	case profiles.Endpoint:
 		return cmp.Or(e.UID, e.ID)
 	case profiles.DeliveryID:
-		return cmp.Or(v.DeliveryID, deliveryUUID(e.ID, v.Tenant, v.ID))
+		if v.DeliveryID == "" { // several headers may have it
+			v.DeliveryID = deliveryUUID(e.ID, v.Tenant, v.ID)
+		}
+		return v.DeliveryID
 	case profiles.AttemptID:
 		return v.AttemptID
 	case profiles.Retry:
