@@ -112,7 +112,7 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	})
 	writeTestFile(t, filepath.Join(u.dir, "surehook.yaml"), strings.ReplaceAll(sharedConfiguration, "RECEIVER", r.URL))
 	u.exports = "export A=" + a.url + " B=" + b.url + " SUREHOOK_KEY=" + testAdmin + " ACCOUNTING_SECRET=" + movedSecret + "\n"
-	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/scaling.md#divide-tenants-between-installations"), -1))
+	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md"), -1))
 
 	limits := &client.Limits{WaitsMS: slices.Repeat([]int{1000}, 20)}
 	a.run("tenants", "put", "acme", "--name", "Acme")
@@ -123,7 +123,7 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	asymmetric := a.create(client.WebhookInput{URL: r.URL + "/asymmetric", Signature: "v1a", Limits: limits})
 	a.run("events", "publish", "--tenant", "acme", "--type", "order.paid", "--data", `{"order": "A-17"}`)
 
-	steps := exampleBlock.FindAllStringSubmatch(u.read("docs/scaling.md#move-a-tenant"), -1)
+	steps := exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md#move-a-tenant"), -1)
 	u.runBlocks(steps[:1])
 	moved := awaitOrder(t, r, "A-18")
 	up.Store(true)

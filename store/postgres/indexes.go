@@ -13,7 +13,7 @@ import (
 )
 
 // onlineIndexes are built in the background, without blocking writes. Queries must
-// be correct without them. See "Adding an index" in docs/recipes.md.
+// be correct without them. See "Adding an index" in docs/contributing/recipes.md.
 var onlineIndexes = []onlineIndex{
 	// Every row meets the condition. Only queries that state it use the index, so claims keep their plans.
 	{name: "pending_endpoint", table: "pending", definition: "(endpoint_key, event_key) WHERE first_attempt >= 0"},
