@@ -3,24 +3,127 @@ package deploy
 import (
 	"os"
 	"regexp"
-	"slices"
+	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 )
 
-func TestOperationsGuideCoversEveryAlert(t *testing.T) {
-	find := func(file, pattern string) (names []string) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
-			names = append(names, string(m[1]))
-		}
-		slices.Sort(names)
-		return names
+const (
+	runbookPage = "../docs/alerts.md"
+	runbookURL  = "https://github.com/surehook/surehook/blob/main/docs/alerts.md#"
+)
+
+var (
+	// The heading of a condition is an alert's name or a problem's code, in backticks.
+	conditionHeading = regexp.MustCompile("^#+ `(\\w+)`\n")
+	anyHeading       = regexp.MustCompile(`(?m)^#+ `)
+	alertName        = regexp.MustCompile(`\bSurehook[A-Z]\w*`)
+	// A row of the look-up table has the alert, its anchor and its severity.
+	lookupRow = regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]\\(#(\\w+)\\) \\| (\\w+) \\|")
+)
+
+// shippedAlert is the part of a rule that the runbook must agree with.
+type shippedAlert struct {
+	Name        string            `yaml:"alert"`
+	Labels      map[string]string `yaml:"labels"`
+	Annotations map[string]string `yaml:"annotations"`
+}
+
+func shippedAlerts(t *testing.T) []shippedAlert {
+	t.Helper()
+	text, err := os.ReadFile(rulesFile)
+	if err != nil {
+		t.Fatal(err)
 	}
-	alerts, documented := find("prometheus/rules.yml", `alert: (\w+)`), find("../docs/operations.md", "(?m)^\\| `(Surehook\\w+)`")
-	if len(alerts) == 0 || !slices.Equal(alerts, documented) {
-		t.Errorf("alerts: %v\ndocumented: %v", alerts, documented)
+	var file struct {
+		Groups []struct {
+			Rules []shippedAlert `yaml:"rules"`
+		} `yaml:"groups"`
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil {
+		t.Fatal(err)
+	}
+	var alerts []shippedAlert
+	for _, group := range file.Groups {
+		alerts = append(alerts, group.Rules...)
+	}
+	if len(alerts) == 0 {
+		t.Fatalf("%s has no alerts", rulesFile)
+	}
+	return alerts
+}
+
+func readRunbook(t *testing.T) string {
+	t.Helper()
+	page, err := os.ReadFile(runbookPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(page)
+}
+
+// conditionSections returns the section of each condition, with its heading, by anchor.
+func conditionSections(page string) map[string]string {
+	sections := map[string]string{}
+	headings := anyHeading.FindAllStringIndex(page, -1)
+	for i, heading := range headings {
+		end := len(page)
+		if i+1 < len(headings) {
+			end = headings[i+1][0]
+		}
+		section := page[heading[0]:end]
+		if m := conditionHeading.FindStringSubmatch(section); m != nil {
+			sections[strings.ToLower(m[1])] = section
+		}
+	}
+	return sections
+}
+
+func TestEveryAlertLinksToItsRunbookSection(t *testing.T) {
+	sections := conditionSections(readRunbook(t))
+	for _, alert := range shippedAlerts(t) {
+		url := alert.Annotations["runbook_url"]
+		anchor, ok := strings.CutPrefix(url, runbookURL)
+		if !ok {
+			t.Errorf("%s has the runbook_url %q, want one that starts with %s", alert.Name, url, runbookURL)
+			continue
+		}
+		section, ok := sections[anchor]
+		if !ok {
+			t.Errorf("%s links to #%s, but %s has no such section", alert.Name, anchor, runbookPage)
+			continue
+		}
+		for _, want := range []string{"`" + alert.Name + "`", "\n\n**Confirm:** ", "\n\n**Fix:** "} {
+			if !strings.Contains(section, want) {
+				t.Errorf("%s links to #%s, which lacks %q", alert.Name, anchor, want)
+			}
+		}
+	}
+}
+
+func TestTheRunbookNamesOnlyAlertsThatExist(t *testing.T) {
+	exists := map[string]bool{}
+	for _, alert := range shippedAlerts(t) {
+		exists[alert.Name] = true
+	}
+	for _, name := range alertName.FindAllString(readRunbook(t), -1) {
+		if !exists[name] {
+			t.Errorf("%s names %s, which is not in %s", runbookPage, name, rulesFile)
+		}
+	}
+}
+
+func TestTheRunbooksTableMatchesTheRules(t *testing.T) {
+	type row struct{ url, severity string }
+	rows := map[string]row{}
+	for _, m := range lookupRow.FindAllStringSubmatch(readRunbook(t), -1) {
+		rows[m[1]] = row{url: runbookURL + m[2], severity: m[3]}
+	}
+	for _, alert := range shippedAlerts(t) {
+		want := row{url: alert.Annotations["runbook_url"], severity: alert.Labels["severity"]}
+		if got := rows[alert.Name]; got != want {
+			t.Errorf("the table's row for %s has %+v, want %+v", alert.Name, got, want)
+		}
 	}
 }

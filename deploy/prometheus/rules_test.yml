@@ -61,7 +61,8 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "1 endpoint(s) have failed 10 or more times in a row"
-              description: "Their deliveries are being retried. Find them with `surehook webhooks list --state failing`, and tell their owners before they are disabled."
+              description: "Their deliveries are being retried. Find them with `surehook endpoints list --state failing`, and tell their owners before they are disabled."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookwebhookfailing
 
   - name: addresses that the guard refuses, over two nodes; twenty in an hour are borne
     interval: 1m
@@ -76,7 +77,8 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "30 attempts in an hour were blocked by the SSRF guard"
-              description: "An endpoint resolves to a private address. Search the log for code=ssrf_blocked to find it."
+              description: "An endpoint resolves to a private address. Search the log for ssrf_blocked to find it."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookssrfblocked
 
   - name: dead letters, of one class
     interval: 1m
@@ -92,6 +94,7 @@ tests:
             exp_annotations:
               summary: "60 deliveries of class inbound became dead letters in the last hour"
               description: "`surehook dead-letters list` shows the cause. Replay them before their events expire."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdeadlettersgrowing
       - {eval_time: 4h, alertname: SurehookDeadLettersGrowing} # they grow no longer
 
   - name: what waited for a webhook that was disabled
@@ -108,6 +111,7 @@ tests:
             exp_annotations:
               summary: "120 deliveries ended in the last hour without an attempt: endpoint_disabled"
               description: "endpoint_disabled: enable the endpoint and replay them. event_unavailable: their tenant or partner was suspended for too long."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdeliveriesended
 
   - name: an outbox that nobody empties
     interval: 1m
@@ -122,6 +126,7 @@ tests:
             exp_annotations:
               summary: "An event has waited 5m 0s in the outbox"
               description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookundispatched
 
   - name: one delivery of ten takes up to two minutes
     interval: 1m
@@ -139,6 +144,7 @@ tests:
             exp_annotations:
               summary: "p95 of the wait for a first attempt in class inbound is 90 s"
               description: "Retried deliveries are excluded. Check surehook_oldest_due_seconds, surehook_in_flight and store_batch_seconds."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookslowdelivery
 
   - name: a secret that cannot be decrypted
     interval: 1m
@@ -151,8 +157,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "Secrets cannot be decrypted: attempts fail with secret_unavailable"
-              description: "A node has the wrong master key, or a stored secret was altered. The log names the endpoints; their deliveries are retried."
+              summary: "Secrets cannot be decrypted: nothing is sent to their endpoints"
+              description: "A node has the wrong master key, or a stored secret was altered. The log names the endpoints. Deliveries wait, unless their profile has a fixed schedule."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#secret_unavailable
       - {eval_time: 40m, alertname: SurehookSecretUnavailable}
 
   - name: a node that nobody buries
@@ -169,6 +176,7 @@ tests:
             exp_annotations:
               summary: "1 node lease(s) expired, and their deliveries have not been released"
               description: "A running node releases them within a minute. Start one, or look for a transaction that locks rows of surehook.nodes."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehooknodegone
 
   - name: a node whose clock falls behind
     interval: 1m
@@ -185,6 +193,7 @@ tests:
             exp_annotations:
               summary: "The clock of b differs from the database's by 6m 0s"
               description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookclockoffset
 
   - name: one node stops, then the other, and one returns
     interval: 1m
@@ -201,6 +210,7 @@ tests:
             exp_annotations:
               summary: "No Surehook node is up"
               description: "No events are accepted or delivered. Check the processes and the scrape targets. A node that is waiting for its database at startup serves no metrics."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdown
       - {eval_time: 15m, alertname: SurehookDown}
 
   - name: one node loses its store briefly, and the other for good
@@ -217,6 +227,7 @@ tests:
             exp_annotations:
               summary: "b cannot write to its store"
               description: "The node cannot accept events. Its /readyz response gives the cause. Check the database, the network and the disk."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookstoreunreachable
 
   - name: sources that are idle, that reconnect, or that one node works through
     interval: 1m
@@ -252,10 +263,12 @@ tests:
             exp_annotations:
               summary: "Source orders is stalled"
               description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehooksourcestalled
           - exp_labels: {severity: critical, source: jobs}
             exp_annotations:
               summary: "Source jobs is stalled"
               description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehooksourcestalled
       - {eval_time: 21m, alertname: SurehookSourceStalled}
 
   - name: a running source stops consuming while messages wait
@@ -273,6 +286,7 @@ tests:
             exp_annotations:
               summary: "Source orders is stalled"
               description: "A node cannot reach the broker or store its messages, or messages wait and none is consumed. Run surehook sources list for the last error."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehooksourcestalled
       - {eval_time: 32m, alertname: SurehookSourceStalled}
 
   - name: a full disk, on which small events still fit now and then
@@ -288,7 +302,8 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "The store's disk is full: events get 503"
-              description: "Enlarge the volume, or find the largest tenants with `surehook usage --top 10 --sort bytes --since 30d` or at /console/usage, and follow 'Recover from a full disk' in docs/operations.md. On PostgreSQL, /readyz stays 200, so that the console remains available."
+              description: "Enlarge the volume, or find the largest tenants with `surehook usage --top 10 --sort bytes --since 30d` or at /console/usage, and follow docs/full-disk.md. On PostgreSQL, /readyz stays 200, so that the console remains available."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#disk_full
       - {eval_time: 10m, alertname: SurehookStoreUnreachable}
 
   - name: events fail although the health check passes
@@ -305,6 +320,7 @@ tests:
             exp_annotations:
               summary: "a reaches its store, but cannot store events or their deliveries"
               description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#store_failing
 
   - name: only an API node is left
     interval: 1m
@@ -319,6 +335,7 @@ tests:
             exp_annotations:
               summary: "No delivering node is running: accepted events are waiting"
               description: "Only nodes with --deliver=false are up. Start a delivering node, or read its log."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#no_delivering_node
 
   - name: one endpoint is stalled while others get attempts
     interval: 1m
@@ -334,6 +351,7 @@ tests:
             exp_annotations:
               summary: "Due deliveries get no attempts, although their receivers were working"
               description: "GET /v1/problems names the endpoints. Read the other problems and the log of each delivering node."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#deliveries_stalled
 
   - name: an ordered endpoint falls behind by 40 s each minute
     interval: 1m
@@ -350,6 +368,7 @@ tests:
             exp_annotations:
               summary: "A delivery has waited 10m 0s for its first attempt"
               description: "An endpoint gets events faster than it takes them, or an ordered endpoint is retrying an earlier event. The waiting_reason of the pending deliveries gives the cause."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookbacklogold
 
   - name: retention stops succeeding
     interval: 1m
@@ -365,6 +384,7 @@ tests:
             exp_annotations:
               summary: "The job retention has not succeeded for 7h 0m 0s"
               description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookretentionoverdue
 
   - name: retention fails because a day cannot be dropped
     interval: 1m
@@ -381,6 +401,7 @@ tests:
             exp_annotations:
               summary: "The job retention has not succeeded for 30m 0s"
               description: "Expired data stays, and the disk fills. GET /v1/problems on the node that reports this metric gives the cause."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookretentionoverdue
 
   - name: settings differ during a rolling restart, and later for good
     interval: 1m
@@ -395,6 +416,7 @@ tests:
             exp_annotations:
               summary: "The nodes have different settings"
               description: "GET /v1/problems names the settings and the nodes. The longest retention applies meanwhile."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#settings_differ
 
   - name: a job fails on a node that reaches its store, and on one that does not
     interval: 1m
@@ -412,6 +434,7 @@ tests:
             exp_annotations:
               summary: "A background job keeps failing on a"
               description: "GET /v1/problems names the job, and the log gives the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#job_failing
 
   - name: a node loses its name servers
     interval: 1m
@@ -426,6 +449,7 @@ tests:
             exp_annotations:
               summary: "a cannot send to some endpoints: resolver_unreachable"
               description: "GET /v1/problems on that node gives the cause. Deliveries wait, unless their profile has a fixed schedule."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookcannotsend
 
   - name: a clock steps
     interval: 1m
@@ -441,6 +465,7 @@ tests:
             exp_annotations:
               summary: "a does not trust its clock, and holds back retention"
               description: "The clock stepped, differs from the database's, or follows long downtime. Check the time now: a steady clock is trusted after 30 minutes, even if it is wrong."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#clock_untrusted
 
   - name: deliveries expire before a node's first scrape, and again later
     interval: 1m
@@ -454,6 +479,7 @@ tests:
             exp_annotations:
               summary: "Deliveries were still pending when their events expired"
               description: "Search the log for 'pending deliveries expired' to find the endpoints. Resume or delete them, or keep events for longer."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdeliveriesexpired
       - {eval_time: 90m, alertname: SurehookDeliveriesExpired}
       - {eval_time: 102m, alertname: SurehookDeliveriesExpired, exp_alerts: *expired}
 
@@ -470,6 +496,7 @@ tests:
             exp_annotations:
               summary: "Email cannot be sent: the SMTP server is down or refuses Surehook"
               description: "Owners are not told of failing endpoints. The log and the console's overview give the server's error. The messages stay queued."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#email_failing
 
   - name: a broken transform fills the budget for refusals
     interval: 1m
@@ -485,6 +512,7 @@ tests:
             exp_annotations:
               summary: "The refused messages of source code have used 60% of their space limit"
               description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#refusals_at_risk
       - {eval_time: 11m, alertname: SurehookSourceRefusalsAtRisk}
 
   - name: an outbox table has refused rows until they are corrected
@@ -501,6 +529,7 @@ tests:
             exp_annotations:
               summary: "The outbox table of source shop has refused rows: 3"
               description: "Their events are not delivered. surehook sources refusals gives the reasons. Delete the rows, or correct them and run surehook sources reprocess."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#outbox_rows_refused
       - {eval_time: 11m, alertname: SurehookOutboxRowsRefused}
 
   - name: a source has the wrong password
@@ -517,4 +546,5 @@ tests:
             exp_annotations:
               summary: "Source orders is failing: credentials"
               description: "The log, the console's overview and surehook sources list give the error."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#source_failing
       - {eval_time: 15m, alertname: SurehookSourceStalled}
