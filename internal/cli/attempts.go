@@ -18,7 +18,7 @@ func (c *cmd) hookAttemptsCmd() *cobra.Command {
 		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: exactly("ID"),
 		Long: `List an endpoint's attempts, newest first. To see an attempt's request and response,
 pass its EVENT and ID columns to surehook events attempt.`,
-		Example: "  surehook webhooks attempts whk_… --outcome failed --since 1h\n  surehook webhooks attempts whk_… --type 'order.*' --http-status 500",
+		Example: "  surehook endpoints attempts whk_… --outcome failed --since 1h\n  surehook endpoints attempts whk_… --type 'order.*' --http-status 500",
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.EventID != "" && f.TenantID == "" {
 				if err := refuseSharedIDAt(ctx, api, args[0], f.EventID, chooseTenant); err != nil {
@@ -26,7 +26,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 				}
 			}
 			f.Since, f.Until = since.Time, until.Time
-			none := "no attempts for this endpoint yet; send a test event with surehook webhooks test " + args[0]
+			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + args[0]
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
@@ -56,7 +56,7 @@ func (c *cmd) eventAttemptCmd() *cobra.Command {
 		Long: `Show the request that was sent and the receiver's response. Signatures and credentials
 are hidden, and long responses are truncated.
 
-Find attempt IDs with surehook webhooks attempts or surehook events get --attempts.`,
+Find attempt IDs with surehook endpoints attempts or surehook events get --attempts.`,
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			a, err := api.TenantAttempt(ctx, tenant, args[0], args[1])
 			if err != nil && tenant == "" { // the attempt may belong to another tenant's event

@@ -163,7 +163,7 @@ func (c *cmd) adviseOnSecrets(set *changeSet, applied *plan) {
 			continue
 		}
 		if in := set.endpoints.Endpoints[i]; in.Secret == "" && in.Target != "pull" && in.Destination == nil {
-			c.hint("%s has a generated signing secret; set secret_env, or get a new one with surehook webhooks rotate-secret %s", endpoint.UID, endpoint.ID)
+			c.hint("%s has a generated signing secret; set secret_env, or get a new one with surehook endpoints rotate-secret %s", endpoint.UID, endpoint.ID)
 		}
 	}
 }

@@ -23,7 +23,7 @@ const defaultURL = "http://127.0.0.1:8080"
 
 // clientCmds are the commands that go through the API.
 func (c *cmd) clientCmds() []*cobra.Command {
-	cmds := []*cobra.Command{c.eventsCmd(), c.webhooksCmd(), c.profilesCmd(), c.pullCmd(), c.forwardCmd(), c.deliveriesCmd(), c.deadLettersCmd(), c.replaysCmd(), c.keysCmd(), c.portalLinksCmd(), c.tenantsCmd(), c.partnersCmd(), c.eventTypesCmd(), c.applyCmd(), c.exportCmd(), c.sourcesCmd(), c.usageCmd(), c.auditCmd(), c.sentinelCmd(), c.importCmd()}
+	cmds := []*cobra.Command{c.eventsCmd(), c.endpointsCmd(), c.webhooksCmd(), c.profilesCmd(), c.pullCmd(), c.forwardCmd(), c.deliveriesCmd(), c.deadLettersCmd(), c.replaysCmd(), c.keysCmd(), c.portalLinksCmd(), c.tenantsCmd(), c.partnersCmd(), c.eventTypesCmd(), c.applyCmd(), c.exportCmd(), c.sourcesCmd(), c.usageCmd(), c.auditCmd(), c.sentinelCmd(), c.importCmd()}
 	for _, sub := range cmds {
 		sub.PersistentFlags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
 	}

@@ -59,7 +59,7 @@ capacity unless the server has a fixed --default-concurrency.
 Endpoints created before adaptive concurrency keep a cap of 8 until they are switched.
 --all skips pull endpoints, and keeps explicitly set caps unless --overwrite is given.
 If the command is interrupted, run it again.`,
-		Example: "  surehook webhooks concurrency adaptive --all\n  surehook webhooks concurrency 4 whk_…",
+		Example: "  surehook endpoints concurrency adaptive --all\n  surehook endpoints concurrency 4 whk_…",
 	}
 	cc.Flags().BoolVar(&all, "all", false, "change every endpoint that has no explicitly set cap")
 	cc.Flags().BoolVar(&overwrite, "overwrite", false, "with --all: also replace explicitly set caps")

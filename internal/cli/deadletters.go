@@ -256,7 +256,7 @@ func (c *cmd) replayMatching(ctx context.Context, api *client.Client, f client.D
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
-		return fail(exitFailed, "surehook webhooks update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+		return fail(exitFailed, "surehook endpoints update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
 	}
 	return err
 }

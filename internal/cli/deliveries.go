@@ -56,7 +56,7 @@ After an outage, --status undelivered sends everything that has not arrived.
 
 Replaying more than 1,000 events requires --background, which starts a job that
 survives restarts. --wait shows the job's progress until it finishes.`,
-		Example: "  surehook webhooks replay whk_… --event evt_…\n  surehook webhooks replay whk_… --since 24h --status dead --background --wait",
+		Example: "  surehook endpoints replay whk_… --event evt_…\n  surehook endpoints replay whk_… --since 24h --status dead --background --wait",
 		Args:    exactly("ID"),
 		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
 			return c.replay(ctx, api, args[0], f)
@@ -186,7 +186,7 @@ func (c *cmd) replaysCmd() *cobra.Command {
 	all := &cobra.Command{
 		Use: "list", Short: "List background replays, newest first", Args: exactly(),
 		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Replays(ctx, hook), listing[client.Replay]{none: "no background replays; start one with surehook webhooks replay --background",
+			return list(c, api.Replays(ctx, hook), listing[client.Replay]{none: "no background replays; start one with surehook endpoints replay --background",
 				head: []string{"ID", "ENDPOINT", "STATE", "SCANNED", "QUEUED", "STARTED"}, row: func(r client.Replay) []cell {
 					return []cell{text(r.ID), text(r.WebhookID), state(r.State), count(r.Scanned), count(r.Queued), stamp(&r.CreatedAt)}
 				}})

@@ -16,7 +16,7 @@ func TestCommandsAreDocumented(t *testing.T) {
 	table.WriteString("| Command | Description |\n|---|---|\n")
 	for _, command := range new(cmd).root().Commands() {
 		description := command.Short
-		if command.HasSubCommands() {
+		if command.HasSubCommands() && command.Name() != "webhooks" { // it repeats endpoints
 			description += ": " + strings.Join(subcommandNames(command, ""), ", ")
 		}
 		fmt.Fprintf(&table, "| `%s` | %s |\n", command.Name(), description)

@@ -173,7 +173,7 @@ func explainForward(err error) error {
 	case p.Details.Required != "":
 		return fail(exitRefused, "use --type to select only event types that this key may receive", "%w", err)
 	case p.Code == string(surehook.LimitReached):
-		return fail(exitFailed, "forward needs one endpoint while it runs; find an unused one with surehook webhooks list, and delete it", "%w", err)
+		return fail(exitFailed, "forward needs one endpoint while it runs; find an unused one with surehook endpoints list, and delete it", "%w", err)
 	}
 	return err
 }
@@ -251,6 +251,6 @@ func (v *forwardView) responded(r forward.Response) {
 	}
 	if !v.hinted {
 		v.hinted = true
-		v.c.hint("Failed events are not retried. To send one again, run: surehook webhooks replay %s --event ID", oneLine(r.Event.WebhookID))
+		v.c.hint("Failed events are not retried. To send one again, run: surehook endpoints replay %s --event ID", oneLine(r.Event.WebhookID))
 	}
 }

@@ -85,7 +85,7 @@ func (c *cmd) importSvix(ctx context.Context, opt sviximport.Options) error {
 	case err == nil && len(report.Problems) == 0:
 		return nil
 	case err == nil:
-		return fail(exitFailed, "after you repair a paused endpoint, run: surehook webhooks resume ID", "the listed items need attention")
+		return fail(exitFailed, "after you repair a paused endpoint, run: surehook endpoints resume ID", "the listed items need attention")
 	case ctx.Err() != nil:
 		return fail(exitFailed, resume, "the import was interrupted")
 	case sviximport.Temporary(err):

@@ -183,7 +183,7 @@ func disablingWarnings(uid, id, was, is string) (warnings []string) {
 	switch is {
 	case "", surehook.ReasonManual:
 	case surehook.ReasonURLChanged:
-		warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled until this passes: surehook webhooks test %s", uid, id))
+		warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled until this passes: surehook endpoints test %s", uid, id))
 	default:
 		warnings = append(warnings, fmt.Sprintf("endpoint %s is disabled (%s); set enabled: true to enable it", uid, is))
 	}

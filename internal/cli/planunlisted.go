@@ -49,7 +49,7 @@ func (p *plan) unlistedWarnings(canPrune bool) (warnings []string) {
 		endpoints[e.Managed] = append(endpoints[e.Managed], name)
 	}
 	add("endpoint", endpoints[true], prune)
-	add("endpoint", endpoints[false], kept+"surehook webhooks delete ID")
+	add("endpoint", endpoints[false], kept+"surehook endpoints delete ID")
 	return warnings
 }
 

@@ -242,7 +242,7 @@ func printReadiness(out *output, tenants []*tenantReadiness) {
 		return
 	}
 	printRemedies(out, tenants)
-	out.line("\n%d of %s can switch, once surehook webhooks check passes:", countReady(tenants), plural(len(tenants), "tenant", "tenants"))
+	out.line("\n%d of %s can switch, once surehook endpoints check passes:", countReady(tenants), plural(len(tenants), "tenant", "tenants"))
 	for _, t := range tenants {
 		verdict := out.paint(red, "not ready")
 		var parts []string

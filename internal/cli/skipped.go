@@ -10,9 +10,9 @@ import (
 func (c *cmd) hintDisabled(w client.Webhook) {
 	switch reason := deref(w.DisabledReason); {
 	case reason == "url_changed" && w.Profile == "pylota":
-		c.hint("New events are skipped until a test passes: surehook webhooks test %s", w.ID)
+		c.hint("New events are skipped until a test passes: surehook endpoints test %s", w.ID)
 	case reason == "url_changed":
-		c.hint("Events are held until you use --enable or a test passes: surehook webhooks test %s", w.ID)
+		c.hint("Events are held until you use --enable or a test passes: surehook endpoints test %s", w.ID)
 	case reason == "manual":
 		c.hint("New events are skipped while the endpoint is disabled. A paused endpoint holds them instead.")
 	}
@@ -39,5 +39,5 @@ func (c *cmd) hintSkipped(id string, s *client.Skipped) {
 	if s.AcceptedSince != nil {
 		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
 	}
-	c.hint("%s. To replay: surehook webhooks replay %s --status missed%s --wait", summary, id, bounds)
+	c.hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, id, bounds)
 }

@@ -107,7 +107,7 @@ func (c *cmd) hookDestinationSetupCmd() *cobra.Command {
 		Long: `Print what the owner of an AWS account needs before an endpoint can deliver to it: the
 minimal permission policy and, for an IAM role, the external ID and the trust policy.
 The external ID belongs to the tenant or partner.`,
-		Example: "  surehook webhooks destination-setup https://sqs.us-east-1.amazonaws.com/123456789012/orders --destination sqs --tenant acme",
+		Example: "  surehook endpoints destination-setup https://sqs.us-east-1.amazonaws.com/123456789012/orders --destination sqs --tenant acme",
 		Args: func(cc *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil

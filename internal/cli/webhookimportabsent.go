@@ -72,7 +72,7 @@ func (r *importReport) printAbsent() {
 	if r.absent == 0 {
 		return
 	}
-	r.say("%s not in the file. An import deletes nothing: use surehook webhooks delete ID.", plural(r.absent, "endpoint is", "endpoints are"))
+	r.say("%s not in the file. An import deletes nothing: use surehook endpoints delete ID.", plural(r.absent, "endpoint is", "endpoints are"))
 	if r.refused > 0 {
 		r.say("  Fix the refused rows first, because they may name some of these.")
 	}

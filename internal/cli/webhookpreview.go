@@ -44,8 +44,8 @@ func (c *cmd) hookPreviewCmd() *cobra.Command {
 		Long: `Evaluate a filter and a transform for a stored event (--event) or an example (--type).
 With an ID, the endpoint's settings apply unless flags override them. Nothing is stored
 or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no match".`,
-		Example: `  surehook webhooks preview whk_… --event evt_…
-  surehook webhooks preview --filter 'event.data.total > 100' --preset slack --type order.paid --data '{"total":150}'`,
+		Example: `  surehook endpoints preview whk_… --event evt_…
+  surehook endpoints preview --filter 'event.data.total > 100' --preset slack --type order.paid --data '{"total":150}'`,
 		Args: func(cc *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return nil

@@ -45,7 +45,7 @@ func (c *cmd) explainRotation(ctx context.Context, api *client.Client, id string
 // replaceSecondaryCommand repeats every part of the setting, because the flags replace all of it.
 func replaceSecondaryCommand(w client.Webhook) string {
 	s := w.SecondarySignature
-	words := []string{"surehook webhooks update", w.ID, "--secondary-signature", s.Format}
+	words := []string{"surehook endpoints update", w.ID, "--secondary-signature", s.Format}
 	for _, flag := range []struct{ name, value string }{
 		{"header", s.Header}, {"algorithm", s.Algorithm}, {"encoding", s.Encoding},
 		{"prefix", s.Prefix}, {"timestamp-header", s.TimestampHeader}, {"content", s.Content},

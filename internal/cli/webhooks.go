@@ -15,8 +15,17 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
+func (c *cmd) endpointsCmd() *cobra.Command {
+	return c.endpointGroup("endpoints", "Manage endpoints")
+}
+
+// webhooksCmd is a command instead of an alias, so that the help and the completions list it.
 func (c *cmd) webhooksCmd() *cobra.Command {
-	hooks := &cobra.Command{Use: "webhooks", Short: "Manage endpoints", RunE: group}
+	return c.endpointGroup("webhooks", "The same as endpoints, named after the API's /v1/webhooks")
+}
+
+func (c *cmd) endpointGroup(name, short string) *cobra.Command {
+	hooks := &cobra.Command{Use: name, Short: short, RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
 		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookCheckCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
 		c.hookDestinationSetupCmd(), c.hookImportCmd())
@@ -39,7 +48,7 @@ belongs to the platform and receives every tenant's events.
 
 With --destination, the URL is an SQS queue, an S3 bucket or EventBridge's service endpoint.
 With --pull, the endpoint has no URL or secret. Read its events with surehook pull.`,
-		Example: "  surehook webhooks create https://hooks.example.com/in --tenant acme --type 'order.*'",
+		Example: "  surehook endpoints create https://hooks.example.com/in --tenant acme --type 'order.*'",
 		Args:    urlUnless(&pull),
 	}
 	h.add(cc)
@@ -88,7 +97,7 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 			c.hint("Read its events with: surehook pull %s", made.ID)
 			return nil
 		}
-		c.hint("Send a test event with: surehook webhooks test %s", made.ID)
+		c.hint("Send a test event with: surehook endpoints test %s", made.ID)
 		return nil
 	})
 	return cc
@@ -218,7 +227,7 @@ func (c *cmd) hookListCmd() *cobra.Command {
 			case disabled:
 				f.Enabled = "false"
 			}
-			none := "no endpoints; create one with surehook webhooks create"
+			none := "no endpoints; create one with surehook endpoints create"
 			if f != (client.WebhookFilter{Page: f.Page}) {
 				none = "no endpoints match the filters"
 			}
@@ -266,7 +275,7 @@ the limit to 0 or use --waits default. --clear removes a setting. The --oauth2, 
 
 After a URL change, deliveries are held until a test passes; add --enable to switch
 without a test. The pylota profile requires the test and skips new events meanwhile.`,
-		Example: "  surehook webhooks update whk_… --type order.paid,order.created\n  surehook webhooks update whk_… --enable",
+		Example: "  surehook endpoints update whk_… --type order.paid,order.created\n  surehook endpoints update whk_… --enable",
 		Args:    exactly("ID"),
 	}
 	h.add(cc)
@@ -325,7 +334,7 @@ func (c *cmd) hookPauseCmd() *cobra.Command {
 			if err := c.hook(w); err != nil {
 				return err
 			}
-			c.hint("Deliveries are held until retention expires. Send them with: surehook webhooks resume %s", w.ID)
+			c.hint("Deliveries are held until retention expires. Send them with: surehook endpoints resume %s", w.ID)
 			return nil
 		}),
 	}

@@ -20,7 +20,7 @@ type Obstacle struct {
 	Hint    string `json:"hint,omitempty" doc:"How to remove the obstacle."`
 }
 
-const previewHint = "try an event with surehook webhooks preview"
+const previewHint = "try an event with surehook endpoints preview"
 
 // stateObstacles explains the reasons for which an endpoint sends nothing, except those in ignored.
 func (s *Service) stateObstacles(e *surehook.Endpoint, ignored endpointstate.Reason) (found []Obstacle) {
@@ -32,10 +32,10 @@ func (s *Service) stateObstacles(e *surehook.Endpoint, ignored endpointstate.Rea
 		ignored |= reason
 	}
 	explain(endpointstate.Disabled, "the endpoint is disabled", "enable it, unless it is disabled in the old sender too")
-	explain(endpointstate.Untested, "the endpoint's new URL has not passed a test", "run surehook webhooks test")
+	explain(endpointstate.Untested, "the endpoint's new URL has not passed a test", "run surehook endpoints test")
 	explain(endpointstate.Suspended, "the tenant or its partner is suspended", "")
 	explain(endpointstate.Paused, "the endpoint is paused", "")
-	explain(^ignored, "the endpoint's deliveries are held", "surehook webhooks get shows why")
+	explain(^ignored, "the endpoint's deliveries are held", "surehook endpoints get shows why")
 	return found
 }
 
@@ -44,7 +44,7 @@ func (c *comparer) obstacles(ctx context.Context, e *surehook.Endpoint, result *
 	found := c.service.stateObstacles(e, 0)
 	if c.draft != nil && !hasProfile(e, c.draft) {
 		found = append(found, Obstacle{Kind: "profile", Message: "the endpoint does not have the compared profile yet",
-			Hint: "move it with surehook webhooks import --sync --profile"})
+			Hint: "move it with surehook endpoints import --sync --profile"})
 	}
 	if result.UnknownSecret {
 		found = append(found, Obstacle{Kind: "secret", Message: "the old sender also signs with a secret that Surehook lacks",

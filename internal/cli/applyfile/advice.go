@@ -83,7 +83,7 @@ func remedies(envelope surehook.Envelope) string {
 	default:
 	}
 	fmt.Fprintf(&text, "  - Adapt this profile to your signature, and store it with surehook profiles put NAME -f FILE:\n"+exampleProfile+"\n", envelope)
-	fmt.Fprintf(&text, "  Existing endpoints keep their profile; change them with surehook webhooks update ID --envelope %s, or with --profile.", envelope)
+	fmt.Fprintf(&text, "  Existing endpoints keep their profile; change them with surehook endpoints update ID --envelope %s, or with --profile.", envelope)
 	return text.String()
 }
 

@@ -144,7 +144,7 @@ func unknown(in Input) Cause {
 		return Cause{"body_empty", "the body is empty, and no signature matches an empty body", "capture the raw body before any middleware reads it"}
 	}
 	return Cause{"wrong_secret", "the secret probably belongs to another endpoint or has been rotated",
-		"check the endpoint's signing secret, or create a new one with surehook webhooks rotate-secret; if the secret is correct, the body was modified"}
+		"check the endpoint's signing secret, or create a new one with surehook endpoints rotate-secret; if the secret is correct, the body was modified"}
 }
 
 // search tries one change, then two.

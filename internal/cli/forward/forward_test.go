@@ -140,7 +140,7 @@ func TestFailuresAreShownAndDoNotBlock(t *testing.T) {
 	equal(t, strings.Contains(c.output(), strings.Repeat("x", 600)), false)
 
 	endpoint := s.endpoints()[0].ID
-	c.await("surehook webhooks replay "+endpoint+" --event", 1)
+	c.await("surehook endpoints replay "+endpoint+" --event", 1)
 	_, err := s.api(s.key).Replay(t.Context(), endpoint, client.ReplayInput{IDs: []string{"error"}})
 	check(t, err)
 	local.expect("error")
