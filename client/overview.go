@@ -85,6 +85,9 @@ type ServerProblem struct {
 	Code    string  `json:"code"`
 	Message string  `json:"message"`
 	Source  *string `json:"source"` // the source's name, for source_failing, refusals_at_risk and outbox_rows_refused
+
+	// RunbookURL is the manual's section on the code. It is empty if the server is older than 1.2.0.
+	RunbookURL string `json:"runbook_url"`
 }
 
 // Problems lists the problems that the responding node sees. A healthy server has none.

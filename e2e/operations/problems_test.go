@@ -57,6 +57,14 @@ func expectProblem(t *testing.T, node *nodetest.Node, cause string, alerts ...st
 	if !strings.Contains(overview(t, node), cause) {
 		t.Errorf("the overview does not say %q", cause)
 	}
+	problem := node.Call("GET", "/v1/problems", "").Get("items.0")
+	runbook := problem.Get("runbook_url").Str
+	if want := "/docs/alerts.md#" + problem.Get("code").Str; !strings.HasSuffix(runbook, want) {
+		t.Errorf("the runbook is %q, want a URL that ends in %q", runbook, want)
+	}
+	if !strings.Contains(overview(t, node), `href="`+runbook+`"`) {
+		t.Errorf("the overview has no link to %s", runbook)
+	}
 	alerttest.Expect(t, []string{node.Addr}, alerts...)
 	node.Call("GET", "/readyz", "")
 }

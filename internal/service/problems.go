@@ -35,7 +35,10 @@ const (
 const (
 	storeFailing   = "Events or their deliveries cannot be stored: "
 	diskFullAdvice = `. Find the largest tenants with "surehook usage --top 10 --sort bytes --since 30d" or on the console's Usage page, ` +
-		`and follow "Recover from a full disk" in the operations manual`
+		`and follow "Recover from a full disk" in the manual`
+
+	// runbookPage has a section for each code, which is also its anchor.
+	runbookPage = "https://github.com/surehook/surehook/blob/main/docs/alerts.md"
 )
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
@@ -48,6 +51,8 @@ type ServerProblem struct {
 	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
+
+	RunbookURL string `json:"runbook_url" doc:"The manual's section on this code: what it means, how to confirm it, and what to do."`
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
@@ -77,7 +82,11 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 	if err != nil {
 		return nil, err
 	}
-	return &List[ServerProblem]{Items: append(problems, atRisk...)}, nil
+	problems = append(problems, atRisk...)
+	for i := range problems {
+		problems[i].RunbookURL = runbookPage + "#" + problems[i].Code
+	}
+	return &List[ServerProblem]{Items: problems}, nil
 }
 
 // refusedRowProblems names the outbox tables that have refused rows.
