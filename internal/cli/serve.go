@@ -86,7 +86,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		for i, p := range cfg.AllowNetworks {
 			parts[i] = p.String()
 		}
-		say("Development setting: deliveries may reach " + strings.Join(parts, ", ") + ". Do not use --allow-networks in production.")
+		say("With --allow-networks, any tenant's deliveries may reach " + strings.Join(parts, ", ") + ". In production, allow only addresses that you need.")
 	}
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
 		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. For production, set --public-url to the portal's https:// URL.")

@@ -39,7 +39,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.Database = v; return database(v) }},
 	{Name: "database-schema", Default: "surehook", Value: "name", Help: "PostgreSQL: schema for Surehook's tables",
 		set: func(c *Config, v string) error { c.DatabaseSchema = v; return schema(v) }},
-	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: maximum connections for this node, from 4 to 1000",
+	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: size of this node's connection pool, from 4 to 1000; the node opens two to eight connections besides",
 		set: func(c *Config, v string) (err error) { c.DatabaseConns, err = number(v, 4, 1000); return err }},
 	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: direct connection for LISTEN/NOTIFY, when database points to a pooler in transaction mode",
 		set: func(c *Config, v string) error { c.DatabaseListen = v; return database(v) }},
@@ -108,7 +108,7 @@ var options = []Option{
 	{Name: "portal-frames", Value: "origin,...", Help: "origins allowed to embed the portal in a frame, such as https://app.example.com; requires HTTPS, except on localhost",
 		set: func(c *Config, v string) error { c.PortalFrames = items(v); return origins(c.PortalFrames) }},
 
-	{Name: "allow-networks", Value: "network,...", Help: "development only: private networks or addresses that deliveries may reach, including over HTTP and on any port",
+	{Name: "allow-networks", Value: "network,...", Help: "private networks or addresses that deliveries may reach, including over HTTP and on any port. Every tenant can then reach them, so in production list only single addresses that you need, such as a private STS endpoint",
 		set: func(c *Config, v string) (err error) { c.AllowNetworks, err = prefixes(v); return err }},
 	{Name: "allow-http", Default: "false", Flag: true, Help: "permit endpoints with unencrypted http URLs at public addresses; private addresses stay blocked",
 		set: func(c *Config, v string) (err error) { c.AllowHTTP, err = parse.Bool(v); return err }},
@@ -198,7 +198,7 @@ var options = []Option{
 	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, from 1KiB to 64KiB, unless the tenant has its own text_bytes; truncation never splits a character",
 		set: func(c *Config, v string) (err error) { c.TextBytes, err = size(v, 1<<10, accept.MaxText); return err }},
 
-	{Name: "sync", Default: "full", Value: "mode", Help: "disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure",
+	{Name: "sync", Default: "full", Value: "mode", Help: "SQLite: disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure. PostgreSQL ignores it",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
 	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
