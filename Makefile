@@ -30,10 +30,14 @@ COMMIT = $(shell test -e .git && git rev-parse HEAD)$(if $(shell test -e .git &&
 version: ## print the version of this source tree
 	@echo $(VERSION)
 
+# The binary's packages need only Go, so dist leaves out a language that is not installed.
+dist: SDKS = $(if $(shell command -v python3),python) $(if $(shell command -v npm),typescript)
+
 .PHONY: dist
 dist: ## write release archives, .deb, .rpm, Python and npm packages and checksums to dist/ (installs the pinned nfpm)
 	@$(GO) version -m "$(NFPM)" 2>/dev/null | grep -q 'nfpm/v2[[:space:]]$(NFPM_V)' || \
 	  GOBIN="$$(dirname "$(NFPM)")" $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_V)
+	@echo "Client packages: $(or $(strip $(SDKS)),none)"
 	@GO="$(GO)" NFPM="$(NFPM)" DIST="$(DIST)" TARGETS="$(TARGETS)" VERSION="$(VERSION)" COMMIT="$(COMMIT)" SDKS="$(SDKS)" deploy/package/dist.sh
 
 .PHONY: sdk

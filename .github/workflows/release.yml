@@ -30,7 +30,7 @@ jobs:
           cache: false
       - name: Compare the tag with the source's version
         run: test "${GITHUB_REF_NAME%%-*}" = "v$(make -s version)"
-      - run: make dist VERSION="$GITHUB_REF_NAME"
+      - run: make dist VERSION="$GITHUB_REF_NAME" SDKS='python typescript'
       - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes --prerelease="$PRERELEASE"
         env:
           GH_TOKEN: ${{ github.token }}
