@@ -28,12 +28,14 @@ var gauges = []gauge{
 	{"partitions MB", megabyte, 1.25, 0}, // retention's pass drifts through the day, which adds up to a day
 	{"tables MB", megabyte, 1.1, 0.5},
 	{"permanent MB", megabyte, 1, math.Inf(1)}, // the audit log and deleted endpoints are never removed
+	{"outbox MB", megabyte, 1.25, 2},           // the application's table, which autovacuum empties about once a minute
 }
 
 // soakQuery leaves out the unlogged tables, which only reserve disk space. Its last column counts the days.
 const soakQuery = `SELECT (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'),
 		sum(size) FILTER (WHERE relispartition), sum(size) FILTER (WHERE NOT relispartition AND NOT permanent),
-		sum(size) FILTER (WHERE permanent), count(*) FILTER (WHERE relname ~ '^events_(day)?[0-9]+$')
+		sum(size) FILTER (WHERE permanent), pg_total_relation_size('public.surehook_outbox')::float8,
+		count(*) FILTER (WHERE relname ~ '^events_(day)?[0-9]+$')
 	FROM pg_class, LATERAL (SELECT pg_total_relation_size(oid)::float8 AS size, relname IN ('audit_log', 'endpoints') AS permanent) x
 	WHERE relnamespace = 'surehook'::regnamespace AND relkind = 'r' AND relpersistence = 'p'`
 

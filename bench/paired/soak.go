@@ -60,7 +60,7 @@ func RunSoak(ctx context.Context, o SoakOptions, out, progress io.Writer) (err e
 	if err := checkPlatform(runtime.GOOS); err != nil {
 		return err
 	}
-	config := traffic.DeploymentConfig{Workload: traffic.Workload{Nodes: 2, IDs: traffic.OwnIDs}}
+	config := traffic.DeploymentConfig{Workload: traffic.Workload{Nodes: 2, IDs: traffic.OwnIDs}, OutboxTable: true}
 	if config.Workload.Payloads, err = payload.Load(payload.Realistic); err != nil {
 		return err
 	}
@@ -113,8 +113,10 @@ func (s *soak) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "\nNothing was lost: %d events, %d checked deliveries, %d failed requests, %d endpoint changes.\n\n",
+	fmt.Fprintf(s.out, "\nNothing was lost: %d events, %d checked deliveries, %d failed requests, %d endpoint changes.\n",
 		did.Events, did.Deliveries, did.Faults, did.Changes)
+	fmt.Fprintf(s.out, "That includes %d events from the outbox table, %d addressed events and %d MCP subscriptions.\n\n",
+		did.TableEvents, did.AddressedEvents, did.Subscriptions)
 	if watchErr != nil {
 		return watchErr
 	}
@@ -160,12 +162,12 @@ func (s *soak) sample(ctx context.Context) ([]float64, error) {
 	if err != nil {
 		return nil, err
 	}
-	var connections, partitions, tables, permanent float64
+	var connections, partitions, tables, permanent, outbox float64
 	var days int
-	if err := s.store.db.QueryRowContext(ctx, soakQuery).Scan(&connections, &partitions, &tables, &permanent, &days); err != nil {
+	if err := s.store.db.QueryRowContext(ctx, soakQuery).Scan(&connections, &partitions, &tables, &permanent, &outbox, &days); err != nil {
 		return nil, fmt.Errorf("read the database's statistics: %w", err)
 	}
-	values = append(values, receivers, connections, partitions, tables, permanent)
+	values = append(values, receivers, connections, partitions, tables, permanent, outbox)
 	if days == len(s.store.days) {
 		return values, nil
 	}

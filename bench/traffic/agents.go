@@ -91,8 +91,13 @@ func (a *agents) subscribe(ctx context.Context, i int) error {
 	argument := []string{"subject", "identity"}[i%2]
 	params := fmt.Appendf(nil, `{"name":%q,"arguments":{%q:"other-%d"},"delivery":{"mode":"webhook","url":%q,"secret":%q}}`,
 		eventType, argument, i, a.callback, agentSecret)
-	response, err := a.api.ForwardMCP(ctx, client.ForwardedMCPCall{TenantID: deploymentTenant, User: fmt.Sprint("user-", i),
+	return forwardMCP(ctx, a.api, client.ForwardedMCPCall{TenantID: deploymentTenant, User: fmt.Sprint("user-", i),
 		MCPCall: client.MCPCall{Method: "events/subscribe", Params: params}})
+}
+
+// forwardMCP also returns the error of the JSON-RPC response.
+func forwardMCP(ctx context.Context, api *client.Client, call client.ForwardedMCPCall) error {
+	response, err := api.ForwardMCP(ctx, call)
 	if response.Error != nil {
 		return errors.New(response.Error.Message)
 	}

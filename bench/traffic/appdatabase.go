@@ -39,14 +39,37 @@ func withAppDatabase(ctx context.Context, kind string, use func(*appDatabase) er
 	}
 	defer func() { err = errors.Join(err, a.db.Close()) }()
 	a.db.SetMaxIdleConns(outboxCallers)
-	schema, err := outbox.Schema(kind, source.DefaultTable)
+	if err := a.createTable(ctx); err != nil {
+		return err
+	}
+	return use(a)
+}
+
+// sharedAppDatabase adds an outbox table to an existing PostgreSQL database. The caller closes its db.
+func sharedAppDatabase(ctx context.Context, dsn string) (*appDatabase, error) {
+	const connections = 4
+	db, err := sql.Open("pgx", dsn)
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(connections)
+	db.SetMaxIdleConns(connections)
+	a := &appDatabase{kind: source.Postgres, url: dsn, db: db}
+	if err := a.createTable(ctx); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return a, nil
+}
+
+func (a *appDatabase) createTable(ctx context.Context) error {
+	schema, err := outbox.Schema(a.kind, source.DefaultTable)
 	if err != nil {
 		return err
 	}
 	if _, err := a.db.ExecContext(ctx, schema); err != nil {
 		return fmt.Errorf("creating the outbox table: %w", err)
 	}
-	return use(a)
+	return nil
 }
 
 func (a *appDatabase) startPostgres(ctx context.Context) error {

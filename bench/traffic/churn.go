@@ -22,6 +22,8 @@ const (
 	outageLength  = 20 * time.Second // of a failing receiver in each minute, and the longest pause
 	lossTimeout   = 5 * time.Minute  // after which an event that has not arrived is lost
 	ledgerMinutes = 10               // longer than a round of changes and lossTimeout together
+	tableShare    = 5                // one in this many events comes through the outbox table
+	addressedRate = 10               // an upper bound on the addressed events per second
 
 	// These faults are not HTTP statuses.
 	faultHang  = -1
@@ -34,7 +36,12 @@ var faults = []int{http.StatusInternalServerError, http.StatusServiceUnavailable
 var quickRetries = client.Limits{WaitsMS: []int{1000, 2000, 5000, 10_000}, Attempts: 20}
 
 // ChurnOutcome counts the work of Churn.
-type ChurnOutcome struct{ Events, Deliveries, Faults, Changes int64 }
+type ChurnOutcome struct {
+	Events, Deliveries, Faults, Changes int64
+
+	TableEvents, AddressedEvents int64 // among Events
+	Subscriptions                int64 // of MCP clients
+}
 
 // churn is a changing set of endpoints at receivers that fail and recover.
 type churn struct {
@@ -43,6 +50,7 @@ type churn struct {
 	subscriptions sync.Map // by the query of their URL
 
 	lastKey, deliveries, faults, changes atomic.Int64
+	addressed, agents                    atomic.Int64
 }
 
 // subscription is an endpoint with the events that it has received.
@@ -55,15 +63,17 @@ type subscription struct {
 }
 
 // Churn publishes rate events per second until stop is closed, while endpoints change and receivers
-// fail. It returns an error if an event does not reach an endpoint that existed when it was published.
+// fail. It returns an error if an event does not reach an endpoint or an MCP subscription that existed
+// when it was published, or if an addressed event reaches another endpoint. It needs OutboxTable.
 func (d *Deployment) Churn(ctx context.Context, rate int, stop <-chan struct{}) (ChurnOutcome, error) {
 	c := &churn{rig: d.rig}
-	var events int64
+	var events, tableEvents int64
 	err := d.run(ctx, func(ctx context.Context) {
 		for i := range churnOrigins {
 			c.origins = append(c.origins, c.rig.serve(c.receiver(i)))
 		}
 		c.addAbandoned(ctx)
+		c.addEventType(ctx)
 		publishing, finish := context.WithCancel(ctx)
 		var owners sync.WaitGroup
 		for i := range churnTenants {
@@ -72,17 +82,35 @@ func (d *Deployment) Churn(ctx context.Context, rate int, stop <-chan struct{}) 
 			if i%2 == 0 {
 				owners.Go(func() { c.replace(ctx, publishing, churnTenant(i)) })
 			}
+			if i%tenantsPerAgent == 0 {
+				owners.Go(func() { c.runAgent(ctx, publishing, churnTenant(i)) })
+			}
 		}
 		skewed := func(int) string { return churnTenant(rand.IntN(1 + rand.IntN(churnTenants))) }
-		l := load{tenant: skewed, rate: rate, duration: time.Minute, workload: d.config.Workload, begin: time.Now(), stop: stop}
-		for ; ctx.Err() == nil && !isClosed(stop); l.begin = l.begin.Add(l.duration) {
-			events += int64(len(c.rig.publish(ctx, l).events))
-			c.rig.ledger.keepLatest(rate * 60 * ledgerMinutes)
-		}
+		rest := load{tenant: skewed, duration: time.Minute, workload: d.config.Workload, begin: time.Now(), stop: stop}
+		table := rest
+		table.table = c.rig.table
+		table.rate = max(1, rate/tableShare)
+		rest.rate = max(1, rate-table.rate)
+		kept := (rate + addressedRate) * 60 * ledgerMinutes
+		var publishers sync.WaitGroup
+		publishers.Go(func() { events = c.keepPublishing(ctx, rest, kept) })
+		publishers.Go(func() { tableEvents = c.keepPublishing(ctx, table, kept) })
+		publishers.Wait()
 		finish()
 		owners.Wait()
 	})
-	return ChurnOutcome{Events: events, Deliveries: c.deliveries.Load(), Faults: c.faults.Load(), Changes: c.changes.Load()}, err
+	return ChurnOutcome{Events: events + tableEvents + c.addressed.Load(), Deliveries: c.deliveries.Load(), Faults: c.faults.Load(), Changes: c.changes.Load(),
+		TableEvents: tableEvents, AddressedEvents: c.addressed.Load(), Subscriptions: c.agents.Load()}, err
+}
+
+// keepPublishing repeats a load until its stop is closed, and limits the ledger to the latest kept events.
+func (c *churn) keepPublishing(ctx context.Context, l load, kept int) (events int64) {
+	for ; ctx.Err() == nil && !isClosed(l.stop); l.begin = l.begin.Add(l.duration) {
+		events += int64(len(c.rig.publish(ctx, l).events))
+		c.rig.ledger.keepLatest(kept)
+	}
+	return events
 }
 
 func churnTenant(i int) string { return "tenant-" + strconv.Itoa(i) }
@@ -101,6 +129,10 @@ func (c *churn) receiver(origin int) http.HandlerFunc {
 	start := time.Now().Add(-time.Duration(origin) * time.Minute / churnOrigins)
 	fault := faults[origin%len(faults)]
 	return func(w http.ResponseWriter, req *http.Request) {
+		if isChallenge(req) { // also during an outage, so that every subscription can start
+			echoChallenge(w, req)
+			return
+		}
 		failing := origin%2 == 0 && time.Since(start)%time.Minute < outageLength
 		if failing {
 			c.faults.Add(1)
@@ -135,6 +167,10 @@ func reset(w http.ResponseWriter) {
 }
 
 func (c *churn) record(key string, e *event) {
+	if e.stream.addressee != "" {
+		c.recordAddressed(key, e)
+		return
+	}
 	found, ok := c.subscriptions.Load(key)
 	if !ok {
 		return // the endpoint was deleted
@@ -149,14 +185,19 @@ func (c *churn) record(key string, e *event) {
 
 // call makes a change through a random node.
 func (c *churn) call(change func(*client.Client) error) {
+	c.request("change an endpoint", change)
+	c.changes.Add(1)
+}
+
+// request calls a random node. An error fails the run.
+func (c *churn) request(purpose string, send func(*client.Client) error) {
 	api, err := client.New("http://"+c.rig.nodes[rand.IntN(len(c.rig.nodes))].addr, c.rig.adminKey)
 	if err == nil {
-		err = change(api)
+		err = send(api.WithPublishRetries(0)) // retries would hide a failure
 	}
 	if err != nil {
-		c.rig.fail(fmt.Errorf("change an endpoint: %w", err))
+		c.rig.fail(fmt.Errorf("%s: %w", purpose, err))
 	}
-	c.changes.Add(1)
 }
 
 func (c *churn) add(ctx context.Context, in client.WebhookInput) (id string) {
@@ -190,9 +231,16 @@ func (c *churn) randomURL(s *subscription) string {
 
 // create adds an endpoint, which must get every event that is published after create returns.
 func (c *churn) create(ctx context.Context, tenant string) *subscription {
+	return c.track(tenant, func(s *subscription) {
+		s.id = c.add(ctx, client.WebhookInput{TenantID: tenant, URL: c.randomURL(s), Limits: &quickRetries})
+	})
+}
+
+// track expects a new subscription to get every event that is published after subscribe returns.
+func (c *churn) track(tenant string, subscribe func(*subscription)) *subscription {
 	s := &subscription{tenant: tenant, key: fmt.Sprint("endpoint=", c.lastKey.Add(1)), received: map[int]bool{}}
 	c.subscriptions.Store(s.key, s)
-	s.id = c.add(ctx, client.WebhookInput{TenantID: tenant, URL: c.randomURL(s), Limits: &quickRetries})
+	subscribe(s)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.next = c.rig.ledger.count(tenant)
@@ -203,6 +251,7 @@ func (c *churn) create(ctx context.Context, tenant string) *subscription {
 func (c *churn) keep(ctx, publishing context.Context, s *subscription) {
 	for publishing.Err() == nil {
 		c.change(ctx, publishing, s)
+		c.sendAddressed(ctx, s)
 		c.check(ctx, s)
 	}
 	c.check(ctx, s)

@@ -40,3 +40,22 @@ func TestChurnReportsAnEventThatOneEndpointMissed(t *testing.T) {
 		}
 	})
 }
+
+func TestChurnReportsAnAddressedEventAtAnotherEndpoint(t *testing.T) {
+	ctx, fail := context.WithCancelCause(t.Context())
+	defer fail(nil)
+	c := &churn{rig: &rig{fail: fail}}
+	s := newStream(load{addressee: "named"})
+	e := c.rig.ledger.add(s, singleTenant)
+	if n := c.rig.ledger.count(singleTenant); n != 0 {
+		t.Errorf("the tenant's other endpoints expect %d events, want none", n)
+	}
+	c.record("named", e)
+	if err := context.Cause(ctx); err != nil || s.missing() != 0 {
+		t.Fatalf("got %v with %d events missing, want the event to have arrived", err, s.missing())
+	}
+	c.record("other", e)
+	if err := context.Cause(ctx); err == nil || !strings.Contains(err.Error(), "other") {
+		t.Errorf("got %v, want an error that names the other endpoint", err)
+	}
+}

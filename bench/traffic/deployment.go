@@ -29,6 +29,8 @@ type DeploymentConfig struct {
 	Workload Workload
 	// Subscriptions is the number of MCP subscriptions that match no event, and renew while Publish runs.
 	Subscriptions int
+	// OutboxTable adds an outbox table to Database, through which Churn publishes a part of its events.
+	OutboxTable bool
 	// StallTimeout is how long Publish waits for the next delivery before it
 	// counts the remaining events as missing.
 	StallTimeout time.Duration
@@ -86,6 +88,12 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
 	d.rig = r
 	_, _ = rand.Read(r.masterKey[:]) // never fails
+	if config.OutboxTable {
+		if r.table, err = sharedAppDatabase(ctx, config.Database); err != nil {
+			return nil, err
+		}
+		t.settings = append(t.settings, "SUREHOOK_OUTBOX="+r.table.url)
+	}
 	if err := r.startNodes(ctx); err != nil {
 		d.Close()
 		return nil, err
@@ -174,7 +182,12 @@ func (d *Deployment) RoundTrips() float64 {
 }
 
 // Close kills the server and stops the receiver.
-func (d *Deployment) Close() { d.rig.close() }
+func (d *Deployment) Close() {
+	d.rig.close()
+	if d.rig.table != nil {
+		_ = d.rig.table.db.Close() // every statement has returned
+	}
+}
 
 // Publish sends rate events per second for the duration that starts at begin,
 // and waits for their deliveries. A rate of 0 sends events at once, as fast as

@@ -16,7 +16,7 @@ type event struct {
 	stream    *stream
 	id        int
 	tenant    string
-	serial    int // among its tenant's events
+	serial    int // among its tenant's events that are not addressed
 	published time.Duration
 	accepted  time.Duration // written by its publisher; 0 until the response
 	arrived   time.Duration // forever until a receiver calls arrive
@@ -37,7 +37,9 @@ func (l *ledger) add(s *stream, tenant string) *event {
 	}
 	e := &event{stream: s, id: l.first + len(l.events), tenant: tenant, serial: l.counts[tenant], published: time.Since(s.start), arrived: forever}
 	l.events = append(l.events, e)
-	l.counts[tenant]++
+	if s.addressee == "" {
+		l.counts[tenant]++
+	}
 	l.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()

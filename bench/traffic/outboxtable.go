@@ -116,6 +116,7 @@ func (b tableBench) arrival(ctx context.Context, t *trial) error {
 // afterCommit publishes through the table, and returns the time from commit to arrival.
 func (r *rig) afterCommit(ctx context.Context, l load) Latency {
 	l.tenant = only(deploymentTenant)
+	l.table = r.table
 	s := r.publish(ctx, l)
 	s.drain(ctx, time.Minute)
 	if missing := s.missing(); missing > 0 {

@@ -35,6 +35,9 @@ type load struct {
 	begin time.Time       // when the first event is due; zero is now
 	stop  <-chan struct{} // ends a stream with a rate early; may be nil
 	key   string          // empty is the admin key
+
+	table     *appDatabase // if set, publishers insert into its outbox table instead of using REST
+	addressee string       // if set, the key of the only subscription that may get the events
 }
 
 func only(tenant string) func(int) string { return func(int) string { return tenant } }
@@ -60,8 +63,8 @@ func (r *rig) publish(ctx context.Context, l load) *stream {
 		wg.Go(func() {
 			var err error
 			switch {
-			case r.table != nil:
-				err = r.table.insertAll(ctx, next)
+			case l.table != nil:
+				err = l.table.insertAll(ctx, next)
 			case len(r.outbox) > 0:
 				err = enqueueAll(ctx, r.outbox[i], next)
 			default:

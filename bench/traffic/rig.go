@@ -36,7 +36,7 @@ type rig struct {
 	nodeCount   int // 0 is the number that the trial's store implies
 	nodes       []*node
 	outbox      []*pgx.Conn  // if there are any, publishers use them instead of REST
-	table       *appDatabase // if set, publishers insert into its outbox table instead
+	table       *appDatabase // whose outbox table the nodes drain; may be nil
 	receivers   []*http.Server
 	ledger      ledger
 	connections atomic.Int64 // accepted by all receivers
