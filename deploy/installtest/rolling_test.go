@@ -30,6 +30,7 @@ const (
 
 	firstRelease            = "f8126b0" // 0.1.0
 	lastUncompressedRelease = "d9fcbe2" // 1.0.0
+	previousRelease         = "809df73" // 1.1.0
 
 	compressedEvents = `surehook.events WHERE original_size > 0`
 	pendingRetries   = `surehook.pending WHERE attempt > 0`
@@ -44,6 +45,7 @@ func buildRelease(t *testing.T, commit string) string {
 
 type rollingNode struct {
 	address, data, database string
+	settings                []string // further variables for the next start
 	api                     *client.Client
 	process                 *exec.Cmd
 	log                     *testkit.Buffer // of that process
@@ -62,6 +64,7 @@ func newRollingNode(t *testing.T, database, program string) *rollingNode {
 func (n *rollingNode) command(ctx context.Context, program string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, "serve", "--listen", n.address, "--data", n.data, "--allow-networks", "127.0.0.0/8", "--log-level", "warn")
 	cmd.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
+	cmd.Env = append(cmd.Env, n.settings...)
 	return cmd
 }
 
@@ -85,14 +88,20 @@ func (n *rollingNode) stop(t *testing.T) {
 	}
 }
 
+// replace restarts the node with a program.
+func (n *rollingNode) replace(t *testing.T, program string) {
+	t.Helper()
+	n.stop(t)
+	n.start(t, program)
+}
+
 func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	installTier(t)
 	const events = 2000
 	c := startRollingCluster(t, buildRelease(t, firstRelease), 0)
 	for _, n := range c.nodes {
 		c.publishMore(t, events)
-		n.stop(t)
-		n.start(t, binary)
+		n.replace(t, binary)
 	}
 	c.publishMore(t, events)
 	c.finish(t)
@@ -108,8 +117,7 @@ func TestRollingUpgradeAdoptsCompressionAndProfilesAfterTheLastOldNode(t *testin
 	c.publishMore(t, events)
 	testkit.WaitFor(t, rollingTimeout, "a retry is pending", func() bool { return c.count(t, pendingRetries) > 0 })
 
-	first.stop(t)
-	first.start(t, binary)
+	first.replace(t, binary)
 	c.publishMore(t, events)
 	err := putProfile(t, first)
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusConflict {
@@ -122,8 +130,7 @@ func TestRollingUpgradeAdoptsCompressionAndProfilesAfterTheLastOldNode(t *testin
 		t.Errorf("%d events were compressed beside an old node", n)
 	}
 
-	second.stop(t)
-	second.start(t, binary)
+	second.replace(t, binary)
 	testkit.WaitFor(t, rollingTimeout, "both nodes compress", func() bool { return compresses(t, c, first) && compresses(t, c, second) })
 	c.publishMore(t, events)
 	must(t, putProfile(t, first))
@@ -134,11 +141,19 @@ func TestRollingUpgradeAdoptsCompressionAndProfilesAfterTheLastOldNode(t *testin
 		t.Errorf("%d events were compressed, want at least %d", n, events)
 	}
 
-	first.stop(t)
-	second.stop(t)
+	checkNoReturn(t, c, old)
+}
+
+// checkNoReturn stops the cluster, and expects an earlier release to refuse its store.
+func checkNoReturn(t *testing.T, c *rollingCluster, old string) {
+	t.Helper()
+	for _, n := range c.nodes {
+		n.stop(t)
+		n.settings = nil
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), rollingTimeout)
 	defer cancel()
-	_, err = output(second.command(ctx, old))
+	_, err := output(c.nodes[0].command(ctx, old))
 	wantError(t, err, "use a newer surehook")
 }
 
