@@ -12,7 +12,7 @@ type CustomProfile struct {
 }
 
 // ProfileDefinition is the content of a custom profile. Its JSON form is that of the REST
-// API and of profile files. docs/profiles.md lists the placeholders and the limits.
+// API and of profile files. docs/custom-profiles.md lists the placeholders and the limits.
 type ProfileDefinition struct {
 	// These four fields are the wire format, which cannot change while endpoints use the profile.
 	Envelope      Envelope           `json:"envelope,omitempty" doc:"The format of the body: standard (default), payload, thin, cloudevents or pylota."`

@@ -76,7 +76,7 @@ func TestALostKeyCanBeReplacedOneNodeAtATime(t *testing.T) {
 }
 
 func TestAnUnknownRetentionKeepsEventsUntilItsNodeIsForgotten(t *testing.T) {
-	manual, err := os.ReadFile("../docs/scaling.md")
+	manual, err := os.ReadFile("../docs/cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -183,9 +183,9 @@ type recoveryStep struct{ text, commands string }
 // recoverySteps reads the numbered steps of the manual.
 func recoverySteps(t *testing.T) (steps []recoveryStep) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/full-disk.md")
 	check(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## Recover from a full disk\n")
+	_, section, _ := strings.Cut(string(page), "# Recover from a full disk\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, match := range regexp.MustCompile("(?s)\n\\d\\. (.*?)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
 		steps = append(steps, recoveryStep{text: match[1], commands: match[2]})
@@ -198,7 +198,7 @@ func recoverySteps(t *testing.T) (steps []recoveryStep) {
 
 func recoveryGrants(t *testing.T) string {
 	t.Helper()
-	return manualBlocks(t, "operations.md", "Grants for the recovery", "sql")[0]
+	return manualBlocks(t, "full-disk.md", "Grants for the recovery", "sql")[0]
 }
 
 func runStep(t *testing.T, node *nodetest.Node, operatorDSN, commands string) (string, error) {

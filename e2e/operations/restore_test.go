@@ -29,9 +29,9 @@ type backups struct {
 
 func newBackups(t *testing.T) *backups {
 	t.Helper()
-	b := &backups{t: t, dir: t.TempDir(), dump: manualBlocks(t, "operations.md", "Backup and restore", "sh")[1],
-		restore: manualBlocks(t, "operations.md", "Restore on PostgreSQL", "sh")[0]}
-	check(t, os.WriteFile(filepath.Join(b.dir, "empty.sql"), []byte(manualBlocks(t, "operations.md", "Restore on PostgreSQL", "sql")[0]), 0o600))
+	b := &backups{t: t, dir: t.TempDir(), dump: manualBlocks(t, "backup.md", "Backup and restore", "sh")[1],
+		restore: manualBlocks(t, "backup.md", "Restore on PostgreSQL", "sh")[0]}
+	check(t, os.WriteFile(filepath.Join(b.dir, "empty.sql"), []byte(manualBlocks(t, "backup.md", "Restore on PostgreSQL", "sql")[0]), 0o600))
 	return b
 }
 
@@ -176,7 +176,7 @@ func expectOtherStoreRefused(t *testing.T, db, other cluster, node *nodetest.Nod
 // rehearsalNode returns a node with the flags of one of the manual's commands.
 func rehearsalNode(t *testing.T, block int, dsn string) *nodetest.Node {
 	t.Helper()
-	_, flags, _ := strings.Cut(manualBlocks(t, "operations.md", "Rehearse a restore", "sh")[block], "surehook serve")
+	_, flags, _ := strings.Cut(manualBlocks(t, "backup.md", "Rehearse a restore", "sh")[block], "surehook serve")
 	node := nodetest.New(t, "")
 	own := strings.NewReplacer(`"$SPARE_DATABASE"`, dsn, "rehearsal", node.Data, "127.0.0.1:8081", node.Addr, "127.0.0.1:9", testkit.FreeAddr(t))
 	node.Args = append([]string{"serve"}, strings.Fields(own.Replace(flags))...)

@@ -103,7 +103,7 @@ func (c *rotatingCluster) stopAll() {
 }
 
 func TestTheManualsOnlineRotationFailsNoAttempt(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/operations.md")
+	manual, err := os.ReadFile("../../docs/master-key.md")
 	must(t, err)
 	steps := rotationStep.FindAllStringSubmatch(string(manual), -1)
 	if len(steps) == 0 || steps[len(steps)-1][2] != "new" {

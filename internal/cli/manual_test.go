@@ -147,7 +147,8 @@ func (u *tutorial) follow(pages ...string) {
 func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
 
 func TestManualExamples(t *testing.T) {
-	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/retries.md", "docs/retention.md", "docs/concepts.md", "docs/catalog.md")
+	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/cloudevents.md", "docs/retries.md", "docs/replay.md",
+		"docs/retention.md", "docs/erasure.md", "docs/concepts.md", "docs/catalog.md", "docs/apply.md")
 }
 
 func TestMigrationGuide(t *testing.T) {

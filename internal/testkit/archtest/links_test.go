@@ -76,6 +76,10 @@ func linksOf(t *testing.T, page string) []string {
 	return targets
 }
 
+func anchorOf(title string) string {
+	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}
+
 // resolves reports whether a file exists and has the heading that the target's anchor names.
 func resolves(t *testing.T, target string) bool {
 	t.Helper()
@@ -87,7 +91,7 @@ func resolves(t *testing.T, target string) bool {
 		return true
 	}
 	for _, h := range heading.FindAllStringSubmatch(prose(t, name), -1) {
-		if strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor {
+		if anchorOf(h[1]) == anchor {
 			return true
 		}
 	}
@@ -124,6 +128,9 @@ func TestEveryPageIsInItsIndex(t *testing.T) {
 		index := path.Join(path.Dir(page), "README.md")
 		if !strings.HasPrefix(page, "docs/") || page == index {
 			continue
+		}
+		if page == architecturePage {
+			index = "docs/contributing/README.md"
 		}
 		if !slices.Contains(linksOf(t, index), page) {
 			t.Errorf("%s does not list %s", index, page)

@@ -31,7 +31,7 @@ import (
 // fieldMarker is in every field that a tenant or its provider fills, followed by the field's name.
 var fieldMarker = regexp.MustCompile(`(?i)marked-([a-z]+)`)
 
-// The fields that each table may keep, as docs/retention.md lists them.
+// The fields that each table may keep, as docs/erasure.md lists them.
 var (
 	keptAfterDeletion = map[string]string{
 		"audit_log":     "appuid eventid identity session",
