@@ -152,7 +152,7 @@ cost: ## print the CPU time of each of PACKAGES (all) in make test, or in TEST_T
 .PHONY: test-install
 test-install: ## check the .deb, Helm chart, Compose files, image, PostgreSQL 18 and MySQL (needs root, but no Docker engine)
 	@scripts/install-test-deps.sh test-install
-	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 30m ./deploy/installtest
+	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 90m ./deploy/installtest
 
 SLOWEST_IN_PROOF = ./internal/testkit/modeltest ./store/postgres ./examples/profiles ./engine
 

@@ -100,6 +100,7 @@ find_missing() {
 	fi
 	if [ "$suite" = test ]; then return; fi
 	have git || apt="$apt git"
+	have promtool || unpack=' promtool'
 	if [ "$suite" = test-all ]; then
 		have chromium-headless-shell chromium chromium-browser google-chrome \
 			/Applications/Chromium.app/Contents/MacOS/Chromium '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome' ||
@@ -120,7 +121,6 @@ find_missing() {
 		have openssl || apt="$apt openssl"
 		find_missing_interpreters
 		echo '#include <stdlib.h>' | cc -E - >/dev/null 2>&1 || apt="$apt gcc libc6-dev"
-		have promtool || unpack=' promtool'
 		have traefik || conda="$conda traefik"
 		have gh || conda="$conda gh"
 	else

@@ -36,9 +36,10 @@ const (
 	pendingRetries   = `surehook.pending WHERE attempt > 0`
 )
 
+// buildRelease does not use -trimpath, so that the release shares its compiled dependencies with the tests.
 func buildRelease(t *testing.T, commit string) string {
 	dir := t.TempDir()
-	_, err := output(exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$0"; go build -C "$0" -trimpath -o old ./cmd/surehook`, dir, commit))
+	_, err := output(exec.CommandContext(t.Context(), "sh", "-ec", `git -C ../.. archive "$1" | tar -xC "$0"; go build -C "$0" -buildvcs=false -o old ./cmd/surehook`, dir, commit))
 	must(t, err)
 	return filepath.Join(dir, "old")
 }
