@@ -177,6 +177,11 @@ func sqlState(err error) string {
 	return ""
 }
 
+func isConnectError(err error) bool {
+	_, ok := errors.AsType[*pgconn.ConnectError](err)
+	return ok
+}
+
 // gone tells errors after which nobody knows what the server did.
 func gone(err error) bool {
 	if err == nil || pgconn.SafeToRetry(err) {
@@ -185,7 +190,7 @@ func gone(err error) bool {
 	if errors.Is(err, errUnconfirmed) {
 		return true
 	}
-	if _, never := errors.AsType[*pgconn.ConnectError](err); never {
+	if isConnectError(err) {
 		return false // nothing was asked of it
 	}
 	if state := sqlState(err); state != "" {
@@ -255,6 +260,8 @@ func wrap(err error) error {
 		return unavailable("the database denied a permission; check the role's privileges, and who owns Surehook's tables", err)
 	case class == "28":
 		return unavailable("the database rejected the login; check the user and password", err)
+	case state != "" && isConnectError(err): // such as ALLOW_CONNECTIONS false, or a login trigger's error
+		return unavailable("the database refused the connection; see its log", err)
 	case state != "":
 		return surehook.Errorf(surehook.Internal, "the store failed").WithCause(err)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
@@ -263,7 +270,7 @@ func wrap(err error) error {
 	if _, ok := errors.AsType[net.Error](err); ok {
 		return unavailable("the database can't be reached", err)
 	}
-	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
+	if isConnectError(err) {
 		return unavailable("the database can't be reached", err)
 	}
 	if broken(err) || pgconn.SafeToRetry(err) {

@@ -114,6 +114,19 @@ func TestReadOnlyDatabaseIsRefused(t *testing.T) {
 	}
 }
 
+func TestADatabaseThatRefusesConnectionsIsUnavailable(t *testing.T) {
+	admin := connect(t, pgserver.Database(t))
+	cfg := admin.Config()
+	cfg.Database += "closed"
+	_, err := admin.Exec(t.Context(), `CREATE DATABASE `+cfg.Database+` ALLOW_CONNECTIONS false`)
+	must(t, err)
+	t.Cleanup(func() { _, _ = admin.Exec(context.Background(), `DROP DATABASE `+cfg.Database) })
+	_, err = pgx.ConnectConfig(t.Context(), cfg)
+	if err = wrap(err); surehook.CodeOf(err) != surehook.Unavailable || !strings.Contains(err.Error(), "refused the connection") {
+		t.Errorf("got %v, want the store to be unavailable because the database refused the connection", err)
+	}
+}
+
 func TestRiskyServerSettingsAreReported(t *testing.T) {
 	admin := connect(t, pgserver.Database(t))
 	for encoding, refused := range map[string]bool{"LATIN1": false, "EUC_JP": true} {
