@@ -146,6 +146,21 @@ func TestBrowserSupportResendsAnOrderInThreeClicks(t *testing.T) {
 	b.quiet()
 }
 
+func TestADisabledOrderedEndpointWarnsAgainstEnablingFirst(t *testing.T) {
+	s := lite(t)
+	receiver := receivertest.New(t, nil)
+	b := s.signIn(adminKey)
+	for ordering, advice := range map[string]string{
+		"sequence": "new events would arrive before the missed ones",
+		"none":     "Enable it to receive events again",
+	} {
+		hook := s.hook(`{"url":"` + receiver.URL + `","tenant_id":"` + ordering + `","ordering":"` + ordering + `"}`)
+		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
+		s.publish(`{"type":"a.b","tenant_id":"` + ordering + `","owner":"o","data":1}`)
+		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, advice, "Review and send")
+	}
+}
+
 func TestAnEventThatADisabledEndpointSkippedIsFoundAndSent(t *testing.T) {
 	s := lite(t)
 	receiver := receivertest.New(t, nil)

@@ -54,7 +54,7 @@ var codes = glossary{
 	"tls":                {"The TLS handshake failed.", "Check that the certificate is trusted, has not expired, matches the hostname and includes its intermediate certificates."},
 	"connect":            {"The connection failed or closed before a response.", "Check that the receiver is running, listens on this port and is not blocked by a firewall."},
 	"redirect":           {"The receiver returned a redirect.", "Redirects are not followed. Change the endpoint’s URL to the redirect target."},
-	"status_4xx":         {"The receiver rejected the request.", "Check the response body. If signature verification failed, check the signing secret and verify the raw request body."},
+	"status_4xx":         {"The receiver rejected the request.", "Check the response body. If signature verification failed, check the signing secret and verify the raw request body. After a 413, raise the receiver’s size limit."},
 	"status_410":         {"The receiver asked to stop deliveries.", "Enable the endpoint when the receiver accepts requests again."},
 	"status_429":         {"The receiver is rate limiting requests.", "Set a rate limit on the endpoint, or raise the receiver’s limit."},
 	"status_5xx":         {"The receiver returned a server error.", "Check the response body and the receiver’s logs."},

@@ -47,6 +47,14 @@ func (p Page) Primary() string {
 	return "test"
 }
 
+// EnablingReorders reports whether new events would overtake an ordered endpoint's undelivered ones.
+func (p Page) EnablingReorders() bool {
+	if p.Undelivered == nil || p.Undelivered.Restricted {
+		return false
+	}
+	return p.Endpoint.Ordering == "sequence" && p.Endpoint.CanEnable()
+}
+
 // Notice returns the heading of the page's only notice, or "" if there is nothing to report.
 func (p Page) Notice() string {
 	if trouble := p.Trouble(); trouble != "" {
