@@ -126,6 +126,10 @@ func TestExamplesReceive(t *testing.T) {
 				d.onceAnswersAreLost()
 				d.afterADatabaseThatWasLocked()
 				d.throughARotationAndACrash()
+				if x.profile == "standard" {
+					d.acceptsTheLargestEvent()
+					d.ignoresATestEvent()
+				}
 			})
 		}
 	})
@@ -171,8 +175,13 @@ func (d *drill) run(current, previous string) {
 // send publishes an event and waits until it is delivered; it gives the number of attempts.
 func (d *drill) send() int {
 	d.t.Helper()
+	return d.sendData("{ \"name\":\"Łódź 🚀 \\u00e9</>\", \"total\": 12.50,\"action\":\"block\" }")
+}
+
+func (d *drill) sendData(data string) int {
+	d.t.Helper()
 	d.sent++
-	_, err := d.s.Publish(d.t.Context(), surehook.Event{Type: "order.paid", Tenant: tenant(d.x), Data: []byte("{ \"name\":\"Łódź 🚀 \\u00e9</>\", \"total\": 12.50,\"action\":\"block\" }")})
+	_, err := d.s.Publish(d.t.Context(), surehook.Event{Type: "order.paid", Tenant: tenant(d.x), Data: []byte(data)})
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -292,4 +301,21 @@ func (d *drill) throughARotationAndACrash() {
 		d.t.Errorf("%d attempts", n)
 	}
 	d.again(before, 200)
+}
+
+func (d *drill) acceptsTheLargestEvent() {
+	d.t.Helper()
+	const defaultLimit = 1 << 20
+	d.sendData(`"` + strings.Repeat("x", defaultLimit-2) + `"`)
+}
+
+func (d *drill) ignoresATestEvent() {
+	d.t.Helper()
+	attempt, err := d.s.TestWebhook(d.t.Context(), d.hook, engine.Actor{})
+	if err != nil || attempt.Status != surehook.AttemptSucceeded {
+		d.t.Fatalf("got the attempt %+v and %v, want a successful test", attempt, err)
+	}
+	if n := d.in.rows(d.t); n != d.sent {
+		d.t.Errorf("%d events are stored after a test, want %d", n, d.sent)
+	}
 }

@@ -18,7 +18,7 @@ from fastapi import FastAPI, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from standardwebhooks import Webhook
 
-MAX_BODY = 1_000_000  # bytes
+MAX_BODY = 2 * 1024 * 1024  # bytes; the data alone can have 1 MiB
 
 SECRETS = [os.environ["WEBHOOK_SECRET"], os.environ.get("WEBHOOK_SECRET_PREVIOUS", "")]
 WEBHOOKS = [Webhook(s) for s in SECRETS if s]
@@ -99,6 +99,8 @@ async def webhook(request: Request) -> Response:
         if len(body) > MAX_BODY:
             return Response(status_code=413, headers={"Connection": "close"})
     status = verified(request.headers, bytes(body))
+    if request.headers.get("webhook-test") == "true":
+        return Response(status_code=status)  # a test event has example data, and must have no effect
     if status == 200 and not await run_in_threadpool(keep, request.headers["webhook-id"], bytes(body)):
         status = 503  # locked or full: it may pass, and the sender tries again
     return Response(status_code=status)

@@ -20,7 +20,7 @@ from flask import Flask, abort, request
 from waitress import create_server
 
 TOLERANCE = 300  # seconds, to either side
-MAX_BODY = 1_000_000  # bytes
+MAX_BODY = 2 * 1024 * 1024  # bytes; the data alone can have 1 MiB
 
 
 def key(secret: str) -> bytes:
@@ -72,6 +72,8 @@ def webhook():
     event_id, status = signed(request.headers, body)
     if status != 200:
         abort(status)
+    if request.headers.get("webhook-test") == "true":
+        return "", 200  # a test event has example data, and must have no effect
     try:
         with connect() as db:
             # An id that is there already is a duplicate: kept once, answered 200.

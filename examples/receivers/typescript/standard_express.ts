@@ -10,7 +10,7 @@ import express from "express";
 import Database from "libsql";
 import { Webhook } from "standardwebhooks";
 
-const MAX_BODY = 1_000_000; // bytes
+const MAX_BODY = 2 * 1024 * 1024; // bytes; the data alone can have 1 MiB
 
 const webhooks = [process.env.WEBHOOK_SECRET ?? "", ...(process.env.WEBHOOK_SECRET_PREVIOUS ? [process.env.WEBHOOK_SECRET_PREVIOUS] : [])].map((s) => new Webhook(s));
 
@@ -81,6 +81,7 @@ app.post("/webhook", async (req, res) => {
   const headers = Object.fromEntries(Object.entries(req.headers).map(([name, value]) => [name, String(value ?? "")]));
   const status = check(headers, body);
   if (status !== 200) return void res.sendStatus(status);
+  if (headers["webhook-test"] === "true") return void res.sendStatus(200); // a test event must have no effect
   try {
     keep.run(headers["webhook-id"], body, now());
   } catch {

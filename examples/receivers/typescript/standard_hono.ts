@@ -13,7 +13,7 @@ import { bodyLimit } from "hono/body-limit";
 import Database from "libsql";
 
 const TOLERANCE = 300; // seconds, to either side
-const MAX_BODY = 1_000_000; // bytes
+const MAX_BODY = 2 * 1024 * 1024; // bytes; the data alone can have 1 MiB
 
 /** The key of a whsec_ secret. One that is empty or cut must not start. */
 function key(secret: string): Buffer {
@@ -71,6 +71,7 @@ app.post("/webhook", bodyLimit({ maxSize: MAX_BODY, onError: (c) => c.body(null,
   const id = c.req.header("webhook-id") ?? "";
   const status = check(id, c.req.header("webhook-timestamp") ?? "", c.req.header("webhook-signature") ?? "", body);
   if (status !== 200) return c.body(null, status as 400);
+  if (c.req.header("webhook-test") === "true") return c.body(null, 200); // a test event must have no effect
   try {
     keep.run(id, body, now());
   } catch {

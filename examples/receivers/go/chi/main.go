@@ -48,7 +48,7 @@ func run(ctx context.Context) error {
 	if previous := os.Getenv("WEBHOOK_SECRET_PREVIOUS"); previous != "" {
 		secrets = append(secrets, previous)
 	}
-	rc, err := receiver.New(receiver.Standard(secrets...), ids)
+	rc, err := receiver.New(receiver.Standard(secrets...), ids, receiver.WithMaxBody(2<<20))
 	if err != nil {
 		return err
 	}
@@ -57,6 +57,9 @@ func run(ctx context.Context) error {
 	go work(ctx, db, arrived)
 
 	take := func(ctx context.Context, m receiver.Message) error {
+		if m.Test {
+			return nil // a test event has example data, and must have no effect
+		}
 		tx, _ := receiver.Tx(ctx)
 		_, err := tx.ExecContext(ctx, "INSERT INTO inbox (id, body, received_at) VALUES (?, ?, ?)", m.ID, m.Body, time.Now().Unix())
 		if err != nil {
