@@ -200,7 +200,7 @@ var options = []Option{
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "SQLite: disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure. PostgreSQL ignores it",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
-	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
+	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters, from 2d to 36500d; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
 	{Name: "audit-retain", Default: "0", Value: "duration", Help: "retention of the audit log, from 1d to 36500d; 0: forever",
 		set: func(c *Config, v string) (err error) { c.AuditRetain, err = auditRetention(v); return err }},

@@ -119,7 +119,7 @@ func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*
 		}
 		name := summaries[i].Name
 		problems = append(problems, ServerProblem{Code: ProblemRefusalsAtRisk, Source: NullString(name),
-			Message: fmt.Sprintf(`The source %s %s. Correct it, and run "surehook sources reprocess %[1]s"`, name, warning)})
+			Message: fmt.Sprintf(`The source %s %s. Correct it, restart the nodes if you changed the sources file, and run "surehook sources reprocess %[1]s"`, name, warning)})
 	}
 	return problems, nil
 }
