@@ -56,8 +56,8 @@ func (c *Principal) narrowestScope() operation.Scope {
 	return operation.PlatformScope
 }
 
-// AuthorizeMetrics refuses callers who may not read the node's metrics.
-func (s *Service) AuthorizeMetrics(c *Principal) error {
+// authorizeMetrics refuses callers who may not read the node's metrics.
+func (s *Service) authorizeMetrics(c *Principal) error {
 	switch {
 	case !c.IsPlatform():
 		return &PermissionError{Scope: "platform"}

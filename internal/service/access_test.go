@@ -304,7 +304,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeMetrics", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
+	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

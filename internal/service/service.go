@@ -64,6 +64,7 @@ type Service struct {
 	log       *slog.Logger
 	now       func() time.Time
 	keys      *keyCache
+	scrapers  scrapers
 	types     *catalog.Catalog
 	opt       Options
 	ready     readiness

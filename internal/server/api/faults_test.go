@@ -3,6 +3,7 @@ package api_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -25,6 +26,8 @@ type faulty struct {
 	fail  atomic.Pointer[surehook.Error]
 	panic atomic.Bool
 	keys  atomic.Int32 // look-ups of keys
+
+	keysFail atomic.Bool
 }
 
 func (f *faulty) err() error {
@@ -67,6 +70,9 @@ func (f *faulty) ListTenants(ctx context.Context, partner string, p surehook.Pag
 
 func (f *faulty) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
 	f.keys.Add(1)
+	if f.keysFail.Load() {
+		return nil, surehook.Errorf(surehook.Unavailable, "the database can't be reached")
+	}
 	return f.Store.KeyByHash(ctx, hash)
 }
 
@@ -243,6 +249,45 @@ func TestMetricsHook(t *testing.T) {
 	with(true)
 	if a := s.do("", "GET", "/metrics", ""); a.Status != 200 {
 		t.Errorf("%d", a.Status)
+	}
+}
+
+func TestOnlyACurrentScraperReadsMetricsWhileTheStoreIsDown(t *testing.T) {
+	s, store, c, _ := openFaulty(t)
+	metrics := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	s.h = api.New(api.Options{Engine: s.e, Metrics: metrics, Now: c.now})
+	scrape := func(who, key string, want int) {
+		t.Helper()
+		if got := s.do(key, "GET", "/metrics", "").Status; got != want {
+			t.Errorf("%s got %d, want %d", who, got, want)
+		}
+	}
+	scraper := s.key("", "read")
+	former := s.key("", "read")
+	unused := s.key("", "read")
+	tenant := s.key("acme", "read")
+	scrape("a scraper", former, http.StatusOK)
+	c.move(time.Hour)
+	revoked := s.key("", "read")
+	keys, err := store.ListKeys(t.Context(), surehook.Page{Limit: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	scrape("a scraper", scraper, http.StatusOK)
+	scrape("a scraper", revoked, http.StatusOK)
+	scrape("a tenant", tenant, http.StatusForbidden)
+	hash := sha256.Sum256([]byte(revoked))
+	i := slices.IndexFunc(keys, func(k *surehook.APIKey) bool { return bytes.Equal(k.Hash, hash[:]) })
+	s.do(adminKey, "DELETE", "/v1/keys/"+keys[i].ID, "")
+	scrape("a revoked key", revoked, http.StatusUnauthorized)
+
+	store.keysFail.Store(true)
+	for range 30 {
+		c.move(time.Minute)
+		scrape("the scraper during the outage", scraper, http.StatusOK)
+		for who, key := range map[string]string{"a former scraper": former, "an unused key": unused, "a tenant": tenant, "a revoked key": revoked} {
+			scrape(who+" during the outage", key, http.StatusServiceUnavailable)
+		}
 	}
 }
 
