@@ -156,6 +156,7 @@ func TestADisabledOrderedEndpointWarnsAgainstEnablingFirst(t *testing.T) {
 	} {
 		hook := s.hook(`{"url":"` + receiver.URL + `","tenant_id":"` + ordering + `","ordering":"` + ordering + `"}`)
 		s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":false}`)
+		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, advice)
 		s.publish(`{"type":"a.b","tenant_id":"` + ordering + `","owner":"o","data":1}`)
 		b.sees(b.get("/console/endpoints/"+hook), http.StatusOK, advice, "Review and send")
 	}

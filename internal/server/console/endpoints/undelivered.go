@@ -47,11 +47,9 @@ func (p Page) Primary() string {
 	return "test"
 }
 
-// EnablingReorders reports whether new events would overtake an ordered endpoint's undelivered ones.
+// EnablingReorders reports whether new events would overtake those that an ordered endpoint skips.
+// It holds before the first skipped event too, because the page can stay open.
 func (p Page) EnablingReorders() bool {
-	if p.Undelivered == nil || p.Undelivered.Restricted {
-		return false
-	}
 	return p.Endpoint.Ordering == "sequence" && p.Endpoint.CanEnable()
 }
 
