@@ -16,7 +16,7 @@ const (
 )
 
 var faultAdvice = map[engineparts.FaultKind]string{
-	engineparts.SecretUnavailable:   "Restart the node with every master key in use. Otherwise rotate the endpoint's secret, and set its credentials again",
+	engineparts.SecretUnavailable:   "Restart the node with every master key in use. Otherwise rotate the endpoint's secret, and set its URL, headers and credentials again",
 	engineparts.ResolverUnreachable: "Check the node's name servers",
 	engineparts.ProxyUnreachable:    "Check the egress proxy",
 	engineparts.DestinationUnknown:  "Upgrade the node",

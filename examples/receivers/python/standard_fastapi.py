@@ -18,7 +18,7 @@ from fastapi import FastAPI, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from standardwebhooks import Webhook
 
-MAX_BODY = 2 * 1024 * 1024  # bytes; the data alone can have 1 MiB
+MAX_BODY = 4 * 1024 * 1024  # bytes; by default, the data alone can have up to 2 MiB
 
 SECRETS = [os.environ["WEBHOOK_SECRET"], os.environ.get("WEBHOOK_SECRET_PREVIOUS", "")]
 WEBHOOKS = [Webhook(s) for s in SECRETS if s]

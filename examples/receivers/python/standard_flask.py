@@ -20,7 +20,7 @@ from flask import Flask, abort, request
 from waitress import create_server
 
 TOLERANCE = 300  # seconds, to either side
-MAX_BODY = 2 * 1024 * 1024  # bytes; the data alone can have 1 MiB
+MAX_BODY = 4 * 1024 * 1024  # bytes; by default, the data alone can have up to 2 MiB
 
 
 def key(secret: str) -> bytes:

@@ -10,7 +10,7 @@ import express from "express";
 import Database from "libsql";
 import { Webhook } from "standardwebhooks";
 
-const MAX_BODY = 2 * 1024 * 1024; // bytes; the data alone can have 1 MiB
+const MAX_BODY = 4 * 1024 * 1024; // bytes; by default, the data alone can have up to 2 MiB
 
 const webhooks = [process.env.WEBHOOK_SECRET ?? "", ...(process.env.WEBHOOK_SECRET_PREVIOUS ? [process.env.WEBHOOK_SECRET_PREVIOUS] : [])].map((s) => new Webhook(s));
 

@@ -13,7 +13,7 @@ import { bodyLimit } from "hono/body-limit";
 import Database from "libsql";
 
 const TOLERANCE = 300; // seconds, to either side
-const MAX_BODY = 2 * 1024 * 1024; // bytes; the data alone can have 1 MiB
+const MAX_BODY = 4 * 1024 * 1024; // bytes; by default, the data alone can have up to 2 MiB
 
 /** The key of a whsec_ secret. One that is empty or cut must not start. */
 function key(secret: string): Buffer {

@@ -58,7 +58,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Concurrent other reads", "see [Expensive requests](#expensive-requests)", "", f("429 `reads` after %.0f s", service.LookupWait.Seconds())},
 		{"Stalled uploads", "see [Uploads](#uploads)", "", "429 `uploads`"},
 		{"Time to send a body", f("%.0f s for events, otherwise %.0f s", api.UploadTimeout.Seconds(), api.BodyTimeout.Seconds()), "", "408"},
-		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "413"},
+		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "400 or 413"},
 		{"Body of a batch", f("%d MiB", api.MaxBatchBody>>20), "", "413"},
 		{"Body of an [import](catalog.md#limits); of one event type or a list of endpoints", f("%d MiB; %d MiB", api.MaxImportBody>>20, api.MaxLargeBody>>20), "", "413"},
 		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},

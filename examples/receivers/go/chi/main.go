@@ -48,7 +48,7 @@ func run(ctx context.Context) error {
 	if previous := os.Getenv("WEBHOOK_SECRET_PREVIOUS"); previous != "" {
 		secrets = append(secrets, previous)
 	}
-	rc, err := receiver.New(receiver.Standard(secrets...), ids, receiver.WithMaxBody(2<<20))
+	rc, err := receiver.New(receiver.Standard(secrets...), ids, receiver.WithMaxBody(4<<20))
 	if err != nil {
 		return err
 	}
