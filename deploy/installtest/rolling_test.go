@@ -84,9 +84,17 @@ func (n *rollingNode) stop(t *testing.T) {
 	t.Helper()
 	must(t, n.process.Process.Signal(syscall.SIGTERM))
 	must(t, n.process.Wait())
-	if strings.Contains(n.log.String(), `"level":"ERROR"`) {
-		t.Errorf("the node at %s logged an error", n.address)
+	for line := range strings.Lines(n.log.String()) {
+		if strings.Contains(line, `"level":"ERROR"`) && !reportsAnOlderNode(line) {
+			t.Errorf("the node at %s logged an error: %s", n.address, line)
+		}
 	}
+}
+
+// reportsAnOlderNode recognizes the problem that the upgrade notes announce: a new node
+// does not know an older one's retention period.
+func reportsAnOlderNode(line string) bool {
+	return strings.Contains(line, `"problem":"settings_differ"`) && strings.Contains(line, "unknown (an earlier release)")
 }
 
 // replace restarts the node with a program.
