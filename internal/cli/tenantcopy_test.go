@@ -112,7 +112,7 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	})
 	writeTestFile(t, filepath.Join(u.dir, "surehook.yaml"), strings.ReplaceAll(sharedConfiguration, "RECEIVER", r.URL))
 	u.exports = "export A=" + a.url + " B=" + b.url + " SUREHOOK_KEY=" + testAdmin + " ACCOUNTING_SECRET=" + movedSecret + "\n"
-	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md#divide-tenants-between-installations"), -1))
+	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md#keep-the-configuration-alike"), -1))
 
 	limits := &client.Limits{WaitsMS: slices.Repeat([]int{1000}, 20)}
 	a.run("tenants", "put", "acme", "--name", "Acme")
