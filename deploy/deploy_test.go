@@ -30,6 +30,9 @@ const (
 type rule struct {
 	Alert string `yaml:"alert"`
 	Expr  string `yaml:"expr"`
+
+	Labels      map[string]string `yaml:"labels"`
+	Annotations map[string]string `yaml:"annotations"`
 }
 
 func rules(t *testing.T) []rule {

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
 )
 
 const (
@@ -23,31 +21,9 @@ var (
 	lookupRow = regexp.MustCompile("(?m)^\\| \\[`(\\w+)`\\]\\(#(\\w+)\\) \\| (\\w+) \\|")
 )
 
-// shippedAlert is the part of a rule that the runbook must agree with.
-type shippedAlert struct {
-	Name        string            `yaml:"alert"`
-	Labels      map[string]string `yaml:"labels"`
-	Annotations map[string]string `yaml:"annotations"`
-}
-
-func shippedAlerts(t *testing.T) []shippedAlert {
+func shippedAlerts(t *testing.T) []rule {
 	t.Helper()
-	text, err := os.ReadFile(rulesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var file struct {
-		Groups []struct {
-			Rules []shippedAlert `yaml:"rules"`
-		} `yaml:"groups"`
-	}
-	if err := yaml.Unmarshal(text, &file); err != nil {
-		t.Fatal(err)
-	}
-	var alerts []shippedAlert
-	for _, group := range file.Groups {
-		alerts = append(alerts, group.Rules...)
-	}
+	alerts := rules(t)
 	if len(alerts) == 0 {
 		t.Fatalf("%s has no alerts", rulesFile)
 	}
@@ -86,17 +62,17 @@ func TestEveryAlertLinksToItsRunbookSection(t *testing.T) {
 		url := alert.Annotations["runbook_url"]
 		anchor, ok := strings.CutPrefix(url, runbookURL)
 		if !ok {
-			t.Errorf("%s has the runbook_url %q, want one that starts with %s", alert.Name, url, runbookURL)
+			t.Errorf("%s has the runbook_url %q, want one that starts with %s", alert.Alert, url, runbookURL)
 			continue
 		}
 		section, ok := sections[anchor]
 		if !ok {
-			t.Errorf("%s links to #%s, but %s has no such section", alert.Name, anchor, runbookPage)
+			t.Errorf("%s links to #%s, but %s has no such section", alert.Alert, anchor, runbookPage)
 			continue
 		}
-		for _, want := range []string{"`" + alert.Name + "`", "\n\n**Confirm:** ", "\n\n**Fix:** "} {
+		for _, want := range []string{"`" + alert.Alert + "`", "\n\n**Confirm:** ", "\n\n**Fix:** "} {
 			if !strings.Contains(section, want) {
-				t.Errorf("%s links to #%s, which lacks %q", alert.Name, anchor, want)
+				t.Errorf("%s links to #%s, which lacks %q", alert.Alert, anchor, want)
 			}
 		}
 	}
@@ -105,7 +81,7 @@ func TestEveryAlertLinksToItsRunbookSection(t *testing.T) {
 func TestTheRunbookNamesOnlyAlertsThatExist(t *testing.T) {
 	exists := map[string]bool{}
 	for _, alert := range shippedAlerts(t) {
-		exists[alert.Name] = true
+		exists[alert.Alert] = true
 	}
 	for _, name := range alertName.FindAllString(readRunbook(t), -1) {
 		if !exists[name] {
@@ -122,8 +98,8 @@ func TestTheRunbooksTableMatchesTheRules(t *testing.T) {
 	}
 	for _, alert := range shippedAlerts(t) {
 		want := row{url: alert.Annotations["runbook_url"], severity: alert.Labels["severity"]}
-		if got := rows[alert.Name]; got != want {
-			t.Errorf("the table's row for %s has %+v, want %+v", alert.Name, got, want)
+		if got := rows[alert.Alert]; got != want {
+			t.Errorf("the table's row for %s has %+v, want %+v", alert.Alert, got, want)
 		}
 	}
 }
