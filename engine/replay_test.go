@@ -70,12 +70,22 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 	}
 }
 
+// pendingTenantRetention keeps a tenant's expired events, as a store does between two retention passes.
+type pendingTenantRetention struct{ surehook.Store }
+
+func (pendingTenantRetention) PruneTenant(context.Context, string, time.Time, int) (events int64, more bool, err error) {
+	return 0, false, nil
+}
+
 // What can't be delivered again is refused by its place in the request, which says
 // why, and nothing of the request is queued. A window passes over it.
 func TestReplayRefusals(t *testing.T) { enginetest.EachStore(t, testReplayRefusals) }
 
 func testReplayRefusals(t *testing.T, dsn string) {
-	b := startOn(t, dsn)
+	b := prepare(t)
+	b.dsn = dsn
+	b.wrap = func(s surehook.Store) surehook.Store { return pendingTenantRetention{s} }
+	b.open()
 	r := receivertest.New(t, nil)
 	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 5}, "tenant.put", engine.Actor{}); err != nil {
 		t.Fatal(err)
