@@ -339,3 +339,40 @@ func TestAReadGivenUpTellsSo(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// canceledAfter is a context that reports its cancellation after a number of checks.
+type canceledAfter struct {
+	context.Context
+	checks int
+}
+
+func (c *canceledAfter) Err() error {
+	if c.checks == 0 {
+		return context.Canceled
+	}
+	c.checks--
+	return nil
+}
+
+func TestAReadReportsItsCancellationAtEveryStep(t *testing.T) {
+	s := openFile(t, tempFile(t), Options{FreeFloor: -1})
+	read := func(ctx context.Context) error {
+		return s.snapshot(ctx, func(c *conn) error {
+			_, err := c.int64(`SELECT count(*) FROM events`)
+			return err
+		})
+	}
+	if err := read(t.Context()); err != nil { // opens the connection
+		t.Fatal(err)
+	}
+	for checks := range 100 {
+		err := read(&canceledAfter{Context: t.Context(), checks: checks})
+		if err == nil && checks > 0 {
+			return
+		}
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("after %d checks, got %v, want context.Canceled", checks, err)
+		}
+	}
+	t.Error("no read succeeded")
+}

@@ -313,18 +313,24 @@ func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
 	}
 	defer func() { s.reads <- c }()
 	defer c.SetInterrupt(c.SetInterrupt(ctx))
-	if err := c.Exec(`BEGIN`); err != nil {
-		return wrap(err)
-	}
 	defer c.abandonRead()
-	err = f(c)
-	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
-		err = unavailable("the store is busy reading", ctx.Err()) // the caller asks whether it was its own end
+	if err := c.Exec(`BEGIN`); err != nil {
+		return wrapRead(ctx, err)
 	}
+	err = f(c)
 	// A read-only transaction changes nothing; ending it can only repeat err.
 	c.SetInterrupt(context.Background())
 	if e := c.Exec(`ROLLBACK`); err == nil && e != nil {
 		err = e
+	}
+	return wrapRead(ctx, err)
+}
+
+// wrapRead is wrap for a read. An interrupted read gets its context's error as the cause, so
+// that the caller can recognize its own cancellation.
+func wrapRead(ctx context.Context, err error) error {
+	if errors.Is(err, sqlite3.INTERRUPT) && ctx.Err() != nil {
+		return unavailable("the store is busy reading", ctx.Err())
 	}
 	return wrap(err)
 }
