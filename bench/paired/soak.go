@@ -60,7 +60,11 @@ func RunSoak(ctx context.Context, o SoakOptions, out, progress io.Writer) (err e
 	if err := checkPlatform(runtime.GOOS); err != nil {
 		return err
 	}
-	config := traffic.DeploymentConfig{Workload: traffic.Workload{Nodes: 2, IDs: traffic.OwnIDs}, OutboxTable: true}
+	config := traffic.DeploymentConfig{
+		Workload:      traffic.Workload{Nodes: 2, IDs: traffic.OwnIDs},
+		OutboxTable:   true,
+		KeepSentinels: soakKeptDays * shortDay,
+	}
 	if config.Workload.Payloads, err = payload.Load(payload.Realistic); err != nil {
 		return err
 	}

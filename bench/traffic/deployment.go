@@ -31,6 +31,8 @@ type DeploymentConfig struct {
 	Subscriptions int
 	// OutboxTable adds an outbox table to Database, through which Churn publishes a part of its events.
 	OutboxTable bool
+	// KeepSentinels is how long expired MCP subscriptions are kept; 0 selects the server's default.
+	KeepSentinels time.Duration
 	// StallTimeout is how long Publish waits for the next delivery before it
 	// counts the remaining events as missing.
 	StallTimeout time.Duration
@@ -84,6 +86,9 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	}
 	if config.Subscriptions > 0 {
 		t.settings = append(t.settings, "SUREHOOK_TEST_RATE=0") // creating them would take half an hour
+	}
+	if config.KeepSentinels > 0 {
+		t.settings = append(t.settings, "SUREHOOK_KEEP_SENTINELS="+config.KeepSentinels.String())
 	}
 	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
 	d.rig = r
