@@ -113,13 +113,27 @@ func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox inboxRef, 
 		}
 		defer release()
 	}
-	ctx, cancel := s.untilClosing(ctx)
-	defer cancel()
-	page, err := pull(ctx, in.request())
-	if err != nil && !(s.isClosing() && errors.Is(err, context.Canceled)) {
+	page, err := s.pullUntilClosing(ctx, in.request(), pull)
+	if err != nil {
 		return nil, err
 	}
 	return &PullResult{Page: page}, nil
+}
+
+// pullUntilClosing reads a page, and ends the wait for an event when the server stops.
+func (s *Service) pullUntilClosing(ctx context.Context, req engine.PullRequest, pull pullFunc) (engine.PullPage, error) {
+	waiting, cancel := s.untilClosing(ctx)
+	defer cancel()
+	page, err := pull(waiting, req)
+	if !s.isClosing() || !errors.Is(err, context.Canceled) {
+		return page, err
+	}
+	if page.Next != "" {
+		return page, nil // only the wait was interrupted
+	}
+	// The acknowledgment or the query was interrupted, and the response needs both.
+	req.Wait = 0
+	return pull(ctx, req)
 }
 
 // untilClosing ends with the request, or when the server stops taking requests.
