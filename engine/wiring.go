@@ -199,6 +199,7 @@ func (e *Engine) wireServerParts() {
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
+	common.EndpointCount = e.index.Len
 	common.RevealSecret = e.rotator.reveal
 	common.CheckConnections = connectionChecker{client: e.client, sender: e.disp.Sender(), gate: e.gate}.check
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched

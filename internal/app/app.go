@@ -252,6 +252,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	}
 	a.Engine = e
 	engineparts.Of(e).Serve(a.Addr.String(), sharedSettings(cfg))
+	a.addEndpointHeadroom(engineparts.Of(e).EndpointCount)
 	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
 	a.stack.push("the engine", e.Stop)
 	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {

@@ -1,11 +1,13 @@
 package app
 
 import (
+	"context"
 	"os"
 	"runtime"
 	"runtime/debug"
 	runtimemetrics "runtime/metrics"
 	"sync"
+	"sync/atomic"
 )
 
 // By default Go collects when the heap has doubled. That is too often for a small
@@ -16,13 +18,16 @@ const (
 	defaultGCPercent = 100
 	maxGCPercent     = 800
 
-	// A collection's cost grows with the objects that have pointers, such as endpoints.
-	// More headroom for them keeps the cost per event level, up to a bound.
-	headroomPerScanned = 4
-	maxHeapHeadroom    = 2 * heapHeadroom
+	// Every collection marks all endpoints, even idle ones. More headroom for them keeps the
+	// cost per event level, up to a bound. Connections get none, because they follow the load.
+	headroomPerEndpoint = 4 << 10
+	maxHeapHeadroom     = 2 * heapHeadroom
 )
 
-var startGCTuning sync.Once
+var (
+	startGCTuning  sync.Once
+	countEndpoints atomic.Pointer[func() int] // nil unless a server is running
+)
 
 // RaiseHeapFloor lets the heap grow by 36 to 72 MiB or 40% between collections,
 // whichever is more. It does nothing if GOGC is set, or if the program has chosen
@@ -34,6 +39,15 @@ func RaiseHeapFloor() {
 	if currentGCPercent() == defaultGCPercent {
 		startGCTuning.Do(tuneGC)
 	}
+}
+
+// addEndpointHeadroom makes the heap's headroom follow count until the app stops.
+func (a *App) addEndpointHeadroom(count func() int) {
+	countEndpoints.Store(&count)
+	a.stack.push("the heap's headroom", func(context.Context) error {
+		countEndpoints.CompareAndSwap(&count, nil)
+		return nil
+	})
 }
 
 func currentGCPercent() uint64 {
@@ -52,14 +66,16 @@ func tuneGC() {
 			live += s.Value.Uint64()
 		}
 	}
-	scanned := []runtimemetrics.Sample{{Name: "/gc/scan/heap:bytes"}}
-	runtimemetrics.Read(scanned)
-	debug.SetGCPercent(gcPercent(live, scanned[0].Value.Uint64()))
+	endpoints := 0
+	if count := countEndpoints.Load(); count != nil {
+		endpoints = (*count)()
+	}
+	debug.SetGCPercent(gcPercent(live, endpoints))
 	// Objects under 16 bytes can share an allocation and may never be cleaned up.
 	runtime.AddCleanup(new([32]byte), func(struct{}) { tuneGC() }, struct{}{})
 }
 
-func gcPercent(live, scanned uint64) int {
-	headroom := min(max(headroomPerScanned*scanned, heapHeadroom), maxHeapHeadroom)
+func gcPercent(live uint64, endpoints int) int {
+	headroom := min(heapHeadroom+headroomPerEndpoint*uint64(max(endpoints, 0)), maxHeapHeadroom)
 	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
 }

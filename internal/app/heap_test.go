@@ -14,10 +14,10 @@ func TestGCPercentKeepsTheHeadroomWithinBounds(t *testing.T) {
 	}
 }
 
-func TestAHeapOfPointersGetsMoreHeadroom(t *testing.T) {
-	for scanned, want := range map[uint64]int{heapHeadroom / 8: 100, heapHeadroom * 3 / 8: 150, heapHeadroom: 200} {
-		if got := gcPercent(heapHeadroom, scanned); got != want {
-			t.Errorf("%d bytes with pointers: %d%%, want %d%%", scanned, got, want)
+func TestManyEndpointsGetMoreHeadroom(t *testing.T) {
+	for endpoints, want := range map[int]int{0: 100, 1000: 110, 10_000: 200, 1_000_000: 200} {
+		if got := gcPercent(heapHeadroom, endpoints); got != want {
+			t.Errorf("%d endpoints: %d%%, want %d%%", endpoints, got, want)
 		}
 	}
 }

@@ -103,6 +103,13 @@ func (x *Index) Endpoints() map[int64]*surehook.Endpoint {
 	return maps.Clone(x.byKey)
 }
 
+// Len returns the number of endpoints, including sentinels.
+func (x *Index) Len() int {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return len(x.byKey)
+}
+
 // Damaged returns the endpoints whose stored settings cannot be decoded, oldest first.
 func (x *Index) Damaged() []*surehook.Endpoint {
 	x.mu.RLock()

@@ -52,6 +52,8 @@ type Common struct {
 	CheckConnections func(ctx context.Context, ep *surehook.Endpoint) (checks []egress.ConnectionCheck, unchecked int, err error)
 	// EndpointLimit is the limit that the engine applies when it creates or updates an endpoint.
 	EndpointLimit storage.EndpointLimit
+	// EndpointCount returns the number of endpoints and sentinels in memory.
+	EndpointCount func() int
 	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.
 	DamagedEndpoints func() []*surehook.Endpoint
 	// Watched reports whether a sentinel's types ask for a new event, even if another node has just created it.
