@@ -33,7 +33,7 @@ type cast struct {
 
 func (c cast) last() int64 { return c.many[len(c.many)-1] }
 
-func newCast(t *testing.T, s surehook.Store) cast {
+func newCast(t testing.TB, s surehook.Store) cast {
 	t.Helper()
 	add := func(id, tenant string, change func(*surehook.Endpoint)) int64 {
 		ep := &surehook.Endpoint{ID: id, Tenant: tenant, URL: "https://" + strings.TrimPrefix(id, "whk_") + ".example.com/in", EventTypes: []string{"*"}, Profile: "standard",
@@ -93,7 +93,7 @@ const (
 
 // fillFile writes events of the last week, more each day than on the one before, and
 // what became of them: of a hundred deliveries two are dead and two pending.
-func fillFile(t *testing.T, path string, who cast, n int) {
+func fillFile(t testing.TB, path string, who cast, n int) {
 	t.Helper()
 	c, err := sqlite3.Open("file:" + path)
 	if err != nil {
@@ -136,7 +136,7 @@ func fillFile(t *testing.T, path string, who cast, n int) {
 
 // fillDatabase does the same on PostgreSQL, whose keys begin with the time, and whose
 // days have a partition each.
-func fillDatabase(t *testing.T, dsn string, who cast, n int) {
+func fillDatabase(t testing.TB, dsn string, who cast, n int) {
 	t.Helper()
 	ctx := t.Context()
 	conn, err := pgx.Connect(ctx, dsn)

@@ -20,57 +20,90 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-// How fast a page must be, and how small. Only make proof checks the time, which depends on the
-// machine and its other work. In make test-all, growthtest limits the SQL work of each page instead.
+// How fast a page must be, and how small. Only the benchmark checks the time, which depends on the
+// machine and its other work. Among the tests, growthtest limits the SQL work of each page instead.
 const (
 	pageTime  = 100 * time.Millisecond
 	pageBytes = 100 << 10
 )
 
-// The console's and the portal's pages are fast and small, with a million events in the
+const fullPageEvents = 1_000_000
+
+// pageStores open a store that holds n events.
+var pageStores = []struct {
+	name string
+	open func(t testing.TB, n int) surehook.Store
+}{
+	{"SQLite", filledSQLite},
+	{"PostgreSQL", filledPostgres},
+}
+
+// The console's and the portal's pages load and are small, with a million events in the
 // store.
 func TestProofConsolePages(t *testing.T) {
 	testkit.Slow(t)
 	n := 50_000
 	if full() {
-		n = 1_000_000
+		n = fullPageEvents
 	}
-	t.Run("SQLite", func(t *testing.T) {
-		path := filepath.Join(t.TempDir(), "surehook.db")
-		s, err := sqlite.Open(t.Context(), path, sqlite.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		who := newCast(t, s)
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-		fillFile(t, path, who, n)
-		if s, err = sqlite.Open(t.Context(), path, sqlite.Options{}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.Close() })
-		visit(t, s, n)
-	})
-	t.Run("PostgreSQL", func(t *testing.T) {
-		dsn := pgserver.Database(t)
-		s := enginetest.Postgres(t, dsn)
-		fillDatabase(t, dsn, newCast(t, s), n)
-		visit(t, s, n)
-	})
+	for _, store := range pageStores {
+		t.Run(store.name, func(t *testing.T) {
+			visit(t, store.open(t, n), n, 1)
+		})
+	}
+}
+
+// BenchmarkConsolePages reports the slowest page's median time, and fails if it exceeds pageTime.
+func BenchmarkConsolePages(b *testing.B) {
+	for _, store := range pageStores {
+		b.Run(store.name, func(b *testing.B) {
+			slowest := visit(b, store.open(b, fullPageEvents), fullPageEvents, 5)
+			b.ReportMetric(float64(slowest.Nanoseconds()), "ns/op")
+			if slowest > pageTime {
+				b.Errorf("the slowest page takes %s, want at most %s", slowest, pageTime)
+			}
+		})
+	}
+}
+
+func filledSQLite(t testing.TB, n int) surehook.Store {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "surehook.db")
+	s, err := sqlite.Open(t.Context(), path, sqlite.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	who := newCast(t, s)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	fillFile(t, path, who, n)
+	if s, err = sqlite.Open(t.Context(), path, sqlite.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+func filledPostgres(t testing.TB, n int) surehook.Store {
+	t.Helper()
+	dsn := pgserver.Database(t)
+	s := enginetest.Postgres(t, dsn)
+	fillDatabase(t, dsn, newCast(t, s), n)
+	return s
 }
 
 // pages measures what it asks for.
 type pages struct {
-	t      *testing.T
-	c      *console.Console
-	events int // in the store
-	times  int // that each page is asked for
-	worst  time.Duration
+	t       testing.TB
+	c       *console.Console
+	events  int // in the store
+	repeats int // requests for each page after the first
+	worst   time.Duration
 }
 
-// visit opens every kind of page, and measures.
-func visit(t *testing.T, store surehook.Store, n int) {
+// visit opens every kind of page, checks its size, and returns the highest median time of a page's repeats.
+func visit(t testing.TB, store surehook.Store, n, repeats int) time.Duration {
 	t.Helper()
 	e := enginetest.Start(t, engine.Options{Store: store})
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, "console-proof-key"); err != nil {
@@ -82,10 +115,7 @@ func visit(t *testing.T, store surehook.Store, n int) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	p := &pages{t: t, c: c, events: n, times: 4}
-	if full() {
-		p.times = 6
-	}
+	p := &pages{t: t, c: c, events: n, repeats: repeats}
 	newest := func(tenant string) string {
 		evs, err := store.ListEvents(t.Context(), surehook.EventFilter{Tenant: tenant, For: surehook.Viewer{Tenant: tenant}}, surehook.Page{Limit: 1})
 		if err != nil || len(evs) != 1 {
@@ -100,7 +130,7 @@ func visit(t *testing.T, store surehook.Store, n int) {
 		t.Logf("the portal of %s", tenant)
 		p.measure(p.open("/portal/open", url.Values{"token": {link(t, h, tenant)}}), "/portal", append(own, newest(tenant)))
 	}
-	t.Logf("the slowest page takes %s at %d events", p.worst, n)
+	return p.worst
 }
 
 // common are the pages that the console and a portal have, and an endpoint's.
@@ -113,7 +143,7 @@ func common(hook string) []string {
 }
 
 // link makes one into a tenant's portal, and gives its token.
-func link(t *testing.T, h http.Handler, tenant string) string {
+func link(t testing.TB, h http.Handler, tenant string) string {
 	t.Helper()
 	req := httptest.NewRequestWithContext(t.Context(), "POST", "/v1/portal-links", strings.NewReader(`{"tenant_id":"`+tenant+`","permissions":["read","webhooks:manage"]}`))
 	req.Header.Set("Authorization", "Bearer console-proof-key")
@@ -150,7 +180,7 @@ func (p *pages) measure(cookie, base string, paths []string) {
 		var took []time.Duration
 		var size int
 		first := time.Duration(0)
-		for i := range p.times {
+		for i := range 1 + p.repeats {
 			start := time.Now()
 			w := p.do("GET", path, cookie, nil)
 			if d := time.Since(start); i == 0 {
@@ -165,9 +195,8 @@ func (p *pages) measure(cookie, base string, paths []string) {
 		slices.Sort(took)
 		median := took[len(took)/2]
 		p.t.Logf("%-68s first %8s then %8s %6d bytes", path, first.Round(time.Microsecond*100), median.Round(time.Microsecond*100), size)
-		slow := full() && median > pageTime
-		if slow || size > pageBytes {
-			p.t.Errorf("%s takes %s and has %d bytes, at %d events", path, median, size, p.events)
+		if size > pageBytes {
+			p.t.Errorf("%s has %d bytes at %d events, want at most %d", path, size, p.events, pageBytes)
 		}
 		p.worst = max(p.worst, median)
 	}
