@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -81,6 +82,16 @@ func (c *rotatingCluster) deliverEverywhere(step string) {
 				c.t.Fatalf("during %q, node %d failed with %s", step, node, attempt.Code)
 			}
 		}
+	}
+}
+
+// deleteMiddleEndpoints keeps a long run within a tenant's limit of endpoints. It leaves the
+// oldest, which go through every step, and the newest, which may use either key.
+func (c *rotatingCluster) deleteMiddleEndpoints() {
+	const oldest, newest = 2, 4
+	for len(c.endpoints) > oldest+newest {
+		must(c.t, c.nodes[0].DeleteWebhook(c.t.Context(), c.endpoints[oldest], engine.Actor{}))
+		c.endpoints = slices.Delete(c.endpoints, oldest, oldest+1)
 	}
 }
 
@@ -207,6 +218,7 @@ func TestNoOrderOfRotationStepsFailsAnAttempt(t *testing.T) {
 				keys := rings[random.IntN(len(rings))]
 				err := c.tryStep(&current, node, keys)
 				c.deliverEverywhere(fmt.Sprintf("node %d with %s: %v", node, keys, err))
+				c.deleteMiddleEndpoints()
 			}
 		})
 	}
