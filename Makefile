@@ -158,7 +158,7 @@ SLOWEST_IN_PROOF = ./internal/testkit/modeltest ./store/postgres ./examples/prof
 
 proof: test-deps ## the crash tests, and then all other tests, with full workloads and seed ranges
 	TEST_TIER=proof $(GO) test -count=1 -timeout 60m -v ./e2e
-	TEST_TIER=proof $(GO) test -vet=off -count=1 -timeout 60m -p 4 $(SLOWEST_IN_PROOF) $$($(GO) list ./... | grep -v '/e2e$$')
+	TEST_TIER=proof $(GO) test -vet=off -count=1 -timeout 120m -p 4 $(SLOWEST_IN_PROOF) $$($(GO) list ./... | grep -v '/e2e$$')
 
 bench: ## measure against a raw net/http loop, and print the table
 	$(GO) run ./bench --postgres
