@@ -259,6 +259,10 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 	const ready = `owner IS NULL AND due <= ?1`
 	var n surehook.PendingCount
 	err := s.read(ctx, func(c *conn) error {
+		// The first read starts the snapshot. With an earlier time, rows that became due in between would count as waiting.
+		if _, err := c.int64(`SELECT 1 FROM counters LIMIT 1`); err != nil {
+			return err
+		}
 		_, err := c.one(`SELECT count(*) FILTER (WHERE owner IS NULL), count(owner), count(*) FILTER (WHERE `+ready+` AND endpoint_key NOT IN (`+heldSQL+`)),
 			count(*) FILTER (WHERE (`+ready+` OR `+row.AwaitsTurn+`) AND endpoint_key IN (`+heldSQL+`)),
 			ifnull(min(due) FILTER (WHERE `+ready+` AND endpoint_key NOT IN (`+heldSQL+`)), 0) FROM pending`,
