@@ -85,6 +85,8 @@ func TestC01_NoRowStaysHeld(t *testing.T) {
 	if ended[surehook.Succeeded]+ended[surehook.Dead] != events {
 		t.Errorf("%d events ended as %v", events, ended)
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if f.calls["busy"] == 0 || f.calls["broken"] == 0 || f.calls["forgotten"] == 0 {
 		t.Errorf("the store was too well: %v", f.calls)
 	}
