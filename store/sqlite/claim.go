@@ -259,7 +259,8 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 	const ready = `owner IS NULL AND due <= ?1`
 	var n surehook.PendingCount
 	err := s.read(ctx, func(c *conn) error {
-		// The first read starts the snapshot. With an earlier time, rows that became due in between would count as waiting.
+		// SQLite takes the snapshot at a transaction's first query, so this one runs before the clock is read.
+		// Otherwise a row that became due between the reading and the snapshot would count as waiting.
 		if _, err := c.int64(`SELECT 1 FROM counters LIMIT 1`); err != nil {
 			return err
 		}

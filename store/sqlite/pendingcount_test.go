@@ -6,6 +6,7 @@ import (
 	"time"
 )
 
+// An event is published just after PendingCount reads the clock, so its due time is later than that reading.
 func TestPendingCountDoesNotCallADueDeliveryWaiting(t *testing.T) {
 	start := time.Now()
 	var elapsed atomic.Int64
