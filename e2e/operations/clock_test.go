@@ -78,7 +78,8 @@ func TestClockAYearAheadDeletesNothingAndExpiryIsReported(t *testing.T) {
 			return node.Call("GET", forgotten+"/attempts", "").Get("items.#").Int() == 0
 		})
 		testkit.WaitFor(t, patience, "the log line", func() bool { return strings.Contains(node.Log.String(), "pending deliveries expired") })
-		alerttest.Expect(t, []string{node.Addr}, "SurehookDeliveriesExpired")
+		// Until each job has run again, its age includes the 32 days, so other alerts may fire too.
+		alerttest.ExpectAmong(t, []string{node.Addr}, `alertname="SurehookDeliveriesExpired"`, "SurehookDeliveriesExpired")
 	})
 }
 
