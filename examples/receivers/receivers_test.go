@@ -4,6 +4,7 @@ package receivers
 
 import (
 	"bytes"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -229,7 +230,10 @@ func (d *drill) arrives() {
 	if err := d.in.db.QueryRowContext(d.t.Context(), `SELECT id, body FROM inbox`).Scan(&id, &kept); err != nil || !bytes.Equal(kept, c.body) || !bytes.Contains(kept, []byte("Łódź 🚀")) {
 		d.t.Errorf("%s %v", kept, err)
 	}
-	d.app.wait(d.t, id+": ")
+	line := d.app.wait(d.t, id+": ")
+	if want := fmt.Sprintf("%s: %d bytes", id, len(c.body)); d.x.profile == "standard" && line != want {
+		d.t.Errorf("the example printed %q, want %q", line, want)
+	}
 	d.again(c, 200)
 	d.again(captured{c.header, append(bytes.Clone(c.body), ' ')}, 401)
 }

@@ -57,7 +57,7 @@ function judge(id: string, body: Buffer): number {
 /** Does what the events are for, outside of any request. */
 function work(): void {
   try {
-    for (const { id, body } of waiting.all() as { id: string; body: Uint8Array }[]) {
+    for (const { id, body } of waiting.all() as { id: string; body: ArrayBuffer }[]) {
       const { event } = JSON.parse(Buffer.from(body).toString());
       console.log(`${id}: ${event?.action} ${event?.blocked_rule}`); // yours; it may run twice after a crash
       done.run(now(), id);

@@ -55,8 +55,8 @@ function check(id: string, timestamp: string, signatures: string, body: Buffer):
 /** Does what the events are for, outside of any request. */
 function work(): void {
   try {
-    for (const { id, body } of waiting.all() as { id: string; body: Uint8Array }[]) {
-      console.log(`${id}: ${body.length} bytes`); // yours; it may run twice after a crash
+    for (const { id, body } of waiting.all() as { id: string; body: ArrayBuffer }[]) {
+      console.log(`${id}: ${body.byteLength} bytes`); // yours; it may run twice after a crash
       done.run(now(), id);
     }
   } catch {
