@@ -46,6 +46,7 @@ const (
 	thirdRelease  = "7a427bb"
 	fourthRelease = "d9fcbe2"
 	fifthRelease  = "809df73"
+	sixthRelease  = "a1bdc03"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -119,7 +120,7 @@ type server struct {
 
 // eachRelease runs a test on every upgrade from every release.
 func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server)) {
-	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease} {
+	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease} {
 		t.Run(release, func(t *testing.T) { eachUpgrade(t, release, opt, test) })
 	}
 }

@@ -37,6 +37,7 @@ FIRST_RELEASE = "f8126b0"  # it has no endpoint credentials, expressions or Svix
 SECOND_RELEASE = "d35415f"  # it has no batches, destinations, scheduled events or sources
 THIRD_RELEASE = "7a427bb"  # it has no request transforms, quotas or replays of undelivered events
 FOURTH_RELEASE = "d9fcbe2"  # it has no custom profiles or event headers
+FIFTH_RELEASE = "809df73"  # it has no addressed events, and its sentinels end with their first subject
 SOURCE_SECRET = "source-secret"
 SOURCES = "sources: [{name: git, type: webhook, provider: github, secret_env: SOURCE_SECRET, tenant: umbrella}]\n"
 
@@ -76,7 +77,12 @@ def build(commit, tmp):
 
 class Receiver(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        if self.path == "/sentinel":  # the body has the challenge
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(body)
+            return
         self.send_response({"/ok": 200, "/recorded": 409, "/svix": 200}.get(self.path, 500))
         self.send_header("X-Receiver", "fixture")
         self.end_headers()
@@ -269,6 +275,28 @@ def fill_profile(api: Callable[..., Any], receiver: str, ids: dict[str, str]) ->
     return ["/v1/profiles/legacy", endpoint, attempt, "/v1/events/profile-2", "/v1/events/profile-2/deliveries"]
 
 
+def fill_addressed(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -> list[str]:
+    """Create two paused endpoints with the same subscription, and an event that names only one of them."""
+    api("PUT", "/v1/tenants/wayne", {"name": "Wayne"})
+    for name in ("addressed", "unaddressed"):
+        settings = {"tenant_id": "wayne", "event_types": ["addressed.*"], "url": f"{receiver}/{name}", "secret": SECRET}
+        ids[name] = api("POST", "/v1/webhooks", settings)["id"]
+        api("PATCH", "/v1/webhooks/" + ids[name], {"paused": True})
+    api("POST", "/v1/events", {"id": "addressed-1", "type": "addressed.created", "tenant_id": "wayne", "webhook_ids": [ids["addressed"]], "data": 1})
+    return ["/v1/events/addressed-1", "/v1/events/addressed-1/deliveries"]
+
+
+def fill_sentinel(api: Callable[..., Any], receiver: str, ids: dict[str, str]) -> list[str]:
+    """Create a sentinel that watches three subjects, of which one has ended."""
+    # The terminal event has another type, because a delivery would leave the sentinel's view after a day.
+    clauses = [{"subject": f"build:{n}", "types": ["build.started"]} for n in (1, 2, 3)]
+    ids["sentinel"] = api("POST", "/sentinels", {"match": clauses, "until": {"kind": "subject_terminal"},
+                                                 "target": {"kind": "webhook", "url": receiver + "/sentinel", "secret": SECRET}})["id"]
+    event = {"specversion": "1.0", "id": "1", "source": "/ci", "type": "build.finished", "tenantid": "wayne", "subject": "build:1", "terminal": True, "data": {}}
+    api("POST", "/v1/events", event, {"Content-Type": "application/cloudevents+json"})
+    return ["/sentinels/" + ids["sentinel"]]
+
+
 def snapshot(commit, api, receiver):
     """Fill the store with everything that the release supports and return the API's view of it."""
     ids, paths = fill(api, receiver)
@@ -284,6 +312,9 @@ def snapshot(commit, api, receiver):
         paths += fill_recovery(api, receiver, ids)
     if commit not in (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE):
         paths += fill_profile(api, receiver, ids)
+    if commit not in (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE):
+        paths += fill_addressed(api, receiver, ids)
+        paths += fill_sentinel(api, receiver, ids)
     time.sleep(3)  # endpoint health is written in the background
     return {**fixture, "responses": {p: api("GET", p) for p in paths}}
 
