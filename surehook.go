@@ -242,7 +242,7 @@ type Limits struct {
 
 	// InitialConcurrency is how many requests a burst starts with, over all nodes: 1 to 1,024,
 	// and not above Concurrency. Zero starts with the cap if there is one, and otherwise with 32,
-	// or with 1 if the profile has a fixed schedule.
+	// or with 1 if the profile has a fixed schedule or serial retries.
 	InitialConcurrency int
 }
 

@@ -81,6 +81,10 @@ type Profile struct {
 	// To avoid an overload, adaptive concurrency starts with one request, and does hold
 	// back retries that would only wait in the receiver's queue.
 	FixedSchedule bool
+	// SerialRetries lets a short retry schedule outlast an outage: while the circuit breaker
+	// is open, only one event at a time is retried, and the others keep their attempts.
+	// Adaptive concurrency starts with one request, and does so again after an outage.
+	SerialRetries bool
 	// OverloadRetries allows attempts outside the retry schedule after a 429 or 503,
 	// while other deliveries to the endpoint succeed.
 	OverloadRetries bool

@@ -150,7 +150,7 @@ func purpleWolf() Profile {
 		Throttle: []int{429, 502, 504},
 		Timeout:  30 * time.Second,
 
-		FixedSchedule: true,
+		SerialRetries: true,
 	}
 }
 

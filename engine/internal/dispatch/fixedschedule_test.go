@@ -12,10 +12,18 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
-	"github.com/surehook/surehook/profile"
 )
 
-var fixedScheduleProfiles = []string{"pylota", "purple-wolf", "sentinel"}
+var fixedScheduleProfiles = []string{"pylota", "sentinel"}
+
+var minuteSchedule = surehook.RetryPolicy{Waits: []time.Duration{500 * ms, time.Second, 2 * time.Second, 4 * time.Second,
+	8 * time.Second, 16 * time.Second, 32 * time.Second}}
+
+// withMinuteSchedule gives an endpoint a fixed schedule that lasts about a minute.
+func withMinuteSchedule(e *surehook.Endpoint) {
+	e.Profile = "sentinel"
+	e.Limits.Waits = minuteSchedule.Waits
+}
 
 // keptSchedule waits for the events' last attempts, and checks every retry delay.
 func (s *traffic) keptSchedule(events []*sentEvent, tolerance time.Duration) {
@@ -64,7 +72,7 @@ func TestFixedSchedulesHoldWhenAConcurrentReceiverRecovers(t *testing.T) {
 		sigma := random.Float64()
 		pause := time.Duration(random.IntN(200)) * ms
 		simulate(t, fmt.Sprint(seed, typical, sigma, pause), func(s *traffic) {
-			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
+			s.change(1, withMinuteSchedule)
 			recovery := time.Now().Add(10 * time.Second)
 			attempts := map[string]int{}
 			due := map[string]time.Time{}
@@ -75,7 +83,7 @@ func TestFixedSchedulesHoldWhenAConcurrentReceiverRecovers(t *testing.T) {
 					latest = max(latest, time.Since(due[id]))
 				}
 				attempts[id]++
-				due[id] = time.Now().Add(retry.Table(profile.PurpleWolf.Retry, attempts[id]))
+				due[id] = time.Now().Add(retry.Table(minuteSchedule, attempts[id]))
 				latency := time.Duration(float64(typical) * math.Exp(sigma*random.NormFloat64()))
 				s.lock.Unlock()
 				if time.Now().Before(recovery) {
@@ -167,11 +175,11 @@ func tenPerSecond() limitedReceiver {
 	}
 }
 
-// The purple-wolf schedule lasts about a minute, and this burst takes longer to deliver.
+// This burst takes longer to deliver than the schedule lasts.
 func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
 	for name, receiver := range map[string]limitedReceiver{"workers": twoWorkers(), "quota": tenPerSecond()} {
 		simulate(t, name, func(s *traffic) {
-			s.change(1, func(e *surehook.Endpoint) { e.Profile = "purple-wolf" })
+			s.change(1, withMinuteSchedule)
 			origin := time.Now()
 			attempts := map[string]int{}
 			due := map[string]time.Time{}
@@ -183,7 +191,7 @@ func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
 					latest = max(latest, time.Since(due[id]))
 				}
 				attempts[id]++
-				due[id] = time.Now().Add(res.latency + retry.Table(profile.PurpleWolf.Retry, attempts[id]))
+				due[id] = time.Now().Add(res.latency + retry.Table(minuteSchedule, attempts[id]))
 				s.lock.Unlock()
 				<-time.After(res.latency)
 				return egress.Result{Status: res.status, Code: codeOf(res.status)}
@@ -206,6 +214,31 @@ func TestFixedSchedulesHoldWhileFirstAttemptsAdaptToALimit(t *testing.T) {
 		})
 	}
 }
+
+func TestSerialRetriesLoseNothingAtALimitedReceiver(t *testing.T) {
+	for name, receiver := range map[string]limitedReceiver{"workers": twoWorkers(), "quota": tenPerSecond()} {
+		simulate(t, name, func(s *traffic) {
+			s.change(1, withSerialRetries)
+			origin := time.Now()
+			s.w.use(func(context.Context, string, string) egress.Result {
+				s.lock.Lock()
+				res := receiver(time.Since(origin))
+				s.lock.Unlock()
+				<-time.After(res.latency)
+				return egress.Result{Status: res.status, Code: codeOf(res.status)}
+			})
+			for range 1000 {
+				s.publish(1, 1)
+			}
+			after(10 * time.Minute)
+			want(s.t, "rows", s.left(), 0)
+			_, dead := s.spent()
+			want(s.t, "dead letters", dead, 0)
+		})
+	}
+}
+
+func withSerialRetries(e *surehook.Endpoint) { e.Profile = "purple-wolf" }
 
 func TestFailingFixedSchedulesDoNotDelayOtherTenants(t *testing.T) {
 	for _, name := range lastUnderRace(t, fixedScheduleProfiles...) {

@@ -209,6 +209,8 @@ func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.
 			if out.Next.IsZero() || r.Due.Before(out.Next) {
 				out.Next = r.Due
 			}
+		case s.Event != 0 && r.EventKey != s.Event:
+			out.More = true
 		case len(out.Rows) == limit || (size > 0 && size >= maxBytes):
 			out.More = true
 		default:

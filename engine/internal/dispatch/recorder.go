@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -436,7 +437,7 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 			if a := outcomes[i].Attempt; a != nil && !a.NextDue.IsZero() {
 				due = a.NextDue
 			}
-			o.lane.dueAt(claim.Retry, due)
+			o.lane.handle(schedule.DueAt{Class: claim.Retry, Time: due, Event: o.Delivery.EventKey})
 		case surehook.Release:
 			o.lane.freed()
 		case surehook.Finish, surehook.Bury, surehook.Skip:

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -108,7 +109,7 @@ func TestASerialReceiverGetsEveryEventOnTheFirstAttempt(t *testing.T) {
 		workerPool{service: 100 * ms, timeout: timeout},
 	) {
 		p.workers = 1
-		name := fixedScheduleProfiles[i%len(fixedScheduleProfiles)]
+		name := []string{"pylota", "purple-wolf", "sentinel"}[i%3]
 		for load, pause := range map[string]time.Duration{"burst": 0, "overload": p.service / 3, "slight overload": p.service * 9 / 10} {
 			simulate(t, fmt.Sprint(name, " ", load, p), func(s *traffic) {
 				result := s.serveWith(p, name)
@@ -137,14 +138,19 @@ func TestRetriesAfterAnOutageDoNotOverloadASerialReceiver(t *testing.T) {
 	) {
 		p.workers = 1
 		p.timeout = 30 * time.Second
-		simulate(t, p, func(s *traffic) {
-			s.serveWith(p, "purple-wolf")
-			s.change(1, func(e *surehook.Endpoint) { e.Limits.Attempts = 0 })
-			s.send(1, 300, 1, 0, reply{})
-			s.drain(time.Hour)
-			_, dead := s.spent()
-			want(s.t, "dead letters", dead, 0)
-		})
+		for name, retries := range map[string]func(*surehook.Endpoint){"fixed": withMinuteSchedule, "serial": withSerialRetries} {
+			simulate(t, fmt.Sprint(name, p), func(s *traffic) {
+				s.serveWith(p, "")
+				s.change(1, func(e *surehook.Endpoint) {
+					retries(e)
+					e.Limits.Attempts = 0
+				})
+				s.send(1, 300, 1, 0, reply{})
+				s.drain(time.Hour)
+				_, dead := s.spent()
+				want(s.t, "dead letters", dead, 0)
+			})
+		}
 	}
 }
 
@@ -211,4 +217,20 @@ func TestFailingEventsDoNotStopASlowStart(t *testing.T) {
 			s.attemptedWithin(events, 1, 2*time.Second)
 		})
 	}
+}
+
+func TestSerialRetriesUseNoAttemptDuringAFault(t *testing.T) {
+	bubble(t, func(k *desk) {
+		var down atomic.Bool
+		down.Store(true)
+		outage(k, egress.NameServers, &down)
+		k.endpoint(1, withSerialRetries)
+		k.publish(1, 1)
+		after(10 * time.Minute)
+		want(t, "attempts during the outage", k.recordedAttempts(), 0)
+		k.w.use(func(context.Context, string, string) egress.Result { return egress.Result{Status: 200} })
+		down.Store(false)
+		after(time.Minute)
+		want(t, "attempts after it", k.recordedAttempts(), 1)
+	})
 }

@@ -4,6 +4,7 @@
 // Failures of consecutively started requests open it, and it then allows only probes. Failed
 // retries restrict only retries, because those events may be the cause. A newly
 // published event may probe early, because it is the best test of the receiver.
+// serial.go has the probes for short retry schedules.
 //
 // The package has no clock, goroutines or locks.
 package breaker
@@ -42,7 +43,10 @@ const (
 
 // Breaker guards one endpoint. The zero value is closed.
 type Breaker struct {
-	outage outage
+	outage      outage
+	schedule    time.Duration // see SetSchedule
+	upAt        time.Time     // the last outcome Up
+	refusedWith int           // see Blames
 
 	started      int // attempts so far
 	probing      bool
@@ -61,6 +65,9 @@ type outage struct {
 	newEventFailed     time.Time // the end of the last failed probe with a new event
 	restrictsFirst     bool      // enough first attempts have failed to restrict them too
 	newEvent           bool      // an event was published since the last probe started
+
+	canary     canary
+	lastStatus int // of a serial breaker's last failure
 }
 
 // Attempt identifies a request between Start and Done.
@@ -101,10 +108,21 @@ func (b *Breaker) PrefersNewest() bool { return b.recovery > 0 }
 // NewEvent notes that a new event is pending.
 func (b *Breaker) NewEvent() { b.outage.newEvent = b.Restricts(false) }
 
-func (b *Breaker) early(retry bool) bool { return b.outage.newEvent && !retry }
+func (b *Breaker) early(retry bool) bool {
+	switch {
+	case retry:
+		return false
+	case b.serial():
+		return b.Restricts(false) && b.mayPassCanary()
+	}
+	return b.outage.newEvent
+}
 
 // NextProbe returns the earliest start of the next probe of an open breaker.
 func (b *Breaker) NextProbe(retry bool) time.Time {
+	if b.serial() {
+		return b.nextSerialProbe(retry)
+	}
 	o := &b.outage
 	delay := max(o.failedAt.Sub(o.openedAt)/probeFraction, minProbeDelay)
 	if b.early(retry) {
@@ -118,6 +136,9 @@ func (b *Breaker) NextProbe(retry bool) time.Time {
 func (b *Breaker) Allow(now time.Time, retry bool) (bool, time.Time) {
 	if !b.Restricts(retry) {
 		return true, time.Time{}
+	}
+	if b.serial() {
+		return b.allowSerial(now, retry)
 	}
 	// A new event does not wait for the probe of an old one, which may hang.
 	if b.probingEarly || (b.probing && !b.early(retry)) {
@@ -137,6 +158,7 @@ func (b *Breaker) Start(retry bool) Attempt {
 		a.early = true
 		b.probingEarly = true
 		b.outage.newEvent = false
+		b.outage.canary.earlyProbes++
 	default:
 		b.probing = true
 	}
@@ -152,6 +174,7 @@ func (b *Breaker) Done(now time.Time, a Attempt, outcome Outcome) {
 	}
 	switch outcome {
 	case Up:
+		b.noteUp(now)
 		if b.Restricts(true) && b.outage.failedAt.Sub(b.outage.openedAt) < falseAlarmWithin {
 			b.falseAlarms, b.falseAlarmAt = min(b.falseAlarms+1, maxFalseAlarms), now
 		}
@@ -181,7 +204,7 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 	if now.Sub(b.falseAlarmAt) > falseAlarmMemory {
 		b.falseAlarms = 0
 	}
-	if o.firstAttempts >= firstAttemptThreshold<<b.falseAlarms || min(o.firstAttempts, o.unavailable) >= Threshold {
+	if b.enoughFirstAttempts() {
 		o.restrictsFirst = true
 	}
 	switch {
@@ -192,15 +215,30 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 		if a.early {
 			o.newEventFailed = now
 		}
-	case !o.consecutive():
+	case !o.consecutive(), b.recentlyUp(now):
 		return
 	case o.unavailable >= Threshold || o.failures >= Threshold<<b.falseAlarms:
-		// The backlog may end with events unlike those that failed, so it counts as new.
-		o.openedAt, o.failedAt, o.newEvent = now, now, o.restrictsFirst
+		b.open(now)
 	}
 	if b.Restricts(false) || o.firstAttempts >= Threshold {
 		b.recovery = recoveryResponses
 	}
+}
+
+// enoughFirstAttempts reports whether so many first attempts have failed that they must be restricted too.
+func (b *Breaker) enoughFirstAttempts() bool {
+	o := &b.outage
+	if b.serial() { // a mistake would delay new events for a whole schedule
+		return o.firstAttempts >= Threshold
+	}
+	return o.firstAttempts >= firstAttemptThreshold<<b.falseAlarms || min(o.firstAttempts, o.unavailable) >= Threshold
+}
+
+func (b *Breaker) open(now time.Time) {
+	o := &b.outage
+	o.openedAt = now
+	o.failedAt = now
+	o.newEvent = o.restrictsFirst // the backlog may end with events unlike those that failed
 }
 
 // consecutive reports whether nearly all requests from the first failed one to the

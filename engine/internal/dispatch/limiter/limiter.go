@@ -197,6 +197,15 @@ func (l *Limiter) Recovered() {
 	l.backoff = 0
 }
 
+// RestartSlowStart repeats the slow start, if there is one, because a receiver that returns
+// from an outage may have less capacity than before.
+func (l *Limiter) RestartSlowStart() {
+	if l.config.SlowStart {
+		l.window = newWindow(l.config)
+		l.start = newSlowStart(l.config)
+	}
+}
+
 // Unthrottle undoes the effects of all failures.
 func (l *Limiter) Unthrottle() {
 	l.capacity.confirmed = ceilings{}

@@ -112,7 +112,7 @@ func (c *claimer) selections() []claim.Selection {
 
 // wanted reports whether rows of a class could be used soon.
 func (c *claimer) wanted(b *backlog) bool {
-	if !b.due() {
+	if !b.due() && c.canary(b) == 0 { // only a claim shows that a canary has left the store
 		return false
 	}
 	if allowed, nextProbe := c.gate.breaker.Allow(c.now, b.retry()); !allowed {
@@ -125,13 +125,21 @@ func (c *claimer) wanted(b *backlog) bool {
 	return !c.gate.ready(&c.queue.first) || c.gate.retriesTurn()
 }
 
+// canary returns the only event of a class that the breaker lets the lane claim, or 0.
+func (c *claimer) canary(b *backlog) int64 {
+	if !b.retry() {
+		return 0
+	}
+	return c.gate.breaker.Canary()
+}
+
 // selection returns what to claim for one class. Its Limit is not positive if a
 // claim is not worth its write.
 func (c *claimer) selection(b *backlog) claim.Selection {
 	if !c.wanted(b) {
 		return claim.Selection{}
 	}
-	s := claim.Selection{Class: b.class, Newest: c.gate.newestFirst(b), Followers: max(c.policy.Batch.MaxEvents-1, 0)}
+	s := claim.Selection{Class: b.class, Newest: c.gate.newestFirst(b), Event: c.canary(b), Followers: max(c.policy.Batch.MaxEvents-1, 0)}
 	memory := c.node.Memory()
 	occupied := b.occupied()
 	depth := c.depthFor(b)
@@ -174,7 +182,7 @@ func (c *claimer) depthFor(b *backlog) int {
 func (c *claimer) kindOf(selections []claim.Selection) ClaimKind {
 	retry := selections[0].Class == claim.Retry // first attempts come first, if there are any
 	switch {
-	case selections[0].Event != 0:
+	case len(c.queue.toClaim) > 0:
 		return HealthyClaim
 	case c.gate.breaker.Restricts(retry):
 		return ProbeClaim
@@ -226,6 +234,9 @@ func (c *claimer) finish(result Claimed) {
 		payloads = payloads[len(got.Rows):]
 		if b.retry() && len(b.items) == 0 {
 			c.gate.sinceRetry = 0 // there was no retry to use the turn
+		}
+		if canary := c.canary(b); canary != 0 && c.running.Selections[i].Event == canary && len(got.Rows) == 0 {
+			c.gate.breaker.CanaryMissed(c.now)
 		}
 		c.noteRemainder(b, got)
 	}

@@ -86,6 +86,9 @@ func (c *control) end(now time.Time, t ticket, f feedback) {
 	if f.health == breaker.Up && t.probe.Probe && c.breaker.Restricts(true) {
 		c.recovered(now)
 	}
+	if f.health == breaker.Up && c.breaker.Restricts(true) && now.Sub(c.breaker.OpenedAt()) > minOutage {
+		c.limiter.RestartSlowStart()
+	}
 	if f.pause > 0 {
 		c.limiter.Paused(now)
 	}

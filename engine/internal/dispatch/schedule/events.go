@@ -59,6 +59,7 @@ type (
 	DueAt struct {
 		Class claim.Class
 		Time  time.Time
+		Event int64 // of the delivery, if it is known
 	}
 	// Scanned reports the earliest due time that a scan of the store has found.
 	Scanned struct{ Due time.Time }

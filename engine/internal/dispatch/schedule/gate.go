@@ -291,8 +291,11 @@ func (g *gate) choose(first, retries bool) *backlog {
 }
 
 func (g *gate) retriesTurn() bool {
-	if g.hasScheduledRetry() {
+	switch {
+	case g.hasScheduledRetry():
 		return true
+	case g.breaker.ProbesFirstAttempts():
+		return false
 	}
 	return g.sinceRetry >= retryShare-1 && g.queue.retries.running < max(g.limiter.Limit()/retryShare, 1)
 }

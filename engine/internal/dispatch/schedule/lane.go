@@ -51,6 +51,7 @@ func NewLane(node Node, policy *Policy, held bool) *Lane {
 	l.gate = gate{env: &l.env, control: &control{}, queue: &l.queue, hold: hold{env: &l.env}, account: account{env: &l.env},
 		rate: newRateLimiter(policy.Limits.Rate)}
 	l.claimer = claimer{env: &l.env, queue: &l.queue, gate: &l.gate}
+	l.gate.breaker.SetSchedule(policy.serialSchedule)
 	l.gate.hold.set(held)
 	l.gate.assignRole(new(node.Lease())) // the queue's depth follows the limit
 	l.queue.resetBatcher()
@@ -91,6 +92,7 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.gate.announce()
 		l.advance()
 	case DueAt:
+		l.gate.breaker.Rescheduled(e.Event, l.local(e.Time))
 		l.dueAt(e.Class, e.Time)
 	case Scanned:
 		l.scanned(e.Due)
@@ -395,6 +397,7 @@ func (l *Lane) configure(e Configured) {
 	if !l.policy.sameReceiver(old) {
 		l.gate.control = &control{}
 	}
+	l.gate.breaker.SetSchedule(l.policy.serialSchedule)
 	if old.Limits.Rate != l.policy.Limits.Rate {
 		l.gate.rate = newRateLimiter(l.policy.Limits.Rate)
 		l.gate.pausedUntil = time.Time{} // the pause was the old rate's
@@ -416,7 +419,20 @@ func (l *Lane) configure(e Configured) {
 func (l *Lane) responded(e Responded) {
 	t := e.Turn
 	l.actions.Outcome = t.Policy.outcome(t.Delivery, e.Attempt, l.verdict(t, e.Attempt, e.RetryAfter))
-	l.learn(t, t.Policy.feedback(e.Attempt, e.RetryAfter))
+	f := t.Policy.feedback(e.Attempt, e.RetryAfter)
+	failed := f.health == breaker.Failed || f.health == breaker.Unavailable
+	if !failed || t.Last { // a resend has no schedule
+		l.learn(t, f)
+		return
+	}
+	failure := t.Policy.failure(&l.actions.Outcome)
+	if t.control.breaker.Blames(failure) {
+		f.health = breaker.Unknown
+		l.learn(t, f)
+		return
+	}
+	l.learn(t, f)
+	t.control.breaker.Follow(l.now, failure)
 }
 
 func (l *Lane) batchResponded(e BatchResponded) {

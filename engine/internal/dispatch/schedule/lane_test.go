@@ -108,7 +108,7 @@ func (w *world) changeSetting(e *surehook.Endpoint) {
 	case 5:
 		e.Batch = oneOf(d, surehook.Batch{}, surehook.Batch{MaxEvents: 5}, surehook.Batch{MaxEvents: 10, MaxWait: 2 * time.Second})
 	case 6:
-		e.Profile = oneOf(d, "standard", "purple-wolf")
+		e.Profile = oneOf(d, "standard", "purple-wolf", "sentinel")
 	default:
 		e.URL += "/"
 	}

@@ -64,6 +64,17 @@ func (p *Policy) outcome(d surehook.Delivery, a *surehook.Attempt, v verdict) su
 	return o
 }
 
+// failure describes a failed attempt's delivery to the breaker.
+func (p *Policy) failure(o *surehook.Outcome) breaker.Failure {
+	number := o.Attempt.Number - o.Delivery.FirstAttempt + 1
+	f := breaker.Failure{Event: o.Delivery.EventKey, Status: o.Attempt.HTTPStatus, Repeated: number > 1}
+	if o.Decision == surehook.Again {
+		f.AttemptsLeft = retry.Attempts(p.retry) - number
+		f.Wait = o.Wait
+	}
+	return f
+}
+
 // Succeeded reports whether an attempt completes its delivery.
 func (p *Policy) Succeeded(a *surehook.Attempt) bool { return p.class(a) == profile.Succeeded }
 

@@ -28,6 +28,7 @@ type Defaults struct {
 	Concurrency   int           // the cap of endpoints without one; zero makes them adaptive
 	ExtraAttempts bool          // the store honors surehook.Outcome.Extra
 	Announces     bool          // the store can tell other nodes about due deliveries
+	SingleQueue   bool          // the store cannot claim a chosen event, which serial retries need
 	LeaseLength   time.Duration // zero if leases do not expire
 }
 
@@ -43,6 +44,8 @@ type Policy struct {
 	paused      bool // by a person, or for a background replay
 	concurrency int  // the highest limit
 	adaptive    bool // no cap is configured
+
+	serialSchedule time.Duration // the sum of the retry delays, if the profile has SerialRetries
 }
 
 // NewPolicy returns the policy of an endpoint that has this profile.
@@ -61,6 +64,11 @@ func NewPolicy(e *surehook.Endpoint, p profile.Profile, defaults Defaults) *Poli
 	if policy.concurrency == 0 {
 		policy.adaptive = true
 		policy.concurrency = maxAdaptiveConcurrency
+	}
+	if p.SerialRetries && !defaults.SingleQueue {
+		for k := 1; k < retry.Attempts(policy.retry); k++ {
+			policy.serialSchedule += retry.Table(policy.retry, k)
+		}
 	}
 	if defaults.LeaseLength > 0 {
 		// A lease is renewed when a quarter of it has passed, and must cover a request even then.
@@ -118,8 +126,8 @@ func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Confi
 		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
 		// A fixed schedule's retries do not wait for the limiter, so an overload would use up the attempts.
-		// An MCP subscriber cannot set a cap, and its retries last only minutes.
-		fragile := p.profile.FixedSchedule || p.profile.SubscriptionHeader != ""
+		// Serial retries and those of an MCP subscriber last only minutes, and the latter cannot set a cap.
+		fragile := p.profile.FixedSchedule || p.profile.SerialRetries || p.profile.SubscriptionHeader != ""
 		c.SlowStart = fragile && p.Limits.InitialConcurrency == 0
 	}
 	if initial := p.Limits.InitialConcurrency; initial > 0 && (p.adaptive || initial < p.concurrency) {

@@ -27,7 +27,7 @@ func TestAPriorityDeliveryTakesTheNextRequest(t *testing.T) {
 			e.Limits.Concurrency = oneOf(w.dice, 0, 1, 4)
 			e.Limits.Rate = oneOf(w.dice, 0, 0.5, 20)
 			e.Batch = oneOf(w.dice, surehook.Batch{}, surehook.Batch{}, surehook.Batch{MaxEvents: 5, MaxWait: time.Minute})
-			e.Profile = oneOf(w.dice, "standard", "purple-wolf")
+			e.Profile = oneOf(w.dice, "standard", "purple-wolf", "pylota")
 		})
 		status := oneOf(w.dice, 200, 502, 0)
 		w.respond = func() (int, time.Duration) { return status, time.Second }

@@ -12,6 +12,8 @@ import (
 const (
 	ms           = time.Millisecond
 	modelTimeout = 15 * time.Second // of the standard profile
+
+	connectionRefused = -1 // in place of a status
 )
 
 // capacityKind is how a simulated receiver limits its load.
@@ -46,7 +48,8 @@ type receiverModel struct {
 	changeAt       time.Duration
 	latencyFactor  float64 // from changeAt on; 0 means no change
 	capacityFactor float64
-	outage         time.Duration // of 502 responses, from changeAt
+	outage         time.Duration // from changeAt
+	outageResponse response      // by default, a 502
 }
 
 // workload is a receiver with the events that are published to it.
@@ -180,7 +183,7 @@ func (r *receiverState) factor(now time.Duration, f float64) float64 {
 
 func (r *receiverState) handle(now time.Duration) response {
 	if now >= r.changeAt && now < r.changeAt+r.outage {
-		return response{status: 502, took: r.rtt}
+		return cmp.Or(r.outageResponse, response{status: 502, took: r.rtt})
 	}
 	if r.random.chance(r.hangRate) {
 		return response{took: modelTimeout}

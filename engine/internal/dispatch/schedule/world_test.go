@@ -32,7 +32,9 @@ type world struct {
 	endpoint surehook.Endpoint
 	held     bool
 	respond  func() (status int, took time.Duration)
-	rows     []*storedRow // pending, in order of publication
+	receive  func(*Turn) (status int, took time.Duration) // by default, it calls respond
+	maxDelay time.Duration                                // of each stage of an action
+	rows     []*storedRow                                 // pending, in order of publication
 	ended    map[int64]surehook.Decision
 	lastID   int64
 
@@ -77,6 +79,8 @@ func newWorld(t *testing.T, seed uint64) *world {
 		phase: Running, epoch: 1, nodes: 1, freeGrants: 64, afterStep: func(Event, *Actions) {}}
 	w.endpoint = surehook.Endpoint{Key: int64(seed), Enabled: true, Profile: profile.Standard.Name}
 	w.respond = func() (int, time.Duration) { return 200, ms }
+	w.receive = func(*Turn) (int, time.Duration) { return w.respond() }
+	w.maxDelay = 200 * ms
 	w.storeAhead = []time.Duration{0, 2 * time.Minute, -2 * time.Minute, 8760 * time.Hour, -8760 * time.Hour}[seed%5]
 	w.lane = NewLane(w, w.policy(), false)
 	return w
@@ -109,7 +113,9 @@ func (w *world) after(delay time.Duration, stage func()) {
 	}})
 }
 
-func (w *world) soon(stage func()) { w.after(seconds(w.dice.logBetween(0.0001, 0.2)), stage) }
+func (w *world) soon(stage func()) {
+	w.after(seconds(w.dice.logBetween(0.0001, w.maxDelay.Seconds())), stage)
+}
 
 // step applies an event, and schedules its actions. then continues the stage that sent the event.
 func (w *world) step(e Event, then ...func(*Actions)) {
@@ -155,6 +161,20 @@ func (w *world) change(f func(*surehook.Endpoint)) {
 	f(&w.endpoint)
 	w.endpoint.Version++
 	w.step(Configured{Policy: w.policy(), Held: w.held})
+}
+
+// kill replaces the node with a new process, which knows only what the store has.
+func (w *world) kill() {
+	w.agenda = nil
+	w.outstanding = 0
+	w.unsettled = 0
+	w.timerAt = time.Time{}
+	w.queuedBytes = 0
+	w.freeGrants += w.grantsOut
+	w.grantsOut = 0
+	w.wanted = nil
+	w.lane = NewLane(w, w.policy(), w.held)
+	w.newEpoch()
 }
 
 // store adds a pending row.
@@ -226,6 +246,7 @@ func (w *world) claim(request *claim.Request) {
 
 func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
 	rows := w.available()
+	slices.SortStableFunc(rows, func(a, b *storedRow) int { return a.Due.Compare(b.Due) })
 	if s.Newest {
 		slices.Reverse(rows)
 	}
@@ -292,7 +313,7 @@ func (w *world) record(o surehook.Outcome) {
 			if o.Extra {
 				r.FirstAttempt++
 			}
-			w.step(DueAt{Class: claim.Retry, Time: r.Due})
+			w.step(DueAt{Class: claim.Retry, Time: r.Due, Event: r.EventKey})
 		default:
 			w.end(r, o.Decision)
 			if w.endpoint.Ordered {
@@ -348,11 +369,14 @@ func (w *world) expire(from surehook.Place) {
 }
 
 func attemptAt(d *surehook.Delivery, status int) *surehook.Attempt {
+	if status == connectionRefused {
+		return &surehook.Attempt{Number: d.Attempt + 1, Code: surehook.Connect}
+	}
 	return &surehook.Attempt{Number: d.Attempt + 1, HTTPStatus: status, Code: codeOf(status)}
 }
 
 func (w *world) deliver(t *Turn) {
-	status, took := w.respond()
+	status, took := w.receive(t)
 	var retryAfter time.Duration
 	if status == 429 {
 		retryAfter = oneOf(w.dice, 0, time.Second, time.Minute)
