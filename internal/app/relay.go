@@ -68,8 +68,8 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 		return err
 	}
 	ready := func(ctx context.Context) error { return errors.Join(e.Store().Health(ctx), e.Alive(), r.Ready()) }
-	if err := counts.Register(m.registry, r.Ready, e.Store(), func(err error) {
-		a.log.Warn("cannot count dead letters", "error", err)
+	if err := counts.Register(m.registry, r.Ready, e, func(err error) {
+		a.log.Warn("cannot count dead letters or pending deliveries", "error", err)
 	}); err != nil {
 		return err
 	}

@@ -1,10 +1,6 @@
 package relay
 
 import (
-	"context"
-	"sync"
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/surehook/surehook"
@@ -61,7 +57,7 @@ func NewMetrics(version, sha string) *Metrics {
 
 // Register adds them to a registry, with what is asked of the relay and the
 // store at each scrape.
-func (m *Metrics) Register(to prometheus.Registerer, ready func() error, store surehook.Store, log func(error)) error {
+func (m *Metrics) Register(to prometheus.Registerer, ready func() error, e *engine.Engine, log func(error)) error {
 	isReady := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "pwrelay_ready", Help: "1 if the relay can read and store events, otherwise 0."}, func() float64 {
 		if ready() != nil {
 			return 0
@@ -69,7 +65,7 @@ func (m *Metrics) Register(to prometheus.Registerer, ready func() error, store s
 		return 1
 	})
 	for _, c := range []prometheus.Collector{m.lines, m.rejected, m.parsed, m.enriched, m.subscribers, m.deliveries, m.latency, m.build, isReady,
-		&depth{store: store, now: time.Now, log: log}} {
+		deadLetterDepth(e.Store(), log), backlogDepth(e, log)} {
 		if err := to.Register(c); err != nil {
 			return err
 		}
@@ -125,66 +121,5 @@ func (m *Metrics) Observe(t engine.Try) {
 	case surehook.Bury:
 		m.deliveries.WithLabelValues(id, dlq).Inc()
 	default: // nothing was attempted
-	}
-}
-
-const (
-	depthAge     = 5 * time.Second // of a count that is given again
-	depthTimeout = 2 * time.Second
-)
-
-var depthDesc = prometheus.NewDesc("pwrelay_dlq_depth", "Dead letters per subscriber.", []string{"subscriber_id"}, nil)
-
-// depth counts dead letters at a scrape, but not at each of many.
-type depth struct {
-	store surehook.Store
-	now   func() time.Time
-	log   func(error)
-
-	mu     sync.Mutex
-	at     time.Time
-	counts map[string]int64 // by subscriber; nil: the store can't be asked
-}
-
-// Describe implements prometheus.Collector.
-func (d *depth) Describe(ch chan<- *prometheus.Desc) { ch <- depthDesc }
-
-// Collect implements prometheus.Collector. While the store can't be asked there is
-// no count: a stale one would look like calm.
-func (d *depth) Collect(ch chan<- prometheus.Metric) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if now := d.now(); d.at.IsZero() || now.Sub(d.at) >= depthAge {
-		ctx, cancel := context.WithTimeout(context.Background(), depthTimeout)
-		defer cancel()
-		var err error
-		if d.counts, err = d.count(ctx); err != nil {
-			d.log(err)
-		}
-		d.at = now
-	}
-	for id, n := range d.counts {
-		ch <- prometheus.MustNewConstMetric(depthDesc, prometheus.GaugeValue, float64(n), id)
-	}
-}
-
-func (d *depth) count(ctx context.Context) (map[string]int64, error) {
-	letters, err := d.store.CountDeadLetters(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[string]int64)
-	for page := (surehook.Page{Limit: 500}); ; {
-		eps, err := d.store.ListEndpoints(ctx, surehook.EndpointFilter{Tenant: Tenant}, page)
-		if err != nil {
-			return nil, err
-		}
-		for _, ep := range eps {
-			out[ep.Description] += letters[ep.Key]
-		}
-		if len(eps) < page.Limit {
-			return out, nil
-		}
-		page.Cursor = eps[len(eps)-1].Key
 	}
 }

@@ -99,24 +99,19 @@ func waits(r config.Retry) []time.Duration {
 // What waits for them becomes dead letters, and can be replayed when they are
 // back.
 func (r *Relay) withdraw(ctx context.Context, p *plan) error {
-	for page := (surehook.Page{Limit: 500}); ; {
-		eps, err := r.opt.Engine.Store().ListEndpoints(ctx, surehook.EndpointFilter{Tenant: Tenant}, page)
-		if err != nil {
-			return err
-		}
-		for _, ep := range eps {
-			if off := false; ep.Enabled && !p.hooks[ep.ID] {
-				if _, err := r.opt.Engine.UpdateWebhook(ctx, ep.ID, engine.Patch{Enabled: &off}, by); err != nil {
-					return fmt.Errorf("subscriber %s: %w", ep.ID, err)
-				}
-				r.log.Info("subscriber removed; its pending deliveries become dead letters", "subscriber_id", ep.ID)
-			}
-		}
-		if len(eps) < page.Limit {
-			return nil
-		}
-		page.Cursor = eps[len(eps)-1].Key
+	eps, err := listEndpoints(ctx, r.opt.Engine.Store())
+	if err != nil {
+		return err
 	}
+	for _, ep := range eps {
+		if off := false; ep.Enabled && !p.hooks[ep.ID] {
+			if _, err := r.opt.Engine.UpdateWebhook(ctx, ep.ID, engine.Patch{Enabled: &off}, by); err != nil {
+				return fmt.Errorf("subscriber %s: %w", ep.ID, err)
+			}
+			r.log.Info("subscriber removed; its pending deliveries become dead letters", "subscriber_id", ep.ID)
+		}
+	}
+	return nil
 }
 
 // event makes the engine's event of an audit event: who it is for is decided here
