@@ -33,20 +33,20 @@ type Faults struct {
 
 	mu        sync.Mutex // the last lock to be taken
 	endpoints map[int64]endpointFault
-	watched   map[*egress.Dependency]bool
+	watched   map[*egress.Monitor]bool
 }
 
 type endpointFault struct {
 	engineparts.Fault
 	id         string
 	version    int64
-	dependency *egress.Dependency // nil if the fault lasts until the endpoint changes
+	dependency *egress.Monitor // nil if the fault lasts until the endpoint changes
 	seen       time.Time
 	holds      bool // the lane waits for it to end, on this node only
 }
 
 func newFaults(d *Dispatcher) *Faults {
-	f := &Faults{d: d, endpoints: map[int64]endpointFault{}, watched: map[*egress.Dependency]bool{}}
+	f := &Faults{d: d, endpoints: map[int64]endpointFault{}, watched: map[*egress.Monitor]bool{}}
 	f.others.Store(new(map[int64][]int64))
 	return f
 }
@@ -93,7 +93,7 @@ func (f *Faults) blame(p *schedule.Policy, suspect *egress.Dependency) bool {
 	if suspect.Kind == egress.Proxy {
 		fault.Kind = engineparts.ProxyUnreachable
 	}
-	f.add(p, fault, suspect)
+	f.add(p, fault, suspect.Monitor)
 	return true
 }
 
@@ -106,7 +106,7 @@ func (f *Faults) addLasting(l *lane, p *schedule.Policy, fault engineparts.Fault
 	}
 }
 
-func (f *Faults) add(p *schedule.Policy, fault engineparts.Fault, dependency *egress.Dependency) {
+func (f *Faults) add(p *schedule.Policy, fault engineparts.Fault, dependency *egress.Monitor) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endpoints[p.Key] = endpointFault{Fault: fault, id: p.ID, version: p.Version, dependency: dependency, seen: f.d.now(), holds: !p.FixedSchedule()}
@@ -118,7 +118,7 @@ func (f *Faults) add(p *schedule.Policy, fault engineparts.Fault, dependency *eg
 
 // watch resumes the lanes that wait for a dependency when it works again. It also ends when
 // no endpoint needs that, because some resolvers never answer for the root.
-func (f *Faults) watch(dependency *egress.Dependency) {
+func (f *Faults) watch(dependency *egress.Monitor) {
 	for f.d.sleep(outageCheck) {
 		works := dependency.Check(f.d.open) == nil
 		resumed, done := f.clear(dependency, works)
@@ -135,7 +135,7 @@ func (f *Faults) watch(dependency *egress.Dependency) {
 
 // clear removes the faults of a dependency: all if it works, otherwise the old ones. It
 // returns their endpoints, and whether none is left.
-func (f *Faults) clear(dependency *egress.Dependency, works bool) (cleared []int64, done bool) {
+func (f *Faults) clear(dependency *egress.Monitor, works bool) (cleared []int64, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := f.d.now()

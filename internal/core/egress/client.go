@@ -271,6 +271,7 @@ type attempt struct {
 	phase    string // what it was doing, for error texts
 	now      func() time.Time
 
+	answer     *answer         // nil until the host is resolved
 	avoid      *originFailures // nil unless one of the host's addresses has failed
 	offerHTTP2 bool
 	checkOnly  bool // see CheckConnections; it shares no connection or TLS session with requests
@@ -319,6 +320,7 @@ func (c *Client) do(ctx context.Context, a *attempt) {
 		c.fail(ctx, a, err)
 		return
 	}
+	a.answer = ans
 	hasChoice := c.proxy == nil && len(ans.addrs) > 1
 	if hasChoice {
 		a.avoid = c.failed.of(a.req.Target.key, a.start)

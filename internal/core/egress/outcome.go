@@ -69,7 +69,7 @@ func (c *Client) fail(ctx context.Context, a *attempt, err error) {
 	default:
 		res.Code, res.Err = surehook.Connect, reasonOf(err)
 	}
-	res.Suspect = c.suspect(res, err)
+	res.Suspect = c.suspect(a, err)
 }
 
 // leaveToProxy reports whether a failed look-up is the proxy's business.

@@ -145,13 +145,7 @@ func (l *lookups) lookup(ctx context.Context, host string) (*answer, error) {
 		l.mu.Unlock()
 		return last, last.err // it has landed since the caller looked
 	}
-	f := l.flights[host]
-	if f == nil {
-		f = &flight{done: make(chan struct{})}
-		l.flights[host] = f
-		l.wg.Add(1)
-		go l.fly(f, host, last) //nolint:contextcheck // shared: it outlives the one who asked first
-	}
+	f := l.join(host)
 	l.mu.Unlock()
 	if last.stillFailing(now) {
 		return last, nil
@@ -164,7 +158,39 @@ func (l *lookups) lookup(ctx context.Context, host string) (*answer, error) {
 	}
 }
 
-// fly runs a shared lookup. last is the host's expired answer, or nil.
+// join returns the host's running lookup, and starts one if necessary. The caller holds l.mu.
+func (l *lookups) join(host string) *flight {
+	f := l.flights[host]
+	if f == nil {
+		f = &flight{done: make(chan struct{})}
+		l.flights[host] = f
+		l.wg.Add(1)
+		go l.fly(f, host, l.cache[host])
+	}
+	return f
+}
+
+// failsNow reports whether a lookup of host fails, even if its cached answer is still fresh.
+// It returns false if ctx has ended.
+func (l *lookups) failsNow(ctx context.Context, host string) bool {
+	l.mu.Lock()
+	if l.closed {
+		l.mu.Unlock()
+		return false
+	}
+	f := l.join(host)
+	l.mu.Unlock()
+	select {
+	case <-f.done:
+		return f.ans.fallback || lookupFailed(f.ans.err)
+	case <-time.After(l.fallBackAfter):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// fly runs a shared lookup. last is the host's previous answer, or nil.
 func (l *lookups) fly(f *flight, host string, last *answer) {
 	defer l.wg.Done()
 	a := l.answerOf(host, last)
