@@ -153,7 +153,11 @@ func (c *Client) suspectNetwork(host string, ans *answer) *Dependency {
 
 // check asks for a name that no cache can have. "No such host" shows that the resolver works.
 func (l *lookups) check(ctx context.Context) error {
-	_, err := l.via.LookupNetIP(ctx, "ip4", rand.Text()+"."+checkDomain)
+	via := l.via
+	if system, ok := via.(*nameServers); ok {
+		via = system.acceptingAnyDenial()
+	}
+	_, err := via.LookupNetIP(ctx, "ip4", rand.Text()+"."+checkDomain)
 	if timedOut(err) {
 		return errors.New("no name server responds")
 	}

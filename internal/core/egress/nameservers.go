@@ -15,7 +15,7 @@ import (
 const (
 	nextServerAfter = 400 * time.Millisecond  // before the next name server is asked beside a silent one
 	askAgainAfter   = 1500 * time.Millisecond // before silent name servers are asked again
-	failureGrace    = 3 * time.Second         // how long silent servers may still override another's SERVFAIL or REFUSED
+	failureGrace    = 3 * time.Second         // how long silent servers may still override another's SERVFAIL, REFUSED or "no such host"
 	serverListTTL   = 5 * time.Second         // package net checks resolv.conf this often
 )
 
@@ -32,13 +32,23 @@ type nameServers struct {
 	next     time.Duration // see nextServerAfter
 	askAgain time.Duration // see askAgainAfter
 	grace    time.Duration // see failureGrace
+
+	anyDenial bool // accept "no such host" from any server at once
 }
 
 func systemResolver() *nameServers {
 	return &nameServers{list: new(serverList).get, next: nextServerAfter, askAgain: askAgainAfter, grace: failureGrace}
 }
 
-// LookupNetIP returns the first conclusive response of any server.
+// acceptingAnyDenial returns a resolver for callers that only ask whether some server works.
+func (n *nameServers) acceptingAnyDenial() *nameServers {
+	copied := *n
+	copied.anyDenial = true
+	return &copied
+}
+
+// LookupNetIP returns the first conclusive response of any server. If that server does not know
+// the host, the servers before it may still override it: a public fallback denies internal names.
 func (n *nameServers) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	if label := strings.TrimSuffix(host, "."); !strings.Contains(label, ".") {
 		// Package net finds a single label in the hosts file only without the trailing dot.
@@ -57,6 +67,7 @@ func (n *nameServers) LookupNetIP(ctx context.Context, network, host string) ([]
 type serverResponse struct {
 	server string
 	half
+	denied bool // a fallback server has no address of either family for the host
 }
 
 // queries are the running queries of one lookup.
@@ -68,7 +79,8 @@ type queries struct {
 
 // ask sends a query. A server's first query stays open for a slow response, and each
 // repeat replaces the previous one, so that a silent server costs two sockets.
-func (q *queries) ask(ctx context.Context, server string) {
+// fallback means that an earlier server may still override this server's "no such host".
+func (q *queries) ask(ctx context.Context, server string, fallback bool) {
 	cancel := func() {}
 	if previous := q.cancelRepeat[server]; previous != nil {
 		previous()
@@ -76,15 +88,30 @@ func (q *queries) ask(ctx context.Context, server string) {
 	}
 	q.cancelRepeat[server] = cancel
 	go func() {
-		addrs, err := serverResolver(server).LookupNetIP(ctx, q.network, q.host)
+		r := serverResponse{server: server}
+		r.addrs, r.err = serverResolver(server).LookupNetIP(ctx, q.network, q.host)
+		if fallback && notFound(r.err) {
+			r.denied = !q.hasOtherFamily(ctx, server)
+		}
 		if ctx.Err() != nil {
 			return
 		}
 		select {
-		case q.responses <- serverResponse{server, half{addrs, err}}:
+		case q.responses <- r:
 		case <-ctx.Done():
 		}
 	}()
+}
+
+// hasOtherFamily reports whether a server knows the host after all. Package net reports an
+// unknown host and a missing family alike, and a host without IPv6 must not wait for a dead server.
+func (q *queries) hasOtherFamily(ctx context.Context, server string) bool {
+	other, ok := map[string]string{"ip4": "ip6", "ip6": "ip4"}[q.network]
+	if !ok {
+		return false
+	}
+	_, err := serverResolver(server).LookupNetIP(ctx, other, q.host)
+	return err == nil
 }
 
 func (n *nameServers) race(ctx context.Context, servers []string, network, host string) ([]netip.Addr, error) {
@@ -92,31 +119,39 @@ func (n *nameServers) race(ctx context.Context, servers []string, network, host 
 	defer cancel()
 	q := queries{network: network, host: host, responses: make(chan serverResponse), cancelRepeat: map[string]context.CancelFunc{}}
 	turns := serverTurns{remaining: servers}
-	q.ask(ctx, turns.take())
-	timer := time.NewTimer(n.delay(&turns))
+	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var refusal error // the first SERVFAIL or REFUSED
+	var denial error  // a fallback server's "no such host"
+	var graceEnded <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
-			return nil, cmp.Or(refusal, ctx.Err())
+			return nil, cmp.Or(refusal, ctx.Err()) // a denial is not final yet
+		case <-graceEnded:
+			return nil, cmp.Or(denial, refusal)
 		case <-timer.C:
-			q.ask(ctx, turns.take())
+			server := turns.take()
+			q.ask(ctx, server, !n.anyDenial && server != turns.remaining[0])
 			timer.Reset(n.delay(&turns))
 		case r := <-q.responses:
-			if conclusive(r.err) {
+			switch {
+			case r.denied:
+				denial = r.err
+				turns.removeFrom(r.server)
+			case conclusive(r.err):
 				return r.addrs, r.err
-			}
-			if timedOut(r.err) {
+			case timedOut(r.err):
 				continue // the timer asks that server again
-			}
-			if refusal == nil && serverFailed(r.err) {
-				refusal = r.err
-				defer time.AfterFunc(n.grace, cancel).Stop()
+			case serverFailed(r.err):
+				refusal = cmp.Or(refusal, r.err)
 			}
 			turns.remove(r.server)
 			if len(turns.remaining) == 0 {
-				return nil, cmp.Or(refusal, r.err)
+				return nil, cmp.Or(denial, refusal, r.err)
+			}
+			if graceEnded == nil && cmp.Or(denial, refusal) != nil {
+				graceEnded = time.After(n.grace)
 			}
 			if !turns.roundEnded() {
 				timer.Reset(0)
@@ -156,6 +191,13 @@ func (t *serverTurns) remove(server string) {
 	t.remaining = slices.Concat(t.remaining[:i], t.remaining[i+1:]) // other lookups share the list
 	if i < t.asked {
 		t.asked--
+	}
+}
+
+// removeFrom removes a server and all later ones.
+func (t *serverTurns) removeFrom(server string) {
+	if i := slices.Index(t.remaining, server); i >= 0 {
+		t.remaining = t.remaining[:i]
 	}
 }
 
