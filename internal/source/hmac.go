@@ -41,6 +41,12 @@ func (h *HMAC) Signs(p profiles.Placeholder) bool {
 // SignsTime reports whether the signed text has a time.
 func (h *HMAC) SignsTime() bool { return h.signedTime() != "" }
 
+// HasTemplate reports whether a template describes a header.
+func (h *HMAC) HasTemplate(header string) bool {
+	names := append(slices.Collect(maps.Keys(h.Headers)), h.Signature.Header)
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, header) })
+}
+
 // UsesURL reports whether verifying needs the public URL. h may be nil.
 func (h *HMAC) UsesURL() bool {
 	if h == nil {

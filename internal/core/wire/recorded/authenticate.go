@@ -30,9 +30,9 @@ type Authenticator struct {
 
 // Proof describes an authentic request.
 type Proof struct {
-	Secret int       // the index of the secret that signed it
-	Time   time.Time // as the headers state it; the caller checks its age if it is signed
-	ID     string    // its {delivery_id} or {id}, which may be unsigned or empty
+	Secret int                             // the index of the secret that signed it
+	Time   time.Time                       // as the headers state it; the caller checks its age if it is signed
+	Values map[profiles.Placeholder]string // as the headers state them, whether signed or not
 }
 
 // NewAuthenticator takes a valid signature with its defaults, and the templates of the other
@@ -62,7 +62,7 @@ func (a *Authenticator) Authenticate(r *Request, url string) (Proof, error) {
 		return Proof{}, err
 	}
 	p := a.signature
-	proof := Proof{Time: stated.Time, ID: cmp.Or(rd.values[profiles.DeliveryID], rd.values[profiles.ID])}
+	proof := Proof{Time: stated.Time, Values: rd.values}
 	proof.Secret = slices.IndexFunc(a.keys, func(keys *wire.Keys) bool {
 		built, signed := builder.Build(stated, keys)
 		return p.carries(r.Header.Get(p.name), valueOf(built, p.name), signed.First())
