@@ -9,7 +9,8 @@
 //     goes to a judged address, and the judgement is repeated on the address
 //     that the kernel is asked to connect to. A pooled connection is reused
 //     only while its peer is in the latest answer. While a host's lookups time out
-//     or fail, its last approved answer remains the latest for 15 minutes.
+//     or fail, its last approved answer remains the latest for 15 minutes. If only
+//     one address family responds, its addresses are the answer.
 //   - [Client.Do] sends a request again only if the receiver refused its protocol
 //     or declared it unprocessed, or as [Request.ResendOnIdleClose] allows. No
 //     redirect is followed.

@@ -171,7 +171,7 @@ func TestTheLastApprovedAddressesReplaceAFailingLookup(t *testing.T) {
 		"a timeout":         {{soon, timeout, timeout, ""}, {soon, timeout, timeout, ""}, {keepAddresses - 2*soon, timeout, timeout, surehook.DNS}},
 		"SERVFAIL":          {{soon, failure, none, ""}, {keepAddresses, failure, none, surehook.DNS}},
 		"AAAA is silent":    {{soon, found(pub4), timeout, ""}},
-		"A has changed":     {{soon, found("10.0.0.5"), timeout, surehook.DNS}},
+		"A has changed":     {{soon, found("10.0.0.5"), timeout, surehook.SSRFBlocked}},
 		"the host is gone":  {{soon, none, none, surehook.DNS}, {soon, timeout, timeout, surehook.DNS}},
 		"it became private": {{soon, found("10.0.0.5"), none, surehook.SSRFBlocked}, {soon, timeout, timeout, surehook.DNS}},
 	} {

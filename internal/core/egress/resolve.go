@@ -26,6 +26,7 @@ const (
 
 	keepAddresses = 15 * time.Minute // how long the last approved addresses replace a failing lookup
 	fallBackAfter = 2 * time.Second  // the limit of a lookup that has such addresses
+	familyGrace   = 3 * time.Second  // how long one family's addresses wait for the other's
 	maxProxyWait  = 5 * time.Second  // for a lookup that the proxy can do instead
 )
 
@@ -38,7 +39,7 @@ type answer struct {
 	until  time.Time
 
 	resolved time.Time // when a name server gave the addresses
-	fallback bool      // a later lookup has failed
+	fallback bool      // the latest lookup has failed, for one family or both
 }
 
 // replaces reports whether the answer may be used if a lookup fails now. a may be nil.
@@ -89,6 +90,7 @@ type lookups struct {
 	now   func() time.Time
 
 	fallBackAfter time.Duration
+	familyGrace   time.Duration
 
 	ctx  context.Context
 	stop context.CancelFunc
@@ -104,7 +106,7 @@ func newLookups(g *Guard, via Resolver, ttl, grace time.Duration, now func() tim
 	if via == nil {
 		via = systemResolver()
 	}
-	l := &lookups{guard: g, via: via, ttl: ttl, grace: grace, now: now, fallBackAfter: fallBackAfter,
+	l := &lookups{guard: g, via: via, ttl: ttl, grace: grace, now: now, fallBackAfter: fallBackAfter, familyGrace: familyGrace,
 		cache: map[string]*answer{}, flights: map[string]*flight{}}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	return l
@@ -213,7 +215,8 @@ func (l *lookups) fly(f *flight, host string, last *answer) {
 }
 
 // answerOf asks for a host's addresses. If the name servers fail, it returns the last
-// approved ones, unless the part of the response that did arrive contradicts them.
+// approved ones, unless the part of the response that did arrive contradicts them. Otherwise
+// that part is the answer: an address that never arrived is never dialed.
 func (l *lookups) answerOf(host string, last *answer) *answer {
 	limit := lookupLimit
 	if now := l.now(); last.replaces(now) && !last.stillFailing(now) {
@@ -224,14 +227,14 @@ func (l *lookups) answerOf(host string, last *answer) *answer {
 	addrs, err := l.both(ctx, host)
 	now := l.now()
 	switch {
-	case err == nil:
-		return &answer{addrs: addrs, resolved: now, public: l.guard.judgeAll(addrs, false), lifted: l.guard.judgeAll(addrs, true)}
 	case lookupFailed(err) && last.replaces(now) && last.hasAll(addrs):
 		kept := *last
 		kept.fallback = true
 		return &kept
+	case len(addrs) == 0:
+		return &answer{err: err}
 	}
-	return &answer{err: err}
+	return &answer{addrs: addrs, resolved: now, fallback: err != nil, public: l.guard.judgeAll(addrs, false), lifted: l.guard.judgeAll(addrs, true)}
 }
 
 // makeRoom bounds the cache: expired answers go first, then any.
@@ -257,23 +260,30 @@ type half struct {
 	err   error
 }
 
-// both asks for A and AAAA separately and at once. A family that fails with
-// an answer counts as empty; one that never answers leaves the whole answer
-// unknown, and an unknown address can't be judged. The error then comes with
-// the other family's addresses.
+// both asks for A and AAAA separately and at once. A family that fails with a response counts as
+// empty. If one does not respond, the error comes with the other family's addresses.
+//
+// Those addresses wait much longer than the 50 ms of RFC 8305, because a late response is not added
+// afterwards. The guard should see it, and it may have the only family that this node can reach.
 func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
-	// The trailing dot keeps search domains out.
-	fqdn := host + "."
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	grace := time.AfterFunc(lookupLimit, cancel) // the first addresses shorten it
+	defer grace.Stop()
+	family := func(network string) half {
+		addrs, err := l.via.LookupNetIP(ctx, network, host+".") // the trailing dot keeps search domains out
+		if len(addrs) > 0 {
+			grace.Reset(l.familyGrace)
+		}
+		return half{addrs, err}
+	}
 	six := make(chan half, 1)
-	go func() {
-		addrs, err := l.via.LookupNetIP(ctx, "ip6", fqdn)
-		six <- half{addrs, err}
-	}()
-	a4, err4 := l.via.LookupNetIP(ctx, "ip4", fqdn)
+	go func() { six <- family("ip6") }()
+	h4 := family("ip4")
 	h6 := <-six
-	addrs := merge(a4, h6.addrs)
+	addrs := merge(h4.addrs, h6.addrs)
 	switch {
-	case timedOut(err4) || timedOut(h6.err):
+	case timedOut(h4.err) || timedOut(h6.err):
 		return addrs, errNoResponse
 	case len(addrs) > 0:
 		return addrs, nil
@@ -281,7 +291,7 @@ func (l *lookups) both(ctx context.Context, host string) ([]netip.Addr, error) {
 		// The library hides IPv4-mapped addresses in AAAA records; a host
 		// that has nothing else is hiding something too.
 		return nil, &BlockedError{Reason: "IPv4-mapped addresses only"}
-	case !conclusive(err4) || !conclusive(h6.err):
+	case !conclusive(h4.err) || !conclusive(h6.err):
 		return nil, errLookupFailed
 	case len(l.guard.allow) > 0:
 		return nil, errNoSuchLocalHost
