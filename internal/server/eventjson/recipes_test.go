@@ -130,3 +130,10 @@ func TestAnSNSEnvelopeWithoutATransformPointsToTheRecipe(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestAnSNSSubscriptionConfirmationIsNamed(t *testing.T) {
+	_, err := fromSource(nil, "", `{"Type":"SubscriptionConfirmation","TopicArn":"arn:aws:sns:us-east-1:1:a","Token":"t"}`, nil)
+	if err == nil || !strings.Contains(err.Error(), "SNS subscription confirmation") {
+		t.Errorf("got %v, want a refusal that names SNS", err)
+	}
+}

@@ -2,6 +2,7 @@ package eventjson
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base32"
@@ -56,10 +57,10 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessa
 	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"]), TraceState: m.Headers["tracestate"]}
 	if transform == nil {
 		out, err := decodeSingle(m.Headers, m.Body, base)
-		if err != nil && isSNSEnvelope(m.Body) {
-			return nil, errSNSEnvelope
+		if err != nil {
+			return nil, cmp.Or(snsRefusal(m.Body), err)
 		}
-		return out, err
+		return out, nil
 	}
 	result, err := transform.Apply(m)
 	if err != nil {
@@ -79,10 +80,18 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessa
 	return out, nil
 }
 
-var errSNSEnvelope = errors.New(`the message is an SNS envelope; enable raw message delivery on the subscription, or use the SNS transform under "Recipes" in docs/sources.md`)
-
-func isSNSEnvelope(body []byte) bool {
-	return gjson.GetBytes(body, "Type").Str == "Notification" && gjson.GetBytes(body, "TopicArn").Exists()
+// snsRefusal explains a body that SNS has written. It returns nil for any other body.
+func snsRefusal(body []byte) error {
+	if !gjson.GetBytes(body, "TopicArn").Exists() {
+		return nil
+	}
+	switch gjson.GetBytes(body, "Type").Str {
+	case "Notification":
+		return errors.New(`the message is an SNS envelope; enable raw message delivery on the subscription, or use the SNS transform under "Recipes" in docs/sources.md`)
+	case "SubscriptionConfirmation":
+		return errors.New("the message is an SNS subscription confirmation; open its SubscribeURL if you expect this topic, and enable raw message delivery")
+	}
+	return nil
 }
 
 func decodeSingle(headers map[string]string, body []byte, base surehook.Event) (service.SourceMessage, error) {
