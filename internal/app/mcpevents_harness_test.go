@@ -2,7 +2,9 @@ package app_test
 
 import (
 	"encoding/json"
+	"io"
 	"maps"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -78,6 +80,22 @@ func (s *mcpSite) key(in client.KeyInput) (*client.Client, string) {
 func (s *mcpSite) putType(t client.EventType) {
 	s.t.Helper()
 	s.check(s.PutEventType(s.t.Context(), t))
+}
+
+// request checks the status of a call for which the client has no method.
+func (s *mcpSite) request(key, method, path, body string, status int) {
+	s.t.Helper()
+	req, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.app.Addr.String()+path, strings.NewReader(body))
+	s.check(req, err)
+	req.Header = http.Header{"Authorization": {"Bearer " + key}, "Content-Type": {"application/json"}}
+	res, err := http.DefaultClient.Do(req)
+	s.check(res, err)
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	s.check(text, err)
+	if res.StatusCode != status {
+		s.t.Errorf("%s %s %s returned %d %s, want %d", method, path, body, res.StatusCode, text, status)
+	}
 }
 
 // publish checks an event's number of deliveries, and returns its ID.

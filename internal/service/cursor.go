@@ -134,11 +134,11 @@ func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.P
 	return rows, p.Cursor, err
 }
 
-// eachEndpoint visits all endpoints but those of sentinels, newest first.
-func (s *Service) eachEndpoint(ctx context.Context, visit func(*surehook.Endpoint)) error {
+// eachEndpoint visits all endpoints of a kind, newest first.
+func (s *Service) eachEndpoint(ctx context.Context, kind surehook.EndpointKind, visit func(*surehook.Endpoint)) error {
 	page := surehook.Page{Limit: 1000}
 	for {
-		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.Webhooks}, page)
+		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: kind}, page)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
@@ -30,7 +31,7 @@ type EventTypeInput struct {
 	Example         json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
 	Schema          json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
 	Validate        bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
-	Requires        string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing subscriptions are not affected."`
+	Requires        string          `json:"requires,omitempty" maxLength:"64" doc:"A custom permission, such as mail:read. An API key needs it to subscribe to, replay or pull this type, and to enable, redirect or widen a subscribed endpoint. Existing endpoints are not affected, but MCP subscriptions without the permission end."`
 	EventTypeLabels
 }
 
@@ -187,6 +188,24 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	return plan, nil
 }
 
+// eachSubscriber visits the endpoints, and the sentinels and MCP subscriptions that have not ended.
+func (s *Service) eachSubscriber(ctx context.Context, visit func(*surehook.Endpoint)) error {
+	now := s.storeNow()
+	return s.eachEndpoint(ctx, surehook.AnyKind, func(ep *surehook.Endpoint) {
+		if ep.Sentinel == nil || !sentinelEnded(ep.Sentinel, now) {
+			visit(ep)
+		}
+	})
+}
+
+// sentinelEnded does not wait for the job that records a sentinel's expiry.
+func sentinelEnded(n *surehook.Sentinel, now time.Time) bool {
+	if n.Until.Kind == surehook.UntilAt && !n.Until.At.After(now) {
+		return true
+	}
+	return !n.EndedAt.IsZero()
+}
+
 // auditor attributes changes of the catalog to the caller.
 func (s *Service) auditor(c *Principal) catalog.Auditor {
 	return func(action, name string) *surehook.AuditEntry { return s.audit(c, action, name, "") }
@@ -313,7 +332,7 @@ func (s *Service) permitTypes(ctx context.Context, c *Principal, patterns []stri
 	}
 	var refused *PermissionError
 	for _, t := range current.Restricted {
-		if c.mayReceive(t) || !accept.MatchesType(patterns, t.Name) {
+		if c.mayReceive(t) || !accept.MatchesGlobs(patterns, t.Name) {
 			continue
 		}
 		refused = cmp.Or(refused, &PermissionError{Required: t.Requires})

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -119,7 +120,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	}
 	if in.Background {
 		// Whoever asked is gone when the job meets the events.
-		if err := s.permitTypes(ctx, c, ep.EventTypes); err != nil {
+		if err := s.permitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 			return nil, err
 		}
 		job, err := s.e.StartReplay(ctx, ep.ID, req, c.Actor())

@@ -142,10 +142,8 @@ func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSen
 		if err != nil {
 			return nil, err
 		}
-		for _, m := range spec.Match {
-			if err := s.permitTypes(ctx, c, orAll(m.Types)); err != nil {
-				return nil, err
-			}
+		if err := s.permitClauses(ctx, c, spec.Match); err != nil {
+			return nil, err
 		}
 		v, err := s.opt.Sentinels.Create(ctx, c.watcher(tenant), spec)
 		if err != nil {
@@ -219,7 +217,7 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSen
 	case b.Secret != nil:
 		v, err = s.opt.Sentinels.ChangeSecret(ctx, who, in.ID, *b.Secret)
 	case b.Status != nil:
-		v, err = s.opt.Sentinels.Pause(ctx, who, in.ID, *b.Status == string(surehook.SentinelPaused))
+		v, err = s.pauseSentinel(ctx, c, in.ID, *b.Status == string(surehook.SentinelPaused))
 	default:
 		return nil, surehook.Invalid("body", "must contain secret or status")
 	}
@@ -227,6 +225,30 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSen
 		return nil, err
 	}
 	return &v, nil
+}
+
+// pauseSentinel pauses or resumes a sentinel. Resuming needs the same permissions as enabling an endpoint.
+func (s *Service) pauseSentinel(ctx context.Context, c *Principal, id string, paused bool) (sentinel.View, error) {
+	who := c.watcher(c.Tenant())
+	if !paused {
+		current, err := s.opt.Sentinels.Get(ctx, who, id)
+		if err != nil {
+			return sentinel.View{}, err
+		}
+		if err := s.permitClauses(ctx, c, current.Match); err != nil {
+			return sentinel.View{}, err
+		}
+	}
+	return s.opt.Sentinels.Pause(ctx, who, id, paused)
+}
+
+func (s *Service) permitClauses(ctx context.Context, c *Principal, match []sentinel.MatchClause) error {
+	for _, m := range match {
+		if err := s.permitTypes(ctx, c, orAll(m.Types)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeleteSentinel deletes a sentinel.

@@ -108,7 +108,7 @@ func New(opt Options) *Service {
 	s.caps = s.parts.Capabilities
 	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
-		EachEndpoint: s.eachEndpoint, CheckPermission: checkPermission, Now: s.now, Logger: s.log,
+		EachEndpoint: s.eachSubscriber, CheckPermission: checkPermission, Now: s.now, Logger: s.log,
 		Changed: func(ctx context.Context) { s.accessChanged(ctx, "") }})
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -40,7 +41,7 @@ func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUn
 	if count == (engine.Undelivered{}) {
 		return out, nil
 	}
-	out.Restricted, err = s.typeForbidden(ctx, c, ep.EventTypes...)
+	out.Restricted, err = s.typeForbidden(ctx, c, accept.SubscribedTypes(ep)...)
 	return out, err
 }
 
@@ -69,7 +70,7 @@ func (s *Service) SendUndelivered(ctx context.Context, c *Principal, in SendUnde
 }
 
 func (s *Service) sendUndelivered(ctx context.Context, c *Principal, ep *surehook.Endpoint, enable bool) (*Queued, error) {
-	if err := s.permitTypes(ctx, c, ep.EventTypes); err != nil {
+	if err := s.permitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 		return nil, err
 	}
 	job, err := s.e.SendUndelivered(ctx, ep.ID, engine.SendUndeliveredRequest{Partner: c.Partner(), Enable: enable}, c.Actor())

@@ -149,7 +149,7 @@ type endpointPlanner struct {
 
 func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
 	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
-	if err := s.eachEndpoint(ctx, p.index); err != nil {
+	if err := s.eachEndpoint(ctx, surehook.Webhooks, p.index); err != nil {
 		return nil, nil, err
 	}
 	var invalid accept.FieldErrors

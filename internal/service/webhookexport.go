@@ -42,7 +42,7 @@ func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) 
 		return nil, err
 	}
 	out := &WebhookExport{Endpoints: []ExportedWebhook{}}
-	err := s.eachEndpoint(ctx, func(ep *surehook.Endpoint) {
+	err := s.eachEndpoint(ctx, surehook.Webhooks, func(ep *surehook.Endpoint) {
 		if isExported(ep) {
 			out.Endpoints = append(out.Endpoints, exportWebhook(c, ep))
 		} else {

@@ -29,7 +29,7 @@ type Options struct {
 	Store    Store
 	Types    storage.EventTypeCatalog
 	Payloads storage.PayloadReader
-	// EachEndpoint visits the endpoints that an import counts as subscribers.
+	// EachEndpoint visits the endpoints that count as subscribers, including those of sentinels.
 	EachEndpoint func(ctx context.Context, visit func(*surehook.Endpoint)) error
 	// CheckPermission returns an error for the field at path unless name is a valid permission.
 	CheckPermission func(path, name string) error

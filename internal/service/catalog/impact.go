@@ -112,7 +112,7 @@ func (c *Catalog) countSubscribers(ctx context.Context, changes []*typeChange) (
 		return 0, nil
 	}
 	subscriptions := map[string]int{} // endpoints by their patterns, which contain no spaces
-	err := c.opt.EachEndpoint(ctx, func(ep *surehook.Endpoint) { subscriptions[strings.Join(ep.EventTypes, " ")]++ })
+	err := c.opt.EachEndpoint(ctx, func(ep *surehook.Endpoint) { subscriptions[strings.Join(accept.SubscribedTypes(ep), " ")]++ })
 	if err != nil {
 		return 0, err
 	}
@@ -121,7 +121,7 @@ func (c *Catalog) countSubscribers(ctx context.Context, changes []*typeChange) (
 		patterns := strings.Fields(joined)
 		broken := false
 		for _, t := range watched {
-			if accept.MatchesType(patterns, t.Name) {
+			if accept.MatchesGlobs(patterns, t.Name) {
 				*t.Subscribers += endpoints
 				broken = broken || t.breaksSubscribers()
 			}

@@ -47,7 +47,7 @@ type ImportEventTypesInput struct {
 type EventTypePlan struct {
 	Items     []PlannedEventType `json:"items" doc:"The listed types in order, followed by the removed ones."`
 	Breaking  bool               `json:"breaking" doc:"Whether a change can break a receiver."`
-	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints that subscribe to a type with a breaking change."`
+	Endpoints int                `json:"affected_endpoints" doc:"The number of endpoints, sentinels and MCP subscriptions that subscribe to a type with a breaking change."`
 
 	DefaultProfile DefaultProfile      `json:"default_profile" doc:"The profile of new endpoints, which decides the body around the types' data."`
 	Unlisted       []UnlistedEventType `json:"unlisted,omitempty" doc:"The stored types that the request neither lists nor removes, with the most subscribed first. Absent for an empty list that is not managed."`
@@ -70,7 +70,7 @@ type PlannedEventType struct {
 	Added       []string         `json:"added,omitempty" doc:"The paths of the fields that the schema gains."`
 	Breaking    []BreakingChange `json:"breaking,omitempty" doc:"The changes that can break a receiver."`
 	TooComplex  []string         `json:"too_complex,omitempty" doc:"The paths at which the schemas differ, but are too complex to compare."`
-	Subscribers *int             `json:"subscribers,omitempty" doc:"The number of endpoints that subscribe to the type. Present for a removal, a breaking change or an incomplete comparison."`
+	Subscribers *int             `json:"subscribers,omitempty" doc:"The number of endpoints, sentinels and MCP subscriptions that subscribe to the type. Present for a removal, a breaking change or an incomplete comparison."`
 	Recent      *RecentEvents    `json:"recent_events,omitempty" doc:"Present if validation is turned on or tightened."`
 	Warnings    []string         `json:"warnings,omitempty" doc:"Probable mistakes in a new or changed type, such as an example that does not match the schema."`
 }

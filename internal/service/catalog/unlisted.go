@@ -10,7 +10,7 @@ import (
 type UnlistedEventType struct {
 	Name        string `json:"name" doc:"The event type's name."`
 	Managed     bool   `json:"managed,omitempty" doc:"Whether prune would remove the type."`
-	Subscribers int    `json:"subscribers" doc:"The number of endpoints that subscribe to the type."`
+	Subscribers int    `json:"subscribers" doc:"The number of endpoints, sentinels and MCP subscriptions that subscribe to the type."`
 }
 
 // Unlisted returns the stored types that an import would leave alone, with the most subscribed
