@@ -102,6 +102,7 @@ func (su *subscriptions) create(ctx context.Context, r *engineparts.SubscribeReq
 // renew returns nil if the subscription has ended, after deleting its sentinel to free the ID.
 func (su *subscriptions) renew(ctx context.Context, r *engineparts.SubscribeRequest, secret signing.Secret) (*surehook.Endpoint, error) {
 	ep := r.Existing
+	r.SchemaRevision = mcpevents.Of(ep).SchemaRevision // a client that renews has not read the schema again
 	rotates := !su.sentinels.secrets.IsCurrent(ep, secret.Bytes())
 	if rotates {
 		if err := su.verify(ctx, r, ep); err != nil {

@@ -93,6 +93,10 @@ var accessLosses = map[string]accessLoss{
 	"ended":      {-32024, func(s *mcpSite, name, _ string) { s.check(s.EndMCPSubscriptions(s.t.Context(), name, name)) }},
 	"deleted":    {-32023, func(s *mcpSite, name, _ string) { s.check(nil, s.DeleteEventType(s.t.Context(), name)) }},
 	"restricted": {-32023, func(s *mcpSite, name, _ string) { s.putType(client.EventType{Name: name, Requires: "mail:read"}) }},
+	"schema-broken": {-32026, func(s *mcpSite, name, _ string) {
+		s.putType(client.EventType{Name: name, Schema: []byte(`{"type":"string"}`)})
+		s.putType(client.EventType{Name: name, Schema: []byte(`{"type":"number"}`)})
+	}},
 	"revoked-in-the-store": {-32024, func(s *mcpSite, _, key string) {
 		s.check(nil, s.app.Engine.Store().RevokeKey(s.t.Context(), key, nil))
 		enginetest.RunJob(s.t, s.app.Engine, "subscription access")

@@ -12,12 +12,14 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
-// This file ends the MCP subscriptions whose subscribers have lost access.
+// This file ends the MCP subscriptions whose subscribers have lost access, or whose type has
+// had a breaking change.
 
 var (
-	errUserRevoked = mcpevents.Forbidden("the user's subscriptions were ended")
-	errKeyRevoked  = mcpevents.Forbidden("the API key that authorized the subscription has lost its access")
-	errEventHidden = mcpevents.NoEvent()
+	errUserRevoked   = mcpevents.Forbidden("the user's subscriptions were ended")
+	errKeyRevoked    = mcpevents.Forbidden("the API key that authorized the subscription has lost its access")
+	errEventHidden   = mcpevents.NoEvent()
+	errSchemaChanged = mcpevents.SchemaChanged()
 )
 
 // accessChanged follows a change of a key, a type or a tenant's partner, so that no event
@@ -36,10 +38,13 @@ func (s *Service) endLostSubscriptions(ctx context.Context, tenant string) error
 		return err
 	}
 	keys := map[string]bool{}
+	types := map[string]bool{}
 	for _, ep := range endpoints {
-		keys[mcpevents.KeyOf(ep)] = true
+		sub := mcpevents.Of(ep)
+		keys[sub.Subscriber.Key] = true
+		types[sub.Event] = true
 	}
-	rights, err := s.readRights(ctx, slices.Collect(maps.Keys(keys)))
+	rights, err := s.readRights(ctx, slices.Collect(maps.Keys(keys)), slices.Collect(maps.Keys(types)))
 	if err != nil {
 		return err
 	}
@@ -61,11 +66,12 @@ func (s *Service) endLostSubscriptions(ctx context.Context, tenant string) error
 
 // storedRights is the current state of everything that a subscription's access depends on.
 type storedRights struct {
-	types   mcpCatalog
-	callers map[string]*Principal // by the IDs of valid keys
+	types     mcpCatalog
+	callers   map[string]*Principal // by the IDs of valid keys
+	revisions map[string]string     // of the types' schemas
 }
 
-func (s *Service) readRights(ctx context.Context, keyIDs []string) (rights storedRights, err error) {
+func (s *Service) readRights(ctx context.Context, keyIDs, types []string) (rights storedRights, err error) {
 	rights.callers = map[string]*Principal{}
 	for ids := range slices.Chunk(keyIDs, 1000) {
 		keys, err := s.caps.Subscriptions.ValidKeys(ctx, ids)
@@ -75,6 +81,9 @@ func (s *Service) readRights(ctx context.Context, keyIDs []string) (rights store
 		for _, key := range keys {
 			rights.callers[key.ID] = &Principal{Key: key, tenants: s.e}
 		}
+	}
+	if rights.revisions, err = s.caps.Subscriptions.SchemaRevisions(ctx, types); err != nil {
+		return rights, err
 	}
 	rights.types, err = s.storedCatalog(ctx)
 	return rights, err
@@ -93,8 +102,18 @@ func (r storedRights) refusal(sub mcpevents.Subscription) *mcpevents.Error {
 		return errKeyRevoked
 	case !who.mayGet(r.types, sub.Event, sub.Provided):
 		return errEventHidden
+	case r.schemaChanged(sub):
+		return errSchemaChanged
 	}
 	return nil
+}
+
+func (r storedRights) schemaChanged(sub mcpevents.Subscription) bool {
+	if sub.Provided { // its schema is the provider's
+		return false
+	}
+	current, ok := r.revisions[sub.Event]
+	return ok && current != sub.SchemaRevision
 }
 
 func (s *Service) refuseSuspended(ctx context.Context, who subscriber) error {
@@ -119,8 +138,8 @@ func (s *Service) markRevocation(ctx context.Context, who subscriber) error {
 	return err
 }
 
-// pendingSubscription notices if access ends while a new subscription waits for its challenge,
-// whose length the subscriber controls.
+// pendingSubscription notices if access ends or the schema breaks while a new subscription waits
+// for its challenge, whose length the subscriber controls.
 type pendingSubscription struct {
 	service      *Service
 	who          subscriber
@@ -133,7 +152,12 @@ func (p *pendingSubscription) latestRevocation(ctx context.Context) (string, err
 	return string(value), ignoreNotFound(err)
 }
 
-func (p *pendingSubscription) begin(ctx context.Context) (err error) {
+func (p *pendingSubscription) begin(ctx context.Context) error {
+	revisions, err := p.service.caps.Subscriptions.SchemaRevisions(ctx, []string{p.subscription.Event})
+	if err != nil {
+		return err
+	}
+	p.subscription.SchemaRevision = revisions[p.subscription.Event]
 	p.revocation, err = p.latestRevocation(ctx)
 	return err
 }
@@ -147,7 +171,7 @@ func (p *pendingSubscription) confirm(ctx context.Context) error {
 		// It may have been another user. The forwarder decides again when the client retries.
 		return &mcpevents.Error{Code: mcpevents.CodeTemporary, Message: "access may have changed during the verification; try again"}
 	}
-	rights, err := p.service.readRights(ctx, []string{p.who.Key})
+	rights, err := p.service.readRights(ctx, []string{p.who.Key}, []string{p.subscription.Event})
 	if err != nil {
 		return err
 	}

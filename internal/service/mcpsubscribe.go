@@ -107,6 +107,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 		if err := pending.confirm(ctx); err != nil {
 			return nil, err
 		}
+		pending.subscription.StoreIn(ep)
 		return s.watchFor(ctx, who, provider, ep)
 	}
 	ep, created, err := s.parts.Subscriptions.Subscribe(ctx, r)

@@ -42,7 +42,7 @@ type SubscribeRequest struct {
 
 	// AllowChallenge is called before each verification of the callback, and may refuse it.
 	AllowChallenge func() error
-	// Watch is called after the verification of a new subscription, and sets the provider and the
-	// watch of its sentinel. abandon is called if the sentinel is then not stored.
+	// Watch is called after the verification of a new subscription, and sets its schema revision,
+	// and the provider and the watch of its sentinel. abandon is called if the sentinel is then not stored.
 	Watch func(ep *surehook.Endpoint) (abandon func(), err error)
 }

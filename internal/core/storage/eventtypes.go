@@ -21,6 +21,8 @@ type EventTypeWrite struct {
 	Type   *surehook.EventType // saving it fills in its times
 	Delete bool                // only the type's name is used
 	Audit  *surehook.AuditEntry
+
+	NewSchemaRevision bool // see Subscriptions.SchemaRevisions
 }
 
 // TypeUse summarizes some events of one type.

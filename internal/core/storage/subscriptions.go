@@ -22,4 +22,7 @@ type Subscriptions interface {
 	Delete(ctx context.Context, endpoints []int64, a *surehook.AuditEntry) ([]*surehook.Endpoint, error)
 	// ValidKeys returns those of the API keys that are not revoked.
 	ValidKeys(ctx context.Context, ids []string) ([]*surehook.APIKey, error)
+	// SchemaRevisions returns the revisions of event types by name. A revision is a random text
+	// that a write with NewSchemaRevision replaces. A type has none before the first such write.
+	SchemaRevisions(ctx context.Context, types []string) (map[string]string, error)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/service/catalog/schemadiff"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
@@ -91,6 +92,10 @@ func (t *typeChange) compareSchemas(memo *importMemo) {
 	}
 	for _, b := range diff.Breaking {
 		t.Breaking = append(t.Breaking, BreakingChange{Path: b.Path, Kind: string(b.Kind), Detail: b.Detail})
+	}
+	if len(diff.Breaking) > 0 {
+		public := memo.compare(apidoc.Redact(t.before.Schema).Schema, apidoc.Redact(t.after.Schema).Schema)
+		t.breaksPublic = len(public.Breaking) > 0
 	}
 	t.TooComplex = diff.TooComplex
 	if t.after.Validate {

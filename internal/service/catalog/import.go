@@ -79,6 +79,7 @@ type PlannedEventType struct {
 type typeChange struct {
 	before, after *surehook.EventType
 	tightened     bool // validation may refuse events that it accepted before
+	breaksPublic  bool // a breaking change shows in the public schema
 	PlannedEventType
 }
 
@@ -114,7 +115,7 @@ func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayRead
 	for _, change := range changes {
 		switch change.Action {
 		case actionCreate, actionUpdate:
-			writes = append(writes, storage.EventTypeWrite{Type: change.after})
+			writes = append(writes, storage.EventTypeWrite{Type: change.after, NewSchemaRevision: change.breaksPublic})
 		case actionRemove:
 			writes = append(writes, storage.EventTypeWrite{Type: &surehook.EventType{Name: change.Name}, Delete: true})
 		}

@@ -44,6 +44,7 @@ func (c *Catalog) writeAndWarn(ctx context.Context, audit Auditor, w storage.Eve
 	if _, err := c.findBreaking(ctx, &memo, []*typeChange{change}); err != nil {
 		return nil, err
 	}
+	w.NewSchemaRevision = change.breaksPublic
 	if err := c.write(ctx, audit, w); err != nil {
 		return nil, err
 	}

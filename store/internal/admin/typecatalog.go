@@ -91,6 +91,9 @@ func (c *typeCatalog) Write(ctx context.Context, changes []storage.EventTypeWrit
 			if err := write(tx, &saved[i], change.Audit); err != nil {
 				return err
 			}
+			if err := writeSchemaRevision(tx, change); err != nil {
+				return err
+			}
 		}
 		return nil
 	})

@@ -92,6 +92,12 @@ func NoSubscription() *Error {
 	return &Error{Code: CodeNotFound, Message: "no such subscription", Data: map[string]any{"kind": "subscription"}}
 }
 
+// SchemaChanged reports that a type's payloadSchema has changed in a way that can break a subscriber.
+func SchemaChanged() *Error {
+	return &Error{Code: CodeUnsupported, Message: "the event type's schema has changed; call events/list, and subscribe again",
+		Data: map[string]any{"feature": "payloadSchema", "reason": "schema_changed"}}
+}
+
 // Exhausted reports that a limit was reached.
 func Exhausted(limit string, maximum int, message string) *Error {
 	return &Error{Code: CodeResourceExhausted, Message: message, Data: map[string]any{"limit": limit, "max": maximum}}

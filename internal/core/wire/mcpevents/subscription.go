@@ -48,7 +48,7 @@ func HasSubject(ev *surehook.Event, pattern string) bool {
 type Subscriber struct {
 	Tenant, Partner string // the scope of its subscriptions
 	User            string // empty if the key subscribes for itself
-	Key             string // the API key's ID
+	Key             string // the ID of the API key that last created or renewed a subscription
 }
 
 // ID identifies the subscriber. A user's ID does not depend on the key, so that a forwarder can replace its key.
@@ -99,22 +99,23 @@ type Subscription struct {
 	Event      string
 	Granted    bool // the forwarder named the type among the restricted ones
 	Provided   bool // the type is a provider's, and need not be in the catalog
+
+	SchemaRevision string // the type's when the subscription was created
 }
 
 // Of reads the subscription of an endpoint for which Is holds.
 func Of(e *surehook.Endpoint) Subscription {
 	return Subscription{
-		Subscriber: Subscriber{Tenant: e.Tenant, Partner: e.Partner, User: e.Sentinel.Group, Key: KeyOf(e)},
+		Subscriber: Subscriber{Tenant: e.Tenant, Partner: e.Partner, User: e.Sentinel.Group, Key: e.Metadata["key_id"]},
 		ID:         e.UID,
 		Dialect:    Dialect(strings.TrimPrefix(e.Profile, profilePrefix)),
 		Event:      e.Sentinel.Label,
 		Granted:    e.Metadata["granted"] == "true",
 		Provided:   e.Metadata["provided"] == "true",
+
+		SchemaRevision: e.Metadata["schema_revision"],
 	}
 }
-
-// KeyOf returns the ID of the API key that last created or renewed a subscription.
-func KeyOf(e *surehook.Endpoint) string { return e.Metadata["key_id"] }
 
 // StoreIn is the inverse of Of, for a sentinel's endpoint in the subscriber's scope.
 func (s Subscription) StoreIn(e *surehook.Endpoint) {
@@ -129,5 +130,8 @@ func (s Subscription) StoreIn(e *surehook.Endpoint) {
 	}
 	if s.Provided {
 		e.Metadata["provided"] = "true"
+	}
+	if s.SchemaRevision != "" {
+		e.Metadata["schema_revision"] = s.SchemaRevision
 	}
 }
