@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -77,4 +79,18 @@ func TestARenewalDoesNotHideABreakingChangeAfterACrash(t *testing.T) {
 		enginetest.RunJob(t, s.app.Engine, "subscription access")
 		a.received(1, schemaChanged)
 	})
+}
+
+func TestMCPListsTheSchemaOfWrappedData(t *testing.T) {
+	s := newMCPSite(t, "")
+	s.putType(client.EventType{Name: "order.paid", Schema: []byte(`{"enum":["on","off"]}`)})
+	a := newAgent(t, s.Client, "acme", "ann")
+	a.subscribe(nil)
+	listed := a.call("list", nil).Events[0].PayloadSchema
+	s.putType(client.EventType{Name: "as.listed", Schema: listed, Validate: true})
+	s.publish(client.Event{TenantID: "acme", Data: []byte(`"on"`)}, 1)
+	delivered := gjson.GetBytes(a.received(1, "eventId")[0].Body, "data").Raw
+	if _, err := s.Publish(t.Context(), client.Event{Type: "as.listed", Data: []byte(delivered)}); err != nil {
+		t.Errorf("%s refuses the delivered data %s, want it to be valid: %v", listed, delivered, err)
+	}
 }

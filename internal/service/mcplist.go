@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/catalog"
@@ -95,23 +96,5 @@ func describeMCPEvent(name string, types mcpCatalog, offers map[string]sentinel.
 		return mcpEvent{Name: name, Description: offer.Description, Delivery: modes, InputSchema: []byte(githubArguments), PayloadSchema: offer.Schema}
 	}
 	t := types.snapshot.Redacted(types.byName[name])
-	return mcpEvent{Name: name, Description: cmp.Or(t.Description, name), Delivery: modes, InputSchema: []byte(catalogArguments), PayloadSchema: payloadSchema(t.Schema)}
-}
-
-// payloadSchema returns the schema of the delivered data. The protocol requires an object, so
-// any other value is delivered as the member value.
-func payloadSchema(schema json.RawMessage) json.RawMessage {
-	var keywords map[string]json.RawMessage
-	if json.Unmarshal(schema, &keywords) != nil || keywords == nil {
-		return []byte(`{"type":"object"}`)
-	}
-	if kind := keywords["type"]; kind == nil || string(kind) == `"object"` {
-		return schema
-	}
-	if keywords["$id"] == nil {
-		keywords["$id"] = []byte(`"urn:surehook:data"`) // keeps its references relative to itself
-	}
-	nested, _ := json.Marshal(keywords) // its values were just decoded
-	reference := `{"$ref":` + string(keywords["$id"]) + `}`
-	return []byte(`{"type":"object","anyOf":[{"required":["value"],"properties":{"value":` + string(nested) + `}},` + reference + `]}`)
+	return mcpEvent{Name: name, Description: cmp.Or(t.Description, name), Delivery: modes, InputSchema: []byte(catalogArguments), PayloadSchema: apidoc.ObjectSchema(t.Schema)}
 }
