@@ -60,7 +60,7 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	if mcpevents.Is(ep) {
 		return nil, surehook.Errorf(surehook.Conflict, "an MCP subscription cannot be tested, because its agent would take the test for a real event")
 	}
-	ownData := test.Data != nil || len(test.Headers) > 0
+	ownData := hasOwnData(&test) || len(test.Headers) > 0
 	if err := ts.addExample(ctx, &test); err != nil {
 		return nil, err
 	}
@@ -102,6 +102,10 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 		return nil
 	}, ts.audit(by, "webhook.enable", id, ep.Tenant, `{"by":"test"}`))
 	return a, err
+}
+
+func hasOwnData(test *TestEvent) bool {
+	return test.Data != nil && string(test.Data) != accept.DefaultTestData
 }
 
 // requireSettings fails if an endpoint's requests cannot be built as its owner has set them up.
@@ -180,8 +184,8 @@ func (ts *tester) addExample(ctx context.Context, test *TestEvent) error {
 func (ts *tester) checkTest(ep *surehook.Endpoint, test *TestEvent) error {
 	test.Type = cmp.Or(test.Type, surehook.TypeTest)
 	checked, bounds := surehook.Event{Type: test.Type, Data: test.Data, Headers: test.Headers}, accept.Bounds{Bytes: ts.rules.Bounds.Bytes}
-	if test.Data == nil {
-		test.Data = []byte(`{"message":"hello"}`)
+	if !hasOwnData(test) {
+		test.Data = []byte(accept.DefaultTestData)
 		checked.Data, bounds = test.Data, accept.Usual
 	}
 	if ep.Pulled() && test.Type != surehook.TypeTest {

@@ -8,6 +8,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -62,10 +64,8 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	}
 	var first *TestResult
 	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
-		if event.Data == nil {
-			if event.Data, err = s.types.TestData(ctx, event.Type, c.IsPlatform()); err != nil {
-				return nil, err
-			}
+		if err := s.completeTest(ctx, c, &event); err != nil {
+			return nil, err
 		}
 		a, err := s.e.SendTest(ctx, in.ID, event, c.Actor())
 		if err != nil {
@@ -89,6 +89,27 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 		return first, nil
 	}
 	return s.repeatTest(ctx, c, ep, saved)
+}
+
+// completeTest sets the content that the engine would otherwise take from the stored type, which
+// has more than the caller may see. A hidden type gets the content of an unknown one.
+func (s *Service) completeTest(ctx context.Context, c *Principal, event *engine.TestEvent) error {
+	all, err := s.types.All(ctx)
+	if err != nil {
+		return err
+	}
+	if t := catalog.Find(all, event.Type); t != nil && !c.seesType(t) {
+		if event.Data == nil {
+			event.Data = []byte(accept.DefaultTestData)
+		}
+		if event.Headers == nil {
+			event.Headers = map[string]string{}
+		}
+	}
+	if event.Data == nil {
+		event.Data, err = s.types.TestData(ctx, event.Type, c.IsPlatform())
+	}
+	return err
 }
 
 // permitTest limits a caller who cannot edit endpoints to the catalog's examples. Without the

@@ -53,3 +53,6 @@ func ValidTypePattern(pattern string) bool {
 	}
 	return ValidType(pattern)
 }
+
+// DefaultTestData is the data of a test event whose type has no example.
+const DefaultTestData = `{"message":"hello"}`
