@@ -36,8 +36,7 @@ func (s *Service) findSubscription(ctx context.Context, who subscriber, p *mcpPa
 		return r, mcpevents.Invalid("name is required")
 	}
 	if mode := p.Delivery.Mode; mode != "" && mode != "webhook" {
-		return r, &mcpevents.Error{Code: mcpevents.CodeUnsupported, Message: "delivery.mode must be webhook",
-			Data: map[string]any{"feature": "deliveryMode", "value": mode}}
+		return r, mcpevents.UnsupportedMode(mode)
 	}
 	if r.URL, err = s.parts.Subscriptions.CanonicalURL(p.Delivery.URL); err != nil {
 		return r, err

@@ -1,9 +1,11 @@
 package mcp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 
@@ -47,6 +49,10 @@ type eventRequestKey struct{}
 
 type eventRequest = sdk.ServerRequest[*eventParams]
 
+// otherModes has the delivery modes that Surehook does not offer, by their methods. "Method not
+// found" would tell a client that the whole extension is missing.
+var otherModes = map[string]string{"events/poll": "poll", "events/stream": "push"}
+
 // addEvents serves the methods of MCP Events.
 func (s *server) addEvents(to *sdk.Server) error {
 	to.AddReceivingMiddleware(func(next sdk.MethodHandler) sdk.MethodHandler {
@@ -58,7 +64,8 @@ func (s *server) addEvents(to *sdk.Server) error {
 			return withSketchCapability(result), nil
 		}
 	})
-	for _, method := range []string{mcpevents.MethodList, mcpevents.MethodSubscribe, mcpevents.MethodUnsubscribe} {
+	methods := []string{mcpevents.MethodList, mcpevents.MethodSubscribe, mcpevents.MethodUnsubscribe}
+	for _, method := range slices.AppendSeq(methods, maps.Keys(otherModes)) {
 		err := sdk.AddReceivingCustomMethod(to, method, func(ctx context.Context, _ *sdk.ServerSession, _ *eventParams) (*eventResult, error) {
 			return s.callEvents(ctx, method, ctx.Value(eventRequestKey{}).(*eventRequest))
 		})
@@ -79,6 +86,11 @@ func (s *server) callEvents(ctx context.Context, method string, r *eventRequest)
 	dialect := s.opt.Dialect
 	if named := r.ClientCapabilities(); named != nil && named.Extensions[mcpevents.Extension] != nil {
 		dialect = mcpevents.SEP
+	}
+	if mode, ok := otherModes[method]; ok {
+		refusal := mcpevents.UnsupportedMode(mode)
+		data, err := json.Marshal(refusal.Data)
+		return nil, cmp.Or[error](err, &jsonrpc.Error{Code: int64(dialect.Code(refusal.Code)), Message: refusal.Message, Data: data})
 	}
 	api, err := s.api(r.Extra)
 	if err != nil {

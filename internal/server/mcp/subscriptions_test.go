@@ -196,6 +196,15 @@ func TestEventMethods(t *testing.T) {
 	})
 }
 
+func TestPollingAndStreamingAreUnsupportedModes(t *testing.T) {
+	eachConnection(t, func(t *testing.T, c *rawClient) {
+		c.open(withoutSurehook(t), "key")
+		for method, mode := range map[string]string{"events/poll": "poll", "events/stream": "push"} {
+			expectMember(t, c.call(method, members{"name": "order.paid"}), "error.[code,data]", `[-32026,{"feature":"deliveryMode","value":"`+mode+`"}]`)
+		}
+	})
+}
+
 func TestEventMethodsWithoutParams(t *testing.T) {
 	s := newEventSite(t)
 	for _, transport := range []string{"stdio", "http"} {

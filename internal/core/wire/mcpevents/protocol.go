@@ -92,6 +92,11 @@ func NoSubscription() *Error {
 	return &Error{Code: CodeNotFound, Message: "no such subscription", Data: map[string]any{"kind": "subscription"}}
 }
 
+// UnsupportedMode refuses a delivery mode other than webhook.
+func UnsupportedMode(mode string) *Error {
+	return &Error{Code: CodeUnsupported, Message: "delivery.mode must be webhook", Data: map[string]any{"feature": "deliveryMode", "value": mode}}
+}
+
 // SchemaChanged reports that a type's payloadSchema has changed in a way that can break a subscriber.
 func SchemaChanged() *Error {
 	return &Error{Code: CodeUnsupported, Message: "the event type's schema has changed; call events/list, and subscribe again",
