@@ -21,6 +21,7 @@ type message struct {
 	received    bool
 	internal    bool     // one of its uses is marked
 	channels    []string // those on which it is not only received
+	aliases     []string // its keys in the maps that list it more than once
 }
 
 // asyncDocument finds the messages of an AsyncAPI document.
@@ -31,12 +32,15 @@ type asyncDocument struct {
 	messages []*message
 	known    map[messageID]*message
 	uses     int
+	listings map[*node]map[*node]int // how often each map of messages lists each message
 }
 
-// messageID identifies an event type. A message is one type on all its channels, unless they give the names.
+// messageID identifies an event type. A message is one type on all its channels and under all its
+// aliases, unless they give the names.
 type messageID struct {
 	node    *node
 	channel string
+	alias   string
 }
 
 // use says where a message was found.
@@ -48,7 +52,7 @@ type use struct {
 }
 
 func (r *reader) readAsyncAPI(root *node) (err error) {
-	a := &asyncDocument{reader: r, root: root, known: map[messageID]*message{}}
+	a := &asyncDocument{reader: r, root: root, known: map[messageID]*message{}, listings: map[*node]map[*node]int{}}
 	a.version, _, _ = strings.Cut(root.get("asyncapi").str(), ".")
 	switch a.version {
 	case "1":
@@ -184,9 +188,13 @@ func (a *asyncDocument) note(at *node, key string, u use, depth int) error {
 		}
 		return nil
 	}
+	alias := a.alias(at, n)
 	id := messageID{node: n}
-	if a.options.NameFrom == "channel" {
+	switch a.options.NameFrom {
+	case "channel":
 		id.channel = u.channel
+	case "key":
+		id.alias = alias
 	}
 	m := a.known[id]
 	if m == nil {
@@ -201,7 +209,33 @@ func (a *asyncDocument) note(at *node, key string, u use, depth int) error {
 	if u.direction != "receive" && len(m.channels) < maxAlternatives {
 		m.channels = appendNew(m.channels, u.channel)
 	}
+	if alias != "" && len(m.aliases) < maxAlternatives {
+		m.aliases = appendNew(m.aliases, alias)
+	}
 	return nil
+}
+
+// alias returns the key by which a reference reaches a message, if the same map also lists the
+// message under another key.
+func (a *asyncDocument) alias(at, target *node) string {
+	for _, step := range a.chain(at) {
+		if list := step.parent; list.is(kindObject) && list.key() == "messages" && a.listed(list)[target] > 1 {
+			return step.key()
+		}
+	}
+	return ""
+}
+
+func (a *asyncDocument) listed(messages *node) map[*node]int {
+	if a.listings[messages] == nil {
+		counts := map[*node]int{}
+		for _, at := range messages.all() {
+			chain := a.chain(at)
+			counts[chain[len(chain)-1]]++
+		}
+		a.listings[messages] = counts
+	}
+	return a.listings[messages]
 }
 
 // isMarked reports whether a channel, an operation or a message is internal by itself, by a trait or by a tag.
@@ -317,11 +351,16 @@ func (a *asyncDocument) readMessage(m *message) error {
 	if len(m.channels) > 1 && a.options.NameFrom == "" {
 		a.warnf(e.at, "the message is one event type, although several channels have it: %s; for a type on each, set --name-from channel", sample(m.channels))
 	}
+	if len(m.aliases) > 1 && a.options.NameFrom == "" {
+		a.warnf(e.at, "the message is one event type, although it is listed under several keys: %s; for a type for each, set --name-from key", sample(m.aliases))
+	}
 	return a.addType(e)
 }
 
 func (a *asyncDocument) messageName(m *message, field func(string) *node, payload *node) (name, from string) {
 	switch {
+	case a.options.NameFrom == "key" && len(m.aliases) > 0:
+		return m.aliases[0], "message key"
 	case field("name").str() != "":
 		return field("name").str(), "message name"
 	case field("messageId").str() != "":

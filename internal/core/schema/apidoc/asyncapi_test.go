@@ -91,3 +91,24 @@ func TestOtherAsyncAPIDocuments(t *testing.T) {
 	_, err = Read([]byte("asyncapi: 2.0.0\nchannels: {a: {subscribe: {message: {$ref: '#/m'}}}}\nm: {oneOf: [$ref: '#/m']}"), Options{})
 	wantError(t, err, "form a loop")
 }
+
+func TestAMessageWithSeveralKeysIsReportedOrSplit(t *testing.T) {
+	const order = "{$ref: '#/components/messages/Order'}"
+	const keys = "order.paid: " + order + ", order.refunded: " + order
+	for name, document := range map[string]string{
+		"channel": "asyncapi: 3.0.0\nchannels: {orders: {messages: {" + keys + "}}}\ncomponents: {messages: {Order: {payload: {}}}}",
+		"operation": "asyncapi: 3.0.0\nchannels: {orders: {messages: {" + keys + "}}}\ncomponents: {messages: {Order: {name: Order, payload: {}}}}\n" +
+			"operations: {send: {action: send, channel: {$ref: '#/channels/orders'}, messages: [$ref: '#/channels/orders/messages/order.paid']}}",
+		"components": "asyncapi: 2.6.0\ncomponents: {messages: {Order: {payload: {}}, " + keys + "}}\n" +
+			"channels: {orders: {subscribe: {message: {oneOf: [$ref: '#/components/messages/order.paid', $ref: '#/components/messages/order.refunded']}}}}",
+	} {
+		t.Run(name, func(t *testing.T) {
+			result := mustRead(t, document, Options{})
+			wantNames(t, result, "Order")
+			wantWarnings(t, result, "several keys: order.paid, order.refunded; for a type for each, set --name-from key")
+			result = mustRead(t, document, Options{NameFrom: "key"})
+			wantNames(t, result, "order.paid", "order.refunded")
+			wantWarnings(t, result)
+		})
+	}
+}
