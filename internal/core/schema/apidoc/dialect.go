@@ -190,6 +190,11 @@ var jsonTypes = []string{"null", "boolean", "integer", "number", "string", "arra
 // eachSchema visits the subschemas of a converted schema and then the schema itself, without
 // following references. visit may modify the members of the schema that it is given.
 func eachSchema(schema *node, visit func(*node)) {
+	if schema.is(kindArray) { // a tuple's items, before draft 2020-12
+		for _, item := range schema.all() {
+			eachSchema(item, visit)
+		}
+	}
 	if !schema.is(kindObject) {
 		return
 	}

@@ -131,6 +131,7 @@ func (r *reader) selfContained(e *entry, schema *node) (*node, error) {
 	if e.dialect.inAPI {
 		excuseWriteOnly(b)
 	}
+	r.convertDescriptions(b)
 	if !r.privateNames[e.Name] && len(r.privateNames) > 0 {
 		r.markPrivateNames(b, e.Name)
 	}
@@ -152,7 +153,8 @@ func (r *reader) describe(description, summary *node) string {
 func (r *reader) setDescription(e *entry) {
 	if !e.stored {
 		in := r.inspect()
-		e.Description = strings.TrimSpace(cmp.Or(e.Description, in.annotation(e.body, "description").str(), in.annotation(e.body, "title").str()))
+		e.Description = cmp.Or(e.Description, in.annotation(e.body, "description").str(), in.annotation(e.body, "title").str())
+		e.Description = strings.TrimSpace(r.markdown(e.Description))
 		e.Deprecated = e.Deprecated || in.annotation(e.body, "deprecated").isTrue()
 		e.internal = e.internal || r.isInternal(e.body) || Redact(e.Schema).Private
 	}

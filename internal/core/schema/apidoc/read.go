@@ -122,6 +122,8 @@ type reader struct {
 	internalTags map[*node]map[string]bool // by document
 	privateNames map[string]bool           // of the internal and the flagged types
 
+	converted map[string]string // descriptions by their text with HTML
+
 	withData    int // types whose body has the part that DataPath selects
 	withoutData int
 }
@@ -131,7 +133,7 @@ func newReader(o Options) (*reader, error) {
 		return nil, err
 	}
 	return &reader{files: newFiles(), options: o, sources: map[string]string{}, internalTags: map[*node]map[string]bool{},
-		privateNames: map[string]bool{}}, nil
+		privateNames: map[string]bool{}, converted: map[string]string{}}, nil
 }
 
 func isAPIDescription(root *node) bool {
