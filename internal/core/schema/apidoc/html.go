@@ -9,7 +9,8 @@ import (
 )
 
 // API descriptions may mix HTML into their Markdown, but the catalog never renders HTML. An import
-// therefore rewrites the tags as Markdown, and keeps the text around them as it is.
+// therefore rewrites the tags as Markdown, and keeps the text around them as it is. An HTML converter
+// would escape and reflow that Markdown, and a Markdown parser would become a dependency of the engine.
 
 // maxOpenElements bounds how often a text is copied. Deeper tags are only removed.
 const maxOpenElements = 32
