@@ -90,6 +90,7 @@ type Engine struct {
 	eraser      *eraser
 
 	stalls    *progress.Watcher
+	decisions *progress.Decisions
 	replayer  *replayer
 	retrier   *retrier
 	replays   *replay.Jobs

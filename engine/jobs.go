@@ -109,9 +109,9 @@ func (e *Engine) followStore(ctx context.Context) error {
 
 func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
 
-// refreshRegistry exchanges settings and faults with the other nodes.
+// refreshRegistry exchanges settings, faults and progress with the other nodes.
 func (e *Engine) refreshRegistry(ctx context.Context) error {
-	err := e.member.Refresh(ctx, e.disp.Faults.Held())
+	err := e.member.Refresh(ctx, e.disp.Faults.Held(), e.decisions.Recent())
 	e.disp.Faults.SetOtherNodes(e.member.FaultedNodes())
 	return err
 }

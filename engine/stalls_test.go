@@ -143,3 +143,111 @@ func TestSilentStallOfOneEndpointIsReported(t *testing.T) {
 	b.publishFor("acme", "stalled")
 	b.until("the stall to end", func() bool { return b.stalls() == "" })
 }
+
+// rejectOne publishes an event that lateFilter rejects, and waits for that decision.
+func (b *bed) rejectOne() {
+	b.t.Helper()
+	id := b.publish("filtered", `{"wanted":false}`).ID
+	b.until("the filter to reject the event", func() bool { return len(b.deliveries(id)) == 0 })
+	enginetest.WaitRecorded(b.t, b.Engine)
+}
+
+// stuckStore reports a due delivery of one endpoint that never leaves.
+type stuckStore struct {
+	surehook.Store
+	endpoint *atomic.Int64
+	since    time.Time
+}
+
+func (s stuckStore) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
+	due, err := s.Store.Due(ctx)
+	if key := s.endpoint.Load(); key != 0 {
+		due = append(due, surehook.EndpointDue{EndpointKey: key, Due: s.since})
+	}
+	return due, err
+}
+
+// startStuck starts a node on which the endpoint that is stored in stuck always has a due delivery.
+func startStuck(t *testing.T, dsn string, stuck *atomic.Int64, change ...func(*engine.Options)) *bed {
+	b := prepare(t, change...)
+	b.dsn = dsn
+	b.wrap = func(s surehook.Store) surehook.Store { return stuckStore{s, stuck, b.now().Add(-time.Hour)} }
+	b.open()
+	return b
+}
+
+func TestAnotherNodesDecisionIsProgressForAWhile(t *testing.T) {
+	dsn := enginetest.Database(t)
+	var stuck atomic.Int64
+	sender := startOn(t, dsn)
+	ep, _ := sender.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.Filter = lateFilter })
+	stuck.Store(ep.Key)
+	observer := startStuck(t, dsn, &stuck, func(o *engine.Options) {
+		o.APIOnly = true
+		o.Entropy = nil
+		o.Now = sender.now
+		o.SetMonotonic(sender.now)
+	})
+	observe := func() string {
+		sender.runJobs("node registry")
+		observer.runJobs("node registry")
+		return observer.stalls()
+	}
+	observe()
+
+	sender.leap(3 * time.Minute)
+	sender.rejectOne()
+	if got := observe(); got != "" {
+		t.Errorf("after a decision of another node, the stalled endpoints are %q, want none", got)
+	}
+	sender.leap(3 * time.Minute)
+	if got := observe(); !strings.Contains(got, ep.ID) {
+		t.Errorf("3 minutes after the last decision, the stalled endpoints are %q, want %s", got, ep.ID)
+	}
+}
+
+func TestAStallIsReportedAfterTheLastDecision(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		var stuck atomic.Int64
+		b := startStuck(t, dsn, &stuck)
+		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.Filter = lateFilter })
+		stuck.Store(ep.Key)
+		b.stalls()
+		b.leap(3 * time.Minute)
+		b.rejectOne()
+		if got := b.stalls(); got != "" {
+			t.Errorf("after a decision, the stalled endpoints are %q, want none", got)
+		}
+		b.leap(3 * time.Minute)
+		if got := b.stalls(); !strings.Contains(got, ep.ID) {
+			t.Errorf("3 minutes after the last decision, the stalled endpoints are %q, want %s", got, ep.ID)
+		}
+	})
+}
+
+func TestASuccessfulTestDoesNotMakeAFailingEndpointStalled(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		var stuck atomic.Int64
+		b := startStuck(t, dsn, &stuck)
+		r := receivertest.New(t, func(_ int, request receivertest.Request) receivertest.Answer {
+			if strings.Contains(string(request.Body), surehook.TypeTest) {
+				return receivertest.Answer{Status: 200}
+			}
+			return receivertest.Answer{Status: 500}
+		})
+		ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Waits = []time.Duration{5 * time.Hour} })
+		b.publish("a", `1`)
+		r.Wait(t, 1)
+		enginetest.WaitRecorded(t, b.Engine)
+		if _, err := b.TestWebhook(t.Context(), ep.ID, engine.Actor{}); err != nil {
+			t.Fatal(err)
+		}
+		enginetest.WaitRecorded(t, b.Engine)
+		stuck.Store(ep.Key)
+		b.stalls()
+		b.leap(3 * time.Minute)
+		if got := b.stalls(); got != "" {
+			t.Errorf("the stalled endpoints are %q, want none", got)
+		}
+	})
+}

@@ -91,7 +91,7 @@ func (e *Engine) wire() error {
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
 		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd}
 	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
-		Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
+		Decisions: e.decisions, DecidedElsewhere: e.member.DecidedElsewhere, Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
 	e.wireServerParts()
 	return nil
@@ -133,13 +133,14 @@ func (e *Engine) wireRetention() {
 func (e *Engine) wireDispatcher(maxInFlight int) {
 	opt := &e.opt
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
+	e.decisions = progress.NewDecisions(opt.monotonic)
 	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(),
 		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts,
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
 		DisabledEvent: e.notifier.event, OnDisabled: e.notifier.disabled, Gone: e.config.Tombstone, Held: e.suspensions.Held, Refresh: e.config.Reload,
-		Window: e.window, Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired,
+		Window: e.window, Clock: e.clock, Backdating: e.checkpoints.Backdating, Expired: e.retention.Expired, Decided: e.decisions.Note,
 		DefaultConcurrency: opt.DefaultConcurrency, RecordDelay: opt.RecordDelay, Verdict: e.meter.Verdict, ReadEndpoint: e.store.Endpoint})
 	e.config.Init(e.disp)
 }

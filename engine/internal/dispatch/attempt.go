@@ -31,6 +31,7 @@ type worker struct {
 	turn    *schedule.Turn
 	route   *request.Route
 	tracked *sync.WaitGroup // from Turns.begin
+	tried   bool            // the turn has an attempt to record, or has met a fault of the node
 }
 
 func (d *Dispatcher) startTurn(l *lane, t *schedule.Turn, route *request.Route) {
@@ -67,7 +68,7 @@ func (w *worker) deliver() {
 		w.attempt(route, content)
 	}
 	w.memory.drop(charge)
-	w.releaseGrant()
+	w.finish()
 	w.lane.handle(schedule.TurnEnded{Turn: t})
 }
 
@@ -115,6 +116,7 @@ func (w *worker) withhold(route *request.Route, res *egress.Result) bool {
 	if !w.Faults.excuses(w.lane, w.turn.Policy, route, res) {
 		return false
 	}
+	w.tried = true
 	w.stops.interrupt(w.lane.key, w.opt.Now())
 	w.lane.handle(schedule.Faulted{Turn: w.turn})
 	return true
@@ -140,6 +142,7 @@ func (w *worker) unsent(d *surehook.Delivery, p *request.Parcel, code surehook.C
 
 // report passes an outcome to the observer, and returns it for the recorder.
 func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule.LastBlock) result {
+	w.tried = true
 	d := &o.Delivery
 	if d.Manual {
 		request.MarkManual(o.Attempt)
@@ -151,7 +154,11 @@ func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule
 	return result{Outcome: o, lane: w.lane, rule: rule, occurred: ev.OccurredAt, deliverAt: ev.DeliverAt}
 }
 
-func (w *worker) releaseGrant() {
+// finish releases the turn's grant, and reports a turn whose progress the store will not show.
+func (w *worker) finish() {
+	if !w.tried && w.opt.Decided != nil {
+		w.opt.Decided(w.lane.key)
+	}
 	for _, g := range w.scheduler.Release(w.turn.Grant.(*grant), w.now().Sub(w.turn.Started)) {
 		g.Owner().handle(schedule.Granted{Grant: g})
 	}

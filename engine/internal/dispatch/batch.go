@@ -32,7 +32,7 @@ func deliverBatch(base worker) {
 			unsent = append(unsent, run[i].Payload)
 		}
 	}
-	w.releaseGrant()
+	w.finish()
 	w.handleRows(w.lane, schedule.TurnEnded{Turn: t}, unsent, 0) // no recall has seen rows that were taken
 }
 

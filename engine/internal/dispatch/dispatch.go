@@ -81,6 +81,8 @@ type Options struct {
 	Expired func(endpoint int64, deliveries int)
 	// Verdict, if set, is told whether a filter has rejected a delivery, before its first attempt.
 	Verdict func(ev *surehook.Event, d surehook.Delivery, rejected bool)
+	// Decided, if set, is called after a turn that needed no attempt, as when a filter rejects a delivery or a batch is split.
+	Decided func(endpoint int64)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error
 }

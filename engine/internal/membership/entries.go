@@ -72,6 +72,7 @@ func noteAbsences(list *storage.NodeList) (changed bool) {
 		}
 		changed = true
 		entry.Faulted = nil
+		entry.Decided = nil
 		entry.AbsentSince = list.Now
 		if runs {
 			entry.AbsentSince = time.Time{}
@@ -115,6 +116,20 @@ func faultedNodes(list *storage.NodeList, except string) map[int64][]int64 {
 		}
 	}
 	return nodes
+}
+
+// decidedEndpoints joins the Decided lists of the running nodes, except that of one process.
+func decidedEndpoints(list *storage.NodeList, except string) map[int64]bool {
+	endpoints := map[int64]bool{}
+	for _, entry := range list.Running() {
+		if entry.Process == except {
+			continue
+		}
+		for _, endpoint := range entry.Decided {
+			endpoints[endpoint] = true
+		}
+	}
+	return endpoints
 }
 
 // differences describes how the other nodes differ from self, or returns "". An absent

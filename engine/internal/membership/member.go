@@ -36,7 +36,7 @@ type Options struct {
 	Publisher bool
 }
 
-// Member is this node's view of its cluster. Limits, Differences and FaultedNodes may be called at any time.
+// Member is this node's view of its cluster. Limits, Differences, FaultedNodes and DecidedElsewhere may be called at any time.
 type Member struct {
 	opt     Options
 	process string
@@ -47,12 +47,14 @@ type Member struct {
 	registeredAt time.Time // zero until the store has accepted the entry
 	holdUntil    time.Time // no limit falls before this time
 	faulted      []int64   // see storage.NodeEntry
+	decided      []int64   // likewise
 }
 
 type view struct {
 	limits      Limits
 	differences string
 	faulted     map[int64][]int64 // see FaultedNodes
+	decided     map[int64]bool    // see DecidedElsewhere
 }
 
 // New returns a Member that applies its own limits until Join.
@@ -80,6 +82,9 @@ func (m *Member) Differences() string { return m.view.Load().differences }
 // FaultedNodes returns the epochs of the other nodes that cannot send to an endpoint, by the
 // endpoint's key. The result must not be changed.
 func (m *Member) FaultedNodes() map[int64][]int64 { return m.view.Load().faulted }
+
+// DecidedElsewhere reports whether another running node has recently made a decision at an endpoint without an attempt.
+func (m *Member) DecidedElsewhere(endpoint int64) bool { return m.view.Load().decided[endpoint] }
 
 // Join registers the node. It fails, and changes nothing, if the node lacks a master key that is
 // in use, or would encrypt with one that a running node lacks.
@@ -119,10 +124,11 @@ func (m *Member) joinRegistry(ctx context.Context, knownKeys []string) error {
 	return nil
 }
 
-// Refresh reads the other nodes' entries, and tells them which endpoints this node cannot send to.
-// It writes only if the registry is out of date.
-func (m *Member) Refresh(ctx context.Context, faulted []int64) error {
+// Refresh reads the other nodes' entries, and tells them which endpoints this node cannot send to,
+// and at which it has made decisions. It writes only if the registry is out of date.
+func (m *Member) Refresh(ctx context.Context, faulted, decided []int64) error {
 	m.faulted = faulted
+	m.decided = decided
 	list, err := m.opt.Registry.ReadNodes(ctx)
 	if err != nil {
 		return err
@@ -165,7 +171,7 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 		m.holdLimits(list)
 		register(list, self)
 		changed = true
-	case list.Entries[i].Lease != self.Lease, !slices.Equal(list.Entries[i].Faulted, self.Faulted):
+	case list.Entries[i].Lease != self.Lease, !slices.Equal(list.Entries[i].Faulted, self.Faulted), !slices.Equal(list.Entries[i].Decided, self.Decided):
 		list.Entries[i] = self
 		changed = true
 	}
@@ -212,6 +218,7 @@ func (m *Member) adopt(list *storage.NodeList) {
 		next.limits = next.limits.widenedBy([]storage.NodeEntry{entryOf(m.Limits())})
 	}
 	next.faulted = faultedNodes(list, m.process)
+	next.decided = decidedEndpoints(list, m.process)
 	m.view.Store(next)
 }
 
@@ -230,6 +237,7 @@ func (m *Member) entry(place storage.NodePlace) storage.NodeEntry {
 	}
 	entry.Process = m.process
 	entry.Faulted = m.faulted
+	entry.Decided = m.decided
 	entry.Keys = m.opt.Keys.IDs()
 	return entry
 }

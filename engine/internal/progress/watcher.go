@@ -1,5 +1,6 @@
 // Package progress finds endpoints whose due deliveries no node is sending. It judges by the
-// attempts in the store, so it sees a stall of any node, whether or not that reports an error.
+// attempts in the store and by the decisions that nodes make without an attempt, so it sees a
+// stall of any node, whether or not that reports an error.
 package progress
 
 import (
@@ -30,12 +31,13 @@ const (
 
 type store interface {
 	Due(ctx context.Context) ([]surehook.EndpointDue, error)
+	Endpoint(ctx context.Context, id string) (*surehook.Endpoint, error)
 	LatestAttempts(ctx context.Context, endpoints []int64) (map[int64]surehook.Attempt, error)
 }
 
-// Watcher reports an endpoint as stalled if it has had due deliveries and no attempt for
-// stalledAfter. A slow receiver still gets attempts. A failing one may get none for a long
-// time, so an endpoint whose latest attempt failed is never stalled.
+// Watcher reports an endpoint as stalled if it has had due deliveries for stalledAfter, and no
+// node has made an attempt or another decision about them. A failing receiver may get no attempt
+// for a long time, so an endpoint whose latest attempt failed is never stalled.
 type Watcher struct {
 	Store   store
 	Backlog storage.Backlog // nil for a custom store
@@ -45,6 +47,9 @@ type Watcher struct {
 	}
 	// Endpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are sent or can be pulled.
 	Endpoint func(key int64) (ep *surehook.Endpoint, sends bool)
+	// Decisions has this node's decisions, and DecidedElsewhere reports a recent one of another node.
+	Decisions        *Decisions
+	DecidedElsewhere func(endpoint int64) bool
 	// Reason returns why this node is not sending to an endpoint, or "".
 	Reason    func(*surehook.Endpoint) string
 	StoreNow  func() time.Time
@@ -78,7 +83,7 @@ func (w *Watcher) Check(ctx context.Context) error {
 		return err
 	}
 	suspects := w.suspects()
-	stalled, err := w.findStalled(ctx, suspects)
+	stalled, err := w.findStalled(ctx, suspects, w.Decisions.Recent())
 	if err != nil {
 		return err
 	}
@@ -117,8 +122,7 @@ func (w *Watcher) findWaiting(ctx context.Context) error {
 		}
 	}
 	for _, lane := range w.Lanes.Lanes(math.MaxInt) {
-		// A filter can drain a busy queue without making any attempt.
-		if lane.Queued > 0 && lane.Endpoint.Filter == "" {
+		if lane.Queued > 0 {
 			w.note(found, lane.Endpoint.Key, time.Time{})
 		}
 	}
@@ -129,7 +133,7 @@ func (w *Watcher) findWaiting(ctx context.Context) error {
 // note adds an endpoint to found, unless its own settings explain a wait.
 func (w *Watcher) note(found map[int64]*waiting, key int64, due time.Time) {
 	ep, sends := w.Endpoint(key)
-	if !sends || ep.Pulled() || hasLowRate(ep) {
+	if !sends || waitsByChoice(ep) {
 		return
 	}
 	entry := cmp.Or(w.waiting[key], &waiting{since: w.Monotonic(), due: due})
@@ -141,8 +145,11 @@ func (w *Watcher) note(found map[int64]*waiting, key int64, due time.Time) {
 	found[key] = entry
 }
 
-// hasLowRate reports whether an endpoint's own rate limit could pass for a stall.
-func hasLowRate(ep *surehook.Endpoint) bool {
+// waitsByChoice reports whether an endpoint's owner can make it go without a decision for stalledAfter.
+func waitsByChoice(ep *surehook.Endpoint) bool {
+	if ep.Pulled() || ep.Recovering {
+		return true
+	}
 	const requests = 16 // the rate is divided between the nodes
 	return ep.Limits.Rate > 0 && ep.Limits.Rate*stalledAfter.Seconds() < requests
 }
@@ -157,8 +164,8 @@ func (w *Watcher) suspects() []*waiting {
 	return suspects[:min(len(suspects), maxChecked)]
 }
 
-// findStalled returns the suspects whose latest attempt does not explain their wait.
-func (w *Watcher) findStalled(ctx context.Context, suspects []*waiting) ([]*waiting, error) {
+// findStalled returns the suspects whose wait has no explanation. decided is Decisions.Recent.
+func (w *Watcher) findStalled(ctx context.Context, suspects []*waiting, decided []int64) ([]*waiting, error) {
 	if len(suspects) == 0 {
 		return nil, nil
 	}
@@ -172,7 +179,14 @@ func (w *Watcher) findStalled(ctx context.Context, suspects []*waiting) ([]*wait
 	}
 	var stalled []*waiting
 	for _, s := range suspects {
-		if attempt, found := latest[s.endpoint.Key]; found && w.explains(&attempt) {
+		_, explained := slices.BinarySearch(decided, s.endpoint.Key)
+		explained = explained || w.DecidedElsewhere(s.endpoint.Key)
+		if attempt, found := latest[s.endpoint.Key]; found && !explained {
+			if explained, err = w.explains(ctx, s.endpoint, &attempt); err != nil {
+				return nil, err
+			}
+		}
+		if explained {
 			s.since = w.Monotonic()
 		} else {
 			stalled = append(stalled, s)
@@ -182,11 +196,21 @@ func (w *Watcher) findStalled(ctx context.Context, suspects []*waiting) ([]*wait
 }
 
 // explains reports whether an endpoint's latest attempt shows progress, or a failing receiver.
-func (w *Watcher) explains(latest *surehook.Attempt) bool {
-	if latest.Status != surehook.AttemptSucceeded {
-		return true
+func (w *Watcher) explains(ctx context.Context, ep *surehook.Endpoint, latest *surehook.Attempt) (bool, error) {
+	switch {
+	case latest.Status != surehook.AttemptSucceeded:
+		return true, nil
+	case w.StoreNow().Sub(latest.CreatedAt.Add(latest.Duration)) < stalledAfter:
+		return true, nil
+	case !latest.Test:
+		return false, nil
 	}
-	return w.StoreNow().Sub(latest.CreatedAt.Add(latest.Duration)) < stalledAfter
+	// A receiver can accept a test and fail every delivery.
+	stored, err := w.Store.Endpoint(ctx, ep.ID)
+	if err != nil {
+		return false, err
+	}
+	return stored.Health.ConsecutiveFailures > 0, nil
 }
 
 func (w *Watcher) describe(stalled []*waiting) string {

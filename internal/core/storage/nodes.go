@@ -58,6 +58,9 @@ type NodeEntry struct {
 	Limits map[string]int64 `json:"limits,omitempty"`
 	// Faulted has the keys of the endpoints that it cannot send to, in ascending order.
 	Faulted []int64 `json:"faulted,omitempty"`
+	// Decided has the keys of the endpoints at which it has recently made a decision without an attempt, in
+	// ascending order. If an earlier release drops this field, the node writes it again within seconds.
+	Decided []int64 `json:"decided,omitempty"`
 }
 
 // EncryptionKey returns the ID of the master key with which the node encrypts, or "" if it is unknown.
