@@ -112,10 +112,14 @@ func (s *Store) endLetters(ctx context.Context, tx pgx.Tx, endpoint int64, rows 
 	if err != nil {
 		return err
 	}
+	names, err := admin.ExpiredNames(s.adminTx(ctx, tx), rows, code)
+	if err != nil {
+		return err
+	}
 	attempts, dead := make([]*surehook.Attempt, len(rows)), make([]letter, len(rows))
 	for i, d := range rows {
 		attempts[i] = &surehook.Attempt{Key: keyOf(now, ids[2*i]), ID: newAttemptID(now), EventKey: d.EventKey, EndpointKey: endpoint,
-			Number: d.Attempt + 1, Status: surehook.AttemptDead, Code: code, CreatedAt: at(now)}
+			Number: d.Attempt + 1, Status: surehook.AttemptDead, Code: code, CreatedAt: at(now), ResponseRecord: names[d.EventKey]}
 		dead[i] = letter{key: keyOf(now, ids[2*i+1]), event: d.EventKey, endpoint: endpoint, pending: d.ID, code: code, attempts: d.Attempt + 1}
 	}
 	if _, err := s.insertAttempts(ctx, tx, attempts); err != nil {

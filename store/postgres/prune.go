@@ -404,12 +404,13 @@ func (s *Store) pruneAttempts(ctx context.Context, tx pgx.Tx, p partition, after
 }
 
 // pruneKeys removes events with all that is theirs. Nothing is pending of them.
+// The last attempt of an expired delivery stays until its own day is dropped.
 func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, error) {
 	if len(keys) == 0 {
 		return 0, nil
 	}
 	// A bound on the attempts' keys would skip earlier partitions, but admit the index by endpoint.
-	for _, sql := range []string{deleteLetters, `DELETE FROM surehook.attempts WHERE event_key = ANY($1)`} {
+	for _, sql := range []string{deleteLetters, `DELETE FROM surehook.attempts WHERE event_key = ANY($1) AND NOT ` + admin.OutlastsEvent} {
 		if _, err := tx.Exec(ctx, s.q(sql), keys); err != nil {
 			return 0, err
 		}
@@ -467,13 +468,10 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 	if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending WHERE event_key = ANY($1) AND owner IS NOT NULL)`), keys).Scan(&held); err != nil || held {
 		return 0, held, err
 	}
-	if n, err = s.pruneKeys(ctx, tx, keys); err != nil {
-		return 0, false, err
-	}
 	if err := s.endExpired(ctx, tx, step, rows); err != nil {
 		return 0, false, err
 	}
-	_, err = tx.Exec(ctx, s.q(deleteLetters), keys) // of those rows: they go with their events
+	n, err = s.pruneKeys(ctx, tx, keys)
 	return n, full, err
 }
 

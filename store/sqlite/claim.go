@@ -190,6 +190,10 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 // that tells why no request was made. Of the rows that waited for them, about as
 // many as more come due: of each sequence one at least.
 func (s *Store) end(c *conn, rows []surehook.Delivery, code surehook.Code, now time.Time, letters bool, more int) error {
+	names, err := admin.ExpiredNames(s.adminTx(c), rows, code)
+	if err != nil {
+		return err
+	}
 	var orders row.Sequences
 	for i := range rows {
 		d := &rows[i]
@@ -208,7 +212,7 @@ func (s *Store) end(c *conn, rows []surehook.Delivery, code surehook.Code, now t
 			continue
 		}
 		a := surehook.Attempt{Key: s.keys.take(1), ID: newAttemptID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
-			Status: surehook.AttemptDead, Code: code, CreatedAt: now}
+			Status: surehook.AttemptDead, Code: code, CreatedAt: now, ResponseRecord: names[d.EventKey]}
 		if _, err := s.insertAttempt(c, &a); err != nil {
 			return err
 		}

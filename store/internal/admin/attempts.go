@@ -1,18 +1,19 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// attemptSource returns a source for one query at a time. It leaves the event's names empty.
+// attemptSource returns a source for one query at a time. Only an expired delivery's attempt gets its event's names.
 func attemptSource() source[surehook.Attempt] {
 	var id []byte
 	var status, flags int
@@ -43,6 +44,7 @@ func attemptSource() source[surehook.Attempt] {
 			}
 			a.Late = flags&row.Late != 0
 			a.Test = flags&row.Test != 0
+			restoreNames(a)
 		},
 	}
 }
@@ -85,19 +87,17 @@ func nameEvents(tx HistoryTx, attempts []*surehook.Attempt, where Query) (map[in
 	return found, err
 }
 
-// attemptPage reads a page of a timeline. If events is not nil, it keeps only the attempts
-// whose event still exists and matches.
-func attemptPage(tx HistoryTx, t timeline, events *Query, p surehook.Page) ([]surehook.Attempt, error) {
-	where := *cmp.Or(events, &Query{})
+// attemptPage reads a page of a timeline. If keep is not nil, it selects among the attempts.
+func attemptPage(tx HistoryTx, t timeline, keep func(*surehook.Attempt) bool, p surehook.Page) ([]surehook.Attempt, error) {
 	return values(fill(row.PageSize(p), t.keys.below(p.Cursor).High, func(below int64, n int) ([]*surehook.Attempt, int64, error) {
 		rows, err := attemptSource().along(tx, t.after(below), n)
 		if err != nil {
 			return nil, 0, err
 		}
 		last := lastOf(keysOf(rows, func(a *surehook.Attempt) int64 { return a.Key }), n)
-		found, err := nameEvents(tx, rows, where)
-		if events != nil {
-			rows = slices.DeleteFunc(rows, func(a *surehook.Attempt) bool { return found[a.EventKey] == nil })
+		_, err = nameEvents(tx, rows, Query{})
+		if keep != nil {
+			rows = slices.DeleteFunc(rows, func(a *surehook.Attempt) bool { return !keep(a) })
 		}
 		return rows, last, err
 	}))
@@ -132,11 +132,20 @@ func (s Store) SearchAttempts(ctx context.Context, f attemptlog.Filter, p sureho
 			}
 		}
 		t.scope.matchAttempt(f)
-		var events Query
-		events.ofType(f.EventType)
-		return attemptPage(tx, t.through(resume), &events, p)
+		return attemptPage(tx, t.through(resume), func(a *surehook.Attempt) bool { return namesEventOfType(a, f.EventType) }, p)
 	})
 	return rows, resume, err
+}
+
+// namesEventOfType reports whether an attempt's event is known, and matches a pattern as in Query.ofType.
+func namesEventOfType(a *surehook.Attempt, pattern string) bool {
+	if a.EventID == "" {
+		return false
+	}
+	if prefix, ok := accept.TypePrefix(pattern); ok {
+		return strings.HasPrefix(a.EventType, prefix)
+	}
+	return pattern == "" || pattern == a.EventType
 }
 
 // matchAttempt selects attempts a by their own columns.
