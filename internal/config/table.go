@@ -39,7 +39,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.Database = v; return database(v) }},
 	{Name: "database-schema", Default: "surehook", Value: "name", Help: "PostgreSQL: schema for Surehook's tables",
 		set: func(c *Config, v string) error { c.DatabaseSchema = v; return schema(v) }},
-	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: size of this node's connection pool, from 4 to 1000; the node opens two to eight connections besides",
+	{Name: "database-conns", Default: "12", Value: "n", Help: "PostgreSQL: size of this node's connection pool, from 4 to 1000; the node opens two to ten connections besides",
 		set: func(c *Config, v string) (err error) { c.DatabaseConns, err = number(v, 4, 1000); return err }},
 	{Name: "database-listen", Value: "url", Secret: true, Help: "PostgreSQL: direct connection for LISTEN/NOTIFY, when database points to a pooler in transaction mode",
 		set: func(c *Config, v string) error { c.DatabaseListen = v; return database(v) }},

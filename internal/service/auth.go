@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
@@ -81,7 +82,11 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey
 
 // findUncached is separate from findHash because it moves sum to the heap.
 func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*surehook.APIKey, error) {
-	found, err, _ := k.once.Do(string(sum[:]), func() (any, error) {
+	flight := string(sum[:])
+	if storage.IsUrgent(ctx) {
+		flight += " urgent" // it must not wait for an ordinary lookup
+	}
+	found, err, _ := k.once.Do(flight, func() (any, error) {
 		// One caller's end must not fail the others that wait for the same key.
 		return k.load(budget.Exempt(context.WithoutCancel(ctx)), sum)
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
@@ -60,14 +61,32 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 	if err := s.begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
 	}
+	ctx = Urgent(ctx)
+	problems := s.NodeProblems()
+	ofSources, err := s.sourceProblems(ctx)
+	if err != nil && len(problems) == 0 { // otherwise the node's problems may explain the error
+		return nil, err
+	}
+	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
+		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: storeFailing + "the database's disk is full" + diskFullAdvice})
+	}
+	problems = append(problems, ofSources...)
+	for i := range problems {
+		problems[i].RunbookURL = runbookPage + "#" + problems[i].Code
+	}
+	return &List[ServerProblem]{Items: problems}, nil
+}
+
+// Urgent returns a context for listing problems, and for authenticating that call. Its reads
+// succeed even while a lock blocks all of the store's connections.
+func Urgent(ctx context.Context) context.Context { return storage.Urgent(budget.Exempt(ctx)) }
+
+func (s *Service) sourceProblems(ctx context.Context) ([]ServerProblem, error) {
 	summaries, err := s.sourceSummaries(ctx)
 	if err != nil {
 		return nil, err
 	}
-	problems := s.NodeProblems()
-	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
-		problems = append(problems, ServerProblem{Code: ProblemDiskFull, Message: storeFailing + "the database's disk is full" + diskFullAdvice})
-	}
+	var problems []ServerProblem
 	for _, summary := range summaries {
 		view := sourceView(summary)
 		switch view.State {
@@ -79,14 +98,7 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*
 	}
 	problems = append(problems, refusedRowProblems(summaries)...)
 	atRisk, err := refusalProblems(ctx, s.opt.Sources, summaries)
-	if err != nil {
-		return nil, err
-	}
-	problems = append(problems, atRisk...)
-	for i := range problems {
-		problems[i].RunbookURL = runbookPage + "#" + problems[i].Code
-	}
-	return &List[ServerProblem]{Items: problems}, nil
+	return append(problems, atRisk...), err
 }
 
 // refusedRowProblems names the outbox tables that have refused rows.
@@ -112,8 +124,8 @@ func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*
 		return nil, err
 	}
 	var problems []ServerProblem
-	for i, budget := range budgets {
-		warning := budget.Warning()
+	for i := range budgets {
+		warning := budgets[i].Warning()
 		if warning == "" || summaries[i].State == source.Stopped {
 			continue
 		}
@@ -142,7 +154,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 			Message: "No delivering node is running: events are accepted, but wait until a node starts with --deliver"})
 	} else if endpoints := s.parts.Background.Stalls(); endpoints != "" {
 		problems = append(problems, ServerProblem{Code: ProblemDeliveriesStalled,
-			Message: "Due deliveries have had no attempt for minutes, although their receivers were working: " + endpoints})
+			Message: "Due deliveries have made no progress for minutes, although their receivers were working: " + endpoints})
 	}
 	problems = append(problems, backgroundProblems(s.parts.Background, s.caps.Jobs)...)
 	problems = append(problems, faultProblems(s.parts.Faults)...)

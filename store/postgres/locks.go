@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,10 +63,19 @@ func (s *Store) pauseForLock(ctx context.Context, waited time.Duration) bool {
 type lockWatch struct {
 	waited      atomic.Pointer[time.Time] // when a write last gave up on a lock
 	leaseLocked atomic.Bool               // the last reap had to skip an expired lease, or a renewal met a lock
-	previous    []lockHolder              // of the last check; only the job uses it
+
+	// Only the job uses these.
+	previous []lockHolder    // of the last check
+	queued   []queuedCommand // likewise
+	spare    spareConnection
 }
 
 func (w *lockWatch) noteWait() { w.waited.Store(new(time.Now())) }
+
+func (w *lockWatch) waitedWithin(d time.Duration) bool {
+	waited := w.waited.Load()
+	return waited != nil && time.Since(*waited) < d
+}
 
 // lockHolder is a transaction that may be in the way of the store's writes.
 type lockHolder struct {
@@ -92,23 +102,23 @@ func (s *Store) checkLocks(ctx context.Context) error {
 	if err := s.closeSilentConnections(ctx, lockCheckEvery); err != nil {
 		return err
 	}
+	var leaseErr error
 	if s.locks.leaseLocked.Load() {
-		if err := s.unlockExpiredLeases(ctx); err != nil {
-			return err
-		}
+		leaseErr = s.unlockExpiredLeases(ctx)
 	}
 	s.append.locked.refresh()
-	return s.reportLockHolders(ctx)
+	// A queued command comes first, because it also keeps the holders of other locks from finishing.
+	return cmp.Or(s.reportQueuedCommands(ctx), leaseErr, s.reportLockHolders(ctx))
 }
 
 // reportLockHolders returns an error that names the transactions which were also open at the previous call.
 func (s *Store) reportLockHolders(ctx context.Context) error {
 	previous := s.locks.previous
 	s.locks.previous = nil
-	if waited := s.locks.waited.Load(); waited == nil || time.Since(*waited) > writeLimit {
+	if !s.locks.waitedWithin(writeLimit) {
 		return nil
 	}
-	holders, err := list(ctx, s, pgx.RowToStructByPos[lockHolder], lockHoldersSQL, s.schema)
+	holders, err := listSessions(ctx, s, pgx.RowToStructByPos[lockHolder], lockHoldersSQL, s.schema)
 	if err != nil {
 		return err
 	}
@@ -120,7 +130,7 @@ func (s *Store) reportLockHolders(ctx context.Context) error {
 		}
 	}
 	named := lasting[true]
-	if named == nil && time.Since(*s.locks.waited.Load()) < 2*lockCheckEvery {
+	if named == nil && s.locks.waitedWithin(2*lockCheckEvery) {
 		named = lasting[false]
 	}
 	if named == nil {

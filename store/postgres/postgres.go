@@ -105,9 +105,10 @@ type Store struct {
 
 	stopListener atomic.Pointer[context.CancelFunc] // makes listenLoop open a new connection
 
-	days  days
-	jobs  jobs
-	locks lockWatch
+	days        days
+	jobs        jobs
+	locks       lockWatch
+	urgentSpare spareConnection // see storage.Urgent
 
 	reserve *reserve
 	flusher *flusher

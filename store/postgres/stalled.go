@@ -64,7 +64,7 @@ func (s *Store) closeSilentConnections(ctx context.Context, after time.Duration)
 	if len(stuck) == 0 {
 		return nil
 	}
-	silent, err := list(ctx, s, pgx.RowTo[string], silentBackendsSQL, stalledAfter.Milliseconds(), after.Milliseconds(), slices.Collect(maps.Keys(stuck)))
+	silent, err := listSessions(ctx, s, pgx.RowTo[string], silentBackendsSQL, stalledAfter.Milliseconds(), after.Milliseconds(), slices.Collect(maps.Keys(stuck)))
 	for _, backend := range silent {
 		s.log.Warn("a database connection went silent; closing it", "server", stuck[backend].address)
 		_ = stuck[backend].Close() // its user gets the error
@@ -73,7 +73,7 @@ func (s *Store) closeSilentConnections(ctx context.Context, after time.Duration)
 }
 
 func (s *Store) endSessions(ctx context.Context, message, sql string, args ...any) error {
-	ended, err := list(ctx, s, pgx.RowToStructByPos[blocker], sql, args...)
+	ended, err := listSessions(ctx, s, pgx.RowToStructByPos[blocker], sql, args...)
 	if len(ended) > 0 {
 		s.log.Warn(message, "sessions", describeBlockers(ended))
 	}

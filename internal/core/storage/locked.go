@@ -30,3 +30,14 @@ func Impatient(ctx context.Context) context.Context {
 
 // IsImpatient reports whether ctx comes from Impatient.
 func IsImpatient(ctx context.Context) bool { return ctx.Value(impatientKey{}) != nil }
+
+type urgentKey struct{}
+
+// Urgent returns a context whose reads do not wait for the store's other work, which a lock may
+// have blocked. It is for the rare request that tells the operator about such a lock.
+func Urgent(ctx context.Context) context.Context {
+	return context.WithValue(ctx, urgentKey{}, true)
+}
+
+// IsUrgent reports whether ctx comes from Urgent.
+func IsUrgent(ctx context.Context) bool { return ctx.Value(urgentKey{}) != nil }

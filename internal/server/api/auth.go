@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EnsureAdminKey creates the first admin key if the store has no keys.
@@ -41,6 +42,9 @@ type exchangeKey struct{}
 func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 	r, w := humago.Unwrap(ctx)
 	id := requestID(r.Context())
+	if ctx.Operation().OperationID == operation.ListProblems.ID {
+		r = r.WithContext(service.Urgent(r.Context()))
+	}
 	c, err := s.authenticate(r, id)
 	if err == nil {
 		err = s.admit(w, r, c, ctx.Operation())
