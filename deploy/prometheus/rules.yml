@@ -32,8 +32,17 @@ groups:
           description: "Enlarge the volume, or find the largest tenants with `surehook usage --top 10 --sort bytes --since 30d` or at /console/usage, and follow docs/full-disk.md. On PostgreSQL, /readyz stays 200, so that the console remains available."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#disk_full
 
+      # A source also stores its position and its refused messages, which the problem does not cover.
+      # label_replace gives both cases the same labels, so that a node has one alert.
       - alert: SurehookPublishFailing
-        expr: surehook_problem{code="store_failing"} == 1 unless on (instance) surehook_store_up == 0
+        expr: |
+          (
+            surehook_problem{code="store_failing"} == 1
+            or (
+              label_replace(max without (source, reason) (surehook_source_failure{reason="store"}), "code", "store_failing", "", "") > 0
+              unless on (instance) surehook_problem{code="disk_full"} == 1
+            )
+          ) unless on (instance) surehook_store_up == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -215,8 +224,9 @@ groups:
           description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookclockoffset
 
+      # The store's own alerts cover the reason "store".
       - alert: SurehookSourceFailing
-        expr: max by (source, reason) (surehook_source_failure) > 0
+        expr: max by (source, reason) (surehook_source_failure{reason!="store"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -548,3 +548,34 @@ tests:
               description: "The log, the console's overview and surehook sources list give the error."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#source_failing
       - {eval_time: 15m, alertname: SurehookSourceStalled}
+
+  - name: a store failure that sources meet fires one alert for each node
+    interval: 1m
+    input_series:
+      # Only the sources fail on a, and the API too on b. c cannot reach its store, and d has a full disk.
+      - {series: 'surehook_source_failure{instance="a",job="s",source="orders",reason="store"}', values: '1x20'}
+      - {series: 'surehook_source_failure{instance="a",job="s",source="jobs",reason="store"}', values: '1x20'}
+      - {series: 'surehook_source_state{instance="a",job="s",source="orders",state="blocked"}', values: '1x20'}
+      - {series: 'surehook_problem{instance="a",job="s",code="store_failing"}', values: '0x20'}
+      - {series: 'surehook_source_failure{instance="b",job="s",source="orders",reason="store"}', values: '1x20'}
+      - {series: 'surehook_problem{instance="b",job="s",code="store_failing"}', values: '1x20'}
+      - {series: 'surehook_source_failure{instance="c",job="s",source="orders",reason="store"}', values: '1x20'}
+      - {series: 'surehook_store_up{instance="c",job="s"}', values: '0x20'}
+      - {series: 'surehook_source_failure{instance="d",job="s",source="orders",reason="store"}', values: '1x20'}
+      - {series: 'surehook_problem{instance="d",job="s",code="disk_full"}', values: '1x20'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: SurehookSourceFailing}
+      - {eval_time: 15m, alertname: SurehookSourceStalled}
+      - eval_time: 15m
+        alertname: SurehookPublishFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, job: s, code: store_failing}
+            exp_annotations:
+              summary: "a reaches its store, but cannot store events or their deliveries"
+              description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#store_failing
+          - exp_labels: {severity: critical, instance: b, job: s, code: store_failing}
+            exp_annotations:
+              summary: "b reaches its store, but cannot store events or their deliveries"
+              description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#store_failing
