@@ -155,7 +155,7 @@ func describeStalled(t *testing.T, e *engine.Engine, customers []tenantCase, sta
 func TestDecisionsWithoutAnAttemptAreNoStall(t *testing.T) {
 	for name, c := range map[string]tenantCase{
 		"a filter rejects deliveries at a low rate": {filter: lateFilter, limits: surehook.Limits{Rate: 0.5}, statuses: []int{204}, events: 200, owners: 1},
-		"a slow receiver refuses each half of a batch": {batch: surehook.Batch{MaxEvents: 256}, limits: surehook.Limits{Timeout: time.Minute, Concurrency: 1},
+		"a slow receiver refuses each half of a batch": {batch: surehook.Batch{MaxEvents: 256, MaxWait: time.Second}, limits: surehook.Limits{Timeout: time.Minute, Concurrency: 1},
 			delay: 40 * time.Second, statuses: []int{400}, events: 600, owners: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
