@@ -157,7 +157,7 @@ func labelNames(body string) map[string][]string {
 
 var (
 	label    = regexp.MustCompile(`([a-z_]+)(?:=|!=|=~|!~)"`)
-	selector = regexp.MustCompile(`\b((?:webhook|outbox|store|surehook)_[a-z_]+)(?:\{([^}]*)\})?`)
+	selector = regexp.MustCompile(`(?:^|[^"\w])((?:webhook|outbox|store|surehook)_[a-z_]+)(?:\{([^}]*)\})?`)
 	grouping = regexp.MustCompile(`\bby \(([^)]*)\)`)
 )
 
