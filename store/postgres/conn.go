@@ -40,7 +40,7 @@ func (s *Store) readIn(ctx context.Context, begin string, f func(ctx context.Con
 	defer cancel()
 	begin += s.incarnation.Load().sameStore
 	return wrap(s.again(ctx, func() error {
-		return s.readOnce(ctx, begin, func(tx pgx.Tx) error { return f(ctx, tx) })
+		return s.tryRead(ctx, begin, func(tx pgx.Tx) error { return f(ctx, tx) })
 	}))
 }
 

@@ -39,8 +39,8 @@ func (s *Store) readOnAny(ctx context.Context, spare *spareConnection, begin str
 	})
 }
 
-// readOnce runs one try of a read.
-func (s *Store) readOnce(ctx context.Context, begin string, f func(tx pgx.Tx) error) error {
+// tryRead runs a read transaction once. Only an urgent read may leave the pool.
+func (s *Store) tryRead(ctx context.Context, begin string, f func(tx pgx.Tx) error) error {
 	if storage.IsUrgent(ctx) {
 		return s.readOnAny(ctx, &s.urgentSpare, begin, f)
 	}
