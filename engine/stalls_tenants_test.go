@@ -27,6 +27,7 @@ const lateFilter = `lists.range(600).exists(i, i < 0) || event.data.wanted`
 
 // tenantCase is the settings of one endpoint, with its receiver and its events.
 type tenantCase struct {
+	profile string
 	filter  string
 	ordered bool
 	limits  surehook.Limits
@@ -95,7 +96,7 @@ func (n *customerNet) serve(conn net.Conn, index int) {
 }
 
 // startCustomers publishes each customer's events. It must run in a bubble.
-func startCustomers(t *testing.T, customers []tenantCase) *engine.Engine {
+func startCustomers(t *testing.T, customers []tenantCase, change ...func(*engine.Options)) *engine.Engine {
 	receivers := &customerNet{customers: customers, closed: make(chan struct{}), requests: map[int]int{}}
 	t.Cleanup(receivers.serving.Wait)
 	store, err := sqlite.Open(t.Context(), enginetest.MigratedFile(t, t.TempDir()), sqlite.Options{Sync: sqlite.Normal})
@@ -103,11 +104,15 @@ func startCustomers(t *testing.T, customers []tenantCase) *engine.Engine {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	e := enginetest.Start(t, engine.Options{Store: store, Dial: receivers.dial, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}})
+	options := engine.Options{Store: store, Dial: receivers.dial, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}
+	for _, f := range change {
+		f(&options)
+	}
+	e := enginetest.Start(t, options)
 	t.Cleanup(func() { close(receivers.closed) })
 	for i, c := range customers {
 		tenant := fmt.Sprint("tenant", i)
-		w := engine.Webhook{URL: fmt.Sprintf("http://10.0.1.%d/in", i), Tenant: tenant, Filter: c.filter, Ordered: c.ordered, Limits: c.limits, Batch: c.batch}
+		w := engine.Webhook{URL: fmt.Sprintf("http://10.0.1.%d/in", i), Tenant: tenant, Profile: c.profile, Filter: c.filter, Ordered: c.ordered, Limits: c.limits, Batch: c.batch}
 		if _, _, err := e.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
 			t.Fatalf("the endpoint of %+v is refused, want it to be valid: %v", c, err)
 		}

@@ -59,6 +59,8 @@ type Options struct {
 	RecordDelay time.Duration            // how long routine outcomes may wait; 0: recordDelay, negative: not at all
 	// ExtraAttempts reports whether the store honors surehook.Outcome.Extra.
 	ExtraAttempts bool
+	// SingleQueue reports whether the claims end in a claim.SingleQueue.
+	SingleQueue bool
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.
 	DefaultConcurrency int
 	// DisabledEvent makes the event that tells of a disabled endpoint.

@@ -8,7 +8,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 )
 
@@ -177,12 +176,11 @@ func (d *Dispatcher) dropIf(l *lane, unused func() bool) {
 }
 
 func (d *Dispatcher) policy(e *surehook.Endpoint) *schedule.Policy {
-	_, singleQueue := d.opt.Claimer.(claim.SingleQueue)
 	return schedule.NewPolicy(e, request.Profile(e), schedule.Defaults{
 		Concurrency:   d.opt.DefaultConcurrency,
 		ExtraAttempts: d.opt.ExtraAttempts,
 		Announces:     d.opt.Announcer != nil,
-		SingleQueue:   singleQueue,
+		SingleQueue:   d.opt.SingleQueue,
 		LeaseLength:   d.store.Lease().Length,
 	})
 }
