@@ -149,6 +149,27 @@ func TestAnOutageCostsAtMostOneDeadLetterForEachSchedule(t *testing.T) {
 	}
 }
 
+func TestAShortScheduleLosesNoMoreInAnOutage(t *testing.T) {
+	for _, c := range []struct {
+		events      int
+		outage      time.Duration
+		deadLetters int
+	}{
+		{4, 25 * time.Second, 2},
+		{9, 25 * time.Second, 2},
+		{100, 200 * time.Second, 0}, // untried events are waiting throughout
+	} {
+		s := newSubscriber(t, 1)
+		s.change(func(e *surehook.Endpoint) { e.Limits.Waits = []time.Duration{10 * time.Second} })
+		s.serve(receiverModel{kind: unlimited, median: ms, rtt: ms, outage: c.outage})
+		s.add(c.events, 0, false)
+		s.run(time.Hour)
+		if len(s.rows) > 0 || s.deadLetters() > c.deadLetters {
+			t.Errorf("%d deliveries are pending and %d are dead letters, want none pending and at most %+v", len(s.rows), s.deadLetters(), c)
+		}
+	}
+}
+
 // This is a busy relay's outage, in which new events keep arriving.
 func TestDuringAnOutageOneEventAtATimeIsRetriedOnItsDelays(t *testing.T) {
 	singleThreaded(t)
