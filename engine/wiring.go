@@ -20,7 +20,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/progress"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/engine/internal/retention"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/engineparts"
@@ -135,9 +134,8 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 	opt := &e.opt
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
 	e.decisions = progress.NewDecisions(opt.monotonic)
-	_, singleQueue := e.caps.Claimer.(claim.SingleQueue)
 	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(),
-		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: singleQueue,
+		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: e.caps.SingleQueue,
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,

@@ -69,6 +69,9 @@ type Shortcuts struct {
 	Tenants  TenantUpdater    // Tenant and PutTenant
 	Payloads PayloadReader    // EventByKey
 	Types    EventTypeCatalog // EventTypes, PutEventType and DeleteEventType
+
+	// SingleQueue reports whether Claimer is a claim.SingleQueue, which cannot select a class or an event.
+	SingleQueue bool
 }
 
 // Cluster is a store that several nodes share.

@@ -46,6 +46,8 @@ func Resolve(store surehook.Store) *Capabilities {
 			Tenants:  publicTenants{store},
 			Payloads: publicPayloads{store},
 			Types:    publicCatalog{store},
+
+			SingleQueue: true,
 		}
 	}
 	return &capabilities
