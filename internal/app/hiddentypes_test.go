@@ -13,9 +13,10 @@ func TestATestOfAHiddenTypeIsLikeThatOfAnUnknownType(t *testing.T) {
 	s.putType(client.EventType{Name: "with.example", Example: []byte(`{"plan":"secret"}`), EventTypeLabels: labels})
 	s.putType(client.EventType{Name: "with.schema", Schema: []byte(`{"properties":{"plan":{"enum":["secret"]}}}`), EventTypeLabels: labels})
 	s.putType(client.EventType{Name: "without.sample", Schema: []byte(`{"type":"string","not":{}}`), EventTypeLabels: labels})
+	s.putType(client.EventType{Name: "with.permission", Requires: "mail:read", Example: []byte(`{"plan":"secret"}`), EventTypeLabels: labels})
 	tenant, _ := s.key(client.KeyInput{TenantID: "acme"})
 	receiver := receivertest.New(t, nil)
-	endpoint, err := tenant.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL, Envelope: "payload"})
+	endpoint, err := tenant.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL, EventTypes: []string{"other"}, Envelope: "payload"})
 	s.check(endpoint, err)
 	send := func(api *client.Client, event client.TestEvent) string {
 		t.Helper()
@@ -27,7 +28,7 @@ func TestATestOfAHiddenTypeIsLikeThatOfAnUnknownType(t *testing.T) {
 	for _, event := range []client.TestEvent{{}, {Data: []byte(`{"own":1}`)}, {Headers: map[string]string{"X-Plan": "own"}}} {
 		event.Type = "unknown"
 		want := send(tenant, event)
-		for _, event.Type = range []string{"with.example", "with.schema", "without.sample"} {
+		for _, event.Type = range []string{"with.example", "with.schema", "without.sample", "with.permission"} {
 			if got := send(tenant, event); got != want {
 				t.Errorf("a test of %s sent %s, want %s", event.Type, got, want)
 			}

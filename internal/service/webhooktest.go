@@ -54,7 +54,14 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if err := s.permitTest(ctx, c, ep, event); err != nil {
 		return nil, err
 	}
-	types := []string{event.Type}
+	hidden, err := s.hidesType(ctx, c, event.Type)
+	if err != nil {
+		return nil, err
+	}
+	var types []string
+	if !hidden { // a refusal would reveal the type, and the test has none of its content
+		types = append(types, event.Type)
+	}
 	untested := endpointstate.Of(ep).Has(endpointstate.Untested)
 	if untested { // a passing test enables it
 		types = append(types, ep.EventTypes...)
@@ -64,7 +71,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	}
 	var first *TestResult
 	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
-		if err := s.completeTest(ctx, c, &event); err != nil {
+		if err := s.completeTest(ctx, c, &event, hidden); err != nil {
 			return nil, err
 		}
 		a, err := s.e.SendTest(ctx, in.ID, event, c.Actor())
@@ -91,14 +98,20 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	return s.repeatTest(ctx, c, ep, saved)
 }
 
-// completeTest sets the content that the engine would otherwise take from the stored type, which
-// has more than the caller may see. A hidden type gets the content of an unknown one.
-func (s *Service) completeTest(ctx context.Context, c *Principal, event *engine.TestEvent) error {
+// hidesType reports whether the catalog has a type that the caller may not see.
+func (s *Service) hidesType(ctx context.Context, c *Principal, name string) (bool, error) {
 	all, err := s.types.All(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
-	if t := catalog.Find(all, event.Type); t != nil && !c.seesType(t) {
+	t := catalog.Find(all, name)
+	return t != nil && !c.seesType(t), nil
+}
+
+// completeTest sets the content that the engine would otherwise take from the stored type, which
+// has more than the caller may see. A hidden type gets the content of an unknown one.
+func (s *Service) completeTest(ctx context.Context, c *Principal, event *engine.TestEvent, hidden bool) (err error) {
+	if hidden {
 		if event.Data == nil {
 			event.Data = []byte(accept.DefaultTestData)
 		}
