@@ -296,7 +296,7 @@ func TestSentinelKeepsItsScheduleWithABacklog(t *testing.T) {
 }
 
 func TestRetryAfterPausesOnlyProfilesThatHonorIt(t *testing.T) {
-	for name, reason := range map[string]WaitReason{"standard": schedule.WaitRetryAfter, "pylota": "", "purple-wolf": ""} {
+	for name, reason := range map[string]WaitReason{"standard": schedule.WaitRetryAfter, "pylota": "", "purple-wolf": schedule.WaitBreaker} {
 		simulate(t, name, func(s *traffic) {
 			s.change(1, func(e *surehook.Endpoint) { e.Profile = name })
 			s.w.use(func(context.Context, string, string) egress.Result {

@@ -39,14 +39,14 @@ const (
 	Up                         // the receiver accepted or deliberately rejected the event
 	Failed                     // a server error that the event may have caused
 	Unavailable                // no response, or one that reports overload
+	BadEvent                   // a failure that its event is known to cause; it never restricts first attempts
 )
 
 // Breaker guards one endpoint. The zero value is closed.
 type Breaker struct {
-	outage      outage
-	schedule    time.Duration // see SetSchedule
-	upAt        time.Time     // the last outcome Up
-	refusedWith int           // see Blames
+	outage   outage
+	schedule time.Duration // see SetSchedule
+	upAt     time.Time     // the last outcome Up
 
 	started      int // attempts so far
 	probing      bool
@@ -66,8 +66,7 @@ type outage struct {
 	restrictsFirst     bool      // enough first attempts have failed to restrict them too
 	newEvent           bool      // an event was published since the last probe started
 
-	canary     canary
-	lastStatus int // of a serial breaker's last failure
+	canary canary
 }
 
 // Attempt identifies a request between Start and Done.
@@ -174,7 +173,7 @@ func (b *Breaker) Done(now time.Time, a Attempt, outcome Outcome) {
 	}
 	switch outcome {
 	case Up:
-		b.noteUp(now)
+		b.upAt = now
 		if b.Restricts(true) && b.outage.failedAt.Sub(b.outage.openedAt) < falseAlarmWithin {
 			b.falseAlarms, b.falseAlarmAt = min(b.falseAlarms+1, maxFalseAlarms), now
 		}
@@ -182,7 +181,7 @@ func (b *Breaker) Done(now time.Time, a Attempt, outcome Outcome) {
 			b.recovery = 0 // the receiver was down, so the oldest events are as good as any
 		}
 		b.outage, b.recovery = outage{}, max(b.recovery-1, 0)
-	case Failed, Unavailable:
+	case Failed, Unavailable, BadEvent:
 		b.fail(now, a, outcome)
 	}
 }
@@ -195,7 +194,7 @@ func (b *Breaker) fail(now time.Time, a Attempt, outcome Outcome) {
 	o.failures++
 	o.lowest = min(o.lowest, a.number)
 	o.highest = max(o.highest, a.number)
-	if !a.retry {
+	if !a.retry && outcome != BadEvent {
 		o.firstAttempts++
 	}
 	if outcome == Unavailable {

@@ -11,13 +11,14 @@ import "time"
 // takes over may be making its last attempt too, so none does within a schedule of a dead letter.
 
 const (
-	// The breaker opens only if the receiver has not been up for this fraction of the schedule,
-	// or if Threshold first attempts have failed. Events that fail among successes thus keep their delays.
+	// A failed retry opens the breaker only if the receiver has not been up for this fraction of
+	// the schedule. Events that fail among successes thus keep their delays.
 	quietFraction = 8
 
-	// maxEarlyProbes is the number of first attempts that may pass the canary in one outage. They
-	// end a run of bad events quickly: one tests the end of the backlog, and one a later event.
-	maxEarlyProbes = 2
+	// Early probes are first attempts that pass the canary, and end a run of bad events quickly.
+	// These numbers test the end of the backlog. One more probe in each outage tests a later event.
+	backlogProbes            = 1
+	backlogProbesAfterErrors = Threshold // if the events may have caused every failure
 
 	// A canary that cannot be claimed is given up after maxMisses tries. Its outcome may not be
 	// recorded yet, or the store's clock may be behind.
@@ -38,7 +39,6 @@ type canary struct {
 // Failure is a failed attempt, and the state of its delivery.
 type Failure struct {
 	Event        int64
-	Status       int           // 0 if there was no response
 	Repeated     bool          // the attempt was not the first of its schedule
 	AttemptsLeft int           // 0 if it has become a dead letter
 	Wait         time.Duration // until its next attempt
@@ -61,30 +61,20 @@ func (b *Breaker) Canary() int64 {
 // ProbesFirstAttempts reports whether a probe should be a first attempt if there is a choice.
 func (b *Breaker) ProbesFirstAttempts() bool { return b.serial() && b.Restricts(false) }
 
-// Blames reports whether a failure is its event's, and says nothing about the receiver: the
-// event was refused with this status before the receiver was last up, and no other has failed since.
-func (b *Breaker) Blames(f Failure) bool {
-	if !b.serial() || !f.Repeated || f.Status == 0 {
-		return false
-	}
-	return b.outage.failures == 0 && f.Status == b.refusedWith
-}
-
 // Follow passes what became of a delivery, after Done has registered its attempt as a failure.
 func (b *Breaker) Follow(now time.Time, f Failure) {
 	if !b.serial() {
 		return
 	}
 	o := &b.outage
-	o.lastStatus = f.Status
 	if f.AttemptsLeft == 0 {
 		o.canary.deadLetterAt = now
-		if o.openedAt.IsZero() && !b.recentlyUp(now) {
-			b.open(now) // a short schedule can end before Threshold failures
-		}
 	}
 	if o.openedAt.IsZero() {
-		return
+		if !f.Repeated || b.recentlyUp(now) {
+			return
+		}
+		b.open(now) // a few events could use up their attempts before Threshold failures
 	}
 	if o.canary.event != 0 && o.canary.event != f.Event {
 		return
@@ -116,17 +106,6 @@ func (b *Breaker) CanaryMissed(now time.Time) {
 	}
 }
 
-// noteUp remembers that the receiver is up, and how it refused events just before.
-func (b *Breaker) noteUp(now time.Time) {
-	b.upAt = now
-	switch {
-	case b.Restricts(true):
-		b.refusedWith = 0 // the receiver was at fault
-	case b.outage.failures > 0:
-		b.refusedWith = b.outage.lastStatus
-	}
-}
-
 // recentlyUp reports whether a serial breaker must still blame the events for their failures.
 func (b *Breaker) recentlyUp(now time.Time) bool {
 	if !b.serial() || b.outage.restrictsFirst {
@@ -137,8 +116,15 @@ func (b *Breaker) recentlyUp(now time.Time) bool {
 
 // mayPassCanary reports whether the next first attempt is an early probe.
 func (b *Breaker) mayPassCanary() bool {
-	used := b.outage.canary.earlyProbes
-	return used == 0 || (used < maxEarlyProbes && b.outage.newEvent)
+	left := b.backlogProbesLeft()
+	return left > 0 || (left == 0 && b.outage.newEvent)
+}
+
+func (b *Breaker) backlogProbesLeft() int {
+	if b.OnlyServerErrors() {
+		return backlogProbesAfterErrors - b.outage.canary.earlyProbes
+	}
+	return backlogProbes - b.outage.canary.earlyProbes
 }
 
 // nextSerialProbe is NextProbe for a serial breaker. While there is a canary, the result for
@@ -151,8 +137,8 @@ func (b *Breaker) nextSerialProbe(retry bool) time.Time {
 		return latest(c.due, c.deadLetterAt.Add(b.schedule))
 	case !b.early(retry):
 		return c.due
-	case c.earlyProbes == 0:
-		return o.openedAt.Add(minProbeDelay)
+	case b.backlogProbesLeft() > 0:
+		return o.failedAt.Add(minProbeDelay)
 	}
 	return o.openedAt.Add(falseAlarmWithin) // a sooner event may still be part of the run
 }

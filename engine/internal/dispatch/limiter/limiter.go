@@ -69,6 +69,7 @@ type Config struct {
 	Initial, Maximum int           // requests in flight; if they are equal, the window is fixed
 	Adaptive         bool          // the window is not fixed, even if it starts at Maximum
 	SlowStart        bool          // start with one request, and reach Initial only if the throughput grows
+	SlowRestart      bool          // start in that way after an outage, even without SlowStart
 	Nodes            int           // nodes that send to the receiver, including this one
 	Secondary        bool          // another node can take over this node's requests
 	Timeout          time.Duration // the time after which a request fails
@@ -197,12 +198,14 @@ func (l *Limiter) Recovered() {
 	l.backoff = 0
 }
 
-// RestartSlowStart repeats the slow start, if there is one, because a receiver that returns
+// RestartSlowStart begins a slow start, if the configuration has one, because a receiver that returns
 // from an outage may have less capacity than before.
 func (l *Limiter) RestartSlowStart() {
-	if l.config.SlowStart {
+	c := l.config
+	c.SlowStart = c.SlowStart || c.SlowRestart
+	if c.SlowStart {
 		l.window = newWindow(l.config)
-		l.start = newSlowStart(l.config)
+		l.start = newSlowStart(c)
 	}
 }
 

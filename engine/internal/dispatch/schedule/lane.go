@@ -421,18 +421,18 @@ func (l *Lane) responded(e Responded) {
 	l.actions.Outcome = t.Policy.outcome(t.Delivery, e.Attempt, l.verdict(t, e.Attempt, e.RetryAfter))
 	f := t.Policy.feedback(e.Attempt, e.RetryAfter)
 	failed := f.health == breaker.Failed || f.health == breaker.Unavailable
-	if !failed || t.Last { // a resend has no schedule
+	if !failed || t.Policy.serialSchedule == 0 {
 		l.learn(t, f)
 		return
 	}
-	failure := t.Policy.failure(&l.actions.Outcome)
-	if t.control.breaker.Blames(failure) {
-		f.health = breaker.Unknown
-		l.learn(t, f)
-		return
+	// Ordinary probes soon find a good event among bad ones. Serial probes could take many schedules.
+	if t.control.badEvents.explain(l.now, f.status) {
+		f.health = breaker.BadEvent
 	}
 	l.learn(t, f)
-	t.control.breaker.Follow(l.now, failure)
+	if !t.Last { // a resend has no schedule
+		t.control.breaker.Follow(l.now, t.Policy.failure(&l.actions.Outcome))
+	}
 }
 
 func (l *Lane) batchResponded(e BatchResponded) {

@@ -196,7 +196,10 @@ func TestDuringAnOutageOneEventAtATimeIsRetriedOnItsDelays(t *testing.T) {
 
 // serialProblem checks the requests of an outage that began with a backlog.
 func (s *subscriber) serialProblem() string {
-	const earlyProbes = 2
+	earlyProbes := 2
+	if s.model.outageResponse.status == 500 {
+		earlyProbes = breaker.Threshold + 1
+	}
 	previous := map[int64]loggedRequest{}
 	var canaries []int64
 	for _, r := range s.requests {
@@ -221,6 +224,7 @@ func TestAReceiverThatReturnsWithOneWorkerGetsTheWholeBacklog(t *testing.T) {
 	singleThreaded(t)
 	for seed := range *outageSeeds / 5 {
 		s := newSubscriber(t, seed)
+		s.change(func(e *surehook.Endpoint) { e.Limits.Concurrency = oneOf(s.dice, 0, 0, 8, 64) })
 		s.serve(receiverModel{kind: unlimited, median: 100 * ms, sigma: 0.1, rtt: ms})
 		s.add(300, 0, false)
 		s.run(5 * time.Second)
@@ -248,14 +252,35 @@ func TestKillsDuringAnOutageCostNoMoreDeadLetters(t *testing.T) {
 		m.changeAt = 0
 		m.outage = 5 * time.Minute
 		s.serve(m)
-		s.add(oneOf(s.dice, 12, 100), 0, false)
-		for range 3 {
-			s.run(seconds(s.dice.between(1, 100)))
+		s.add(oneOf(s.dice, 6, 12, 100), 0, false)
+		kills := oneOf(s.dice, 3, 8)
+		for range kills {
+			s.run(seconds(s.dice.between(1, m.outage.Seconds()/float64(kills))))
 			s.kill()
 		}
 		s.run(3 * time.Hour)
 		if limit := int(m.outage / s.shortestSchedule()); len(s.rows) > 0 || s.deadLetters() > limit {
 			t.Errorf("seed %d: %d pending and %d dead letters, want 0 and at most %d: %+v", seed, len(s.rows), s.deadLetters(), limit, m)
+		}
+	}
+}
+
+// A receiver that drains, or that degrades first, has successes between the outage's first failures.
+func TestEventsThatFailedBeforeTheLastSuccessSurviveAnOutage(t *testing.T) {
+	singleThreaded(t)
+	for seed := range *outageSeeds / 5 {
+		s := newSubscriber(t, seed)
+		status := oneOf(s.dice, 500, 502, 503)
+		m := receiverModel{kind: unlimited, median: seconds(s.dice.logBetween(0.01, 2)), sigma: 0.1, rtt: ms,
+			errorRate: oneOf(s.dice, 0, 0.5), errorStatus: status, fastErrors: true}
+		m.changeAt = 10 * time.Second
+		m.outage = 2 * time.Minute
+		m.outageResponse = response{status: status, took: ms}
+		s.serve(m)
+		s.add(oneOf(s.dice, 100, 110), 100*ms, false)
+		s.run(m.changeAt + m.outage - s.clock)
+		if limit := int(m.outage / s.shortestSchedule()); s.deadLetters() > limit {
+			t.Errorf("seed %d: %d dead letters, want at most %d: %+v", seed, s.deadLetters(), limit, m)
 		}
 	}
 }
@@ -277,13 +302,13 @@ func TestEventsRefusedAmongSuccessesKeepTheirSchedule(t *testing.T) {
 		d := s.dice
 		s.badStatus = oneOf(d, 500, 502, 503, 429)
 		s.serve(receiverModel{kind: unlimited, median: 5 * ms, sigma: 0.1, rtt: ms})
+		s.add(1, 0, false)
 		share := d.between(0.01, 0.3)
 		pause := seconds(d.logBetween(0.01, 1))
 		for range 200 {
 			s.add(1, pause, d.chance(share))
 		}
-		s.add(oneOf(d, 1, 80), time.Second, false) // the successes may end long before the retries
-		s.run(80 * time.Second)
+		s.add(80, time.Second, false)
 
 		previous := map[int64]loggedRequest{}
 		for _, r := range s.requests {
@@ -325,6 +350,42 @@ func TestGoodEventsAfterARunOfBadOnesWaitForAtMostOneSchedule(t *testing.T) {
 		}
 		if len(s.rows) > 0 || s.deadLetters() != bad {
 			t.Errorf("seed %d: %d pending and %d dead letters, want 0 and %d", seed, len(s.rows), s.deadLetters(), bad)
+		}
+	}
+}
+
+func TestGoodEventsAreFoundAmongManyBadOnes(t *testing.T) {
+	singleThreaded(t)
+	for name, publish := range map[string]func(*subscriber){
+		"three in four are bad": func(s *subscriber) {
+			for range 400 {
+				s.add(1, 400*ms, s.dice.chance(0.75))
+			}
+		},
+		"a few bad ones are newer": func(s *subscriber) {
+			s.change(func(e *surehook.Endpoint) { e.Limits.Paused = true })
+			s.add(30, 0, true)
+			s.add(10, 0, false)
+			s.add(1+s.dice.IntN(8), 0, true)
+			s.change(func(e *surehook.Endpoint) { e.Limits.Paused = false })
+		},
+	} {
+		seeds := *outageSeeds / 10
+		var late []uint64
+		for seed := range seeds {
+			s := newSubscriber(t, seed)
+			s.badStatus = 500
+			s.serve(receiverModel{kind: unlimited, median: 5 * ms, sigma: 0.1, rtt: ms})
+			s.add(20, 0, false)
+			publish(s)
+			s.run(12 * time.Hour)
+			if s.longestWait() > s.shortestSchedule() {
+				late = append(late, seed)
+			}
+		}
+		// By chance, every event that is tried can be a bad one.
+		if limit := int(seeds / 30); len(late) > limit {
+			t.Errorf("%s: a good event waited for over a schedule with the seeds %v, want at most %d such seeds", name, late, limit)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (p *Policy) outcome(d surehook.Delivery, a *surehook.Attempt, v verdict) su
 // failure describes a failed attempt's delivery to the breaker.
 func (p *Policy) failure(o *surehook.Outcome) breaker.Failure {
 	number := o.Attempt.Number - o.Delivery.FirstAttempt + 1
-	f := breaker.Failure{Event: o.Delivery.EventKey, Status: o.Attempt.HTTPStatus, Repeated: number > 1}
+	f := breaker.Failure{Event: o.Delivery.EventKey, Repeated: number > 1}
 	if o.Decision == surehook.Again {
 		f.AttemptsLeft = retry.Attempts(p.retry) - number
 		f.Wait = o.Wait

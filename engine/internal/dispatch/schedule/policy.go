@@ -121,7 +121,8 @@ func (p *Policy) extraSuccess(a *surehook.Attempt) bool {
 
 // limiterConfig returns the limits of a node whose part of the cap is maximum.
 func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Config {
-	c := limiter.Config{Initial: maximum, Maximum: maximum, Nodes: nodes, Timeout: p.Timeout, Adaptive: p.adaptive}
+	c := limiter.Config{Initial: maximum, Maximum: maximum, Nodes: nodes, Timeout: p.Timeout, Adaptive: p.adaptive,
+		SlowRestart: p.profile.SerialRetries}
 	if p.adaptive {
 		c.Initial = max(initialConcurrency/nodes, minInitialConcurrency)
 		c.Secondary = secondary && p.Limits.Rate == 0 // a node has only its part of a rate limit
