@@ -74,9 +74,10 @@ func TestClockAYearAheadDeletesNothingAndExpiryIsReported(t *testing.T) {
 		if n := node.Call("GET", forgotten, "").Get("expired_deliveries").Int(); n != 1 {
 			t.Errorf("the endpoint shows %d expired deliveries", n)
 		}
-		testkit.WaitFor(t, patience, "attempts without an event to be left out", func() bool {
-			return node.Call("GET", forgotten+"/attempts", "").Get("items.#").Int() == 0
-		})
+		attempts := node.Call("GET", forgotten+"/attempts", "")
+		if got := attempts.Get("items.#.[event_id,error]").Raw; got != `[["forgotten","event_unavailable"]]` {
+			t.Errorf("the endpoint's attempts are %s, want only the record of the expired delivery", attempts.Raw)
+		}
 		testkit.WaitFor(t, patience, "the log line", func() bool { return strings.Contains(node.Log.String(), "pending deliveries expired") })
 		// Until each job has run again, its age includes the 32 days, so other alerts may fire too.
 		alerttest.ExpectAmong(t, []string{node.Addr}, `alertname="SurehookDeliveriesExpired"`, "SurehookDeliveriesExpired")
