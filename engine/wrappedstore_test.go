@@ -50,7 +50,8 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 			t.Errorf("the store has only %v", want)
 		}
 		// A step would bypass the wrapper's Record and Claim, which the dispatcher calls instead.
-		want = slices.DeleteFunc(want, func(name string) bool { return name == "Stepper" })
+		// That Claim cannot select rows.
+		want = slices.DeleteFunc(want, func(name string) bool { return name == "Stepper" || name == "SelectiveClaims" })
 		wrapped := enginetest.New(t, engine.Options{Store: contextChecker{enginetest.Wrap(store)}})
 		if got := presentCapabilities(engineparts.Of(wrapped).Capabilities); !reflect.DeepEqual(got, want) {
 			t.Errorf("the wrapped store has %v, want %v", got, want)

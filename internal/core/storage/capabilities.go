@@ -70,8 +70,8 @@ type Shortcuts struct {
 	Payloads PayloadReader    // EventByKey
 	Types    EventTypeCatalog // EventTypes, PutEventType and DeleteEventType
 
-	// SingleQueue reports whether Claimer is a claim.SingleQueue, which cannot select a class or an event.
-	SingleQueue bool
+	// SelectiveClaims reports whether Claimer can select a class or an event, which a claim.SingleQueue cannot.
+	SelectiveClaims bool
 }
 
 // Cluster is a store that several nodes share.

@@ -38,6 +38,7 @@ func Resolve(store surehook.Store) *Capabilities {
 	default:
 	}
 	capabilities := builtIn.Capabilities
+	capabilities.SelectiveClaims = true
 	if builtIn.Store != store {
 		capabilities.Stepper = nil
 		capabilities.Shortcuts = Shortcuts{
@@ -46,8 +47,6 @@ func Resolve(store surehook.Store) *Capabilities {
 			Tenants:  publicTenants{store},
 			Payloads: publicPayloads{store},
 			Types:    publicCatalog{store},
-
-			SingleQueue: true,
 		}
 	}
 	return &capabilities
