@@ -91,7 +91,7 @@ func testHundredFailures(t *testing.T, dsn string) {
 	b.leap(23 * time.Hour)
 	x.fail(20)
 	x.is(true, "", 120)
-	b.leap(time.Hour)
+	b.leap(time.Hour + time.Minute) // restarts do not count as failing, so exactly a day may fall short
 	x.fail(1)
 	x.is(false, surehook.ReasonFailing, 121)
 	if body := string(x.watcher.Wait(t, 1)[0].Body); !strings.Contains(body, x.ep.ID) || !strings.Contains(body, `"failing"`) {
