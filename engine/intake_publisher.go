@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -58,8 +59,34 @@ func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]R
 		}
 		pb.describeDuplicates(ctx, stored.Appended, receipts, where[done:])
 		done += len(stored.Appended)
+		good, where = dropOvertakers(good, where, done, receipts)
 	}
 	return receipts, nil
+}
+
+// dropOvertakers fails the events from done on whose owner has an earlier event that met a lock.
+// The lock may have ended, and they would be stored first. It returns good and where without them.
+func dropOvertakers(good []*surehook.Event, where []int, done int, receipts []Receipt) ([]*surehook.Event, []int) {
+	if done == len(good) {
+		return good, where
+	}
+	locks := map[[2]string]error{}
+	kept := 0
+	for j, ev := range good {
+		owner := [2]string{ev.Tenant, cmp.Or(ev.Owner, ev.Identity)}
+		r := &receipts[where[j]]
+		if owner[1] != "" && storage.IsLocked(r.Err) {
+			locks[owner] = r.Err
+		}
+		if j >= done && locks[owner] != nil {
+			r.Err = locks[owner]
+			continue
+		}
+		good[kept] = ev
+		where[kept] = where[j]
+		kept++
+	}
+	return good[:kept], where[:kept]
 }
 
 // accept returns copies of the valid events, ready to be stored, and their indexes. It fills in

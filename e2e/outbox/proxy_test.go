@@ -12,7 +12,9 @@ import (
 // proxy stands between Surehook and a database. It counts traffic, and can change its target.
 type proxy struct {
 	url      string       // of the database, through the proxy
+	accepted atomic.Int64 // connections
 	requests atomic.Int64 // reads from clients
+	sent     atomic.Int64 // bytes from clients
 	received atomic.Int64 // bytes from the database
 
 	mu     sync.Mutex
@@ -36,6 +38,7 @@ func newProxy(t *testing.T, databaseURL string) *proxy {
 			if err != nil {
 				return
 			}
+			p.accepted.Add(1)
 			go p.serve(client)
 		}
 	}()
@@ -50,6 +53,13 @@ func (p *proxy) redirect(address string) {
 	for client := range p.open {
 		_ = client.Close()
 	}
+}
+
+// move sends new connections to an address, and leaves the open ones alone, as a changed DNS record does.
+func (p *proxy) move(address string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = address
 }
 
 func (p *proxy) connections() int {
@@ -77,10 +87,15 @@ func (p *proxy) serve(client net.Conn) {
 		return
 	}
 	go func() {
-		_, _ = io.Copy(observedWriter{database, func(int) { p.requests.Add(1) }}, client)
+		_, _ = io.Copy(observedWriter{database, p.countRequest}, client)
 		_ = database.Close()
 	}()
 	_, _ = io.Copy(observedWriter{client, func(n int) { p.received.Add(int64(n)) }}, database)
+}
+
+func (p *proxy) countRequest(size int) {
+	p.sent.Add(int64(size))
+	p.requests.Add(1)
 }
 
 // observedWriter reports the size of each write before it happens.

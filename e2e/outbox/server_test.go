@@ -25,12 +25,15 @@ import (
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 )
 
-// server is Surehook in this process, with one outbox source named shop. Its first three
+// server is Surehook in this process, with one outbox source named shop. Its first five
 // fields may be changed while it is stopped.
 type server struct {
 	url    string   // of the application's database; empty for no sources file
 	fields string   // further fields of the source, as the inside of a YAML flow mapping
 	env    []string // further settings
+	others string   // further entries of the sources file
+
+	reconnect time.Duration // 0 for the default
 
 	t     *testing.T
 	data  string
@@ -65,7 +68,7 @@ func (s *server) config() config.Config {
 	s.t.Helper()
 	sources := filepath.Join(s.t.TempDir(), "sources.yaml")
 	text := fmt.Sprintf("sources:\n  - {name: shop, type: outbox, url_env: SHOP_DB, %s}\n", s.fields)
-	check(s.t, os.WriteFile(sources, []byte(text), 0o600))
+	check(s.t, os.WriteFile(sources, []byte(text+s.others), 0o600))
 	env := []string{
 		"SHOP_DB=" + s.url,
 		"SUREHOOK_DATA=" + s.data,
@@ -89,7 +92,7 @@ func (s *server) start() *server {
 	s.t.Helper()
 	gate := func(o *engine.Options) { o.Store = gatedStore{Store: o.Store, gate: s.store} }
 	var err error
-	s.app, err = app.Start(s.t.Context(), s.config(), apptest.Seeded(s.t, app.Options{Log: &s.log, Engine: gate}))
+	s.app, err = app.Start(s.t.Context(), s.config(), apptest.Seeded(s.t, app.Options{Log: &s.log, Engine: gate, OutboxReconnect: s.reconnect}))
 	check(s.t, err)
 	return s
 }

@@ -50,7 +50,8 @@ type Options struct {
 	Engine  func(*engine.Options) // last changes, for tests; nil: none
 	Relay   *Relay                // run a relay in place of the API; nil: don't
 
-	EmailPoll time.Duration // for tests; 0: the default
+	EmailPoll       time.Duration // for tests; 0: the default
+	OutboxReconnect time.Duration // likewise
 }
 
 // App is a running server.
@@ -177,7 +178,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	})
 	a.reportProblems(ctx, m, h.Service())
 	m.watchBudgets(h.Service())
-	a.startBrokers(ctx, cfg, h.Service(), sources)
+	a.startBrokers(ctx, cfg, opt, h.Service(), sources)
 	webhooks, err := a.inboundWebhooks(cfg, h.Service(), sources.Statuses())
 	if err != nil {
 		return err

@@ -1,7 +1,11 @@
 package app
 
 import (
+	"cmp"
 	"context"
+	"os"
+	"path/filepath"
+	"strconv"
 
 	"golang.org/x/sync/errgroup"
 
@@ -18,11 +22,13 @@ import (
 )
 
 // startBrokers consumes the sources that are brokers or outbox tables.
-func (a *App) startBrokers(ctx context.Context, cfg config.Config, svc *service.Service, tracker *source.Tracker) {
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, svc *service.Service, tracker *source.Tracker) {
 	var intakes []*broker.Intake
+	outboxes := outbox.Options{Service: svc, Tables: outbox.NewTables(cfg.Sources), MaxBytes: maxMessageBytes(cfg), IdleInterval: cfg.OutboxIdleInterval,
+		Reconnect: cmp.Or(opt.OutboxReconnect, outbox.ReconnectInterval), StorePlace: storePlace(cfg, svc)}
 	for i := range cfg.Sources {
 		c := &cfg.Sources[i]
-		if open := a.brokerOpener(cfg, c, svc, tracker); open != nil {
+		if open := a.brokerOpener(c, svc, tracker, outboxes); open != nil {
 			intakes = append(intakes, broker.Start(ctx, broker.Options{Source: c, Open: open, Service: svc, Status: tracker.Statuses()[c.Name],
 				Logger: a.log, MaxBytes: maxMessageBytes(cfg)}))
 		}
@@ -44,8 +50,8 @@ func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses 
 
 func maxMessageBytes(cfg config.Config) int { return int(cfg.MaxEventBytes) + eventjson.Overhead }
 
-// brokerOpener returns nil for a webhook source.
-func (a *App) brokerOpener(cfg config.Config, c *source.Config, svc *service.Service, tracker *source.Tracker) broker.Open {
+// brokerOpener returns nil for a webhook source. outboxes has the options that all outbox sources share.
+func (a *App) brokerOpener(c *source.Config, svc *service.Service, tracker *source.Tracker, outboxes outbox.Options) broker.Open {
 	switch c.Type {
 	case source.TypeKafka:
 		return kafka.Opener(c.Kafka, svc)
@@ -54,7 +60,23 @@ func (a *App) brokerOpener(cfg config.Config, c *source.Config, svc *service.Ser
 	case source.TypeSQS:
 		return sqs.Opener(c.SQS)
 	case source.TypeOutbox:
-		return outbox.Opener(outbox.Options{Source: c, Service: svc, Lease: tracker.Lease(c.Name), Logger: a.log.With("source", c.Name), MaxBytes: maxMessageBytes(cfg)})
+		outboxes.Source = c
+		outboxes.Lease = tracker.Lease(c.Name)
+		outboxes.Logger = a.log.With("source", c.Name)
+		return outbox.Opener(outboxes)
 	}
 	return nil
+}
+
+// storePlace returns a function whose result differs between a store and any copy of it.
+func storePlace(cfg config.Config, svc *service.Service) func() string {
+	// If either is unknown, a copy has only the other to differ by.
+	host, _ := os.Hostname()
+	directory, _ := filepath.Abs(cfg.Data)
+	return func() string {
+		if incarnation, shared := svc.StoreIncarnation(); shared {
+			return strconv.FormatInt(incarnation, 10)
+		}
+		return host + " " + directory
+	}
 }

@@ -120,6 +120,8 @@ type Config struct {
 	Outbox      *source.Outbox  // nil: not set
 	Sources     []source.Config // from SourcesFile and Outbox, if Source.ReadSources is set
 
+	OutboxIdleInterval time.Duration
+
 	SMTP             *mail.Server // nil: no email
 	SMTPHelo         string
 	SMTPPasswordFile string

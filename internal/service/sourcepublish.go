@@ -12,6 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 // MaxSourceEvents limits the list that a source's transform returns for one message.
@@ -36,9 +38,12 @@ type SourceMessage []SourceEvent
 
 // SourceResult says what became of a SourceMessage, or of one of its events.
 type SourceResult struct {
-	Duplicate bool  // nothing was new
-	Refusal   error // why it can never be accepted
+	Duplicate bool      // nothing was new
+	Refusal   error     // why it can never be accepted
+	Deferral  *Deferral // why it must be published again; only a Bypass sets it
 }
+
+func deferred(cause error) SourceResult { return SourceResult{Deferral: &Deferral{Cause: cause}} }
 
 // SourceEventID derives an event ID from a source's name and a message's identity there.
 // It identifies redeliveries, so the derivation must never change.
@@ -88,7 +93,10 @@ func (m SourceMessage) explain(ev *SourceEvent, refusal error) error {
 //
 // The operator declares sources, so they have the platform's scope, and no rate limit or quota.
 func (s *Service) PublishFromSource(ctx context.Context, tenant string, messages []SourceMessage) ([]SourceResult, error) {
-	p := sourcePublisher{s: s, tenant: tenant}
+	return sourcePublisher{s: s, tenant: tenant}.publish(ctx, messages)
+}
+
+func (p sourcePublisher) publish(ctx context.Context, messages []SourceMessage) ([]SourceResult, error) {
 	results := make([]SourceResult, 0, len(messages))
 	for len(results) < len(messages) {
 		more, err := p.publishBatch(ctx, firstBatch(messages[len(results):]))
@@ -120,7 +128,8 @@ func firstBatch(messages []SourceMessage) []SourceMessage {
 // sourcePublisher validates and stores the messages of one source.
 type sourcePublisher struct {
 	s      *Service
-	tenant string // of every event; empty if each names its own
+	tenant string  // of every event; empty if each names its own
+	bypass *Bypass // nil if no message may pass another
 }
 
 func (p sourcePublisher) publishBatch(ctx context.Context, messages []SourceMessage) ([]SourceResult, error) {
@@ -130,6 +139,9 @@ func (p sourcePublisher) publishBatch(ctx context.Context, messages []SourceMess
 	var failure error
 	for i, m := range messages {
 		admitted, result, err := p.admit(ctx, m)
+		if result.Deferral != nil {
+			err = p.bypass.hold(ctx, m, result.Deferral)
+		}
 		if err != nil {
 			failure = err
 			break
@@ -149,6 +161,12 @@ func (p sourcePublisher) publishBatch(ctx context.Context, messages []SourceMess
 		if r.Refusal != nil {
 			results[i].Refusal = messages[i].explain(events[j], r.Refusal)
 		}
+		if r.Deferral != nil {
+			results[i].Deferral = r.Deferral
+			if err := p.bypass.hold(ctx, messages[i], r.Deferral); err != nil {
+				return results[:i], err
+			}
+		}
 	}
 	if err != nil {
 		return results[:messageOf[len(stored)]], err
@@ -157,8 +175,15 @@ func (p sourcePublisher) publishBatch(ctx context.Context, messages []SourceMess
 }
 
 // admit returns the events of a message that remain to be stored, and the message's result
-// without them. A refused message has no such events.
+// without them. A refused or deferred message has no such events.
 func (p sourcePublisher) admit(ctx context.Context, m SourceMessage) ([]*SourceEvent, SourceResult, error) {
+	behind, err := p.bypass.behind(ctx, m)
+	if err != nil {
+		return nil, SourceResult{}, err
+	}
+	if behind {
+		return nil, deferred(ErrBehind), nil
+	}
 	var admitted []*SourceEvent
 	checkIDs := m.mayConflict()
 	for i := range m {
@@ -172,6 +197,9 @@ func (p sourcePublisher) admit(ctx context.Context, m SourceMessage) ([]*SourceE
 		}
 		if err != nil {
 			return nil, SourceResult{}, err
+		}
+		if result.Deferral != nil {
+			return nil, result, nil
 		}
 		if result.Refusal != nil {
 			return nil, SourceResult{Refusal: m.explain(ev, result.Refusal)}, nil //nolint:nilerr // a refusal is a result
@@ -206,11 +234,16 @@ func (p sourcePublisher) validate(ctx context.Context, m SourceMessage, i int) e
 	return p.s.e.CheckEvent(ctx, *ev)
 }
 
-// prepare gives each event its own validation budget, because messages share a batch only by chance.
+// prepare sets an event's tenant and ID, and checks its data against the catalog.
 func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error {
 	c := &Principal{Key: &surehook.APIKey{}, tenants: p.s.e}
-	ev.Tenant = cmp.Or(ev.Tenant, p.tenant)
-	if err := p.s.prepare(ctx, c, ev, "", -1); err != nil {
+	tenant, err := c.publishScope(cmp.Or(ev.Tenant, p.tenant))
+	if err != nil {
+		return err
+	}
+	ev.Tenant = tenant
+	p.s.identify(ev, "", -1)
+	if err := p.checkData(ctx, ev); err != nil {
 		return err
 	}
 	if p.tenant == "" {
@@ -226,11 +259,27 @@ func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error 
 	return nil
 }
 
+// checkData gives each event its own validation budget, because messages share a batch only by chance.
+func (p sourcePublisher) checkData(ctx context.Context, ev *surehook.Event) error {
+	if p.bypass != nil {
+		return p.bypass.checkData(ctx, ev)
+	}
+	return p.s.types.CheckData(ctx, ev.Type, ev.Content(), &validator.Budget{})
+}
+
+// postpone interprets an event's error that is not about its content.
+func (p sourcePublisher) postpone(ctx context.Context, cause error) (SourceResult, error) {
+	if p.bypass.defers(ctx, cause) {
+		return deferred(cause), nil
+	}
+	return SourceResult{}, cause
+}
+
 // invalidResult interprets an error from validate. A redelivery of a stored event is a
 // duplicate, even if a newer schema would refuse it.
 func (p sourcePublisher) invalidResult(ctx context.Context, ev *SourceEvent, cause error) (SourceResult, error) {
 	if !refusesContent(cause) {
-		return SourceResult{}, cause
+		return p.postpone(ctx, cause)
 	}
 	if !ev.Redelivery {
 		return SourceResult{Refusal: cause}, nil
@@ -265,7 +314,9 @@ func (p sourcePublisher) store(ctx context.Context, events []*SourceEvent) ([]So
 		batch[i] = ev.Event
 	}
 	receipts, err := p.s.enqueue(engine.WithoutQuota(ctx), events[0].CloudEvent, batch...)
-	if err != nil {
+	if p.bypass != nil && storage.IsLocked(err) { // the store has left out only the locked events
+		receipts = slices.Repeat([]engine.Receipt{{Err: err}}, len(events))
+	} else if err != nil {
 		return nil, err
 	}
 	results := make([]SourceResult, len(events))
@@ -298,11 +349,11 @@ func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, rec
 	case refusesContent(receipt.Err):
 		return SourceResult{Refusal: receipt.Err}, nil
 	case surehook.CodeOf(receipt.Err) != surehook.Conflict:
-		return SourceResult{}, receipt.Err
+		return p.postpone(ctx, receipt.Err)
 	}
 	holder, err := p.s.idHolder(ctx, ev.Event)
 	if holder == nil { // the conflict is not about the ID, or cannot be checked yet
-		return SourceResult{}, errors.Join(receipt.Err, err)
+		return p.postpone(ctx, errors.Join(err, receipt.Err))
 	}
 	if ev.Redelivery {
 		return SourceResult{Duplicate: true}, nil
@@ -325,6 +376,14 @@ func (s *Service) SourceBookmark(ctx context.Context, name string) ([]byte, erro
 		return nil, ignoreNotFound(err)
 	}
 	return value, nil
+}
+
+// StoreIncarnation returns a number that changes when a shared store is copied or its server restarts.
+func (s *Service) StoreIncarnation() (incarnation int64, shared bool) {
+	if s.caps.Cluster == nil {
+		return 0, false
+	}
+	return s.caps.Cluster.Incarnation(), true
 }
 
 // SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.

@@ -28,13 +28,14 @@ type Lease struct {
 	held         bool
 	askedAt      time.Time
 	renewedAt    time.Time
+	heldSince    time.Time // without a gap in which another node could have read
 	failingSince time.Time // zero while the store responds
 }
 
 // Lease returns the lease of an outbox source. Call Cover before Hold.
 func (t *Tracker) Lease(source string) *Lease {
 	if !t.opt.Shared {
-		return &Lease{}
+		return &Lease{heldSince: time.Now()}
 	}
 	return &Lease{store: t.opt.Store, source: source, node: t.node, log: t.opt.Logger.With("source", source)}
 }
@@ -70,6 +71,9 @@ func (l *Lease) Hold(ctx context.Context) bool {
 		l.fail(err)
 		return l.held
 	}
+	if l.Tenure() == 0 {
+		l.heldSince = l.askedAt
+	}
 	l.failingSince = time.Time{}
 	l.held = held
 	l.renewedAt = started
@@ -89,12 +93,25 @@ func (l *Lease) fail(err error) {
 	l.held = true
 }
 
-// Lapsed reports whether another node may have started to read since Hold returned true.
-func (l *Lease) Lapsed() bool {
-	if l.store == nil {
-		return false
+// Tenure returns how long this node has had the lease without a gap. It is 0 if another node may have it.
+func (l *Lease) Tenure() time.Duration {
+	if l.store != nil && l.lapsed() {
+		return 0
 	}
-	return !l.failingSince.IsZero() || time.Since(l.renewedAt) >= leaseDuration
+	return max(time.Since(l.heldSince), 1)
+}
+
+func (l *Lease) lapsed() bool {
+	if !l.held || !l.failingSince.IsZero() {
+		return true
+	}
+	return time.Since(l.renewedAt) >= leaseDuration
+}
+
+// Exclusive reports whether no other node can have read since a time. A node that lost the
+// lease may have taken the time handover to notice that.
+func (l *Lease) Exclusive(since time.Time, handover time.Duration) bool {
+	return l.store == nil || l.Tenure() >= time.Since(since)+handover
 }
 
 // Release lets another node take over without waiting for the lease to expire.

@@ -56,7 +56,7 @@ func TestATableIsReadAlthoughNoNodeCanTakeItsLease(t *testing.T) {
 		if !lease.Hold(t.Context()) {
 			t.Error("no node reads after the lease has failed for longer than it lasts")
 		}
-		if !lease.Lapsed() {
+		if lease.Tenure() > 0 {
 			t.Error("the reader does not expect other readers")
 		}
 	})

@@ -17,11 +17,13 @@ const (
 	ReasonTransform   Reason = "transform"   // the transform fails for many messages
 	ReasonMessages    Reason = "messages"    // many messages are not valid events
 	ReasonSignature   Reason = "signature"   // no webhook has a valid signature
+	// ReasonSecondReader means that another installation or source reads the outbox table.
+	ReasonSecondReader Reason = "second_reader"
 )
 
 // Reasons lists all reasons.
 var Reasons = []Reason{ReasonBroker, ReasonCredentials, ReasonPermission, ReasonNotFound, ReasonQueueType, ReasonSetup,
-	ReasonStore, ReasonTransform, ReasonMessages, ReasonSignature}
+	ReasonStore, ReasonTransform, ReasonMessages, ReasonSignature, ReasonSecondReader}
 
 type reasonError struct {
 	error

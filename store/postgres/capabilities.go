@@ -46,6 +46,8 @@ type clusterMember struct {
 
 func (m clusterMember) Now() time.Time { return m.clock.now() }
 
+func (m clusterMember) Incarnation() int64 { return m.incarnation.Load().id }
+
 func (m clusterMember) Announce(endpoint int64) { m.calls.add(endpoint) }
 
 func (m clusterMember) AnnouncePriority(ctx context.Context) error {

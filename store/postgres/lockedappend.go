@@ -37,6 +37,9 @@ func (a *appender) storeAroundLocks(ctx context.Context, j *appendJob) error {
 		w.waiting[key] = append(w.waiting[key], i)
 	}
 	j.changed = false // a failed try may have set it
+	if storage.IsImpatient(ctx) {
+		a.locked.refresh() // other callers do that after each pause
+	}
 	err := w.run(ctx)
 	if !w.partial {
 		return err
@@ -78,8 +81,11 @@ func (w *lockedAppend) run(ctx context.Context) error {
 	}
 }
 
-// pause reports whether to try again. An outbox event does not wait, because it stays in the outbox.
+// pause reports whether to try again. An outbox event does not wait, because it stays in its outbox.
 func (w *lockedAppend) pause(ctx context.Context) bool {
+	if storage.IsImpatient(ctx) {
+		return false
+	}
 	if w.job.items[0].Outbox != 0 || !sleep(ctx, lockedPoll) {
 		return false
 	}

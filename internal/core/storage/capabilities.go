@@ -95,6 +95,9 @@ type Cluster interface {
 	// HandOver gives this node's share of each endpoint to the other nodes, once it holds none of
 	// the endpoint's deliveries. It does not block, and the node must start no attempt afterward.
 	HandOver()
+	// Incarnation returns a number that is the same on all nodes. It changes when the database
+	// restarts, fails over or is restored, and so differs in any copy.
+	Incarnation() int64
 	// Now returns the time by the database's clock, without a query.
 	Now() time.Time
 }

@@ -8,6 +8,8 @@ package broker
 import (
 	"context"
 	"time"
+
+	"github.com/surehook/surehook/internal/service"
 )
 
 // Message is one message of a batch.
@@ -30,6 +32,8 @@ type Message struct {
 	// Refusal says why the message can never become an event. It is set before Settle,
 	// or by Next for messages that cannot be read.
 	Refusal error
+	// Deferral is set before Settle if a Deferrer must deliver the message again.
+	Deferral *service.Deferral
 
 	readable bool   // Next did not refuse it, so it is a real message and not a gap
 	skipped  bool   // by the transform
@@ -37,7 +41,7 @@ type Message struct {
 }
 
 // Stored reports whether the events of a message that is being settled are in the store.
-func (m Message) Stored() bool { return m.Refusal == nil && !m.skipped }
+func (m Message) Stored() bool { return m.Refusal == nil && m.Deferral == nil && !m.skipped }
 
 // Keep says which refused messages a consumer leaves in the broker, so that a source with
 // corrected settings reads them again.
@@ -85,6 +89,13 @@ type RefusalKeeper interface {
 	Paused() error
 }
 
+// Deferrer is a Consumer that can keep single messages for later, so that others pass them.
+// All its messages must be in one partition.
+type Deferrer interface {
+	// Bypass returns what stores its messages. The consumer may use it while no batch is unsettled.
+	Bypass() *service.Bypass
+}
+
 // Report is what a broker says about a subscription.
 type Report struct {
 	Lag     int64  // messages that are waiting; negative if unknown
@@ -93,6 +104,7 @@ type Report struct {
 	// Only an outbox table has these.
 	LagAge      time.Duration // of the first waiting message
 	RefusedRows int64
+	Failure     error // needs the operator, although the table can be read
 }
 
 // Open connects to a broker. The consumer must outlive ctx.

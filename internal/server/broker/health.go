@@ -19,6 +19,7 @@ const (
 	storing activity = iota
 	consuming
 	inspecting
+	watching
 	decoding
 	activities
 )
@@ -31,6 +32,7 @@ var failures = [activities]struct {
 	storing:    {source.Blocked, "cannot store a source's messages; retrying"},
 	consuming:  {source.Disconnected, "cannot read from a source; retrying"},
 	inspecting: {source.Disconnected, "cannot read from a source; retrying"},
+	watching:   {source.Blocked, "a source needs attention"},
 	decoding:   {source.Blocked, "a source refuses many of its messages; check its settings"},
 }
 

@@ -114,7 +114,7 @@ func (in *Intake) consume(ctx context.Context, progress func()) error {
 
 	// A batch that is stored should also be settled, or it would be delivered again.
 	finishing, abandon := context.WithCancel(context.WithoutCancel(ctx))
-	p := &pipeline{in: in, consumer: consumer, progress: progress}
+	p := &pipeline{in: in, consumer: consumer, store: in.storeFor(consumer), progress: progress}
 	defer p.storing.Wait()
 	defer abandon()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, abandon) })()
@@ -145,6 +145,7 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 		} else {
 			in.opt.Status.SetBacklog(report.Lag, storage.OutboxRows{LagMillis: report.LagAge.Milliseconds(), Refused: report.RefusedRows})
 			in.health.warn(report.Warning)
+			in.health.report(watching, report.Failure)
 		}
 		if !wait(ctx, inspectEvery) {
 			return

@@ -10,6 +10,7 @@ import (
 type pipeline struct {
 	in       *Intake
 	consumer Consumer
+	store    storeFunc
 	progress func() // called after each batch
 	storing  sync.WaitGroup
 }
@@ -54,6 +55,9 @@ func (p *pipeline) start(ctx context.Context, order *lanes, messages []Message) 
 	stored, ended := context.WithCancel(context.WithoutCancel(ctx))
 	b := &startedBatch{messages: messages, stored: stored}
 	writers := order.assign(messages)
+	for _, w := range writers {
+		w.store = p.store
+	}
 	p.storing.Go(func() {
 		defer ended()
 		b.err = p.in.publish(ctx, writers)

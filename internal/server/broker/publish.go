@@ -18,11 +18,24 @@ const (
 	writeSize = 500
 )
 
+// storeFunc stores messages, as Service.PublishFromSource does.
+type storeFunc func(context.Context, []service.SourceMessage) ([]service.SourceResult, error)
+
+func (in *Intake) storeFor(consumer Consumer) storeFunc {
+	if deferrer, ok := consumer.(Deferrer); ok {
+		return deferrer.Bypass().Publish
+	}
+	return func(ctx context.Context, messages []service.SourceMessage) ([]service.SourceResult, error) {
+		return in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, messages)
+	}
+}
+
 // writer stores some of a batch's partitions, in order.
 type writer struct {
 	after <-chan struct{} // done of the previous batch's writer for these partitions, if any
 	done  chan struct{}   // closed when all its messages are stored
 	size  int             // of a write, in messages
+	store storeFunc
 
 	undecoded []*Message
 	events    []service.SourceMessage // decoded, but not stored yet
@@ -124,9 +137,11 @@ func (in *Intake) decodeMore(w *writer) {
 
 func (in *Intake) write(ctx context.Context, w *writer) error {
 	var counts source.Counts
-	results, err := in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, w.events)
+	results, err := w.store(ctx, w.events)
 	for i, r := range results {
 		switch {
+		case r.Deferral != nil:
+			w.messages[i].Deferral = r.Deferral
 		case r.Refusal != nil:
 			w.messages[i].Refusal = r.Refusal
 			w.messages[i].tenant = w.events[i].Tenant()

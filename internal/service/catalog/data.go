@@ -31,6 +31,16 @@ func (c *Catalog) CheckData(ctx context.Context, eventType string, data []byte, 
 	return checkData(ctx, schema.compiled(), data, budget)
 }
 
+// Validates reports whether CheckData can refuse the events of a type.
+func (c *Catalog) Validates(ctx context.Context, eventType string) (bool, error) {
+	s, err := c.Current(ctx)
+	if err != nil {
+		return false, err
+	}
+	_, ok := s.schemas[eventType]
+	return ok, nil
+}
+
 // checkData returns the error that a publisher gets for data that a schema refuses.
 func checkData(ctx context.Context, schema *validator.Schema, data []byte, budget *validator.Budget) error {
 	switch {

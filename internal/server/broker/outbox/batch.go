@@ -25,7 +25,7 @@ func (b *batcher) read(ctx context.Context, t *table, held *heldRows, unsettled 
 	if held.count() > 0 {
 		inline = 0
 	}
-	limit := b.limit + min(held.count(), maxHeld)
+	limit := b.limit + held.lookPast()
 	rows, err = t.pending(ctx, limit, unsettled, inline)
 	if err != nil {
 		return nil, false, err
@@ -46,14 +46,15 @@ func (b *batcher) read(ctx context.Context, t *table, held *heldRows, unsettled 
 	return rows, more, err
 }
 
-// fit returns how many rows a batch can hold. That is at least one.
+// fit returns how many rows a batch can hold. That is at least one. A row that is too large to
+// be read counts too, because marking it rewrites it.
 func (b *batcher) fit(rows []row) int {
 	size := 0
 	for i, r := range rows {
 		if i == b.limit || size >= batchBytes {
 			return i
 		}
-		size += min(r.size, b.maxBytes)
+		size += r.size
 	}
 	return len(rows)
 }

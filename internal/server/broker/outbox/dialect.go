@@ -17,6 +17,9 @@ const (
 // errLocked means that a statement gave up waiting for another transaction.
 var errLocked = errors.New("another transaction holds a lock on it")
 
+// errTooLarge means that a statement needs more memory than SQLite's driver has.
+var errTooLarge = errors.New("a row is too large for Surehook's SQLite driver")
+
 // violationError means that a constraint or a trigger has refused the change of some row.
 type violationError struct{ error }
 
@@ -28,6 +31,13 @@ type connection interface {
 	// change returns the number of rows that a DELETE or UPDATE matched. It soon gives up
 	// on a locked row, with errLocked.
 	change(ctx context.Context, sql string, args ...string) (int, error)
+	// exists reports whether a query from FROM on has a row, with as few bytes as it can.
+	exists(ctx context.Context, from string) (bool, error)
+	// meet reports whether it sees another reader's marker, and can renew this reader's.
+	// It sees none if the database does not support markers.
+	meet(ctx context.Context, m marker, announce bool) bool
+	// withdraw keeps later statements from renewing the marker.
+	withdraw(ctx context.Context)
 	// unchanged reports whether a poll would certainly find what the last one found.
 	unchanged() bool
 	close()
@@ -45,6 +55,8 @@ type dialect struct {
 
 	// identify returns a row that is the same for all connections to a table, by any address.
 	identify string
+	// instance, if set, returns a row that tells apart servers for which identify is the same.
+	instance string
 
 	// Expressions.
 	event   string // as text
@@ -60,6 +72,8 @@ type dialect struct {
 	// countRefused reads at most %[2]d rows of the table %[1]s.
 	countRefused string
 	rowLocks     bool
+	// maxMarked, if set, is the size of the largest event whose row is marked. Marking rewrites the row in memory.
+	maxMarked int
 }
 
 var dialects = map[string]*dialect{source.Postgres: &postgres, source.MySQL: &mysql, source.SQLite: &sqlite}

@@ -1,8 +1,10 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -17,8 +19,6 @@ const (
 	// A count is repeated only after this time for each row that it reads, but at least once a minute.
 	restPerRow = 500 * time.Microsecond
 	maxRest    = time.Minute
-	// vanishedWarning is how long the warning about vanished rows lasts.
-	vanishedWarning = time.Hour
 )
 
 // gauges has the latest measurements of a table.
@@ -29,41 +29,72 @@ type gauges struct {
 
 	refused   int64
 	refusedAt time.Time
-	polled    bool // since refused was counted; otherwise the table is unchanged, or the source is blocked
+	changed   bool // this reader has settled rows since refused was counted
+
+	polled  bool // since the last inspection; otherwise the table is unchanged, or the source is idle or blocked
+	watched bool // likewise, but without a query
+}
+
+func (g *gauges) noteQuery() {
+	g.polled = true
+	g.watched = true
 }
 
 // Inspect implements broker.Consumer.
 func (c *consumer) Inspect(ctx context.Context) (broker.Report, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	report := broker.Report{Lag: -1, Warning: c.warning()}
 	if !c.reading {
-		return report, nil
+		return c.report(), nil
 	}
-	if err := c.countWaiting(ctx); err != nil {
-		return report, err
+	if !c.asleep {
+		if err := c.measure(ctx); err != nil {
+			return broker.Report{}, err
+		}
 	}
-	if err := c.countRefused(ctx); err != nil {
-		return report, err
-	}
+	report := c.report()
 	report.Lag = c.gauges.waiting
-	report.RefusedRows = c.gauges.refused
+	report.RefusedRows = c.gauges.refused + int64(len(c.table.skipped))
 	if report.Lag > 0 {
 		report.LagAge = time.Since(c.gauges.waitingSince)
 	}
 	return report, nil
 }
 
-func (c *consumer) warning() string {
+// measure queries an idle table only if it has been polled since the last time.
+func (c *consumer) measure(ctx context.Context) error {
+	if c.gauges.watched || !c.empty {
+		c.announce(ctx)
+	}
+	if err := c.countWaiting(ctx); err != nil {
+		return err
+	}
+	if err := c.countRefused(ctx); err != nil {
+		return err
+	}
+	c.gauges.polled = false
+	c.gauges.watched = false
+	return nil
+}
+
+// report returns what is known without a query.
+func (c *consumer) report() broker.Report {
 	warnings := slices.Clone(c.warnings)
 	if len(c.held.locked) > 0 {
-		warnings = append(warnings, "some rows cannot be deleted or marked yet, because another transaction has locked them or a trigger keeps them")
+		warnings = append(warnings, "some rows cannot be deleted or marked yet, because another transaction has locked them, or a trigger or constraint keeps them")
 	}
-	if time.Since(c.vanishedAt) < vanishedWarning {
-		warnings = append(warnings, "rows vanished while they were being read; if another source or Surehook installation reads this table, "+
-			"events are split and doubled between them")
+	if c.reading && len(c.table.skipped) > 0 {
+		first := c.table.skipped[slices.Min(slices.Collect(maps.Keys(c.table.skipped)))]
+		warnings = append(warnings, fmt.Sprintf("%d refused rows are too large to mark, and are skipped until you delete them; %s was refused because %s",
+			len(c.table.skipped), first.position(c.table.cfg.Table), first.reason))
 	}
-	return strings.Join(warnings, ". Also, ")
+	if !c.reading && !c.originalAt.IsZero() {
+		warnings = append(warnings, "this store may be a copy, so the source waits to see whether another installation reads the table")
+	}
+	rivalWarning, rivalFailure := c.rivals.report(time.Now())
+	deferredWarning, deferredFailure := c.held.deferred.report(c.opt.Source.Outbox.Table)
+	warnings = slices.DeleteFunc(append(warnings, rivalWarning, deferredWarning), func(text string) bool { return text == "" })
+	return broker.Report{Lag: -1, Warning: strings.Join(warnings, ". Also, "), Failure: cmp.Or(rivalFailure, deferredFailure)}
 }
 
 // recent reports whether a count of some rows need not be repeated yet.
@@ -100,14 +131,19 @@ func (c *consumer) countWaiting(ctx context.Context) error {
 
 func (c *consumer) countRefused(ctx context.Context) error {
 	g := &c.gauges
+	t := c.table
+	if g.polled {
+		if err := t.recheckSkipped(ctx); err != nil {
+			return err
+		}
+	}
 	if g.refusedCurrent() {
 		return nil
 	}
-	t := c.table
 	if err := t.query(ctx, fmt.Sprintf(t.countRefused, t.indexed, maxCount), func(values [][]byte) { g.refused = number(values[0]) }); err != nil {
 		return err
 	}
-	g.polled = false
+	g.changed = false
 	g.refusedAt = time.Now()
 	return nil
 }
@@ -116,6 +152,12 @@ func (c *consumer) countRefused(ctx context.Context) error {
 func (g *gauges) refusedCurrent() bool {
 	if g.refusedAt.IsZero() {
 		return false
+	}
+	if g.changed {
+		return recent(g.refusedAt, g.waiting+g.refused)
+	}
+	if g.refused == 0 && time.Since(g.refusedAt) < maxRest { // normally only this reader refuses rows
+		return true
 	}
 	return !g.polled || recent(g.refusedAt, g.waiting+g.refused)
 }

@@ -22,6 +22,7 @@ var mysql = dialect{
 	checks:       mysqlChecks,
 	findIndex:    mysqlIndex + ` LIMIT 1`,
 	identify:     `SELECT @@hostname, @@server_id, @@datadir, coalesce(nullif('{schema}', ''), database()), '{name}'`,
+	instance:     `SELECT uuid_short() >> 32, right(uuid(), 12)`, // about its start time, and its network card
 	event:        `event`,
 	created:      `coalesce(CAST(created_at AS char), '')`,
 	key:          `concat(id, ' ', coalesce(CAST(created_at AS char), ''))`,
@@ -161,6 +162,11 @@ func anys(args []string) []any {
 	return out
 }
 
+func (c *mysqlConn) exists(ctx context.Context, from string) (found bool, err error) {
+	err = c.query(ctx, `SELECT 1 `+from, func([][]byte) { found = true })
+	return found, err
+}
+
 func (c *mysqlConn) unchanged() bool { return false }
 
 func (c *mysqlConn) close() {
@@ -178,7 +184,7 @@ func (c *mysqlConn) explain(err error) error {
 	switch e.Number {
 	case 1205, 1213: // a lock wait's timeout, a deadlock
 		return errLocked
-	case 1217, 1451, 1644: // a foreign key, or SIGNAL in a trigger
+	case 1217, 1451, 1644, 3819, 4025: // a foreign key, SIGNAL in a trigger, or a CHECK
 		return violationError{cause}
 	case 1049:
 		return missingDatabase(cause)

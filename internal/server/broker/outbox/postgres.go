@@ -75,6 +75,8 @@ const postgresLockTimeout = 200 * time.Millisecond
 type postgresConn struct {
 	conn *pgconn.PgConn
 	cfg  *source.Outbox
+
+	comment string // starts each statement; see meet
 }
 
 func connectPostgres(ctx context.Context, o *source.Outbox) (connection, error) {
@@ -117,14 +119,14 @@ func (c *postgresConn) change(ctx context.Context, sql string, args ...string) (
 func (c *postgresConn) run(ctx context.Context, sql string, args []string, lockTimeout time.Duration, each func([][]byte)) (affected int, err error) {
 	const statement = 2 // its index in the batch
 	var batch pgconn.Batch
-	batch.ExecParams(`BEGIN ISOLATION LEVEL READ COMMITTED`, nil, nil, nil, nil)
-	batch.ExecParams(postgresSettings, [][]byte{millis(serverTimeout), millis(lockTimeout)}, nil, nil, nil)
+	batch.ExecParams(c.comment+`BEGIN ISOLATION LEVEL READ COMMITTED`, nil, nil, nil, nil)
+	batch.ExecParams(c.comment+postgresSettings, [][]byte{millis(serverTimeout), millis(lockTimeout)}, nil, nil, nil)
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = []byte(arg)
 	}
-	batch.ExecParams(sql, params, nil, nil, nil)
-	batch.ExecParams(`COMMIT`, nil, nil, nil, nil)
+	batch.ExecParams(c.comment+sql, params, nil, nil, nil)
+	batch.ExecParams(c.comment+`COMMIT`, nil, nil, nil, nil)
 
 	results := c.conn.ExecBatch(ctx, &batch)
 	for i := 0; results.NextResult(); i++ {
@@ -143,6 +145,17 @@ func (c *postgresConn) run(ctx context.Context, sql string, args []string, lockT
 		return 0, c.explain(err)
 	}
 	return affected, nil
+}
+
+// exists uses the simple protocol, and only the settings that an empty result depends on.
+func (c *postgresConn) exists(ctx context.Context, from string) (found bool, err error) {
+	results, err := c.conn.Exec(ctx, fmt.Sprintf(`%sBEGIN ISOLATION LEVEL READ COMMITTED;SET LOCAL enable_sort=off;SET LOCAL enable_seqscan=off;`+
+		`SET LOCAL jit=off;SET LOCAL statement_timeout=%s;SELECT %s;COMMIT`, c.comment, millis(serverTimeout), from)).ReadAll()
+	if err != nil {
+		_ = c.conn.Exec(ctx, `ROLLBACK`).Close() // if this fails, so does the next statement
+		return false, c.explain(err)
+	}
+	return results[len(results)-2].CommandTag.RowsAffected() > 0, nil
 }
 
 func millis(d time.Duration) []byte { return strconv.AppendInt(nil, d.Milliseconds(), 10) }

@@ -32,7 +32,7 @@ func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) err
 		return surehook.Errorf(surehook.Unavailable, "other requests are still waiting for an application's database; try again")
 	}
 	defer r.requests.Release(1)
-	t, err := openTable(ctx, o)
+	t, err := openTable(ctx, o, r.maxBytes)
 	if err == nil {
 		defer t.conn.close()
 		err = f(t)
@@ -45,12 +45,15 @@ func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) err
 
 // List implements source.RefusedRows.
 func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) ([]storage.SourceRefusal, error) {
-	condition := `error IS NOT NULL`
-	if p.Cursor != 0 {
-		condition += fmt.Sprintf(` AND id < %d`, p.Cursor)
-	}
 	var rows []row
 	err := r.use(ctx, o, func(t *table) (err error) {
+		condition := `error IS NOT NULL`
+		if t.maxMarked > 0 {
+			condition = fmt.Sprintf(`(error IS NOT NULL OR octet_length(%s) > %d)`, t.event, t.largestMarked())
+		}
+		if p.Cursor != 0 {
+			condition += fmt.Sprintf(` AND id < %d`, p.Cursor)
+		}
 		start := fmt.Sprintf(`substr(%s, 1, %d)`, t.eventUpTo(r.maxBytes), storage.RefusalStart)
 		rows, err = t.rows(ctx, start, fmt.Sprintf(`substr(error, 1, %d)`, maxReason),
 			fmt.Sprintf(`FROM %s WHERE %s ORDER BY id DESC LIMIT %d`, t.name, condition, p.Limit))
@@ -58,6 +61,9 @@ func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) 
 	})
 	refusals := make([]storage.SourceRefusal, len(rows))
 	for i, row := range rows {
+		if tooLarge := eventjson.CheckMessageSize(row.size, r.maxBytes); tooLarge != nil && row.reason == "" {
+			row.reason = tooLarge.Error()
+		}
 		refusals[i] = storage.SourceRefusal{Key: row.id, Digest: row.number, Position: row.position(o.Table), Reason: row.reason,
 			Body: row.event[:min(len(row.event), storage.RefusalStart)], Size: int64(row.size), Whole: true, CreatedAt: parseTime(row.created)}
 	}

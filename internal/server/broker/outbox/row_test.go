@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"regexp"
@@ -62,14 +63,17 @@ func TestReasonsFitAnyColumn(t *testing.T) {
 func TestPollsSlowDown(t *testing.T) {
 	const ms = time.Millisecond
 	started := time.Now()
-	for _, c := range []struct{ quiet, duration, want time.Duration }{
+	for _, c := range []struct{ idle, quiet, duration, want time.Duration }{
+		{idle: time.Hour, quiet: 10 * ms, duration: ms, want: 20 * ms},
+		{idle: time.Hour, quiet: 50 * time.Second, duration: ms, want: 10 * time.Second},
+		{idle: time.Hour, quiet: time.Minute, duration: ms, want: time.Hour},
 		{quiet: 10 * ms, duration: ms, want: 20 * ms},
 		{quiet: 500 * ms, duration: ms, want: 100 * ms},
 		{quiet: time.Hour, duration: ms, want: 280 * ms},
 		{quiet: 0, duration: 200 * ms, want: 800 * ms},
 		{quiet: 0, duration: 20 * time.Second, want: 25 * time.Second},
 	} {
-		if got := nextPoll(started, started.Add(c.duration), started.Add(-c.quiet)).Sub(started); got != c.want {
+		if got := nextPoll(started, started.Add(c.duration), started.Add(-c.quiet), cmp.Or(c.idle, defaultIdleInterval)).Sub(started); got != c.want {
 			t.Errorf("after %s without a row and a poll of %s, polls are %s apart, want %s", c.quiet, c.duration, got, c.want)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-// Settle implements broker.Consumer. It deletes the rows whose events are stored, and marks the others.
+// Settle implements broker.Consumer. It deletes the rows whose events are stored, and marks the refused ones.
 func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.Keep) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -24,8 +24,13 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.
 	read := c.batches[0]
 	c.batches = slices.Delete(c.batches, 0, 1)
 	var rows []row
-	for i, r := range read {
+	for i, r := range read.rows {
 		m := &batch[i]
+		if m.Deferral != nil {
+			c.held.deferred.add(r, m.Deferral)
+			continue
+		}
+		c.held.deferred.remove(r)
 		switch {
 		case m.Refusal == nil:
 			rows = append(rows, r)
@@ -33,7 +38,7 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.
 			r.reason = storableReason(m.Refusal)
 			rows = append(rows, r)
 		default:
-			c.pause(r, m)
+			c.leaveUnmarked(r, m)
 		}
 	}
 	if len(c.held.unmarked) == 0 {
@@ -42,16 +47,22 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, _ broker.
 	if len(rows) > 0 {
 		c.settledAt = time.Now()
 	}
+	if read.retry {
+		c.held.deferred.retried(len(rows))
+	}
 	c.gauges.settled(len(rows))
 	found, err := c.finish(ctx, rows, c.table.apply)
-	if err == nil && found < len(rows) && !c.opt.Lease.Lapsed() { // readers overlap at a takeover
-		c.vanishedAt = time.Now()
+	if err != nil {
+		return err
 	}
-	return err
+	if found < len(rows) && c.opt.Lease.Exclusive(read.at, predecessorStopped) {
+		c.rivals.rowsVanished(time.Now())
+	}
+	return nil
 }
 
-// pause leaves a refused row as it is, because a broken transform would mark the whole table.
-func (c *consumer) pause(r row, m *broker.Message) {
+// leaveUnmarked leaves a refused row as it is, because a broken transform would mark the whole table.
+func (c *consumer) leaveUnmarked(r row, m *broker.Message) {
 	if len(c.held.unmarked) == 0 {
 		c.paused = source.WithReason(source.ReasonTransform, fmt.Errorf(
 			"the transform has never produced an event, so refused rows keep waiting; correct it and restart. %s was refused because %s", m.Position, m.Refusal.Error()))
@@ -62,6 +73,7 @@ func (c *consumer) pause(r row, m *broker.Message) {
 // finish deletes or marks rows, and holds those that still wait afterwards. It returns how
 // many rows it found in the table.
 func (c *consumer) finish(ctx context.Context, rows []row, apply func(context.Context, action, []row) (int, error)) (found int, err error) {
+	c.gauges.changed = true
 	var done, refused []row
 	for _, r := range rows {
 		if r.reason == "" {
@@ -89,7 +101,7 @@ func (c *consumer) finish(ctx context.Context, rows []row, apply func(context.Co
 	if err != nil {
 		return 0, err
 	}
-	left := among(rows, waiting)
+	left := slices.DeleteFunc(among(rows, waiting), c.table.skips)
 	c.held.add(c.held.locked, left)
 	return found + len(left), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -19,15 +20,19 @@ var sqlite = dialect{
 	checks:       sqliteChecks,
 	identify:     `SELECT file, lower('{name}') FROM pragma_database_list WHERE name = 'main'`,
 	event:        `event`,
-	created:      `coalesce(CAST(created_at AS text), '')`,
-	key:          `id || ' ' || coalesce(CAST(created_at AS text), '')`,
+	created:      sqliteCreated,
+	key:          `id || ' ' || ` + sqliteCreated,
 	now:          `strftime('%Y-%m-%d %H:%M:%f', 'now')`,
 	placeholder:  questionMark,
 	selectByID:   `FROM %s`,
 	deleteByID:   `DELETE FROM %s`,
 	updateByID:   `UPDATE %s`,
 	countRefused: countOldestRefused,
+	maxMarked:    batchBytes,
 }
+
+// sqliteCreated leaves out a value that is far too long for a time, because any column can hold anything.
+const sqliteCreated = `CASE WHEN octet_length(created_at) <= 1000 THEN CAST(created_at AS text) ELSE '' END`
 
 var sqliteChecks = []check{
 	{when: `NOT EXISTS (SELECT 1 FROM pragma_table_info('{name}') WHERE lower(name) = 'id' AND upper(type) = 'INTEGER' AND pk)`,
@@ -45,6 +50,8 @@ type sqliteConn struct {
 	file *sqliteFile
 	conn *sqlite3.Conn // nil while the file is closed
 	cfg  *source.Outbox
+
+	directory *os.File // holds the marker; nil until there is one
 }
 
 func connectSQLite(_ context.Context, o *source.Outbox) (connection, error) {
@@ -81,18 +88,32 @@ func (c *sqliteConn) run(ctx context.Context, sql string, each func([][]byte), a
 }
 
 // attempt has returned no row and changed nothing if its error is BUSY.
-func (c *sqliteConn) attempt(ctx context.Context, sql string, each func([][]byte), args []string) error {
+func (c *sqliteConn) attempt(ctx context.Context, sql string, each func([][]byte), args []string) (err error) {
+	defer c.recoverDriver(&err)
 	if err := c.file.verify(); err != nil {
 		return err
 	}
 	if c.conn == nil {
 		if err := c.open(); err != nil {
-			c.close()
+			c.closeFile()
 			return err
 		}
 	}
 	defer c.conn.SetInterrupt(c.conn.SetInterrupt(ctx))
 	return c.step(sql, each, args)
+}
+
+// recoverDriver turns the driver's panic at its memory limit into an error. SQLite has rolled the statement back.
+func (c *sqliteConn) recoverDriver(err *error) {
+	recovered := recover()
+	if recovered == nil {
+		return
+	}
+	*err = fmt.Errorf("the SQLite driver failed: %v", recovered)
+	if strings.Contains((*err).Error(), "out of memory") {
+		*err = errTooLarge
+	}
+	c.closeFile()
 }
 
 func (c *sqliteConn) open() (err error) {
@@ -139,11 +160,24 @@ func (c *sqliteConn) unchanged() bool {
 	if !c.file.quiet() {
 		return false
 	}
-	c.close()
+	c.closeFile()
 	return true
 }
 
+func (c *sqliteConn) exists(ctx context.Context, from string) (found bool, err error) {
+	err = c.query(ctx, `SELECT 1 `+from, func([][]byte) { found = true })
+	return found, err
+}
+
+func (c *sqliteConn) withdraw(context.Context) {} // the marker expires
+
 func (c *sqliteConn) close() {
+	c.closeFile()
+	_ = c.directory.Close() // it may be nil, and was only read
+	c.directory = nil
+}
+
+func (c *sqliteConn) closeFile() {
 	_ = c.conn.Close() // no statement or transaction is open
 	c.conn = nil
 }

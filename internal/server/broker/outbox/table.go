@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,10 +21,15 @@ type table struct {
 
 	name    string // quoted
 	indexed string // name, with a hint to use the index of waiting rows
+
+	maxBytes int // of an event that can be read
+	// skipped has the refused rows that are too large to mark, by number. Queries for waiting rows
+	// leave them out, because even reading their other columns is slow.
+	skipped map[string]row
 }
 
 // openTable connects. Call verify before reading rows.
-func openTable(ctx context.Context, o *source.Outbox) (*table, error) {
+func openTable(ctx context.Context, o *source.Outbox, maxBytes int) (*table, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	d := dialects[o.Database]
@@ -32,7 +38,7 @@ func openTable(ctx context.Context, o *source.Outbox) (*table, error) {
 		return nil, fmt.Errorf("connecting to the application's database: %w", explainTimeout(ctx, err))
 	}
 	name := d.quoteTable(o.Table)
-	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name}, nil
+	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name, maxBytes: maxBytes, skipped: map[string]row{}}, nil
 }
 
 func (t *table) query(ctx context.Context, sql string, each func([][]byte)) error {
@@ -91,6 +97,7 @@ func (t *table) rows(ctx context.Context, event, reason, from string) ([]row, er
 // cursor, because a lower number can commit later.
 func (t *table) pendingRows(limit int, besides []row) string {
 	condition := `error IS NULL`
+	besides = slices.AppendSeq(slices.Clip(besides), maps.Values(t.skipped))
 	if len(besides) > 0 {
 		condition += ` AND id + 0 NOT IN ` + idList(besides) // the sum keeps a planner from making a range of each gap
 	}
@@ -100,6 +107,17 @@ func (t *table) pendingRows(limit int, besides []row) string {
 // pending returns the first waiting rows besides some, with the events that have at most maxBytes.
 func (t *table) pending(ctx context.Context, limit int, besides []row, maxBytes int) ([]row, error) {
 	return t.rows(ctx, t.eventUpTo(maxBytes), `NULL`, t.pendingRows(limit, besides))
+}
+
+// anyPending reports whether a row waits.
+func (t *table) anyPending(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	found, err := t.conn.exists(ctx, t.pendingRows(1, nil))
+	if err != nil {
+		return false, fmt.Errorf("reading the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
+	}
+	return found, nil
 }
 
 // reread returns those of some rows that still wait, by key, with the events that have at most maxBytes.
@@ -145,68 +163,4 @@ func (t *table) changeRows(ctx context.Context, statement string, args []string,
 		keys[i] = t.placeholder(len(args))
 	}
 	return t.change(ctx, statement+` WHERE id IN `+idList(rows)+` AND `+t.key+` IN (`+strings.Join(keys, ",")+`)`, args...)
-}
-
-// action changes some rows, at least one, and returns how many it found.
-type action func(ctx context.Context, rows []row) (int, error)
-
-// delete marks a row that a foreign key or a trigger protects, because it would fail every batch.
-func (t *table) delete(ctx context.Context, rows []row) (int, error) {
-	n, err := t.changeRows(ctx, fmt.Sprintf(t.deleteByID, t.name), nil, rows)
-	violation, violated := errors.AsType[violationError](err)
-	if !violated {
-		return n, err
-	}
-	if len(rows) == 1 {
-		r := rows[0]
-		r.reason = storableReason(fmt.Errorf("the event is stored, but the row cannot be deleted: %w", violation))
-		return t.mark(ctx, []row{r})
-	}
-	half := len(rows) / 2
-	if n, err = t.delete(ctx, rows[:half]); err != nil {
-		return n, err
-	}
-	rest, err := t.delete(ctx, rows[half:])
-	return n + rest, err
-}
-
-// mark writes each row's reason.
-func (t *table) mark(ctx context.Context, rows []row) (int, error) {
-	var cases strings.Builder
-	reasons := make([]string, len(rows))
-	for i, r := range rows {
-		reasons[i] = r.reason
-		fmt.Fprintf(&cases, ` WHEN %s THEN %s`, r.number, t.placeholder(i+1))
-	}
-	return t.changeRows(ctx, fmt.Sprintf(t.updateByID, t.name)+` SET error = CASE id`+cases.String()+` END`, reasons, rows)
-}
-
-func (t *table) unmark(ctx context.Context, rows []row) (int, error) {
-	return t.changeRows(ctx, fmt.Sprintf(t.updateByID, t.name)+` SET error = NULL`, nil, rows)
-}
-
-// apply runs an action, and leaves out the rows that another transaction has locked.
-func (t *table) apply(ctx context.Context, act action, rows []row) (int, error) {
-	n, err := act(ctx, rows)
-	if !errors.Is(err, errLocked) || !t.rowLocks {
-		return n, err
-	}
-	rest, err := t.applyUnlocked(ctx, act, rows)
-	return n + rest, err
-}
-
-// applyUnlocked is apply for rows that are probably locked. It does not wait for them first.
-func (t *table) applyUnlocked(ctx context.Context, act action, rows []row) (int, error) {
-	if !t.rowLocks {
-		return act(ctx, rows)
-	}
-	unlocked, err := t.rows(ctx, `NULL`, `NULL`, t.byID(rows)+` FOR UPDATE SKIP LOCKED`)
-	if err != nil {
-		return 0, err
-	}
-	rows = among(rows, byKey(unlocked))
-	if len(rows) == 0 {
-		return 0, nil
-	}
-	return act(ctx, rows)
 }

@@ -77,7 +77,7 @@ func (r *run) require(ok bool) {
 // interrupt ends the attempt. A first attempt is repeated in the slow queue, and the second fails with err.
 func (r *run) interrupt(err error) {
 	if r.quick {
-		err = errSlow
+		err = ErrSlow
 	}
 	panic(aborted{err})
 }
@@ -112,7 +112,7 @@ func (e *evaluator) evaluate(doc any) (violations []Violation, err error) {
 		} else if p != nil {
 			panic(p)
 		}
-		if errors.Is(err, errSlow) {
+		if errors.Is(err, ErrSlow) {
 			return
 		}
 		if e.explaining && len(violations) == 0 {

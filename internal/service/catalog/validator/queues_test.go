@@ -125,7 +125,7 @@ func TestASecondAttemptReportsTheViolations(t *testing.T) {
 	data := []byte(nest(`[`, `1`, `]`, stackNesting))
 	_, err := s.attempt(t.Context(), &s.small, 0, data, new(Budget))
 	deepQueue.Release(1)
-	if !errors.Is(err, errSlow) {
+	if !errors.Is(err, ErrSlow) {
 		t.Errorf("the first attempt: %v", err)
 	}
 	got, err := s.attempt(t.Context(), &s.slow, 0, data, new(Budget))

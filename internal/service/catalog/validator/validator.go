@@ -40,13 +40,14 @@ var (
 	ErrNotJSON   = errors.New("not one JSON value")
 	// ErrBusy says nothing about the document, which may be valid.
 	ErrBusy = errors.New("validation did not get enough processor time")
+	// ErrSlow ends a first attempt without a verdict. Only a Quick budget returns it.
+	ErrSlow = errors.New("validation needs the slow queue")
 )
-
-// errSlow ends a first attempt without a verdict.
-var errSlow = errors.New("validation needs the slow queue")
 
 // Budget tracks the work of one request. The zero value is unspent.
 type Budget struct {
+	Quick bool // allows only the first attempt
+
 	spent       int // steps
 	backtracked time.Duration
 }
@@ -80,7 +81,7 @@ func (s *Schema) Validate(ctx context.Context, data []byte, budget *Budget) ([]V
 		first = &s.large
 	}
 	violations, err := s.attempt(ctx, first, memory, data, budget)
-	if errors.Is(err, errSlow) {
+	if errors.Is(err, ErrSlow) && !budget.Quick {
 		return s.attempt(ctx, &s.slow, memory, data, budget)
 	}
 	return violations, err
