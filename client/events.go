@@ -45,6 +45,9 @@ type Event struct {
 	// WebhookIDs, unless nil, has the IDs or uids of the only endpoints that can get the event: 1 to 20 of its tenant's.
 	WebhookIDs []string `json:"webhook_ids,omitzero"`
 
+	// Traceparent is the event's W3C trace context. The server ignores an invalid value, and never returns one.
+	Traceparent string `json:"traceparent,omitempty"`
+
 	// These fields are read only.
 	Alias           string          `json:"alias,omitempty"`            // the webhook-id at partner and platform endpoints, if another tenant used ID first
 	CloudEvent      json.RawMessage `json:"cloudevent,omitempty"`       // a CloudEvent's attributes; absent in listings

@@ -180,8 +180,13 @@ func ParseEvent(raw []byte) (Event, error) {
 	}
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
-	if err := dec.Decode(&e); err != nil {
-		return e, misfit(raw, err)
+	var line eventLine
+	if err := dec.Decode(&line); err != nil {
+		return line.Event, misfit(raw, err)
+	}
+	e, err := line.event()
+	if err != nil {
+		return e, err
 	}
 	if len(e.Data) == 0 {
 		return e, errors.New("data is required")
@@ -201,7 +206,7 @@ func hasNullHeader(event []byte) bool {
 	return json.Unmarshal(event, &e) == nil && slices.Contains(slices.Collect(maps.Values(e.Headers)), nil)
 }
 
-var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "headers", "webhook_ids", "created_at", "data"}
+var eventFields = []string{"id", "type", "tenant_id", "identity_id", "owner", "subjects", "occurred_at", "deliver_at", "headers", "webhook_ids", "traceparent", "created_at", "data"}
 
 // misfit says why JSON isn't an event; the decoder speaks of Go's types.
 func misfit(raw []byte, err error) error {
@@ -215,6 +220,7 @@ func misfit(raw []byte, err error) error {
 		}
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		t.Field = strings.TrimPrefix(t.Field, "Event.") // eventLine embeds it
 		want := "a string"
 		if strings.HasPrefix(t.Field, "subjects") || strings.HasPrefix(t.Field, "webhook_ids") {
 			want = "an array of strings"

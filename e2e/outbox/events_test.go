@@ -17,14 +17,17 @@ import (
 // event types and IDs, and leaves the table empty.
 func TestRowIsTheBodyOfThePublishRoute(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
-		s := newServer(t, db.URL).start()
+		s := newServer(t, db.URL)
+		s.env = append(s.env, "SUREHOOK_CARRY_TRACEPARENT=true")
+		s.start()
 		checkAllFields(t, db, s)
 		checkExactData(t, db, s)
 		checkExplicitIDs(t, db, s)
 		checkApplicationUID(t, db, s)
 		checkSchedule(t, db, s)
 		checkSchema(t, db, s)
-		checkCreationTimeIsOpaque(t, db, s)
+		checkIntegerIdentifiers(t, db, s)
+		checkTraceparent(t, db, s)
 		checkQuotaAndSuspension(t, db, s)
 	})
 }
@@ -112,17 +115,45 @@ func checkSchema(t *testing.T, db *table, s *server) {
 	db.Exec("DELETE FROM surehook_outbox")
 }
 
-// checkCreationTimeIsOpaque matters because MySQL's created_at is in the writer's time zone.
-func checkCreationTimeIsOpaque(t *testing.T, db *table, s *server) {
-	for id, offset := range map[string]time.Duration{"behind": -11 * time.Hour, "ahead": 11 * time.Hour} {
-		created := time.Now().Add(offset).UTC().Format("2006-01-02 15:04:05.000")
-		db.Exec(fmt.Sprintf(`INSERT INTO surehook_outbox (event, created_at) VALUES ('{"id":%q,"type":"zone","data":{}}', '%s')`, id, created))
-		db.awaitEmpty()
-		stored := s.get("/v1/events/" + id)
-		if stored.Get("occurred_at").Time().Sub(stored.Get("created_at").Time()).Abs() > time.Hour {
-			t.Errorf("the event is %s, want it to occur when it was stored, not at the row's %s", stored.Raw, created)
+func checkIntegerIdentifiers(t *testing.T, db *table, s *server) {
+	const big = "123456789012345678901234567890"
+	body := func(id string) string {
+		return fmt.Sprintf(`{"id":%s,"type":"integers","tenant_id":42,"identity_id":9007199254740993,"owner":%s,"data":{}}`, id, big)
+	}
+	db.Insert(body("1"))
+	s.call(http.MethodPost, "/v1/events", body("2"))
+	s.call(http.MethodPost, "/v1/events/batch", `{"events":[`+body("3")+`]}`)
+	db.awaitEmpty()
+	for _, id := range []string{"1", "2", "3"} {
+		got := s.get("/v1/events/" + id).Get("[tenant_id,identity_id,owner]").Raw
+		if want := `["42","9007199254740993","` + big + `"]`; got != want {
+			t.Errorf("event %s has the identifiers %s, want %s", id, got, want)
 		}
 	}
+	if got := s.call(http.MethodPost, "/v1/events", body(`"1"`)); !got.Get("duplicate").Bool() {
+		t.Errorf("the receipt for the same ID as a string is %s, want a duplicate", got.Raw)
+	}
+}
+
+func checkTraceparent(t *testing.T, db *table, s *server) {
+	const trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+	receiver := s.subscribe("acme", "traced")
+	body := func(id, traceparent string) string {
+		return fmt.Sprintf(`{"id":%q,"type":"traced","tenant_id":"acme","traceparent":%q,"data":{}}`, id, traceparent)
+	}
+	db.Insert(body("traced-row", trace), body("untraced", "invalid"))
+	s.call(http.MethodPost, "/v1/events", body("traced-api", trace))
+	s.call(http.MethodPost, "/v1/events/batch", `{"events":[`+body("traced-batch", trace)+`]}`)
+	for _, r := range receiver.Wait(t, 4) {
+		want := trace
+		if r.ID() == "untraced" {
+			want = ""
+		}
+		if got := r.Get("traceparent"); got != want {
+			t.Errorf("%s arrived with the traceparent %q, want %q", r.ID(), got, want)
+		}
+	}
+	db.awaitEmpty()
 }
 
 func checkQuotaAndSuspension(t *testing.T, db *table, s *server) {

@@ -13,18 +13,20 @@ import (
 
 // EventInput is an event to publish.
 type EventInput struct {
-	ID         string          `json:"id,omitempty" maxLength:"200" doc:"The event ID, sent as webhook-id. Up to 200 letters, digits, underscores, colons and hyphens. Generated if omitted. Publishing the same ID again within a tenant creates no new event."`
+	ID         string          `json:"id,omitempty" maxLength:"200" doc:"The event ID, sent as webhook-id. Up to 200 letters, digits, underscores, colons and hyphens. Generated if omitted. A JSON integer is accepted as its decimal text. Publishing the same ID again within a tenant creates no new event."`
 	Type       string          `json:"type" maxLength:"128" doc:"The event type: dot-separated names made of letters, digits and the characters - _ / and :. It does not have to be in the catalog." example:"order.paid"`
 	Data       json.RawMessage `json:"data" doc:"The payload: any JSON value up to 9990 levels deep. It is delivered byte for byte."`
-	TenantID   string          `json:"tenant_id,omitempty" doc:"The event's tenant. Defaults to the API key's tenant. With a platform key, omit it to publish a platform event."`
-	IdentityID string          `json:"identity_id,omitempty" doc:"The user or account that the event is about, for filtering and erasure."`
-	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id."`
+	TenantID   string          `json:"tenant_id,omitempty" doc:"The event's tenant. Defaults to the API key's tenant. With a platform key, omit it to publish a platform event. A JSON integer is accepted as its decimal text."`
+	IdentityID string          `json:"identity_id,omitempty" doc:"The user or account that the event is about, for filtering and erasure. A JSON integer is accepted as its decimal text."`
+	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id. A JSON integer is accepted as its decimal text."`
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`
 	WebhookIDs []string        `json:"webhook_ids,omitempty" minItems:"1" maxItems:"20" doc:"The IDs or uids of the only endpoints that can get the event, also in a replay. They must belong to the event's tenant, or to the platform if it has none. Their states and filters still apply."`
 	OccurredAt *time.Time      `json:"occurred_at,omitempty" doc:"When the event occurred, in RFC 3339 format. Defaults to now."`
 	DeliverAt  *time.Time      `json:"deliver_at,omitempty" doc:"When to deliver the event, at most 30 days ahead. A past time means now. A scheduled event has no sequence, and is not ordered."`
 
 	Headers map[string]string `json:"headers,omitempty" doc:"Headers to send with each request for this event: up to 32, with 8 KiB of names and values. Credentials, signatures and reserved names are refused. The endpoint's and its profile's headers take precedence."`
+
+	Traceparent string `json:"traceparent,omitempty" doc:"The event's W3C trace context, which takes precedence over the request's traceparent header. An invalid value is ignored."`
 }
 
 // BatchInput is up to a thousand events.

@@ -213,11 +213,15 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 		return nil
 	}
 	seen := 0
+	var trace traceField
 	err := s.members(func(name string, v []byte) error {
 		bit, ok := eventFields[name]
 		switch {
 		case !ok:
 			d.Refuse(name, "is not a known field")
+			return nil
+		case name == "traceparent":
+			trace.add(d, v)
 			return nil
 		case seen&bit != 0:
 			d.Refuse(name, "appears more than once")
@@ -230,11 +234,12 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 	if err != nil {
 		return err
 	}
+	trace.apply(ev)
 	return s.end()
 }
 
 var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512,
-	"webhook_ids": 1024}
+	"webhook_ids": 1024, "traceparent": 2048}
 
 func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	if name == "data" {
@@ -248,13 +253,13 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	case "type":
 		d.text(name, v, &ev.Type)
 	case "id":
-		d.given(name, v, &ev.ID)
+		d.identifier(name, v, &ev.ID)
 	case "tenant_id":
-		d.given(name, v, &ev.Tenant)
+		d.identifier(name, v, &ev.Tenant)
 	case "identity_id":
-		d.given(name, v, &ev.Identity)
+		d.identifier(name, v, &ev.Identity)
 	case "owner":
-		d.given(name, v, &ev.Owner)
+		d.identifier(name, v, &ev.Owner)
 	case "occurred_at":
 		d.time(name, v, &ev.OccurredAt)
 	case "deliver_at":
