@@ -48,7 +48,7 @@ type PreviewedEvent struct {
 	IdentityID NullString      `json:"identity_id" doc:"The identity that the event is about."`
 	Owner      NullString      `json:"owner" doc:"The key of the event's sequence."`
 	Subjects   []string        `json:"subjects" doc:"The resources that the event is about."`
-	OccurredAt Timestamp       `json:"occurred_at" doc:"When it occurred, if the message says so."`
+	OccurredAt Timestamp       `json:"occurred_at" doc:"When it occurred, if the message or an outbox row's created_at says so."`
 	DeliverAt  Timestamp       `json:"deliver_at" doc:"When it would be delivered, if it is scheduled."`
 	Data       json.RawMessage `json:"data" doc:"The event's data."`
 

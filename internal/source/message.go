@@ -21,6 +21,7 @@ type Envelope struct {
 	ProducerIdentity bool      // the producer chose Identity, and may have used it twice
 	Time             time.Time // optional; it starts the event ID
 	Block            string    // optional, and not stored; messages with the same Time and Block get adjacent event IDs
+	OccurredAt       time.Time // optional, and not stored; the default of the events' occurred_at
 	Key              []byte
 	Headers          map[string]string
 	Query            Query // of a webhook's URL

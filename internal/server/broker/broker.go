@@ -22,6 +22,8 @@ type Message struct {
 	Time time.Time
 	// Block is optional, and the same for every delivery. It groups the IDs of messages that share a Time.
 	Block string
+	// OccurredAt is optional. It is the default of the events' occurred_at.
+	OccurredAt time.Time
 	// Partition groups the messages whose order matters. Different ones are stored concurrently.
 	Partition int32
 	Position  string // for people

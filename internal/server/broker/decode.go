@@ -12,7 +12,8 @@ func decode(c *source.Config, m *Message, maxBytes int) (service.SourceMessage, 
 }
 
 func (m *Message) envelope() source.Envelope {
-	return source.Envelope{Identity: m.Identity, ProducerIdentity: m.ProducerIdentity, Time: m.Time, Block: m.Block, Key: m.Key, Headers: m.Headers}
+	return source.Envelope{Identity: m.Identity, ProducerIdentity: m.ProducerIdentity, Time: m.Time, Block: m.Block, OccurredAt: m.OccurredAt,
+		Key: m.Key, Headers: m.Headers}
 }
 
 // refusal returns the entry that lists a refused message.

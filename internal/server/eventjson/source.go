@@ -38,6 +38,9 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.Sour
 	for i := range out {
 		ev := &out[i]
 		ev.Event.Data = bytes.Clone(ev.Event.Data) // a queued event must not hold the broker's buffer
+		if ev.Event.OccurredAt.IsZero() {
+			ev.Event.OccurredAt = m.OccurredAt
+		}
 		if ev.Event.ID == "" {
 			deriveID(ev, c.Name, m)
 		}

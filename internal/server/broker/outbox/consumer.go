@@ -284,6 +284,7 @@ func (c *consumer) start(b batch) []broker.Message {
 func (c *consumer) message(r *row) broker.Message {
 	e := r.envelope()
 	m := broker.Message{Identity: e.Identity, Time: e.Time, Block: e.Block, Position: r.position(c.opt.Source.Outbox.Table), Body: r.event}
+	m.OccurredAt = r.occurredAt(c.opt.Source.Outbox.Database, time.Now())
 	m.Refusal = eventjson.CheckMessageSize(r.size, c.opt.MaxBytes)
 	return m
 }

@@ -79,7 +79,7 @@ func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*s
 	if err := eventjson.CheckMessageSize(rows[0].size, r.maxBytes); err != nil {
 		return nil, surehook.Invalid("refusal_id", "cannot be previewed, because "+err.Error())
 	}
-	return &source.Message{Envelope: rows[0].envelope(), Body: rows[0].event}, nil
+	return rows[0].preview(o.Database), nil
 }
 
 // find returns the rows with some IDs, or an error unless all of them exist and meet a condition.

@@ -57,6 +57,13 @@ func (r *row) envelope() source.Envelope {
 	}
 }
 
+// preview returns the message that the reader would make of the row now.
+func (r *row) preview(database string) *source.Message {
+	m := &source.Message{Envelope: r.envelope(), Body: r.event}
+	m.OccurredAt = r.occurredAt(database, time.Now())
+	return m
+}
+
 func (r *row) position(t source.Table) string { return t.String() + "/" + r.number }
 
 // parseTime reads a time of any of the databases as UTC. It returns zero for other text.
