@@ -1,10 +1,11 @@
-// Package sources shows the status of sources and their refused messages.
+// Package sources shows the status of sources and their refused messages, and retries an outbox table's refused rows.
 package sources
 
 import (
 	"embed"
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 //go:embed templates
@@ -15,4 +16,5 @@ func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/sources", list)
 	s.Get("/sources/{name}", show)
+	s.Post("/sources/{name}/retry", operation.ReprocessRefusals, retry)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/source"
 )
 
 // sourcePage is one source with a page of its refused messages.
@@ -19,6 +21,7 @@ type sourcePage struct {
 	Refusals []service.SourceRefusalView
 	More     string
 	Unlisted string // why an outbox table's refused rows cannot be listed
+	Retries  bool   // the session may retry an outbox table's refused rows
 }
 
 func list(v *session.Visit) error {
@@ -29,18 +32,28 @@ func list(v *session.Visit) error {
 	return v.Show("sources.html", l)
 }
 
-func show(v *session.Visit) error {
+// find returns the source in the request's path.
+func find(v *session.Visit) (service.SourceView, error) {
 	l, err := session.Call(v, v.Service.ListSources, service.NoInput{})
 	if err != nil {
-		return err
+		return service.SourceView{}, err
 	}
 	name := v.R.PathValue("name")
 	i := slices.IndexFunc(l.Items, func(s service.SourceView) bool { return s.Name == name })
 	if i < 0 {
-		return session.ErrNoPage
+		return service.SourceView{}, session.ErrNoPage
 	}
-	refusals, err := session.Call(v, v.Service.ListSourceRefusals, service.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: name})
-	page := sourcePage{SourceView: l.Items[i], Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)}
+	return l.Items[i], nil
+}
+
+func show(v *session.Visit) error {
+	found, err := find(v)
+	if err != nil {
+		return err
+	}
+	refusals, err := session.Call(v, v.Service.ListSourceRefusals, service.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: found.Name})
+	page := sourcePage{SourceView: found, Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)}
+	page.Retries = found.Type == source.TypeOutbox && v.Allowed(operation.ReprocessRefusals)
 	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Code == surehook.Unavailable {
 		page.Unlisted = p.Detail // the page is needed most while the application's database fails
 	} else if err != nil {

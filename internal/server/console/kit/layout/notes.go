@@ -23,4 +23,5 @@ var Notes = map[string]string{
 	"cancelled":   "Replay canceled. Deliveries that were already queued will still be sent.",
 	"discarded":   "Discarded.",
 	"unscheduled": "Event canceled. It will not be delivered.",
+	"retried":     "Retry started. A row that is refused again returns to this list.",
 }
