@@ -118,18 +118,17 @@ func TestRepairedRowKeepsItsTimeThroughATransform(t *testing.T) {
 	})
 }
 
-// eachStore runs a test with a server on each store, which reads a table in SQLite.
-func eachStore(t *testing.T, test func(t *testing.T, db *table, s *server)) {
+// startOnStore starts a server on the store at dsn, which reads a table in SQLite.
+func startOnStore(t *testing.T, dsn string) (*table, *server) {
 	t.Helper()
-	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		db := newTable(t, outboxtest.New(t, sqlite))
-		test(t, db, newNode(t, db.URL, dsn).start())
-	})
+	db := newTable(t, outboxtest.New(t, sqlite))
+	return db, newNode(t, db.URL, dsn).start()
 }
 
 func TestRowOlderThanRetentionIsDeliveredAndKept(t *testing.T) {
-	eachStore(t, func(t *testing.T, db *table, s *server) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		db, s := startOnStore(t, dsn)
 		written := ago(45 * day)
 		receiver := receivertest.New(t, nil)
 		s.call(http.MethodPut, "/v1/tenants/acme", `{"name":"Acme","status":"suspended"}`)
@@ -155,7 +154,9 @@ func TestRowOlderThanRetentionIsDeliveredAndKept(t *testing.T) {
 }
 
 func TestRepeatedIDIsADuplicateWhateverItsTime(t *testing.T) {
-	eachStore(t, func(t *testing.T, db *table, s *server) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		db, s := startOnStore(t, dsn)
 		first := ago(45 * day)
 		s.call(http.MethodPost, "/v1/events", eventWithID("from-api"))
 		db.insertAt(first, eventWithID("from-row"))
