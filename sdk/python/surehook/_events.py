@@ -31,6 +31,7 @@ class Event:
     deliver_at: datetime | None = None
     headers: Mapping[str, str] | None = None
     webhook_ids: Sequence[ID] | None = None
+    traceparent: str | None = None
 
 
 class EventOptions(TypedDict, total=False):
@@ -43,6 +44,7 @@ class EventOptions(TypedDict, total=False):
     deliver_at: datetime | None
     headers: Mapping[str, str] | None
     webhook_ids: Sequence[ID] | None
+    traceparent: str | None
 
 
 class OutboxOptions(EventOptions):
@@ -121,7 +123,16 @@ def _options(event: Event) -> dict[str, object]:
         fields["headers"] = _headers(event.headers)
     if event.webhook_ids is not None:
         fields["webhook_ids"] = _webhook_ids(event.webhook_ids)
+    if event.traceparent is not None:
+        fields["traceparent"] = _traceparent(event.traceparent)
     return fields
+
+
+def _traceparent(value: object) -> str:
+    """Leaves the format to the server, which ignores a malformed value: it often comes from a request's header."""
+    if not isinstance(value, str):
+        raise invalid("traceparent", "must be a string")
+    return value
 
 
 def _subjects(subjects: object) -> object:

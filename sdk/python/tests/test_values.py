@@ -163,3 +163,14 @@ def test_a_portal_link_does_not_wait_out_an_outage():
     hooks = Surehook(key="k", http_client=httpx.Client(transport=httpx.MockTransport(lambda _: responses.pop())))
     with pytest.raises(SurehookError, match="503"):
         hooks.portal_url(1)
+
+
+def test_a_row_carries_a_traceparent():
+    trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+    assert json.loads(outbox_row("a.b", {}, tenant=1, traceparent=trace))["traceparent"] == trace
+    assert json.loads(outbox_row("a.b", {}, tenant=1, traceparent=None)).keys() == {"id", "type", "tenant_id", "data"}
+    with pytest.raises(SurehookError, match="traceparent: must be a string"):
+        outbox_row("a.b", {}, tenant=1, traceparent=trace.encode())
+    with capture() as events:
+        Surehook().publish("a.b", {}, tenant=1, traceparent=trace)
+    assert [event.traceparent for event in events] == [trace]

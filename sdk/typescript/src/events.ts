@@ -18,6 +18,7 @@ export interface EventOptions {
   deliver_at?: Date;
   headers?: Record<string, string>;
   webhook_ids?: readonly ID[];
+  traceparent?: string;
 }
 
 export interface OutboxOptions extends EventOptions {
@@ -48,6 +49,7 @@ const optionEncoders = new Map<string, (field: string, value: unknown) => unknow
   ["deliver_at", deliveryTime],
   ["headers", headers],
   ["webhook_ids", webhookIds],
+  ["traceparent", traceparent],
 ]);
 
 /** Returns the text to insert into the outbox table's `event` column. */
@@ -143,6 +145,12 @@ function headers(field: string, value: unknown): unknown {
   if (entries.some(([, text]) => typeof text !== "string")) throw invalid(field, "must have string values");
   if (entries.length > 32) throw invalid(field, "must have at most 32 entries");
   if (byteLength(entries.flat().join("")) > 8192) throw invalid(field, "must have at most 8192 bytes of names and values");
+  return value;
+}
+
+/** Leaves the format to the server, which ignores a malformed value: it often comes from a request's header. */
+function traceparent(field: string, value: unknown): string {
+  if (typeof value !== "string") throw invalid(field, "must be a string");
   return value;
 }
 

@@ -96,3 +96,10 @@ test("a portal link does not wait out an outage", async (t) => {
   await assert.rejects(new Surehook({ key: "k", fetch }).portalUrl(1), { status: 503 });
   assert.equal(fetch.mock.callCount(), 1);
 });
+
+test("a row carries a traceparent", () => {
+  const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+  assert.equal(JSON.parse(outboxRow("a.b", {}, { tenant: 1, traceparent })).traceparent, traceparent);
+  assert.deepEqual(Object.keys(JSON.parse(outboxRow("a.b", {}, { tenant: 1, traceparent: undefined }))), ["id", "type", "tenant_id", "data"]);
+  assert.throws(() => outboxRow("a.b", {}, { tenant: 1, traceparent: 1 as never }), { field: "traceparent" });
+});
