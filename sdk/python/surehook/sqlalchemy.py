@@ -11,25 +11,33 @@ from sqlalchemy.orm import Session, scoped_session
 from sqlalchemy.sql.compiler import SQLCompiler
 
 from ._events import Event, OutboxOptions, decode, encode_row
+from ._sqlalchemy_routing import TABLE_NAME, declared_tables, routed
 
 if TYPE_CHECKING:  # the module needs greenlet, which synchronous applications may not have
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
 __all__ = ["enqueue", "enqueue_async", "enqueued", "outbox_table"]
 
-_OUTBOX = sa.table("surehook_outbox", sa.column("id"), sa.column("event", sa.Text))
-
 
 def enqueue(
-    db: Session | scoped_session[Any] | sa.Connection, type: str, data: object, **options: Unpack[OutboxOptions]
+    db: Session | scoped_session[Any] | sa.Connection,
+    type: str,
+    data: object,
+    *,
+    table: sa.Table | None = None,
+    **options: Unpack[OutboxOptions],
 ) -> str:
-    """Inserts an event in the transaction of a session or connection, and returns its ID."""
+    """Inserts an event in the transaction of a session or connection, and returns its ID.
+
+    The row goes to the table of `outbox_table`, in the database that the session binds it to.
+    If there are several such tables, `table` chooses one.
+    """
     if not isinstance(db, Session | scoped_session | sa.Connection):
         raise TypeError("enqueue needs a Session or Connection; with asyncio, await enqueue_async")
     row = encode_row(type, data, **options)
-    if not isinstance(db, sa.Connection) and db.autoflush:
-        db.flush()  # pending updates must lock their rows first, to keep an owner's events in order
-    db.execute(_OUTBOX.insert().values(event=row.body.decode()))
+    with routed(db, table) as outbox:
+        # Without inline, the statement returns the row's id, which needs the SELECT privilege.
+        db.execute(outbox.insert().inline().values(event=row.body.decode()))
     return row.id
 
 
@@ -37,26 +45,33 @@ async def enqueue_async(
     db: AsyncSession | async_scoped_session[AsyncSession] | AsyncConnection,
     type: str,
     data: object,
+    *,
+    table: sa.Table | None = None,
     **options: Unpack[OutboxOptions],
 ) -> str:
     """Works like `enqueue`, with an AsyncSession or AsyncConnection."""
     if callable(db):  # a scoped session
         db = db()
-    return await db.run_sync(enqueue, type, data, **options)
+    return await db.run_sync(enqueue, type, data, table=table, **options)
 
 
-def enqueued(db: Session | scoped_session[Any] | sa.Connection) -> list[Event]:
-    """Returns the events in the outbox table, oldest first. It is meant for tests."""
-    return [decode(text) for text in db.scalars(sa.select(_OUTBOX.c.event).order_by(_OUTBOX.c.id))]
+def enqueued(db: Session | scoped_session[Any] | sa.Connection, *, table: sa.Table | None = None) -> list[Event]:
+    """Returns the events in the table that `enqueue` writes to, oldest first. It is meant for tests."""
+    with routed(db, table) as outbox:
+        return [decode(text) for text in db.scalars(sa.select(outbox.c.event).order_by(outbox.c.id))]
 
 
-def outbox_table(metadata: sa.MetaData) -> sa.Table:
-    """Adds the outbox table to your metadata, for Alembic's autogenerate and for `create_all`."""
+def outbox_table(metadata: sa.MetaData, *, schema: str | None = None) -> sa.Table:
+    """Adds the outbox table to your metadata, for `enqueue`, Alembic's autogenerate and `create_all`.
+
+    Without `schema`, the table is in the connection's default schema, even if the metadata has another.
+    Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
+    """
     precise_time = sa.DateTime(timezone=True).with_variant(mysql.DATETIME(fsp=6), "mysql", "mariadb")
     pending = sa.text("error IS NULL")
     refused = sa.text("error IS NOT NULL")
-    return sa.Table(
-        _OUTBOX.name,
+    table = sa.Table(
+        TABLE_NAME,
         metadata,
         sa.Column("id", sa.BigInteger().with_variant(sa.Integer, "sqlite"), primary_key=True),
         sa.Column("event", sa.Text().with_variant(mysql.LONGTEXT, "mysql", "mariadb"), nullable=False),
@@ -66,13 +81,15 @@ def outbox_table(metadata: sa.MetaData) -> sa.Table:
         # Alembic creates every index on every database. MySQL has no partial indexes, and polls by the second.
         sa.Index("surehook_outbox_pending", "id", postgresql_where=pending, sqlite_where=pending),
         sa.Index("surehook_outbox_error", "error", "id", postgresql_where=refused, sqlite_where=refused),
-        schema=sa.BLANK_SCHEMA,
+        schema=schema or sa.BLANK_SCHEMA,
         sqlite_autoincrement=True,
         mysql_engine="InnoDB",
         mysql_charset="utf8mb4",
         mariadb_engine="InnoDB",
         mariadb_charset="utf8mb4",
     )
+    declared_tables.append(table)
+    return table
 
 
 class _Now(sa.ColumnElement[Any]):
