@@ -31,16 +31,15 @@ build_python() {
 }
 
 build_typescript() {
-	cp -R LICENSE README.md package.json package-lock.json tsconfig.json src "$1"
-	# The server offers the same function at /portal/embed.js.
-	cp "$sdk/../internal/server/console/kit/layout/static/embed.js" "$1/src/portal.js"
+	cp -R LICENSE README.md package.json package-lock.json tsconfig.json build.mjs src "$1"
+	static=internal/server/console/kit/layout/static
+	mkdir -p "$work/$static"
+	cp "$sdk/../$static/embed.js" "$work/$static"
 	cd "$1"
-	# Drizzle's ESM and CommonJS builds have incompatible types, so its adapter needs both too.
-	cp src/drizzle.ts src/drizzle.mts
 	npm ci --include=dev --prefer-offline --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null
-	node_modules/.bin/tsc
+	node build.mjs
 	npm pkg set "version=$version"
-	npm pack --loglevel=error --pack-destination "$out" >/dev/null
+	npm pack --ignore-scripts --loglevel=error --pack-destination "$out" >/dev/null
 }
 
 for language; do
@@ -49,7 +48,7 @@ for language; do
 	*) echo "$usage" >&2 && exit 2 ;;
 	esac
 	echo "building the $language package in $out"
-	mkdir "$work/$language"
+	mkdir -p "$work/sdk/$language"
 	cd "$sdk/$language"
-	"build_$language" "$work/$language"
+	"build_$language" "$work/sdk/$language"
 done

@@ -87,7 +87,7 @@ func nodeProject(t *testing.T) project {
 func installedPackages(t *testing.T) string {
 	t.Helper()
 	sources := []string{"../../sdk/build.sh", "../../internal/server/console/kit/layout/static/embed.js", "../../docs/sdk.md"}
-	for _, pattern := range []string{"python/*.toml", "python/*/*.py", "python/*/*/*.py", "python/*/*/*/*.py", "typescript/*.json", "typescript/src/*"} {
+	for _, pattern := range []string{"python/*.toml", "python/*/*.py", "python/*/*/*.py", "python/*/*/*/*.py", "typescript/*.json", "typescript/*.mjs", "typescript/src/*"} {
 		files, err := filepath.Glob("../../sdk/" + pattern)
 		check(t, err)
 		sources = append(sources, files...)
