@@ -71,7 +71,7 @@ func TestTypeScriptORMsEnqueueInTheirTransaction(t *testing.T) {
 		datasource db {
 		  provider = "postgresql"
 		}
-		`+manual(t, "sdk.md", "model SurehookOutbox"))
+		`+manual(t, "sdk.md", "@db.Timestamptz"))
 	// Prisma would download its migration engine, which generating a client does not use.
 	p.run(t, `PRISMA_SCHEMA_ENGINE_BINARY=$(type -P false) CHECKPOINT_DISABLE=1 prisma generate; tsc`)
 	events := map[string]int{outboxtest.Postgres: 3, outboxtest.MySQL: 1, outboxtest.SQLite: 1}

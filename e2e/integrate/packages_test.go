@@ -39,7 +39,7 @@ func TestTypeScriptPackageAndGeneratedClient(t *testing.T) {
 	p.run(t, "tsx --test test/*.test.ts")
 	tourGeneratedClient(t, p, "openapi-typescript", "tsx tour.ts")
 	p.run(t, "tsc --noUncheckedIndexedAccess")
-	p.copy(t, "../../sdk/typescript/src", "../../examples/app-typescript/*.ts", "testdata/*.ts")
+	p.copy(t, "../../sdk/typescript/{src,build.mjs}", "../../examples/app-typescript/*.ts", "testdata/*.ts", "testdata/prisma8")
 	p.run(t, "eslint")
 }
 

@@ -17,6 +17,7 @@ const url = env("DATABASE_URL");
 const note = env("NOTE");
 const options = { tenant: 42 };
 const invalid = { field: "data" };
+const patience = { maxWait: 120_000, timeout: 120_000 };
 
 /** `transaction` enqueues each value. The second one in the first call is invalid. */
 async function check(transaction: (values: unknown[]) => unknown, read: () => Promise<{ data: unknown }[]>): Promise<void> {
@@ -32,14 +33,29 @@ function each<Tx>(enqueue: (tx: Tx, type: string, data: unknown, o: typeof optio
   };
 }
 
+async function checkPrisma7(orm: PrismaClient): Promise<void> {
+  const before = await prisma.enqueued(orm);
+  const array = [orm.surehookOutbox.deleteMany(), ...[1, 2].map((n) => prisma.enqueue(orm, "in.array", n, options))];
+  // @ts-expect-error tsc refuses the array form too
+  await assert.rejects(orm.$transaction(array), /array form/);
+  await Promise.allSettled(array.slice(1));
+  assert.deepEqual(await prisma.enqueued(orm), before, "the array form must write nothing");
+
+  await orm.$transaction(async (tx) => {
+    const id = await prisma.enqueue(tx, "timed", {}, options);
+    const count = await tx.$executeRaw`DELETE FROM surehook_outbox WHERE strpos(event, ${id}) > 0 AND created_at = now()`;
+    assert.equal(count, 1, "created_at must be the database's time of the transaction");
+  }, patience);
+}
+
 if (url.startsWith("postgres")) {
   const db = onPostgres(url);
   await db.delete(drizzle.pgOutbox);
   await check((values) => db.transaction(each(drizzle.enqueue, values)), () => drizzle.enqueued(db));
 
   const orm = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
-  const patience = { maxWait: 120_000, timeout: 120_000 };
   await check((values) => orm.$transaction(each(prisma.enqueue, values), patience), () => prisma.enqueued(orm));
+  await checkPrisma7(orm);
 
   const client = new Client(url);
   await client.connect();

@@ -11,8 +11,13 @@ interface Reader {
   select(fields: object): { from(source: object): { orderBy(order: object): PromiseLike<{ event: string }[]> } };
 }
 
-/** The outbox table on PostgreSQL. Export it from your schema, so that drizzle-kit creates it. */
-export const pgOutbox: PgTable = pgTable(
+/**
+ * The outbox table on PostgreSQL. Export it from your schema, so that drizzle-kit creates it.
+ *
+ * Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
+ * If it has row security, export `pgOutbox.enableRLS()` and its policies: `drizzle-kit push` removes what a schema lacks.
+ */
+export const pgOutbox: PgTable & { enableRLS(): PgTable } = pgTable(
   "surehook_outbox",
   {
     id: bigint("id", { mode: "bigint" }).primaryKey().generatedByDefaultAsIdentity(),
