@@ -46,7 +46,8 @@ type queued struct {
 // last reported line may not have been published.
 //
 // Events without an id get one here, so that a batch sent again is no other
-// batch.
+// batch. An event that was read from a server is a duplicate of its original, and
+// a CloudEvent keeps its attributes.
 func (c *Client) PublishLines(ctx context.Context, r io.Reader, done func([]Line) error) error {
 	in := bufio.NewReaderSize(usertext.NewReader(r), 64<<10)
 	var batch []queued
@@ -110,7 +111,7 @@ func (c *Client) publishLines(ctx context.Context, batch []queued) ([]Line, erro
 			events = append(events, q.event)
 		}
 	}
-	results, err := c.publishHalving(ctx, events)
+	results, err := c.publishCopies(ctx, events)
 	out := make([]Line, 0, len(batch))
 	for _, q := range batch {
 		switch {

@@ -171,40 +171,44 @@ func (c *cmd) eventListCmd() *cobra.Command {
 func (c *cmd) eventGetCmd() *cobra.Command {
 	var showDeliveries, showAttempts, showEndpoints bool
 	var tenant string
-	cc := &cobra.Command{
-		Use: "get ID", Short: "Show an event, and which endpoints got it", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			if showDeliveries {
-				return c.showEventDeliveries(ctx, api, tenant, args[0], 0)
+	get := func(ctx context.Context, api *client.Client, id string) error {
+		if showDeliveries {
+			return c.showEventDeliveries(ctx, api, tenant, id, 0)
+		}
+		if showAttempts || showEndpoints || !c.json { // the event's JSON lists the other tenants itself
+			if err := refuseSharedID(ctx, api, tenant, id); err != nil {
+				return err
 			}
-			if showAttempts || showEndpoints || !c.json { // the event's JSON lists the other tenants itself
-				if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
+		}
+		switch {
+		case showEndpoints:
+			return c.showEventEndpoints(ctx, api, tenant, id)
+		case showAttempts:
+			return list(c, api.TenantEventAttempts(ctx, tenant, id), attempts(0, "no attempts for this event yet; see --deliveries"))
+		}
+		return c.showEvent(ctx, api, tenant, id)
+	}
+	cc := &cobra.Command{
+		Use: "get ID...", Short: "Show an event, and which endpoints got it",
+		Long: `Show an event, and which endpoints got it. With several IDs, show each in turn, and stop
+at the first error.
+
+--json prints one line for each event, which events publish --lines accepts. The data
+is preserved byte for byte, except that data that spans lines is compacted.`,
+		Args: func(cc *cobra.Command, args []string) error { return exactly("ID")(cc, args[:min(len(args), 1)]) },
+		RunE: c.through(func(ctx context.Context, api *client.Client, ids []string) error {
+			for i, id := range ids {
+				if i > 0 && !c.json {
+					c.out.line("")
+				}
+				if err := get(ctx, api, id); err != nil {
+					if len(ids) > 1 {
+						c.say("Stopped at ID %d of %d.", i+1, len(ids))
+					}
 					return err
 				}
 			}
-			switch {
-			case showEndpoints:
-				return c.showEventEndpoints(ctx, api, tenant, args[0])
-			case showAttempts:
-				return list(c, api.TenantEventAttempts(ctx, tenant, args[0]), attempts(0, "no attempts for this event yet; see --deliveries"))
-			}
-			ev, err := api.TenantEvent(ctx, tenant, args[0])
-			if err != nil {
-				return err
-			}
-			if c.json {
-				return c.out.value(ev)
-			}
-			err = c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
-				"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
-				"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
-				"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "headers", headerList(ev.Headers),
-				"only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
-			if err != nil || ev.Status == "canceled" {
-				return err
-			}
-			c.out.line("")
-			return c.showEventEndpoints(ctx, api, tenant, args[0])
+			return nil
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
@@ -213,6 +217,26 @@ func (c *cmd) eventGetCmd() *cobra.Command {
 	cc.Flags().BoolVar(&showEndpoints, "endpoints", false, "list the event's result at each endpoint in its scope, or why the endpoint got nothing")
 	cc.MarkFlagsMutuallyExclusive("deliveries", "attempts", "endpoints")
 	return cc
+}
+
+func (c *cmd) showEvent(ctx context.Context, api *client.Client, tenant, id string) error {
+	ev, err := api.TenantEvent(ctx, tenant, id)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return c.out.event(ev)
+	}
+	err = c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
+		"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
+		"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
+		"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "headers", headerList(ev.Headers),
+		"only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
+	if err != nil || ev.Status == "canceled" {
+		return err
+	}
+	c.out.line("")
+	return c.showEventEndpoints(ctx, api, tenant, id)
 }
 
 // headerList returns an event's forwarded headers on one line, ordered by name.

@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"bytes"
+	"io"
+
+	"github.com/surehook/surehook/client"
+)
+
+// event prints an event as one line of JSON. encoding/json would compact the data, and
+// a server does not recognize the result as a duplicate of the event.
+func (o *output) event(ev client.Event) error {
+	data := ev.Data
+	if len(data) == 0 || bytes.ContainsAny(data, "\r\n") {
+		return o.value(ev)
+	}
+	ev.Data = nil
+	var fields bytes.Buffer
+	if err := (&output{w: &fields}).value(ev); err != nil {
+		return err
+	}
+	line := bytes.TrimSuffix(fields.Bytes(), []byte("}\n"))
+	line = append(line, `,"data":`...)
+	line = append(line, data...)
+	line = append(line, "}\n"...)
+	_, err := io.WriteString(o.w, o.jsonText(line))
+	return err
+}
