@@ -27,6 +27,7 @@ const key = "test-admin-key-0123456789"
 type server struct {
 	*httptest.Server
 	api  http.Handler
+	e    *engine.Engine
 	mu   sync.Mutex
 	seen map[string]bool
 	docs *http.ServeMux
@@ -36,7 +37,7 @@ type server struct {
 func start(t *testing.T) (*server, *client.Client) {
 	t.Helper()
 	e := enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback()})
-	s := &server{api: api.New(api.Options{Engine: e, Version: "test", Sources: enginetest.Sources(t, e, "{")}), seen: map[string]bool{}, docs: http.NewServeMux()}
+	s := &server{e: e, api: api.New(api.Options{Engine: e, Version: "test", Sources: enginetest.Sources(t, e, "{")}), seen: map[string]bool{}, docs: http.NewServeMux()}
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, key); err != nil {
@@ -132,6 +133,10 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	reads(t, c, hook.ID, ev.ID)
 	pulls(t, c)
 	meters(t, c)
+	enginetest.StoppedOutbox(t, s.e, "shop")
+	if err := c.RetireSource(ctx, "shop"); err != nil {
+		t.Errorf("retiring a stopped source: %v", err)
+	}
 	changes(t, c, hook.ID, ev.ID, letters[0].ID)
 	for _, pattern := range s.all {
 		if !s.seen[pattern] {

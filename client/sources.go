@@ -137,3 +137,10 @@ func (c *Client) ReprocessRefusals(ctx context.Context, name string, ids ...stri
 	}{ids}
 	return send[ReprocessResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/reprocess", in)
 }
+
+// RetireSource removes a source that no node runs from the list, and ends its problem. The
+// source returns if a node runs it again. It requires an admin key.
+func (c *Client) RetireSource(ctx context.Context, name string) error {
+	_, err := send[struct{}](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/retire", nil)
+	return err
+}

@@ -224,15 +224,33 @@ groups:
           description: "Receivers reject requests whose timestamp is a few minutes off. Check time synchronization on the node and on the database server."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookclockoffset
 
-      # The store's own alerts cover the reason "store".
+      # The store's own alerts cover the reason "store", and the next two rules their own reasons.
       - alert: SurehookSourceFailing
-        expr: max by (source, reason) (surehook_source_failure{reason!="store"}) > 0
+        expr: max by (source, reason) (surehook_source_failure{reason!~"store|stopped|second_reader"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "Source {{ $labels.source }} is failing: {{ $labels.reason }}"
           description: "The log, the console's overview and surehook sources list give the error."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#source_failing
+
+      # A node waits a minute before it reports this, so the rule does not wait again.
+      - alert: SurehookOutboxUnread
+        expr: max by (source) (surehook_source_failure{reason="stopped"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "No node reads the outbox table of source {{ $labels.source }}"
+          description: "New rows wait in the table. Start a node with this source, or run surehook sources retire if you removed it on purpose."
+          runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookoutboxunread
+
+      # Every further minute sends more events to the wrong store.
+      - alert: SurehookOutboxSecondReader
+        expr: max by (source) (surehook_source_failure{reason="second_reader"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The outbox table of source {{ $labels.source }} has a second reader"
+          description: "Another installation or source takes some of its events, or this store is a copy that refuses to read. surehook sources list says which. Stop the reader that should not run."
+          runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookoutboxsecondreader
 
       - alert: SurehookSourceRefusalsAtRisk
         expr: max by (source, limit) (surehook_source_refusal_budget_ratio) >= 0.5

@@ -47,6 +47,8 @@ tests:
       - {eval_time: 2h, alertname: SurehookSettingsDiffer}
       - {eval_time: 2h, alertname: SurehookEmailFailing}
       - {eval_time: 2h, alertname: SurehookSourceFailing}
+      - {eval_time: 2h, alertname: SurehookOutboxUnread}
+      - {eval_time: 2h, alertname: SurehookOutboxSecondReader}
 
   - name: a webhook has failed ten times in a row, as both nodes see
     interval: 1m
@@ -548,6 +550,52 @@ tests:
               description: "The log, the console's overview and surehook sources list give the error."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#source_failing
       - {eval_time: 15m, alertname: SurehookSourceStalled}
+
+  - name: the only reader of an outbox table is killed, and its source is retired later
+    interval: 15s
+    input_series:
+      # a is killed at 45s. b and c report it 70 s later at the latest.
+      - {series: 'surehook_source_state{instance="a",source="shop",state="running"}', values: '1x3 stale'}
+      - {series: 'surehook_source_lag_messages{instance="a",source="shop"}', values: '5x3 stale'}
+      - {series: 'surehook_source_failure{instance="b",source="shop",reason="stopped"}', values: '_x8 1x71 stale'}
+      - {series: 'surehook_source_failure{instance="c",source="shop",reason="stopped"}', values: '_x8 1x71 stale'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: SurehookOutboxUnread}
+      - eval_time: 2m
+        alertname: SurehookOutboxUnread
+        exp_alerts:
+          - exp_labels: {severity: critical, source: shop}
+            exp_annotations:
+              summary: "No node reads the outbox table of source shop"
+              description: "New rows wait in the table. Start a node with this source, or run surehook sources retire if you removed it on purpose."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookoutboxunread
+      - {eval_time: 19m, alertname: SurehookOutboxSecondReader}
+      - {eval_time: 19m, alertname: SurehookSourceFailing}
+      - {eval_time: 19m, alertname: SurehookSourceStalled}
+      - {eval_time: 20m, alertname: SurehookOutboxUnread}
+
+  - name: another installation drains an outbox table for 20 minutes
+    interval: 15s
+    input_series:
+      # It starts at 30s, and a reports it 30 s later.
+      - {series: 'surehook_source_failure{instance="a",source="shop",reason="second_reader"}', values: '0x3 1x79 0x20'}
+      - {series: 'surehook_source_state{instance="a",source="shop",state="blocked"}', values: '0x3 1x79 0x20'}
+      - {series: 'surehook_source_failure{instance="b",source="shop",reason="second_reader"}', values: '0x104'}
+    alert_rule_test:
+      - {eval_time: 0m, alertname: SurehookOutboxSecondReader}
+      - eval_time: 1m
+        alertname: SurehookOutboxSecondReader
+        exp_alerts:
+          - exp_labels: {severity: critical, source: shop}
+            exp_annotations:
+              summary: "The outbox table of source shop has a second reader"
+              description: "Another installation or source takes some of its events, or this store is a copy that refuses to read. surehook sources list says which. Stop the reader that should not run."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookoutboxsecondreader
+      - {eval_time: 20m, alertname: SurehookOutboxUnread}
+      - {eval_time: 20m, alertname: SurehookSourceFailing}
+      - {eval_time: 20m, alertname: SurehookSourceStalled}
+      - {eval_time: 21m, alertname: SurehookOutboxSecondReader}
+      - {eval_time: 21m, alertname: SurehookSourceStalled}
 
   - name: a store failure that sources meet fires one alert for each node
     interval: 1m

@@ -21,7 +21,7 @@ func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Eng
 		tracker.Stop(ctx)
 		return nil
 	})
-	m.registry.MustRegister(sourceMetrics(tracker.Statuses()))
+	m.registry.MustRegister(sourceMetrics{tracker})
 	return tracker
 }
 
@@ -31,7 +31,7 @@ var (
 	sourceStateMetric = prometheus.NewDesc("surehook_source_state",
 		"1 for a source's state on this node, and 0 for the others: connecting, running, disconnected or blocked.", []string{"source", "state"}, nil)
 	sourceFailureMetric = prometheus.NewDesc("surehook_source_failure",
-		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, setup, store, transform, messages or signature.",
+		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, setup, store, transform, messages, signature or second_reader. The reason stopped exists only while no node runs an outbox source, on the nodes that notice it.",
 		[]string{"source", "reason"}, nil)
 	sourceBudgetMetric = prometheus.NewDesc("surehook_source_refusal_budget_ratio",
 		"The share of a limit that a source's refused messages have used: space, or the age of the oldest webhook. Every node reports the total, so use max.",
@@ -44,8 +44,8 @@ var (
 		"Rows of an outbox table that have an error. Nodes that do not read the table report 0, so use max.", []string{"source"}, nil)
 )
 
-// sourceMetrics collects the statuses of this node's sources, by name.
-type sourceMetrics map[string]*source.Status
+// sourceMetrics collects the statuses of this node's sources, and the outbox sources that no node runs.
+type sourceMetrics struct{ tracker *source.Tracker }
 
 // Describe implements prometheus.Collector.
 func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
@@ -67,7 +67,10 @@ func oneIfEqual[T comparable](a, b T) float64 {
 
 // Collect implements prometheus.Collector.
 func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
-	for name, status := range m {
+	for _, name := range m.tracker.Unread() {
+		out <- prometheus.MustNewConstMetric(sourceFailureMetric, prometheus.GaugeValue, 1, name, string(source.ReasonStopped))
+	}
+	for name, status := range m.tracker.Statuses() {
 		current, lag, c := status.Local()
 		for result, n := range map[string]int64{"accepted": c.Accepted, "duplicate": c.Duplicate, "refused": c.Refused, "skipped": c.Skipped} {
 			out <- prometheus.MustNewConstMetric(sourceMessagesMetric, prometheus.CounterValue, float64(n), name, result)

@@ -31,8 +31,26 @@ func (c *cmd) sourcesCmd() *cobra.Command {
 				head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
-	sources.AddCommand(all, c.sourceRefusalsCmd(), c.sourcePreviewCmd(), c.sourceReprocessCmd())
+	sources.AddCommand(all, c.sourceRefusalsCmd(), c.sourcePreviewCmd(), c.sourceReprocessCmd(), c.sourceRetireCmd())
 	return sources
+}
+
+func (c *cmd) sourceRetireCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:   "retire NAME",
+		Short: "Remove a source that no node runs from the list",
+		Long: `Remove a source that no node runs from the list, with its counts. An outbox source that no node
+runs is a problem until you retire it. Its table is not changed, so check first that no rows
+wait there. The source returns if a node runs it again. Requires an admin key.`,
+		Example: "  surehook sources retire outbox",
+		Args:    exactly("NAME"),
+		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+			if err := api.RetireSource(ctx, args[0]); err != nil {
+				return err
+			}
+			return c.did(args[0], "retired")
+		}),
+	}
 }
 
 func sourceRow(s client.Source) []cell {

@@ -44,6 +44,24 @@ func TestSourcesCommands(t *testing.T) {
 	}
 }
 
+func TestSourcesRetire(t *testing.T) {
+	e := enginetest.Start(t, engine.Options{})
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.StoppedOutbox(t, e, "shop")
+	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: enginetest.Sources(t, e)}))
+	defer server.Close()
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin}
+	for _, c := range [][2]string{{"shop", "retired"}, {"shop", "no such source"}, {"orders", "this node runs the source"}} {
+		name, want := c[0], c[1]
+		code, out, errs := run(t, env, "", "sources", "retire", name)
+		if (code == exitOK) != (want == "retired") || !strings.Contains(out+errs, want) {
+			t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
+		}
+	}
+}
+
 func testPreviewAndReprocess(t *testing.T, env []string) {
 	const transform = `{"type":headers["a:b"],"owner":key,"data":body}`
 	for _, c := range []struct {

@@ -214,6 +214,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
+		{"RetireSource", service.RetireSourceRequest{Name: "orders"}, admin},
 		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", service.Listing{}, readPlatform},
 		{"GetPartner", service.ByID{ID: "north"}, readPlatform},

@@ -88,17 +88,26 @@ func (s *Service) sourceProblems(ctx context.Context) ([]ServerProblem, error) {
 	}
 	var problems []ServerProblem
 	for _, summary := range summaries {
-		view := sourceView(summary)
-		switch view.State {
-		case "running", "connecting", "stopped":
-			continue
+		if cause, failing := sourceFailure(summary); failing {
+			problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(summary.Name),
+				Message: fmt.Sprintf("The source %s is %s: %s", summary.Name, summary.State, cause)})
 		}
-		problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(view.Name),
-			Message: fmt.Sprintf("The source %s is %s: %s", view.Name, view.State, view.LastError)})
 	}
 	problems = append(problems, refusedRowProblems(summaries)...)
 	atRisk, err := refusalProblems(ctx, s.opt.Sources, summaries)
 	return append(problems, atRisk...), err
+}
+
+// sourceFailure reports whether a source needs the operator, and why.
+func sourceFailure(s *source.Summary) (cause string, failing bool) {
+	switch s.State {
+	case source.Running, source.Connecting:
+		return "", false
+	case source.Stopped:
+		return s.Warning, s.Unread
+	default:
+		return s.LastError, true
+	}
 }
 
 // refusedRowProblems names the outbox tables that have refused rows.

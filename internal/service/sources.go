@@ -80,6 +80,22 @@ func sourceView(s *source.Summary) SourceView {
 	return v
 }
 
+// RetireSourceRequest is the input of RetireSource.
+type RetireSourceRequest struct {
+	Name string `path:"name" doc:"The source's name."`
+}
+
+// RetireSource removes a source that no node runs from the list, which ends its problem.
+func (s *Service) RetireSource(ctx context.Context, c *Principal, in RetireSourceRequest) error {
+	if err := s.begin(c, operation.RetireSource, &in); err != nil {
+		return err
+	}
+	if s.opt.Sources == nil {
+		return surehook.Errorf(surehook.NotFound, "no such source")
+	}
+	return s.opt.Sources.Retire(ctx, in.Name, s.audit(c, "source.retire", in.Name, ""))
+}
+
 // ListSourceRefusalsRequest is the input of ListSourceRefusals.
 type ListSourceRefusalsRequest struct {
 	Listing

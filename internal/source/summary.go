@@ -18,6 +18,7 @@ type Summary struct {
 	Lag     int64 // negative if unknown
 	Outbox  storage.OutboxRows
 	Nodes   []NodeState
+	Unread  bool // it is an outbox source that no node has run for a while; Warning has the remedies
 }
 
 // NodeState is a source's state on one running node.
@@ -57,6 +58,12 @@ func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
 	}
 	for name, r := range own {
 		summaries[name].addOwn(&r)
+	}
+	for _, name := range t.Unread() { // it may have started or been retired since the last heartbeat
+		if s := summaries[name]; s != nil && s.State == Stopped {
+			s.Unread = true
+			s.Warning = unreadWarning(name)
+		}
 	}
 	return slices.SortedFunc(maps.Values(summaries), func(a, b *Summary) int { return cmp.Compare(a.Name, b.Name) }), nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -22,7 +23,8 @@ const (
 	expiryInterval    = 10 * time.Minute
 	stopTimeout       = 3 * time.Second // an unreachable store must not use up the shutdown grace
 	keepNodes         = time.Hour
-	// keepSources is how long a source stays listed after its last node has stopped.
+	// keepSources is how long a source stays listed after its last node has stopped. An outbox
+	// source stays until it is retired.
 	keepSources = MaxRefusalAge
 )
 
@@ -44,6 +46,8 @@ type Tracker struct {
 	statuses map[string]*Status
 	stored   map[string]storage.SourceReport // the last successful reports
 
+	silences atomic.Pointer[map[string]silence] // by source; a stored map is never changed
+
 	cancel context.CancelFunc
 	done   chan struct{}
 }
@@ -61,6 +65,7 @@ func NewTracker(opt TrackerOptions) *Tracker {
 		s := NewStatus()
 		s.store = opt.Store
 		s.report.SourceID = storage.SourceID{Name: c.Name, Type: c.Type, Tenant: c.Tenant}
+		s.report.Watched = c.Type == TypeOutbox
 		s.report.Node.Source = c.Name
 		s.report.Node.ID = t.node
 		s.report.Node.Name = storable(host)
@@ -73,7 +78,7 @@ func NewTracker(opt TrackerOptions) *Tracker {
 func (t *Tracker) Statuses() map[string]*Status { return t.statuses }
 
 // Start reports in the background until Stop. A node without sources runs it too, to
-// expire the rows of sources that were removed.
+// expire the rows of sources that were removed, and to notice an outbox table that no node reads.
 func (t *Tracker) Start(ctx context.Context) {
 	ctx, t.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	t.done = make(chan struct{})
@@ -116,7 +121,7 @@ func (t *Tracker) run(ctx context.Context) {
 	defer t.flushLast(ctx)
 	interval := flushInterval
 	if len(t.statuses) == 0 {
-		interval = expiryInterval
+		interval = heartbeatInterval
 	}
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -130,6 +135,9 @@ func (t *Tracker) run(ctx context.Context) {
 		}
 		if err == nil && beat {
 			err = t.measure(ctx)
+		}
+		if beat {
+			err = cmp.Or(err, t.watch(ctx, time.Now()))
 		}
 		if err != nil && !failing && ctx.Err() == nil {
 			t.opt.Logger.Warn("cannot store the status of sources; retrying", "error", err)

@@ -35,7 +35,14 @@ type Sources interface {
 	// TakeLease gives a node the lease with a name for a duration, unless another node has it.
 	// It reports whether the node has it now. A duration of 0 releases it.
 	TakeLease(ctx context.Context, name, node string, duration time.Duration) (bool, error)
-	// Expire deletes old rows.
+	// Watched returns the time of the last report of each watched source, by name.
+	Watched(ctx context.Context) (map[string]time.Time, error)
+	// Probe changes nothing, but fails or waits if a report of the source would.
+	Probe(ctx context.Context, source string) error
+	// Retire deletes all that is stored about a source, unless check returns an error for its
+	// nodes. The error has the code NotFound if the source is not listed.
+	Retire(ctx context.Context, source string, nodeTimeout time.Duration, check func([]SourceNode) error, a *surehook.AuditEntry) error
+	// Expire deletes old rows. A watched source does not expire.
 	Expire(ctx context.Context, keep SourceRetention) error
 }
 
@@ -103,6 +110,7 @@ type OutboxRows struct {
 type SourceReport struct {
 	SourceID
 	Node          SourceNode
+	Watched       bool         // the source must keep running until it is retired
 	Reported      SourceCounts // Node.Counts of the last successful report, in case its row has expired
 	LastMessageAt time.Time
 	LastError     string

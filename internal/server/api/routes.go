@@ -235,6 +235,9 @@ func (s *server) sources() {
 		about: "Runs the messages that were kept whole through this node's settings of the source, oldest first. Accepted, duplicate and skipped messages leave the list. " +
 			"Events of tenants that were erased after a message arrived are dropped. Repeating the request creates no second event.",
 		example: `{}`}, s.svc.ReprocessRefusals)
+	routeNoContent(s, op{method: "POST", path: "/v1/sources/{name}/retire", spec: operation.RetireSource, tag: tag, summary: "Retire a source",
+		about: "Removes a source that no node runs from the list, with its counts, and ends its problem. An outbox table is not changed. " +
+			"The response is 409 while a node runs the source, for 30 seconds after such a node has crashed, and while the store keeps refused messages that can be reprocessed."}, s.svc.RetireSource)
 }
 
 func (s *server) overviews() {

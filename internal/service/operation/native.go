@@ -172,6 +172,7 @@ var (
 var (
 	ListSources        = declare(Spec{ID: "listSources", Access: readPlatform, Cost: Lookup})
 	ListSourceRefusals = declare(Spec{ID: "listSourceRefusals", Access: readPlatform, Cost: Lookup})
+	RetireSource       = declare(Spec{ID: "retireSource", Access: admin, Cost: Change})
 
 	// These two read refused bodies, which only admins may see.
 	PreviewSource     = declare(Spec{ID: "previewSource", Access: admin, Cost: Expensive, MayBeEmpty: []string{"body", "key", "headers"}})

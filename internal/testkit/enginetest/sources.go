@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -22,4 +23,17 @@ func Sources(t testing.TB, e *engine.Engine, refused ...string) *source.Tracker 
 		}
 	}
 	return tracker
+}
+
+// StoppedOutbox lists an outbox source whose only node has stopped.
+func StoppedOutbox(t testing.TB, e *engine.Engine, name string) {
+	t.Helper()
+	report := storage.SourceReport{
+		SourceID: storage.SourceID{Name: name, Type: source.TypeOutbox},
+		Node:     storage.SourceNode{Source: name, ID: "stopped", State: string(source.Stopped)},
+		Watched:  true,
+	}
+	if err := engineparts.Of(e).Capabilities.Sources.Report(t.Context(), []storage.SourceReport{report}); err != nil {
+		t.Fatal(err)
+	}
 }

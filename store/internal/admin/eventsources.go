@@ -69,6 +69,8 @@ func reportSource(tx Tx, r *storage.SourceReport) error {
 	added := r.Node.Counts.Minus(r.Reported)
 	if len(previous) > 0 {
 		added = r.Node.Counts.Minus(previous[0].Counts)
+	} else if err := setWatched(tx, r.Name, r.Watched); err != nil { // once per process, and after a restore
+		return err
 	}
 	row := seenSourceNode{SourceNode: r.Node}
 	if row.seenAt, err = tx.Now(); err != nil {
@@ -95,24 +97,30 @@ func (s eventSources) List(ctx context.Context, nodeTimeout time.Duration) (tota
 		if len(totals) == 0 {
 			return nil
 		}
-		now, err := tx.Now()
-		if err != nil {
-			return err
-		}
-		rows, err := sourceNodes.all(tx, `ORDER BY name, node`)
-		for _, row := range rows {
-			row.Silent = now.Sub(row.seenAt) > nodeTimeout
-			nodes = append(nodes, row.SourceNode)
-		}
+		nodes, err = listSourceNodes(tx, nodeTimeout, `ORDER BY name, node`)
 		return err
 	})
 	return totals, nodes, err
 }
 
+func listSourceNodes(tx Tx, timeout time.Duration, clauses string, args ...any) ([]storage.SourceNode, error) {
+	now, err := tx.Now()
+	if err != nil {
+		return nil, err
+	}
+	rows, err := sourceNodes.all(tx, clauses, args...)
+	nodes := make([]storage.SourceNode, len(rows))
+	for i, row := range rows {
+		row.Silent = now.Sub(row.seenAt).Abs() > timeout // a report from the future predates a step of the clock
+		nodes[i] = row.SourceNode
+	}
+	return nodes, err
+}
+
 func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests []string) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		// Refuse deletes rows too, under this lock. Without it, the two could deadlock.
-		if _, err := tx.Exec(`UPDATE surehook.source_totals SET refused = refused WHERE name = $1`, name); err != nil {
+		if _, err := touchSource(tx, name); err != nil {
 			return err
 		}
 		for _, digest := range digests {
@@ -148,7 +156,7 @@ func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) 
 		return nil
 	}
 	return s.db.Write(ctx, func(tx Tx) error {
-		if _, err := tx.Exec(`DELETE FROM surehook.source_totals WHERE seen_at <= surehook.clock() - $1`, keep.Sources.Milliseconds()); err != nil {
+		if _, err := tx.Exec(`DELETE FROM surehook.source_totals WHERE seen_at <= surehook.clock() - $1 AND NOT `+isWatched, keep.Sources.Milliseconds()); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM surehook.source_nodes WHERE seen_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
