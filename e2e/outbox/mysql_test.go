@@ -31,6 +31,7 @@ func TestMySQLServerSettings(t *testing.T) {
 		{"socket", testMySQLSocket},
 		{"idle", testIdleReaderDoesNotWrite},
 		{"refused rows", testPollsSkipRefusedRows},
+		{"grants to PUBLIC", testMySQLPublicGrants},
 		{"TLS", func(t *testing.T, db *table) { testMySQLOverTLS(t, db, c) }},
 	} {
 		t.Run(step.name, func(t *testing.T) { step.test(t, newTable(t, outboxtest.OnMySQL(t, server))) })

@@ -18,7 +18,8 @@ func (c *cmd) outboxCmd() *cobra.Command {
 		Short: "Print the SQL that creates the outbox table",
 		Long: `Print the SQL that creates the outbox table, for your application's own migration.
 DATABASE is postgres, mysql (also for MariaDB) or sqlite. It needs no running server.
-Then give the database's URL to serve, with --outbox or in the sources file.`,
+Then give the database's URL to serve, with --outbox or in the sources file.
+Whoever can insert into the table can publish events for every tenant.`,
 		Example: "  surehook outbox schema postgres\n  surehook outbox schema mysql --table billing_outbox",
 		Args:    exactly("DATABASE"),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -13,7 +13,9 @@ func TestOutboxSchema(t *testing.T) {
 	}{
 		{"postgres", exitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
 		{"MariaDB --table shop.order", exitOK, "CREATE TABLE `shop`.`order` ("},
-		{"sqlite --json", exitOK, `{"sql":"CREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
+		{"sqlite --json", exitOK, `for every tenant.\nCREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
+		{"postgres --table app.Events", exitOK, `--   REVOKE ALL ON "app"."Events" FROM PUBLIC, anon, authenticated`},
+		{"mysql --json", exitOK, `{"sql":"-- Whoever can insert into this table can publish events for every tenant.`},
 		{"oracle", exitUsage, "mysql"},
 		{"postgres --table a;b", exitUsage, "the table must be a name"},
 		{"sqlite --table main.outbox", exitUsage, "cannot have a schema"},

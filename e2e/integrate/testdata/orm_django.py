@@ -29,6 +29,7 @@ django.setup()
 call_command("makemigrations", "--check")
 migration = call_command("sqlmigrate", "surehook", "0001", stdout=io.StringIO())
 schema = subprocess.check_output(["surehook", "outbox", "schema", url.scheme], text=True)
+schema = "".join(line for line in schema.splitlines() if not line.startswith("--"))
 assert "".join(schema.split()) in "".join(migration.split()), f"the migration differs from the command: {migration}"
 for arguments in ([], ["surehook", "zero"], [], ["--fake", "surehook", "zero"], ["--fake-initial"]):
     call_command("migrate", *arguments)

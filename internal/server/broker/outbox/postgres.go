@@ -59,11 +59,11 @@ var postgresChecks = []check{
 // postgresSettings applies to one transaction, because a pooler shares sessions.
 //
 // A table that was analyzed while empty would be scanned and sorted for each batch. Row
-// security must fail instead of hiding rows. A SQL_ASCII database can hold bytes that are
+// security must fail instead of hiding rows; see access. A SQL_ASCII database can hold bytes that are
 // not UTF-8, and converting them would fail the whole batch. A commit need not be awaited,
 // because a row that returns after a crash is only read again.
 const postgresSettings = `SELECT set_config('enable_seqscan', 'off', true), set_config('enable_sort', 'off', true),
-	set_config('enable_indexscan', 'on', true), set_config('jit', 'off', true), set_config('row_security', 'off', true),
+	set_config('enable_indexscan', 'on', true), set_config('jit', 'off', true), set_config('row_security', $3, true),
 	set_config('TimeZone', 'UTC', true), set_config('DateStyle', 'ISO', true),
 	set_config('client_encoding', CASE current_setting('server_encoding') WHEN 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END, true),
 	set_config('synchronous_commit', 'off', true),
@@ -77,6 +77,9 @@ type postgresConn struct {
 	cfg  *source.Outbox
 
 	comment string // starts each statement; see meet
+
+	throughPolicies bool // row security applies to the role, and hid no row at policiesReadAt
+	policiesReadAt  time.Time
 }
 
 func connectPostgres(ctx context.Context, o *source.Outbox) (connection, error) {
@@ -106,12 +109,12 @@ func tlsFor(config *tls.Config, host string) *tls.Config {
 }
 
 func (c *postgresConn) query(ctx context.Context, sql string, each func([][]byte)) error {
-	_, err := c.run(ctx, sql, nil, 0, each)
+	_, err := c.access(ctx, sql, nil, 0, each)
 	return err
 }
 
 func (c *postgresConn) change(ctx context.Context, sql string, args ...string) (int, error) {
-	return c.run(ctx, sql, args, postgresLockTimeout, nil)
+	return c.access(ctx, sql, args, postgresLockTimeout, nil)
 }
 
 // run sends a whole transaction at once, so the server never waits for this process with a lock held.
@@ -120,7 +123,7 @@ func (c *postgresConn) run(ctx context.Context, sql string, args []string, lockT
 	const statement = 2 // its index in the batch
 	var batch pgconn.Batch
 	batch.ExecParams(c.comment+`BEGIN ISOLATION LEVEL READ COMMITTED`, nil, nil, nil, nil)
-	batch.ExecParams(c.comment+postgresSettings, [][]byte{millis(serverTimeout), millis(lockTimeout)}, nil, nil, nil)
+	batch.ExecParams(c.comment+postgresSettings, [][]byte{millis(serverTimeout), millis(lockTimeout), strconv.AppendBool(nil, c.throughPolicies)}, nil, nil, nil)
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = []byte(arg)
@@ -182,7 +185,7 @@ func (c *postgresConn) explain(err error) error {
 	if !ok {
 		return err
 	}
-	cause := errors.New(e.Message)
+	cause := refusedStatement{e}
 	name := postgresName(c.cfg.Table)
 	if strings.HasPrefix(e.Code, "23") || strings.HasPrefix(e.Code, "P0") { // a constraint, or RAISE in a trigger
 		return violationError{cause}
@@ -208,9 +211,9 @@ func (c *postgresConn) explain(err error) error {
 	case "25006":
 		return source.WithReason(source.ReasonSetup, fmt.Errorf("%w; connect to the primary, with default_transaction_read_only off", cause))
 	case "42501":
-		if e.Routine == "check_enable_rls" {
+		if cause.byRowSecurity() { // checkReader has a better remedy if the policies are the outbox table's
 			return source.WithReason(source.ReasonPermission, fmt.Errorf(
-				"%w; run ALTER TABLE %s DISABLE ROW LEVEL SECURITY, or give the source's role BYPASSRLS", cause, name))
+				"%w; if a trigger uses that table, make its function SECURITY DEFINER, or give the source's role BYPASSRLS", cause))
 		}
 		return source.WithReason(source.ReasonPermission, fmt.Errorf(
 			"%w; run GRANT SELECT, UPDATE, DELETE ON %s TO the source's role, which also needs CONNECT on the database and USAGE on the schema", cause, name))

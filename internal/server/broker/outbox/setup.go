@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook/internal/source"
@@ -37,9 +38,59 @@ func missingTable(o *source.Outbox, cause error) error {
 		`%w; add the SQL from "surehook outbox schema %s" to the application's migrations, or correct the source's URL or table`, cause, o.Database))
 }
 
+// accessChecker is a connection to a database that has roles.
+type accessChecker interface {
+	// checkReader returns an error if rows might be hidden from the source's role.
+	checkReader(ctx context.Context) error
+	// checkWriters finds the roles of strangers that can publish events.
+	checkWriters(ctx context.Context) (exposure, error)
+}
+
+// exposure lists roles that should not be able to write the table, and the statements that stop them.
+type exposure struct{ roles, remedies []string }
+
+func (e *exposure) add(role string, remedies ...string) {
+	if !slices.Contains(e.roles, role) {
+		e.roles = append(e.roles, role)
+	}
+	for _, remedy := range remedies {
+		if !slices.Contains(e.remedies, remedy) {
+			e.remedies = append(e.remedies, remedy)
+		}
+	}
+}
+
+// checkAccess returns the warning about strangers who can write the table, if there are any.
+func (t *table) checkAccess(ctx context.Context) (warnings []string, err error) {
+	checker, ok := t.conn.(accessChecker)
+	if !ok {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	var e exposure
+	if err = checker.checkReader(ctx); err == nil {
+		e, err = checker.checkWriters(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("checking access to the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
+	}
+	if len(e.roles) == 0 {
+		return nil, nil
+	}
+	return []string{fmt.Sprintf("%s can write to %s, and so publish events for every tenant; "+
+		"make sure that the application and the source have grants of their own, and run %s",
+		strings.Join(e.roles, ", "), t.cfg.Table, strings.Join(e.remedies, "; "))}, nil
+}
+
 // verify returns an error unless rows can be read, deleted and marked safely. Otherwise it
 // returns the warnings about the setup. It reads and changes no row.
 func (t *table) verify(ctx context.Context) (warnings []string, err error) {
+	// This comes first, so that a table with row security causes no error in the server's log.
+	exposed, err := t.checkAccess(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if err := t.query(ctx, `SELECT id, event, created_at, error FROM `+t.name+` WHERE 1 = 0`, func([][]byte) {}); err != nil {
 		return nil, err
 	}
@@ -51,7 +102,7 @@ func (t *table) verify(ctx context.Context) (warnings []string, err error) {
 			return nil, err
 		}
 	}
-	return warnings, nil
+	return append(exposed, warnings...), nil
 }
 
 // chooseIndex makes the polls use the index of waiting rows, if the planner needs a hint.
