@@ -43,7 +43,7 @@ func Parse(dsn string) (*pgxpool.Config, error) {
 	switch url := urlForm.FindStringSubmatch(dsn); {
 	case len(dsn) > maxLength:
 		return nil, fmt.Errorf("must be at most %s long", parse.FormatSize(maxLength))
-	case url != nil && strings.Contains(url[1], "@"):
+	case url != nil && (strings.Contains(url[1], "@") || passwordEndsInQuery(dsn)):
 		return nil, errURL
 	case url != nil:
 		errSyntax = errURL
@@ -60,6 +60,7 @@ func Parse(dsn string) (*pgxpool.Config, error) {
 	if err := applyClientKeywords(&cfg.ConnConfig.Config); err != nil {
 		return nil, err
 	}
+	hideParametersAfterPassword(&cfg.ConnConfig.Config, dsn)
 	return cfg, nil
 }
 
