@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -23,8 +22,12 @@ const (
 	SQLite   = "sqlite"
 )
 
-// DatabaseNames maps the schemes of URLs to those databases.
-var DatabaseNames = map[string]string{Postgres: Postgres, "postgresql": Postgres, MySQL: MySQL, "mariadb": MySQL, SQLite: SQLite}
+// DatabaseNames maps the schemes of URLs to those databases. It includes the names of Rails's adapters.
+var DatabaseNames = map[string]string{
+	Postgres: Postgres, "postgresql": Postgres, "postgis": Postgres,
+	MySQL: MySQL, "mariadb": MySQL, "mysql2": MySQL, "trilogy": MySQL,
+	SQLite: SQLite, "sqlite3": SQLite,
+}
 
 // DefaultTable is the name of an outbox table unless its source gives another.
 const DefaultTable = "surehook_outbox"
@@ -41,11 +44,9 @@ type Outbox struct {
 	URL      Secret // PostgreSQL only
 	Address  string // host:port, or the path of a socket or of SQLite's file
 	Name     string // of the database on its server
-	User     string // MySQL only, like the next two
-	Password Secret
+	User     string
+	Password Secret // MySQL only, like the next
 	SSLMode  string
-
-	defaultSchema string // where an unqualified table is looked up
 }
 
 // Table is the name of a table.
@@ -71,28 +72,29 @@ func (t Table) String() string {
 	return t.Schema + "." + t.Name
 }
 
-// location identifies the table as far as the settings can.
+// location is equal only for settings that certainly name the same table. The user, the parameters
+// and the TLS name can each choose a schema, or a database behind a pooler. It can contain a password.
 func (o *Outbox) location() string {
-	address := o.Address
 	if o.Database == SQLite {
+		address := o.Address
 		if resolved, err := filepath.EvalSymlinks(address); err == nil {
 			address = resolved
 		}
 		return fmt.Sprintf("%q %q", address, strings.ToLower(o.Table.Name))
 	}
-	if host, port, err := net.SplitHostPort(address); err == nil && isLoopback(host) {
-		address = net.JoinHostPort("localhost", port)
+	serverName := ""
+	if o.TLS != nil {
+		serverName = o.TLS.ServerName
 	}
-	database := o.Name
-	if o.Database == MySQL {
-		database = "" // its schemas are its databases
+	server := fmt.Sprintf("%q %q %q", o.Address, serverName, o.User)
+	if o.Database == MySQL { // its schemas are its databases
+		return fmt.Sprintf("%s %q %q", server, cmp.Or(o.Table.Schema, o.Name), o.Table.Name)
 	}
-	return fmt.Sprintf("%q %q %q %q", strings.ToLower(address), database, cmp.Or(o.Table.Schema, o.defaultSchema), o.Table.Name)
+	_, parameters, _ := strings.Cut(string(o.URL), "?")
+	return fmt.Sprintf("%s %q %q %q", server, o.Name, parameters, o.Table)
 }
 
-func isLoopback(host string) bool { return host == "127.0.0.1" || host == "::1" }
-
-// SameTable reports whether two sources would share the rows of a table. Either may be nil.
+// SameTable reports whether two sources certainly share the rows of a table. Either may be nil.
 func (o *Outbox) SameTable(other *Outbox) bool {
 	if o == nil || other == nil {
 		return false

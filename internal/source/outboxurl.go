@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,7 @@ const (
 	SSLDisabled       = "DISABLED"
 	SSLPreferred      = "PREFERRED"
 	SSLRequired       = "REQUIRED"
+	SSLVerifyCA       = "VERIFY_CA"
 	SSLVerifyIdentity = "VERIFY_IDENTITY"
 )
 
@@ -28,8 +30,20 @@ const maxOutboxURL = 16 << 10
 var (
 	errMySQLURL = errors.New("is not a valid URL of the form mysql://user:password@host:3306/database: " +
 		"percent-encode characters such as / # ? % and spaces in the user, password and database")
-	errSQLiteURL = errors.New("must have the form sqlite:///absolute/path, without parameters; write ? as %3F, # as %23 and % as %25")
+	errSQLiteURL    = errors.New("must have the form sqlite:///absolute/path, without parameters; write ? as %3F, # as %23 and % as %25")
+	errRelativePath = errors.New("names a SQLite file by a relative path; write sqlite:////absolute/path, with the directory that the application uses")
+
+	// urlScheme matches a database's name, and SQLAlchemy's optional +driver.
+	urlScheme = regexp.MustCompile(`^(\w+)(?:\+(\w+))?:`)
+	// asyncpgSSL matches asyncpg's name for sslmode.
+	asyncpgSSL = regexp.MustCompile(`([?&])ssl=(disable|allow|prefer|require|verify-ca|verify-full)(&|$)`)
 )
+
+// mysqlParameters maps the names that ORMs and drivers use to Surehook's. The character set is
+// ignored, because the reader always uses utf8mb4.
+var mysqlParameters = map[string]string{
+	"ssl-mode": "ssl-mode", "ssl_mode": "ssl-mode", "socket": "socket", "unix_socket": "socket", "charset": "charset", "encoding": "charset",
+}
 
 // ParseOutboxURL returns the default table in the database that a URL names. An error
 // reads as a predicate, and never quotes the URL.
@@ -38,14 +52,23 @@ func ParseOutboxURL(text string) (*Outbox, error) {
 		return nil, fmt.Errorf("must be at most %s long", parse.FormatSize(maxOutboxURL))
 	}
 	o := &Outbox{Table: Table{Name: DefaultTable}}
+	var name, driver, rest string
+	if scheme := urlScheme.FindStringSubmatch(text); scheme != nil {
+		name = scheme[1]
+		driver = scheme[2]
+		rest = text[len(scheme[0]):]
+	}
 	var err error
-	switch scheme, _, _ := strings.Cut(text, ":"); DatabaseNames[scheme] {
+	switch DatabaseNames[name] {
 	case Postgres:
-		err = o.readPostgresURL(text)
+		if driver == "asyncpg" {
+			rest = asyncpgSSL.ReplaceAllString(rest, "${1}sslmode=${2}${3}")
+		}
+		err = o.readPostgresURL("postgres:" + rest)
 	case MySQL:
-		err = o.readMySQLURL(text)
+		err = o.readMySQLURL("mysql:" + rest)
 	case SQLite:
-		err = o.readSQLiteURL(text)
+		err = o.readSQLitePath(rest, driver != "")
 	default:
 		err = errors.New("must start with postgres://, mysql:// or sqlite:///")
 	}
@@ -68,7 +91,7 @@ func (o *Outbox) readPostgresURL(text string) error {
 	o.URL = Secret(text)
 	o.Address = net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
 	o.Name = cmp.Or(c.Database, c.User)
-	o.defaultSchema = cmp.Or(c.RuntimeParams["search_path"], c.RuntimeParams["options"], "public")
+	o.User = c.User
 	return nil
 }
 
@@ -83,7 +106,6 @@ func (o *Outbox) readMySQLURL(text string) error {
 	o.User = u.User.Username()
 	o.Password = Secret(password)
 	o.Name = strings.TrimPrefix(u.Path, "/")
-	o.defaultSchema = o.Name
 	// An @ after the host means that a part of the password has been taken for something else.
 	if o.Name == "" || strings.ContainsAny(u.EscapedPath()[1:]+u.RawQuery, "@") {
 		return errMySQLURL
@@ -92,19 +114,24 @@ func (o *Outbox) readMySQLURL(text string) error {
 }
 
 func (o *Outbox) readMySQLParameters(query string) error {
-	parameters, err := url.ParseQuery(query)
+	given, err := url.ParseQuery(query)
 	if err != nil {
 		return errMySQLURL
 	}
-	for name := range parameters {
-		// An application's URL often has charset. The reader always uses utf8mb4.
-		if !slices.Contains([]string{"ssl-mode", "socket", "charset"}, name) {
+	parameters := url.Values{}
+	for alias, values := range given {
+		name, known := mysqlParameters[alias]
+		if !known {
 			return errors.New("has an unknown parameter; a MySQL URL takes ssl-mode and socket")
 		}
+		if parameters.Has(name) {
+			return fmt.Errorf("sets %s under two names", name)
+		}
+		parameters[name] = values
 	}
 	o.SSLMode = strings.ToUpper(cmp.Or(parameters.Get("ssl-mode"), SSLPreferred))
-	if !slices.Contains([]string{SSLDisabled, SSLPreferred, SSLRequired, SSLVerifyIdentity}, o.SSLMode) {
-		return errors.New("has an invalid ssl-mode; use DISABLED, PREFERRED, REQUIRED or VERIFY_IDENTITY")
+	if !slices.Contains([]string{SSLDisabled, SSLPreferred, SSLRequired, SSLVerifyCA, SSLVerifyIdentity}, o.SSLMode) {
+		return errors.New("has an invalid ssl-mode; use DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
 	}
 	if !parameters.Has("socket") {
 		return nil
@@ -116,16 +143,29 @@ func (o *Outbox) readMySQLParameters(query string) error {
 	return nil
 }
 
-func (o *Outbox) readSQLiteURL(text string) error {
-	escaped, ok := strings.CutPrefix(text, "sqlite:///")
-	if !ok || strings.ContainsAny(escaped, "?#") {
+// readSQLitePath reads what follows the scheme. A path after three slashes is absolute, as in Rails.
+// For SQLAlchemy it is relative, which is certain only if the scheme names a driver.
+func (o *Outbox) readSQLitePath(text string, sqlAlchemy bool) error {
+	escaped, ok := strings.CutPrefix(text, "///")
+	switch {
+	case strings.ContainsAny(text, "?#"):
 		return errSQLiteURL
+	case ok:
+	case strings.HasPrefix(text, "//"):
+		return errSQLiteURL
+	case strings.HasPrefix(text, "/"):
+		escaped = text[1:]
+	default:
+		return errRelativePath
 	}
 	path, err := url.PathUnescape(escaped)
 	if err != nil || path == "" || strings.ContainsRune(path, 0) {
 		return errSQLiteURL
 	}
 	if filepath.VolumeName(path) == "" {
+		if sqlAlchemy && !strings.HasPrefix(path, "/") {
+			return errRelativePath
+		}
 		path = "/" + path
 	}
 	o.Database = SQLite

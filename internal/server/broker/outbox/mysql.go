@@ -1,8 +1,10 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -109,6 +111,8 @@ func mysqlConfig(o *source.Outbox) *driver.Config {
 	config.Logger = &driver.NopLogger{}
 	host, _, _ := net.SplitHostPort(o.Address) // a socket has none
 	switch {
+	case o.SSLMode == source.SSLVerifyCA:
+		config.TLS = verifyingChain(o.TLS, host)
 	case o.TLS != nil:
 		config.TLS = tlsFor(o.TLS, host)
 	case o.SSLMode == source.SSLVerifyIdentity:
@@ -117,6 +121,25 @@ func mysqlConfig(o *source.Outbox) *driver.Config {
 		config.TLSConfig = "skip-verify"
 	case o.SSLMode == source.SSLPreferred && config.Net == "tcp":
 		config.TLSConfig = "preferred"
+	}
+	return config
+}
+
+// verifyingChain checks who has signed the server's certificate, but not its name, which the
+// certificates that MySQL generates lack. A server_name in the source's tls is still checked.
+func verifyingChain(given *tls.Config, host string) *tls.Config {
+	given = cmp.Or(given, &tls.Config{MinVersion: tls.VersionTLS12})
+	config := tlsFor(given, host)
+	config.InsecureSkipVerify = true // VerifyConnection replaces the default check
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		options := x509.VerifyOptions{Roots: given.RootCAs, DNSName: given.ServerName, Intermediates: x509.NewCertPool()}
+		for _, certificate := range state.PeerCertificates[1:] { // a client always gets at least one
+			options.Intermediates.AddCert(certificate)
+		}
+		if _, err := state.PeerCertificates[0].Verify(options); err != nil {
+			return fmt.Errorf("%w; the source's tls.ca_file must have the authority that signed the server's certificate", err)
+		}
+		return nil
 	}
 	return config
 }
