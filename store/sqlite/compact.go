@@ -119,8 +119,8 @@ func writeCompacted(ctx context.Context, from, to string) (err error) {
 		return surehook.Errorf(surehook.Unavailable, "compacting needs %d MiB of free space, but the disk has %d MiB; "+
 			"back up to another disk, remove the store, and restore it", needed>>20+1, free>>20)
 	}
-	if err := rebuildInto(ctx, c, to); err != nil {
-		return err
+	if err := c.guard(func(c *conn) error { return rebuildInto(ctx, c, to) }); err != nil {
+		return wrap(err)
 	}
 	return checkCopy(ctx, to)
 }

@@ -34,11 +34,17 @@ const exportedData = `iif(x.original_size = 0, x.data, decompress(x.data, x.orig
 // registerDecompress defines the SQL function that exportedData uses.
 func registerDecompress(c *sqlite3.Conn) error {
 	return c.CreateFunction("decompress", 2, sqlite3.DETERMINISTIC|sqlite3.DIRECTONLY, func(ctx sqlite3.Context, args ...sqlite3.Value) {
-		data, err := compression.Decompress(args[0].RawBlob(), args[1].Int())
+		// A panic must not unwind SQLite's own frames.
+		err := catchOutOfMemory(func() error {
+			if data, err := compression.Decompress(args[0].RawBlob(), args[1].Int()); err == nil {
+				ctx.ResultBlob(data)
+			} else {
+				ctx.ResultText("damaged")
+			}
+			return nil
+		})
 		if err != nil {
-			ctx.ResultText("damaged")
-			return
+			ctx.ResultError(sqlite3.NOMEM)
 		}
-		ctx.ResultBlob(data)
 	})
 }

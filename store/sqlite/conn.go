@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
@@ -47,14 +48,13 @@ const fullSyncPragmas = `PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON
 // open opens a connection to the file. The writer's is read-write; readers
 // can't change anything.
 func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
-	flags := sqlite3.OPEN_READWRITE | sqlite3.OPEN_CREATE
+	uri := "file:" + url.PathEscape(path)
 	if readOnly {
-		flags = sqlite3.OPEN_READONLY
+		uri += "?mode=ro"
+	} else if sync == Full {
+		uri = bufferedURI(path)
 	}
-	if !readOnly && sync == Full {
-		path, flags = bufferedURI(path), flags|sqlite3.OPEN_URI
-	}
-	c, err := sqlite3.OpenFlags(path, flags)
+	c, err := sqlite3.OpenContext(withMemoryLimit(context.Background()), uri)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func open(path string, readOnly bool, cacheKiB int, sync Sync) (*conn, error) {
 			PRAGMA journal_size_limit = %d;`, pageSize, sync, walKeep)
 	}
 	out := &conn{Conn: c, stmts: make(map[string]*sqlite3.Stmt), hots: make(map[string]*hot), translations: make(map[string]string)}
-	if err := c.Exec(pragmas); err != nil {
+	if err := catchOutOfMemory(func() error { return c.Exec(pragmas) }); err != nil {
 		return nil, fmt.Errorf("preparing the connection: %w", closing(out, err))
 	}
 	if err := registerDecompress(c); err != nil {
@@ -100,9 +100,7 @@ func closing(c *conn, err error) error {
 
 // close finalises the statements and closes the connection.
 func (c *conn) close() error {
-	for _, s := range c.stmts {
-		_ = s.Close() // repeats the statement's last error, which its user has seen
-	}
+	c.dropStatements()
 	return c.Conn.Close()
 }
 

@@ -34,6 +34,10 @@ func BackupFile(ctx context.Context, from, to string, progress func(done, total 
 // copySnapshot copies within one read transaction: without it, each write of
 // the other process would make the copy start over.
 func copySnapshot(ctx context.Context, c *conn, path string, progress func(done, total int)) error {
+	return wrap(c.guard(func(c *conn) error { return copyOrRebuild(ctx, c, path, progress) }))
+}
+
+func copyOrRebuild(ctx context.Context, c *conn, path string, progress func(done, total int)) error {
 	usage, err := c.pageUsage()
 	if err != nil {
 		return wrap(fmt.Errorf("reading the store: %w", err))

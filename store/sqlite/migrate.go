@@ -46,7 +46,7 @@ func migrating(path string, use func(p *goose.Provider) error) (err error) {
 	if err != nil {
 		return err
 	}
-	return use(p)
+	return catchOutOfMemory(func() error { return use(p) })
 }
 
 func checkSchema(ctx context.Context, p *goose.Provider) error {

@@ -148,7 +148,7 @@ func checkCopy(ctx context.Context, path string) error {
 	if err != nil {
 		return refuse(err)
 	}
-	err = quickCheck(c)
+	err = c.guard(quickCheck)
 	if err == nil {
 		var n int64
 		if n, err = c.int64(`SELECT count(*) FROM sqlite_schema WHERE name IN ('goose_db_version', 'events', 'pending', 'counters') AND type = 'table'`); err == nil && n != 4 {

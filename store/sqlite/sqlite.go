@@ -160,7 +160,7 @@ func (s *Store) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.prepare(ctx, c); err != nil {
+	if err := c.guard(func(c *conn) error { return s.prepare(ctx, c) }); err != nil {
 		return closing(c, err)
 	}
 	s.shares = budget.NewConnections(cheapReaders, expensiveReaders)
@@ -317,7 +317,7 @@ func (s *Store) snapshot(ctx context.Context, f func(c *conn) error) error {
 	if err := c.Exec(`BEGIN`); err != nil {
 		return wrapRead(ctx, err)
 	}
-	err = f(c)
+	err = c.guard(f)
 	// A read-only transaction changes nothing; ending it can only repeat err.
 	c.SetInterrupt(context.Background())
 	if e := c.Exec(`ROLLBACK`); err == nil && e != nil {

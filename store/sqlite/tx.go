@@ -111,7 +111,7 @@ func (tx *Tx) run(c *conn) error {
 	tx.mu.Lock() // a statement that runs is interrupted by ctx
 	defer tx.mu.Unlock()
 	for st := range tx.open {
-		_ = st.Close() // nobody reads on
+		closeStatement(st) // nobody reads on
 	}
 	clear(tx.open)
 	if err == nil {
@@ -151,8 +151,11 @@ func (tx *Tx) use(foreign bool, f func(c *conn) error) error {
 	c.foreign = foreign
 	defer func() { c.foreign = false }()
 	defer c.SetInterrupt(c.SetInterrupt(tx.ctx))
-	err := f(c)
+	err := c.guard(f)
 	switch {
+	case errors.Is(err, errOutOfMemory): // a statement or a savepoint may be half done
+		tx.broken = wrap(err)
+		return tx.broken
 	case errors.Is(err, sqlite3.INTERRUPT):
 		tx.broken = tx.late()
 		return tx.broken
@@ -226,12 +229,14 @@ func (tx *Tx) Exec(sql string, args ...any) (int64, error) {
 			if st == nil { // a comment, or nothing
 				continue
 			}
+			tx.open[st] = true // in case the driver panics
 			n = 0
 			before := c.TotalChanges()
 			err = bindApp(st, args)
 			if err == nil {
 				err = st.Exec()
 			}
+			delete(tx.open, st)
 			if err := errors.Join(err, st.Close()); err != nil {
 				return err
 			}
@@ -286,6 +291,6 @@ func (tx *Tx) close(st *sqlite3.Stmt) {
 	defer tx.mu.Unlock()
 	if st != nil && tx.open[st] {
 		delete(tx.open, st)
-		_ = st.Close() // repeats the statement's last error, which its user has seen
+		closeStatement(st)
 	}
 }

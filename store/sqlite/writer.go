@@ -218,7 +218,7 @@ func (w *writer) alone(j *job) error {
 	if err := w.ready(); err != nil {
 		return err
 	}
-	return j.run(w.c)
+	return w.c.guard(j.run)
 }
 
 // ready makes sure that the writer has a connection and that its files are in place.
@@ -253,7 +253,9 @@ func (w *writer) shut() error {
 func (w *writer) commit(batch []*job) {
 	start := time.Now()
 	err := w.transact(batch)
-	if err != nil && len(batch) > 1 && !storeIsGone(err) {
+	// Running out of memory has freed what earlier jobs left bound, so a single job gets a second try too.
+	retry := len(batch) > 1 || errors.Is(err, errOutOfMemory)
+	if err != nil && retry && !storeIsGone(err) {
 		for _, j := range batch {
 			j.done <- w.transact([]*job{j})
 		}
@@ -283,7 +285,7 @@ func (w *writer) transact(batch []*job) error {
 		return err
 	}
 	config := w.s.config.Load()
-	if err := w.work(batch); err != nil {
+	if err := w.c.guard(func(*conn) error { return w.work(batch) }); err != nil {
 		// What was changed isn't: appends are checked against the file's version.
 		w.s.config.Store(config)
 		return w.failed(err)
@@ -342,7 +344,7 @@ func (w *writer) reopen() error {
 	if err != nil {
 		return err
 	}
-	if err := w.s.takeOver(c, false); err != nil {
+	if err := c.guard(func(c *conn) error { return w.s.takeOver(c, false) }); err != nil {
 		return closing(c, err)
 	}
 	w.c = c
