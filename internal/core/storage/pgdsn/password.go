@@ -13,8 +13,8 @@ var (
 	mayHavePassword = regexp.MustCompile(`^postgres(?:ql)?://[^:/?]*:`)
 	// addressAndDatabase matches the rest of a URL after its login.
 	addressAndDatabase = regexp.MustCompile(`@[^@]*/`)
-	// address also matches a host with a port or parameters.
-	address         = regexp.MustCompile(`@[^@]*[/:?]`)
+	// customSetting matches an application's own setting, with a value that is not the end of a URL.
+	customSetting   = regexp.MustCompile(`^[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)+=[^/:?]*$`)
 	passwordKeyword = regexp.MustCompile(`(?s)password\s*=(.*)`)
 
 	// These parameters can have an @ in their values, and the second group also a slash after it.
@@ -28,9 +28,11 @@ func passwordEndsInQuery(url string) bool {
 	if !mayHavePassword.MatchString(url) {
 		return false
 	}
-	query := url[len(urlForm.FindString(url)):]
+	form := urlForm.FindStringSubmatch(url)
+	hasPath := strings.Contains(form[1], "/")
+	query := url[len(form[0]):]
 	for parameter := range strings.SplitSeq(strings.TrimPrefix(query, "?"), "&") {
-		if strings.Contains(parameter, "@") && !plausible(parameter) {
+		if strings.Contains(parameter, "@") && !plausible(parameter, hasPath) {
 			return true
 		}
 	}
@@ -38,7 +40,7 @@ func passwordEndsInQuery(url string) bool {
 }
 
 // plausible reports whether a parameter that contains an @ can be meant as it is written.
-func plausible(parameter string) bool {
+func plausible(parameter string, hasPath bool) bool {
 	name, value, _ := strings.Cut(parameter, "=")
 	switch {
 	case slices.Contains(freeParameters, name):
@@ -46,8 +48,7 @@ func plausible(parameter string) bool {
 	case slices.Contains(nameParameters, name):
 		return !addressAndDatabase.MatchString(value)
 	}
-	// An application's own setting has a dot in its name.
-	return strings.Contains(name, ".") && !address.MatchString(value)
+	return hasPath && customSetting.MatchString(parameter)
 }
 
 // hideParametersAfterPassword keeps the server from quoting a parameter that follows password=.
