@@ -110,6 +110,19 @@ func TestRowSecurityCanChangeWhileTheSourceRuns(t *testing.T) {
 	})
 }
 
+func TestRowSecurityOnAnIdleTableStopsTheSource(t *testing.T) {
+	onKinds(t, []string{postgres}, func(t *testing.T, db *table) {
+		s := newServer(t, db.readerURL(readerPrivileges...)).start()
+		s.await("lag", 0)
+		db.execFor(secureTable)
+		db.Insert(event("hidden"))
+		s.awaitFailure("disconnected", "permission", "row security")
+		s.runRemedy(db, policyRemedy)
+		db.awaitEmpty()
+		s.expectEvents("hidden")
+	})
+}
+
 func TestMissingUsageOfTheSchemaNamesItsGrant(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, schema, searchPath, fields string }{

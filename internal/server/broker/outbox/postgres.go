@@ -109,12 +109,18 @@ func tlsFor(config *tls.Config, host string) *tls.Config {
 }
 
 func (c *postgresConn) query(ctx context.Context, sql string, each func([][]byte)) error {
-	_, err := c.access(ctx, sql, nil, 0, each)
-	return err
+	return c.access(ctx, func() error {
+		_, err := c.run(ctx, sql, nil, 0, each)
+		return err
+	})
 }
 
-func (c *postgresConn) change(ctx context.Context, sql string, args ...string) (int, error) {
-	return c.access(ctx, sql, args, postgresLockTimeout, nil)
+func (c *postgresConn) change(ctx context.Context, sql string, args ...string) (affected int, err error) {
+	err = c.access(ctx, func() (err error) {
+		affected, err = c.run(ctx, sql, args, postgresLockTimeout, nil)
+		return err
+	})
+	return affected, err
 }
 
 // run sends a whole transaction at once, so the server never waits for this process with a lock held.
@@ -152,13 +158,18 @@ func (c *postgresConn) run(ctx context.Context, sql string, args []string, lockT
 
 // exists uses the simple protocol, and only the settings that an empty result depends on.
 func (c *postgresConn) exists(ctx context.Context, from string) (found bool, err error) {
-	results, err := c.conn.Exec(ctx, fmt.Sprintf(`%sBEGIN ISOLATION LEVEL READ COMMITTED;SET LOCAL enable_sort=off;SET LOCAL enable_seqscan=off;`+
-		`SET LOCAL jit=off;SET LOCAL statement_timeout=%s;SELECT %s;COMMIT`, c.comment, millis(serverTimeout), from)).ReadAll()
-	if err != nil {
-		_ = c.conn.Exec(ctx, `ROLLBACK`).Close() // if this fails, so does the next statement
-		return false, c.explain(err)
-	}
-	return results[len(results)-2].CommandTag.RowsAffected() > 0, nil
+	err = c.access(ctx, func() error {
+		results, err := c.conn.Exec(ctx, fmt.Sprintf(`%sBEGIN ISOLATION LEVEL READ COMMITTED;SET LOCAL enable_sort=off;SET LOCAL enable_seqscan=off;`+
+			`SET LOCAL jit=off;SET LOCAL row_security=%t;SET LOCAL statement_timeout=%s;SELECT %s;COMMIT`,
+			c.comment, c.throughPolicies, millis(serverTimeout), from)).ReadAll()
+		if err != nil {
+			_ = c.conn.Exec(ctx, `ROLLBACK`).Close() // if this fails, so does the next statement
+			return c.explain(err)
+		}
+		found = results[len(results)-2].CommandTag.RowsAffected() > 0
+		return nil
+	})
+	return found, err
 }
 
 func millis(d time.Duration) []byte { return strconv.AppendInt(nil, d.Milliseconds(), 10) }

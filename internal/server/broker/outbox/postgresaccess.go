@@ -24,27 +24,27 @@ func (e refusedStatement) Error() string { return e.Message }
 
 func (e refusedStatement) byRowSecurity() bool { return e.Routine == "check_enable_rls" }
 
-// access is run with the table's row security taken into account. The setting row_security stays
-// off, so that a statement fails instead of missing rows, unless the policies have recently been
+// access runs a statement with the table's row security taken into account. The setting row_security
+// stays off, so that a statement fails instead of missing rows, unless the policies have recently been
 // shown to hide nothing from this role.
-func (c *postgresConn) access(ctx context.Context, sql string, args []string, lockTimeout time.Duration, each func([][]byte)) (int, error) {
+func (c *postgresConn) access(ctx context.Context, statement func() error) error {
 	if c.throughPolicies && time.Since(c.policiesReadAt) > policiesTrustedFor {
 		if err := c.checkReader(ctx); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	n, err := c.run(ctx, sql, args, lockTimeout, each)
+	err := statement()
 	refused, ok := errors.AsType[refusedStatement](err)
 	if !ok {
-		return n, err
+		return err
 	}
 	if !refused.byRowSecurity() {
-		return 0, c.explainUsage(ctx, refused, err)
+		return c.explainUsage(ctx, refused, err)
 	}
 	if err := c.checkReader(ctx); err != nil {
-		return 0, err
+		return err
 	}
-	return c.run(ctx, sql, args, lockTimeout, each)
+	return statement()
 }
 
 // catalog decodes the rows of a query that returns one JSON object in each. A role that may
