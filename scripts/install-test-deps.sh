@@ -118,6 +118,7 @@ find_missing() {
 		have java || apt="$apt default-jre-headless"
 		have mvn || apt="$apt maven"
 		have curl || apt="$apt curl"
+		have jq || apt="$apt jq"
 		have openssl || apt="$apt openssl"
 		find_missing_interpreters
 		echo '#include <stdlib.h>' | cc -E - >/dev/null 2>&1 || apt="$apt gcc libc6-dev"

@@ -75,7 +75,8 @@ func (c *cmd) restore(ctx context.Context, data, from string, force bool) error 
 	if _, err := os.Stat(filepath.Join(cfg.Data, app.KeyFile)); errors.Is(err, fs.ErrNotExist) && cfg.MasterKey == "" && cfg.MasterKeyFile == "" {
 		c.out.line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
+	c.out.line("to keep the events since the backup, first follow \"After a restore\" in docs/backup.md")
 	c.out.line("next: surehook serve --data %s", cfg.Data)
-	c.out.line("deliveries pending in the backup will be sent again with the same webhook-id; publish newer events again with their original IDs")
+	c.out.line("deliveries pending in the backup will be sent again with the same webhook-id")
 	return nil
 }

@@ -56,7 +56,8 @@ func (f *sqliteFile) stat() (fs.FileInfo, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, source.WithReason(source.ReasonNotFound, fmt.Errorf(
-			"the file %s does not exist; run the application's migrations, or correct the source's URL. Surehook must run on the file's host", f.link))
+			"the file %s does not exist; run the application's migrations, or correct the source's URL, whose path is absolute even after three slashes. "+
+				"Surehook must run on the file's host", f.link))
 	case err != nil:
 		return nil, f.notWritable(err)
 	case !info.Mode().IsRegular():
