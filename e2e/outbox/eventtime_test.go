@@ -94,6 +94,20 @@ func TestTimestampWithoutAZoneIsNotTheEventsTime(t *testing.T) {
 	})
 }
 
+func TestTimeThatTheDatabasesZoneMayHaveShiftedIsNotTheEventsTime(t *testing.T) {
+	onKinds(t, []string{postgres}, func(t *testing.T, db *table) {
+		db.Exec("ALTER DATABASE " + db.Name + " SET TimeZone = 'Asia/Tokyo'")
+		precise := ago(11 * time.Hour).Truncate(time.Second)
+		db.insertAt(precise, eventWithID("orm"))
+		db.insertAt(precise, eventWithID("default"))
+		db.Exec(`UPDATE surehook_outbox SET created_at = created_at + interval '1 microsecond' WHERE event LIKE '%default%'`)
+		s := newServer(t, db.URL).start()
+		db.awaitEmpty()
+		s.expectOccurred("orm", time.Time{})
+		s.expectOccurred("default", precise)
+	})
+}
+
 func TestRepairedRowKeepsItsTimeThroughATransform(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
 		written := ago(3 * day)

@@ -40,6 +40,8 @@ type connection interface {
 	withdraw(ctx context.Context)
 	// unchanged reports whether a poll would certainly find what the last one found.
 	unchanged() bool
+	// assumesLocalTime reports whether the database takes a time without an offset for another zone than UTC.
+	assumesLocalTime() bool
 	close()
 }
 

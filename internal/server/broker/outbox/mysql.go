@@ -192,6 +192,8 @@ func (c *mysqlConn) exists(ctx context.Context, from string) (found bool, err er
 
 func (c *mysqlConn) unchanged() bool { return false }
 
+func (c *mysqlConn) assumesLocalTime() bool { return true }
+
 func (c *mysqlConn) close() {
 	// Nothing is uncommitted, so a failure loses nothing.
 	_ = c.conn.Close()

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -175,6 +176,12 @@ func (c *postgresConn) exists(ctx context.Context, from string) (found bool, err
 func millis(d time.Duration) []byte { return strconv.AppendInt(nil, d.Milliseconds(), 10) }
 
 func (c *postgresConn) unchanged() bool { return false }
+
+var utcZone = regexp.MustCompile(`(?i)^(Etc/)?(UTC|UCT|GMT|Universal|Zulu)$`)
+
+func (c *postgresConn) assumesLocalTime() bool {
+	return !utcZone.MatchString(c.conn.ParameterStatus("TimeZone"))
+}
 
 func (c *postgresConn) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -28,6 +28,8 @@ type row struct {
 	size    int    // of the event, in bytes
 	event   []byte // shorter than size if it has not been read
 	reason  string // for the column error; empty if the row is to be deleted
+
+	localTime bool // see connection.assumesLocalTime
 }
 
 var validNumber = regexp.MustCompile(`^-?\d{1,20}$`)

@@ -16,7 +16,7 @@ func (r *row) occurredAt(database string, now time.Time) time.Time {
 	var at time.Time
 	switch database { // MySQL's datetime has the zone of its writer
 	case source.Postgres:
-		at = postgresInstant(r.created)
+		at = postgresInstant(r.created, r.localTime)
 	case source.SQLite:
 		at = sqliteInstant(r.created)
 	}
@@ -30,11 +30,18 @@ func (r *row) occurredAt(database string, now time.Time) time.Time {
 }
 
 // postgresInstant reads a timestamptz, which the reader gets in UTC. A timestamp has no offset.
-func postgresInstant(text string) time.Time {
+//
+// Some ORMs, such as Prisma 7, set the column themselves to UTC without an offset, which a database
+// in another zone shifts by hours. Unlike the column's default, their times have no microseconds.
+func postgresInstant(text string, localTime bool) time.Time {
 	if !strings.HasSuffix(text, "+00") {
 		return time.Time{}
 	}
-	return parseTime(text)
+	at := parseTime(text)
+	if localTime && at.Equal(at.Truncate(time.Millisecond)) {
+		return time.Time{}
+	}
+	return at
 }
 
 // sqliteInstant reads the column's default, or a time with an offset. An ORM that sets the

@@ -171,6 +171,8 @@ func (c *sqliteConn) exists(ctx context.Context, from string) (found bool, err e
 
 func (c *sqliteConn) withdraw(context.Context) {} // the marker expires
 
+func (c *sqliteConn) assumesLocalTime() bool { return false }
+
 func (c *sqliteConn) close() {
 	c.closeFile()
 	_ = c.directory.Close() // it may be nil, and was only read

@@ -22,7 +22,8 @@ type table struct {
 	name    string // quoted
 	indexed string // name, with a hint to use the index of waiting rows
 
-	maxBytes int // of an event that can be read
+	localTime bool // see connection.assumesLocalTime
+	maxBytes  int  // of an event that can be read
 	// skipped has the refused rows that are too large to mark, by number. Queries for waiting rows
 	// leave them out, because even reading their other columns is slow.
 	skipped map[string]row
@@ -38,7 +39,10 @@ func openTable(ctx context.Context, o *source.Outbox, maxBytes int) (*table, err
 		return nil, fmt.Errorf("connecting to the application's database: %w", explainTimeout(ctx, err))
 	}
 	name := d.quoteTable(o.Table)
-	return &table{dialect: d, conn: conn, cfg: o, name: name, indexed: name, maxBytes: maxBytes, skipped: map[string]row{}}, nil
+	return &table{
+		dialect: d, conn: conn, cfg: o, name: name, indexed: name,
+		localTime: conn.assumesLocalTime(), maxBytes: maxBytes, skipped: map[string]row{},
+	}, nil
 }
 
 func (t *table) query(ctx context.Context, sql string, each func([][]byte)) error {
@@ -85,6 +89,7 @@ func (t *table) rows(ctx context.Context, event, reason, from string) ([]row, er
 	sql := fmt.Sprintf(`SELECT id, %s, octet_length(%s), %s, %s %s`, t.created, t.event, event, reason, from)
 	err := t.query(ctx, sql, func(values [][]byte) {
 		r := newRow(string(values[0]), string(values[1]))
+		r.localTime = t.localTime
 		r.size = int(number(values[2]))
 		r.event = bytes.Clone(values[3])
 		r.reason = string(values[4])
