@@ -63,7 +63,7 @@ func TestDrizzleKitKeepsDeclaredRowSecurity(t *testing.T) {
 	p.copy(t, typeScriptExample+"drizzle.config.ts")
 	const secured = "SELECT count(*) FROM pg_class WHERE oid = 'surehook_outbox'::regclass AND relrowsecurity"
 
-	p.write(t, "schema.ts", manual(t, "integrate.md", "pgOutbox"))
+	p.write(t, "schema.ts", `export { pgOutbox } from "surehook/drizzle";`)
 	p.run(t, "drizzle-kit push; drizzle-kit generate")
 	if db.Int(secured) != 0 {
 		t.Error("the plain table has row security, want none: it would stop a reader that has only grants")
@@ -72,7 +72,7 @@ func TestDrizzleKitKeepsDeclaredRowSecurity(t *testing.T) {
 	reader := "reader_" + strings.ToLower(rand.Text())
 	db.Exec(fmt.Sprintf(`CREATE ROLE %[1]s; ALTER TABLE surehook_outbox ENABLE ROW LEVEL SECURITY;
 		CREATE POLICY surehook_reader ON surehook_outbox TO %[1]s USING (true)`, reader))
-	p.write(t, "schema.ts", strings.Replace(manual(t, "sdk.md", "enableRLS"), `to: "surehook"`, `to: "`+reader+`"`, 1))
+	p.write(t, "schema.ts", strings.Replace(manual(t, "sdk.md", "pgPolicy"), `to: "surehook"`, `to: "`+reader+`"`, 1))
 	p.run(t, "tsc; drizzle-kit push; drizzle-kit generate")
 	if db.Int(secured) != 1 || db.Int("SELECT count(*) FROM pg_policies WHERE policyname = 'surehook_reader' AND qual = 'true'") != 1 {
 		t.Error("push has changed row security or the reader's policy, want both as they were")
@@ -80,5 +80,11 @@ func TestDrizzleKitKeepsDeclaredRowSecurity(t *testing.T) {
 	migration := p.run(t, "cat drizzle/0001_*.sql")
 	if !strings.Contains(migration, "ENABLE ROW LEVEL SECURITY") || !strings.Contains(migration, "USING (true)") {
 		t.Errorf("the migration is %s, want row security and the reader's policy", migration)
+	}
+
+	p.write(t, "schema.ts", manual(t, "integrate.md", "pgOutbox"))
+	p.run(t, "drizzle-kit push")
+	if db.Int(secured) != 1 {
+		t.Error("the guide's schema has turned row security off, want it on")
 	}
 }

@@ -1,6 +1,7 @@
 import { integer, numeric, pgTable, text } from "drizzle-orm/pg-core";
+import { pgOutbox } from "surehook/drizzle";
 
-export { pgOutbox } from "surehook/drizzle";
+export const outbox = pgOutbox.enableRLS();
 
 export const orders = pgTable("orders", {
   id: integer().primaryKey().generatedAlwaysAsIdentity(),

@@ -12,10 +12,10 @@ interface Reader {
 }
 
 /**
- * The outbox table on PostgreSQL. Export it from your schema, so that drizzle-kit creates it.
+ * The outbox table on PostgreSQL. Export `pgOutbox.enableRLS()` from your schema, so that drizzle-kit creates it.
  *
  * Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
- * If it has row security, export `pgOutbox.enableRLS()` and its policies: `drizzle-kit push` removes what a schema lacks.
+ * Export its policies too: `drizzle-kit push` removes the row security and the policies that a schema lacks.
  */
 export const pgOutbox: PgTable & { enableRLS(): PgTable } = pgTable(
   "surehook_outbox",
