@@ -11,7 +11,7 @@ import (
 func TestEmptyPollIsSmall(t *testing.T) {
 	eachServerTable(t, func(t *testing.T, db *table) {
 		// A third of what a whole poll of an empty table transfers, in both directions.
-		limit := map[string]int64{postgres: 560, mysql: 190}[db.Kind]
+		limit := map[string]int64{postgres: 535, mysql: 177}[db.Kind]
 		network := newProxy(t, db.URL)
 		newServer(t, network.url).start().await("lag", 0)
 		var sizes []int64
@@ -23,7 +23,6 @@ func TestEmptyPollIsSmall(t *testing.T) {
 			sizes = append(sizes, (total()-before)/(network.requests.Load()-requests))
 		}
 		slices.Sort(sizes)
-		t.Log(sizes)
 		if median := sizes[len(sizes)/2]; median > limit {
 			t.Errorf("an empty poll transfers %d bytes, want at most %d", median, limit)
 		}
