@@ -14,7 +14,7 @@ var settingGroups = map[string]string{
 	"keys":       "SUREHOOK_ADMIN_KEY SUREHOOK_MASTER_KEY master-key-file master-key-lost",
 	"storage":    "data sync retain audit-retain",
 	"postgresql": "database database-schema database-conns database-listen database-reserve database-wait database-lease",
-	"events":     "outbox sources max-event-bytes text-fields text-bytes public-catalog",
+	"events":     "outbox outbox-idle-interval sources max-event-bytes text-fields text-bytes public-catalog",
 	"delivery":   "default-profile default-concurrency max-in-flight memory user-agent api-version tenant-destinations",
 	"network": "allow-networks allow-http own-hosts egress-proxy egress-proxy-cert egress-proxy-key ca-file client-cert client-key " +
 		"source-addresses",
