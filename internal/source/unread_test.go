@@ -94,12 +94,9 @@ func (o *observer) summaries() []*source.Summary {
 	return all
 }
 
-func eachSourceStore(t *testing.T, test func(*testing.T, storage.Sources)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { test(t, openSources(t, dsn)) })
-}
-
 func TestKilledReaderIsNoticedUntilAnotherStarts(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		startReader(t, store)
 		nodes := []*observer{newObserver(t, store), newObserver(t, store, source.Config{Name: "orders", Type: source.TypeKafka})}
 		for _, o := range nodes {
@@ -114,7 +111,8 @@ func TestKilledReaderIsNoticedUntilAnotherStarts(t *testing.T) {
 }
 
 func TestUnreadSourceIsListedAndDoesNotExpire(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		stop(t, startReader(t, store))
 		check(t, store.Expire(t.Context(), storage.SourceRetention{}))
 		o := newObserver(t, store)
@@ -131,7 +129,8 @@ func TestUnreadSourceIsListedAndDoesNotExpire(t *testing.T) {
 }
 
 func TestRestartsAndTakeoversLeaveNoSourceUnread(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		o := newObserver(t, store)
 		reader := startReader(t, store)
 		t.Log("the only reader restarts slowly, several times")
@@ -150,14 +149,16 @@ func TestRestartsAndTakeoversLeaveNoSourceUnread(t *testing.T) {
 }
 
 func TestNodeNeverReportsItsOwnSourceAsUnread(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		startReader(t, store)
 		newObserver(t, store, source.Config{Name: "shop", Type: source.TypeOutbox}).expectQuiet(3 * time.Minute)
 	})
 }
 
 func TestOtherSourcesStopSilentlyAndExpire(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		asRelease120 := storage.SourceReport{SourceID: storage.SourceID{Name: "removed", Type: source.TypeOutbox},
 			Node: storage.SourceNode{Source: "removed", ID: "old", State: string(source.Stopped)}}
 		check(t, store.Report(t.Context(), []storage.SourceReport{asRelease120}))
@@ -189,7 +190,8 @@ func (s *switchable) Probe(ctx context.Context, name string) error {
 }
 
 func TestReaderHasAFullMinuteAfterARestore(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, live storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		live := openSources(t, dsn)
 		backup := openSources(t, "")
 		startReader(t, backup)
 		report(t, live, startReader(t, live)) // later than the backup
@@ -203,7 +205,8 @@ func TestReaderHasAFullMinuteAfterARestore(t *testing.T) {
 }
 
 func TestReaderHasAFullMinuteAfterAnOutage(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, live storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		live := openSources(t, dsn)
 		startReader(t, live)
 		store := &switchable{Sources: live}
 		o := newObserver(t, store)
@@ -231,7 +234,8 @@ func TestReaderHasAFullMinuteAfterAnOutage(t *testing.T) {
 }
 
 func TestNoSourceIsUnreadWhileTheStoreRefusesWrites(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, live storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		live := openSources(t, dsn)
 		startReader(t, live)
 		o := newObserver(t, &switchable{Sources: live, writeErr: errors.New("read-only")})
 		for range 18 {
@@ -252,7 +256,8 @@ func expectCode(t *testing.T, err error, want surehook.ErrorCode, text string) {
 }
 
 func TestOnlyAStoppedSourceCanBeRetired(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		ctx := t.Context()
 		reader := startReader(t, store)
 		o := newObserver(t, store)
@@ -287,7 +292,8 @@ func TestSingleNodeRetiresASourceRightAfterACrash(t *testing.T) {
 }
 
 func TestRetiringKeepsMessagesThatCanBeReprocessed(t *testing.T) {
-	eachSourceStore(t, func(t *testing.T, store storage.Sources) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
 		n := newNode(store, "orders")
 		check(t, n.Refuse(t.Context(), []source.Refusal{{Position: "1", Body: []byte("{"), Envelope: &source.Envelope{}}}))
 		stop(t, n.Tracker)
