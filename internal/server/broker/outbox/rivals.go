@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
@@ -50,7 +51,7 @@ type marker struct {
 
 func shortDigest(text string) string {
 	digest := sha256.Sum256([]byte(text))
-	return fmt.Sprintf("%x", digest[:5])
+	return hex.EncodeToString(digest[:5])
 }
 
 // rivals is what a source knows of other readers. It outlasts connections.
