@@ -18,7 +18,7 @@ func TestFailoverToALaggingStandbyThatReusesRowNumbers(t *testing.T) {
 	primary := killStartPostgres(t)
 	before := outboxtest.OnPostgres(t, primary.DSN("postgres"))
 	before.CreateTable()
-	node, receiver := killStartNode(t, before.URL)
+	node, receiver := killStartNode(t, before.URL, "")
 	node.Stop()
 
 	replicated := killInsertOrders(before, 1, 5)

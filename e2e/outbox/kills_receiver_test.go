@@ -23,12 +23,12 @@ type killReceiver struct {
 
 // killStartNode starts the binary with an ordered endpoint. The outbox must still be empty,
 // because an event that is accepted before the endpoint exists has no delivery.
-func killStartNode(t *testing.T, url string) (*nodetest.Node, *killReceiver) {
+func killStartNode(t *testing.T, url, storeDSN string) (*nodetest.Node, *killReceiver) {
 	t.Helper()
 	r := &killReceiver{seen: map[string]bool{}}
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
-	n := nodetest.New(t, "")
+	n := nodetest.New(t, storeDSN)
 	n.Env = append(n.Env, "SUREHOOK_OUTBOX="+url)
 	n.Start()
 	n.Call(http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"url":%q,"ordering":"sequence","batch":{"max_wait_ms":10}}`, server.URL))
@@ -60,11 +60,13 @@ func (r *killReceiver) received() []killOrder {
 	return slices.Clone(r.orders)
 }
 
-// awaitAll returns the received orders once the table is empty and every stored event has
+// awaitAll returns the received orders once none waits in the table and every stored event has
 // arrived. It does not wait for the expected orders, so a lost one fails the test at once.
 func (r *killReceiver) awaitAll(t *testing.T, n *nodetest.Node, db *outboxtest.Database) []killOrder {
 	t.Helper()
-	testkit.WaitFor(t, patience, "the outbox to be empty", func() bool { return db.Int("SELECT count(*) FROM surehook_outbox") == 0 })
+	testkit.WaitFor(t, patience, "every order to leave the outbox", func() bool {
+		return db.Int("SELECT count(*) FROM surehook_outbox WHERE "+killWaitingOrder) == 0
+	})
 	stored := killCountEvents(n)
 	testkit.WaitFor(t, patience, fmt.Sprint("all ", stored, " stored events to arrive"), func() bool { return len(r.received()) >= stored })
 	return r.received()

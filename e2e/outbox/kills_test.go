@@ -8,12 +8,15 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/mysqlserver"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 	"github.com/surehook/surehook/internal/testkit/outboxtest"
@@ -28,6 +31,9 @@ var (
 // killAimTime bounds the wait for the best moment for a kill. Any moment is a valid one.
 const killAimTime = 2 * time.Second
 
+// killWaitingOrder selects the waiting rows, without an enormous row that SQLite leaves unmarked.
+const killWaitingOrder = "error IS NULL AND octet_length(event) < 1000"
+
 func TestEachCommittedOrderHasOneEventThroughKills(t *testing.T) {
 	if os.Getenv(killURLEnv) != "" {
 		killRunApplication(t)
@@ -36,13 +42,15 @@ func TestEachCommittedOrderHasOneEventThroughKills(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for _, kind := range outboxtest.Kinds {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			for i := range *killSeeds {
-				seed := *killFirstSeed + i
-				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { newKillScenario(t, kind, seed).run() })
-			}
-		})
+		for _, store := range []string{sqlite, postgres} {
+			t.Run(fmt.Sprint(kind, " with a ", store, " store"), func(t *testing.T) {
+				t.Parallel()
+				for i := range *killSeeds {
+					seed := *killFirstSeed + i
+					t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { newKillScenario(t, kind, store, seed).run() })
+				}
+			})
+		}
 	}
 }
 
@@ -56,31 +64,41 @@ type killServer interface {
 type killScenario struct {
 	t           *testing.T
 	random      *rand.Rand
-	db          *outboxtest.Database
+	db          *table
 	server      killServer // nil on SQLite, where the application's process is the database
+	network     *proxy     // between Surehook and the server
+	url         string     // of the database, for Surehook
+	storeDSN    string     // empty if Surehook's store is on SQLite
 	application *killApplication
 	node        *nodetest.Node
 	receiver    *killReceiver
+
+	enormousRows int // they stay in the table
 }
 
-func newKillScenario(t *testing.T, kind string, seed uint64) *killScenario {
+func newKillScenario(t *testing.T, kind, store string, seed uint64) *killScenario {
 	s := &killScenario{t: t, random: rand.New(rand.NewPCG(seed, 0))}
 	switch kind {
-	case outboxtest.Postgres:
-		server := killStartPostgres(t)
-		s.server = server
-		s.db = outboxtest.OnPostgres(t, server.DSN("postgres"))
-	case outboxtest.MySQL:
-		// Without a binary log, InnoDB shows a commit just before it is durable, so a kill
-		// could roll back an order that Surehook has read. MySQL has that log by default.
-		server := mysqlserver.New(t, "--log-bin=binlog")
-		s.server = server
-		s.db = outboxtest.OnMySQL(t, server)
+	case postgres:
+		s.usePostgres(killStartPostgres(t))
+	case mysql:
+		server := killStartMySQL(t)
+		s.useMySQL(server, server.Database(t))
 	default:
-		s.db = outboxtest.New(t, kind)
+		s.db = &table{Database: outboxtest.New(t, kind), t: t}
 	}
-	killCreateTables(s.db)
-	s.node, s.receiver = killStartNode(t, s.db.URL)
+	killCreateTables(s.db.Database)
+	s.url = s.db.URL
+	if s.server != nil {
+		// An administrator could still write to a server that has become read-only.
+		reader := strings.TrimSuffix(s.db.readerURL(readerPrivileges...), killAlwaysWritable)
+		s.network = newProxy(t, reader)
+		s.url = s.network.url
+	}
+	if store == postgres {
+		s.storeDSN = enginetest.Database(t)
+	}
+	s.node, s.receiver = killStartNode(t, s.url, s.storeDSN)
 	s.application = &killApplication{t: t, url: s.db.URL}
 	t.Cleanup(func() {
 		s.application.kill()
@@ -100,11 +118,47 @@ func killStartPostgres(t *testing.T) *pgserver.Server {
 	return server
 }
 
+func killStartMySQL(t *testing.T) *mysqlserver.Server {
+	t.Helper()
+	// Without a binary log, InnoDB shows a commit just before it is durable, so a kill
+	// could roll back an order that Surehook has read. MySQL has that log by default.
+	return mysqlserver.New(t, "--log-bin=binlog")
+}
+
+func (s *killScenario) usePostgres(server *pgserver.Server) {
+	s.server = server
+	s.db = &table{Database: outboxtest.OnPostgres(s.t, server.DSN("postgres")+killAlwaysWritable), t: s.t}
+}
+
+func (s *killScenario) useMySQL(server *mysqlserver.Server, database string) {
+	s.server = server
+	s.db = &table{Database: outboxtest.Connect(s.t, server.URL(database)), t: s.t}
+}
+
+// faults returns the faults that apply to the scenario's database and store.
+func (s *killScenario) faults() []func() {
+	kills := []func(){s.killNode, s.killNodeBeforeItDeletes, s.killApplication, s.killDatabase, s.killBothSides}
+	faults := []func(){s.insertEnormousRow}
+	if s.storeDSN == "" {
+		kills = slices.Repeat(append(kills, s.killNodeBeforeItStores), testkit.Size(1, 3))
+	} else {
+		faults = append(faults, s.lockOwner)
+		if !testkit.Full() {
+			return faults // on this store, each kill of the node costs the ten seconds of its lease
+		}
+	}
+	if s.server != nil || runtime.GOOS == "linux" { // a SQLite file has markers only on Linux
+		faults = append(faults, s.startSecondReader)
+	}
+	if s.server != nil {
+		faults = append(faults, s.moveDatabase)
+	}
+	return append(faults, kills...)
+}
+
 // run applies each fault in the seed's order, and compares the orders table with the deliveries.
 func (s *killScenario) run() {
-	faults := slices.Repeat([]func(){
-		s.killNode, s.killNodeBeforeItStores, s.killNodeBeforeItDeletes, s.killApplication, s.killDatabase, s.killBothSides,
-	}, testkit.Size(1, 3))
+	faults := s.faults()
 	s.random.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
 	s.application.start(s.random.Uint64())
 	for _, fault := range faults {
@@ -112,14 +166,23 @@ func (s *killScenario) run() {
 		fault()
 	}
 	s.awaitDeliveries()
-	s.application.kill()
-	s.db.Exec("UPDATE owners SET orders = orders + 1") // waits for a commit that is still in progress
+	s.stopApplication()
 	committed := s.committedOrders()
-	killCompare(s.t, committed, s.receiver.awaitAll(s.t, s.node, s.db))
+	killCompare(s.t, committed, s.receiver.awaitAll(s.t, s.node, s.db.Database))
+	s.awaitEnormousRowsRefused()
+	if strings.Contains(s.node.Log.String(), "second_reader") {
+		s.t.Error("the node reported a second reader, want none, because no other installation took a row")
+	}
 	if conflict := killConflict.FindString(s.application.errors.String()); conflict != "" {
 		s.t.Errorf("a transaction of the application failed with %q, want no conflict", conflict)
 	}
 	s.t.Logf("%d orders were committed", len(committed))
+}
+
+// stopApplication returns when no further order can commit.
+func (s *killScenario) stopApplication() {
+	s.application.kill()
+	s.db.Exec("UPDATE owners SET orders = orders + 0") // waits for a commit that is still in progress
 }
 
 // awaitDeliveries waits until orders flow from the application to the receiver.
@@ -175,7 +238,7 @@ func (s *killScenario) killNodeBeforeItDeletes() {
 	var lock *sql.Tx
 	var events []string
 	testkit.WaitFor(s.t, patience, "a row to wait in the outbox", func() bool {
-		lock, events = killLockRows(s.t, s.db)
+		lock, events = killLockRows(s.t, s.db.Database)
 		if len(events) == 0 {
 			check(s.t, lock.Rollback())
 		}
@@ -198,7 +261,7 @@ func (s *killScenario) killNodeBeforeItDeletes() {
 // killLockRows returns the events of waiting rows, which nobody can delete until the transaction ends.
 func killLockRows(t *testing.T, db *outboxtest.Database) (lock *sql.Tx, events []string) {
 	t.Helper()
-	query := "SELECT event FROM surehook_outbox"
+	query := "SELECT event FROM surehook_outbox WHERE " + killWaitingOrder
 	var options sql.TxOptions // SQLite's BEGIN IMMEDIATE locks the whole file
 	if db.Kind != outboxtest.SQLite {
 		query += " FOR UPDATE SKIP LOCKED"
