@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 func TestLowerNumberMayCommitLater(t *testing.T) {
@@ -151,10 +154,12 @@ func TestConnectionLostBetweenReadAndDelete(t *testing.T) {
 
 func TestSecondInstallationCausesAWarning(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
-		db.Insert(event("doubled"))
+		testkit.Needs(t, "ten seconds")
 		first := newServer(t, db.URL)
 		first.store.set(holdWrites)
-		first.start()
+		first.start().await("lag", 0)
+		<-time.After(10 * time.Second) // until then, a killed process could still delete the row
+		db.Insert(event("doubled"))
 		first.store.awaitWrites(t, 1)
 
 		second := newServer(t, db.URL).start()

@@ -206,16 +206,20 @@ func TestSourcesOfDifferentTablesAreNoRivals(t *testing.T) {
 		needsMarkers(t, db)
 		db.Exec(db.schema("billing"))
 		s := newServer(t, db.URL)
-		s.reconnect = time.Second
 		s.billing(db.URL, "table: billing")
 		s.start()
+		reconnecting := newServer(t, newTable(t, outboxtest.New(t, db.Kind)).URL)
+		reconnecting.reconnect = 100 * time.Millisecond
+		reconnecting.start()
 
 		// These two raise their problem only after the first server has read for as long.
 		witness := newTable(t, outboxtest.New(t, db.Kind))
 		newServer(t, witness.URL).start()
 		newServer(t, witness.URL).start().awaitProblems("source_failing")
-		if problems := s.get("/v1/problems").Get("items"); len(problems.Array()) > 0 {
-			t.Errorf("the problems are %s, want none", problems.Raw)
+		for _, lone := range []*server{s, reconnecting} {
+			if problems := lone.get("/v1/problems").Get("items"); len(problems.Array()) > 0 {
+				t.Errorf("the problems are %s, want none", problems.Raw)
+			}
 		}
 	})
 }

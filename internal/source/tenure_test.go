@@ -119,6 +119,9 @@ func TestNodeIsExclusiveOnlyForReadsAfterTheHandover(t *testing.T) {
 func TestTenureOfTheOnlyNodeStartsWithItsProcess(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		lease := newLease(lockedLeases{}, false)
+		if lease.Exclusive(time.Now(), handover) {
+			t.Error("a new process is exclusive, want it to expect its predecessor's last statement")
+		}
 		<-time.After(time.Minute)
 		if got := lease.Tenure(); got != time.Minute {
 			t.Errorf("the tenure is %v, want the minute since the start", got)

@@ -43,7 +43,7 @@ func (c *consumer) adopt(ctx context.Context, t *table) error {
 		return err
 	}
 	if c.table != nil {
-		c.table.conn.close()
+		defer c.table.conn.close() // last, so that a copy never finds the table without a marker
 	}
 	if c.table != nil && id == c.identity {
 		t.skipped = c.table.skipped
@@ -56,6 +56,9 @@ func (c *consumer) adopt(ctx context.Context, t *table) error {
 	c.warnings = warnings
 	c.connectedAt = time.Now()
 	c.asleep = false
+	if c.reading {
+		c.announce(ctx)
+	}
 	return nil
 }
 
@@ -89,7 +92,6 @@ func (c *consumer) reconnect(ctx context.Context) error {
 	}
 	if c.reading {
 		c.savePlace(ctx)
-		c.announce(ctx)
 	}
 	return nil
 }

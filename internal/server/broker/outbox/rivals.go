@@ -98,7 +98,9 @@ func (c *consumer) announce(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
-	if c.table.conn.meet(ctx, c.marker(), true) && tenure >= markersExpired {
+	// The marker of this reader's previous connection can outlast it, and looks like a rival's.
+	undisturbed := min(tenure, time.Since(c.connectedAt))
+	if c.table.conn.meet(ctx, c.marker(), true) && undisturbed >= markersExpired {
 		c.rivals.markerAt = time.Now()
 	}
 }
