@@ -29,6 +29,17 @@ func TestEmptyPollIsSmall(t *testing.T) {
 	})
 }
 
+func TestLongIdleIntervalDoesNotApplyRightAfterTheStart(t *testing.T) {
+	eachTable(t, func(t *testing.T, db *table) {
+		s := newServer(t, db.URL)
+		s.env = append(s.env, "SUREHOOK_OUTBOX_IDLE_INTERVAL=24h")
+		s.start().await("lag", 0)
+		db.Insert(event("first"))
+		db.awaitEmpty()
+		s.expectEvents("first")
+	})
+}
+
 func TestLongIdleIntervalKeepsNoConnection(t *testing.T) {
 	eachServerTable(t, func(t *testing.T, db *table) {
 		db.Exec("INSERT INTO surehook_outbox (event, error) VALUES ('', 'refused earlier')")

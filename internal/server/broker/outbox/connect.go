@@ -49,6 +49,7 @@ func (c *consumer) adopt(ctx context.Context, t *table) error {
 		t.skipped = c.table.skipped
 	} else {
 		c.reader = newReader(c.opt.MaxBytes)
+		c.settledAt = c.startedAt // a first row after the start must not wait for a long idle interval
 		c.opt.Lease.Cover(id.lease)
 	}
 	c.table = t

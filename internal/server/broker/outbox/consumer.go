@@ -42,8 +42,9 @@ type Options struct {
 func Opener(opt Options) broker.Open {
 	arrivals := &arrivals{}
 	rivals := newRivals()
+	startedAt := time.Now()
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, bypass: opt.Service.NewBypass(opt.Source.Tenant)}
+		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, startedAt: startedAt, bypass: opt.Service.NewBypass(opt.Source.Tenant)}
 		if err := c.forbidden(); err != nil {
 			return nil, err
 		}
@@ -65,6 +66,8 @@ type consumer struct {
 	arrivals *arrivals
 	rivals   *rivals
 	bypass   *service.Bypass
+
+	startedAt time.Time // of the source
 
 	mu         sync.Mutex // Inspect shares the connection
 	savedPlace string     // see placeName
@@ -210,7 +213,7 @@ func (c *consumer) probe(ctx context.Context) (found bool, err error) {
 	}
 	if c.table.conn.unchanged() {
 		c.gauges.watched = true
-		c.schedule(started, time.Time{})
+		c.schedule(started, c.settledAt)
 		return false, nil
 	}
 	if found, err = c.table.anyPending(ctx); err != nil || found {
