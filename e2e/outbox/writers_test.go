@@ -49,6 +49,7 @@ func TestStrangersWhoCanWriteCauseAWarning(t *testing.T) {
 		{"trusted roles", "GRANT ALL ON {t} TO app, service_role; GRANT SELECT, UPDATE (error) ON {t} TO anon", ""},
 		{"PUBLIC", "GRANT INSERT ON {t} TO PUBLIC", "PUBLIC, anon, authenticated, customer"},
 		{"columns", "GRANT INSERT (event) ON {t} TO anon; GRANT UPDATE (event) ON {t} TO customer", "anon, customer"},
+		{"another grantor", "GRANT INSERT ON {t} TO app WITH GRANT OPTION; SET ROLE app; GRANT INSERT ON {t} TO anon; RESET ROLE", "anon"},
 		{"membership", "GRANT INSERT ON {t} TO app; GRANT app TO authenticated", "app, authenticated"},
 		{"predefined role", "GRANT pg_write_all_data TO anon", "anon, pg_write_all_data"},
 		{"owner", "ALTER TABLE {t} OWNER TO anon, ENABLE ROW LEVEL SECURITY; " + openPolicy, "anon"},

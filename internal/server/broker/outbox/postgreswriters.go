@@ -32,8 +32,9 @@ var writersQuery = `WITH RECURSIVE ` + untrustedRoles + `, relations (oid) AS (
 		c.relrowsecurity AND (r.rolsuper OR r.rolbypassrls) IS NOT TRUE
 			AND (c.relforcerowsecurity OR NOT pg_has_role(u.oid, c.relowner, 'USAGE')) AS secured,
 		` + policiesOf(`u.oid`) + ` AS policies, r.rolsuper AS superuser, c.relowner = u.oid AS owner,
-		ARRAY(SELECT DISTINCT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM aclexplode(c.relacl || a.attacl)
-			WHERE grantee IN (0, u.oid) AND privilege_type IN ('INSERT', 'UPDATE') ORDER BY 1) AS grantees,
+		ARRAY(SELECT DISTINCT jsonb_build_object('to', CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+				'by', nullif(grantor, c.relowner)::regrole::text) FROM aclexplode(c.relacl || a.attacl)
+			WHERE grantee IN (0, u.oid) AND privilege_type IN ('INSERT', 'UPDATE') ORDER BY 1) AS grants,
 		ARRAY(SELECT roleid::regrole::text FROM pg_auth_members WHERE member = u.oid
 			AND has_column_privilege(roleid, c.oid, a.attnum, 'INSERT, UPDATE') ORDER BY 1) AS groups
 	FROM relations JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = 'event',
@@ -52,8 +53,22 @@ type untrustedWriter struct {
 	Policies  policies `json:"policies"`
 	Superuser bool     `json:"superuser"`
 	Owner     bool     `json:"owner"`
-	Grantees  []string `json:"grantees"` // of the role itself and PUBLIC, those with a grant
-	Groups    []string `json:"groups"`   // the role is their member, and they may write
+	Grants    []grant  `json:"grants"` // to the role itself and to PUBLIC
+	Groups    []string `json:"groups"` // the role is their member, and they may write
+}
+
+type grant struct {
+	To string `json:"to"`
+	By string `json:"by"` // empty for the table's owner
+}
+
+// revocation returns SQL that ends the grant. REVOKE silently leaves the grants that other roles have made.
+func (g grant) revocation(table string) string {
+	revoke := fmt.Sprintf("REVOKE ALL ON %s FROM %s", table, g.To)
+	if g.By == "" {
+		return revoke
+	}
+	return fmt.Sprintf("SET ROLE %s; %s; RESET ROLE", g.By, revoke)
 }
 
 func (w *untrustedWriter) canPublish() bool {
@@ -76,10 +91,10 @@ func (w *untrustedWriter) remedies() (statements []string) {
 	case w.Owner:
 		return []string{fmt.Sprintf("ALTER TABLE %s OWNER TO CURRENT_USER", w.Table)}
 	}
-	for _, grantee := range w.Grantees {
-		statements = append(statements, fmt.Sprintf("REVOKE ALL ON %s FROM %s", w.Table, grantee))
+	for _, g := range w.Grants {
+		statements = append(statements, g.revocation(w.Table))
 	}
-	if slices.Contains(w.Grantees, "PUBLIC") {
+	if slices.ContainsFunc(w.Grants, func(g grant) bool { return g.To == "PUBLIC" }) {
 		return statements // every group has that privilege
 	}
 	for _, group := range w.Groups {
