@@ -4,11 +4,12 @@ import subprocess
 import sys
 import unittest
 from contextlib import suppress
+from unittest import mock
 
 import django
 from django.conf import settings
 from django.core.management import call_command
-from django.db import transaction
+from django.db import connections, transaction
 from django.test import TestCase, TransactionTestCase, override_settings
 from surehook.django import enqueue, enqueued
 
@@ -77,6 +78,17 @@ class InProduction(Cases, TransactionTestCase):
         self.addCleanup(transaction.set_autocommit, True, using="shop")
         with self.assertRaisesRegex(transaction.TransactionManagementError, "using='shop'"):
             enqueue("refused", {}, tenant=1)
+
+    def test_a_database_without_autocommit_counts_only_in_a_transaction(self) -> None:
+        transaction.set_autocommit(False, using="shop")
+        self.addCleanup(transaction.set_autocommit, True, using="shop")
+        with mock.patch.dict(connections["shop"].settings_dict, AUTOCOMMIT=False):
+            enqueue("begins", {}, tenant=1, using="shop")
+            with self.assertRaisesRegex(transaction.TransactionManagementError, "using='shop'"):
+                enqueue("refused", {}, tenant=1)
+            transaction.commit(using="shop")
+            enqueue("alone", {}, tenant=1)
+        assert stored() == {"shop": ["begins"], "default": ["alone"]}
 
     def test_a_table_from_sql_needs_no_installed_app(self) -> None:
         program = f"""if True:

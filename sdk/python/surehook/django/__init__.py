@@ -48,7 +48,7 @@ def _check_joins_transaction(target: BaseDatabaseWrapper) -> None:
     if _in_transaction(target):
         return
     for other in connections.all(initialized_only=True):
-        if _in_transaction(other):
+        if _in_transaction(other) and not _between_transactions(other):
             raise TransactionManagementError(
                 f"enqueue would commit the event in the database {target.alias!r}, outside the open transaction of "
                 f"{other.alias!r}; pass using={other.alias!r} to join it, or using={target.alias!r} to commit at once"
@@ -60,3 +60,12 @@ def _in_transaction(connection: BaseDatabaseWrapper) -> bool:
         # TestCase wraps every database in a block that production lacks. atomic(durable=True) ignores it in this way.
         return not all(getattr(block, "_from_testcase", False) for block in connection.atomic_blocks)
     return connection.connection is not None and not connection.autocommit
+
+
+def _between_transactions(connection: BaseDatabaseWrapper) -> bool:
+    """Only the driver knows whether a database with AUTOCOMMIT off has begun a transaction. MySQL's does not say."""
+    if connection.in_atomic_block or connection.settings_dict["AUTOCOMMIT"]:
+        return False
+    if connection.vendor == "postgresql":
+        return not connection.connection.info.transaction_status
+    return not getattr(connection.connection, "in_transaction", True)
