@@ -47,7 +47,7 @@ func newMachine(t *testing.T, changes programs) machine {
 		"apt-get":  `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp bin/git bin/node`,
 		"postgres": server(pgserver.MinVersion),
 	}
-	for _, name := range strings.Fields("initdb chromium git pgbouncer curl openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server mariadbd my_print_defaults squid java mvn systemd-analyze zip install rm true") {
+	for _, name := range strings.Fields("initdb chromium git pgbouncer curl jq openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server mariadbd my_print_defaults squid java mvn systemd-analyze zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)

@@ -214,7 +214,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
-		{"RetireSource", service.RetireSourceRequest{Name: "orders"}, admin},
+		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", service.Listing{}, readPlatform},
 		{"GetPartner", service.ByID{ID: "north"}, readPlatform},
@@ -305,7 +305,7 @@ func TestAccessToEveryUseCase(t *testing.T) {
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "SubscriptionWarnings"}
+	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewBypass", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "StoreIncarnation", "SubscriptionWarnings"}
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}

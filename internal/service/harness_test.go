@@ -33,6 +33,7 @@ func newService(t *testing.T, limits RequestLimits) *Service {
 	if err := e.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	enginetest.StoppedOutbox(t, e, "removed")
 	s := New(Options{Engine: e, Limits: limits, Sources: enginetest.Sources(t, e, "{"),
 		DecodeMessage: func(*source.Config, *source.Message) (SourceMessage, error) { return nil, nil }})
 	t.Cleanup(func() {

@@ -53,7 +53,7 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		"createSentinel": "subject prUrl sessionId provider group label urgency match match[0].subject target.url target.secret target.sessionId target.urgency target.routineId",
 		"preview":        "event.subjects event.subjects[0]",
 		"previewSource":  "message.body message.key",
-		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at webhook_ids webhook_ids[0]", // the missing type is reported first
+		"publishEvent":   "type subjects subjects[0] occurred_at deliver_at webhook_ids webhook_ids[0] traceparent", // the missing type is reported first
 	}
 	allowed["compareRequests"] = "requests[0].host requests[0].headers requests[0].headers[0].name requests[0].headers[0].value" + // an empty name has its own error
 		strings.ReplaceAll(" signatures signatures[0].separator signatures[0].value body_timestamp.value secret_prefix limits.waits_ms success_statuses", " ", " profile.")
