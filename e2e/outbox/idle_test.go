@@ -14,19 +14,29 @@ func TestEmptyPollIsSmall(t *testing.T) {
 		limit := map[string]int64{postgres: 535, mysql: 177}[db.Kind]
 		network := newProxy(t, db.URL)
 		newServer(t, network.url).start().await("lag", 0)
-		var sizes []int64
-		total := func() int64 { return network.sent.Load() + network.received.Load() }
-		for range 9 { // the median leaves out the measurements
-			before := total()
-			requests := network.requests.Load()
-			testkit.WaitFor(t, patience, "the source should poll", func() bool { return network.requests.Load() > requests })
-			sizes = append(sizes, (total()-before)/(network.requests.Load()-requests))
-		}
-		slices.Sort(sizes)
-		if median := sizes[len(sizes)/2]; median > limit {
-			t.Errorf("an empty poll transfers %d bytes, want at most %d", median, limit)
+		var size int64
+		if !eventually(func() bool { // for a second after the start, the reader expects rows
+			size = medianRequestSize(t, network)
+			return size <= limit
+		}) {
+			t.Errorf("an empty poll transfers %d bytes, want at most %d", size, limit)
 		}
 	})
+}
+
+// medianRequestSize has the bytes of both directions. The median leaves out the reader's measurements.
+func medianRequestSize(t *testing.T, network *proxy) int64 {
+	t.Helper()
+	var sizes []int64
+	total := func() int64 { return network.sent.Load() + network.received.Load() }
+	for range 9 {
+		before := total()
+		requests := network.requests.Load()
+		testkit.WaitFor(t, patience, "the source should poll", func() bool { return network.requests.Load() > requests })
+		sizes = append(sizes, (total()-before)/(network.requests.Load()-requests))
+	}
+	slices.Sort(sizes)
+	return sizes[len(sizes)/2]
 }
 
 func TestLongIdleIntervalDoesNotApplyRightAfterTheStart(t *testing.T) {
