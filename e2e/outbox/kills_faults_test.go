@@ -155,13 +155,14 @@ func (s *killScenario) copyInstallation() (staging *nodetest.Node, countEvents f
 func (s *killScenario) moveDatabase() {
 	// An empty table causes no error, so only the reconnection after a minute finds the new server.
 	empty := testkit.Full() && s.random.IntN(2) == 0
+	s.stopApplication() // MariaDB's switch to read-only can deadlock with open transactions
 	if empty {
-		s.stopApplication()
 		s.receiver.awaitAll(s.t, s.node, s.db.Database)
 		s.makeReadOnly()
 	} else {
 		// The node stores rows that it cannot delete, and finds them again on the new server.
 		s.makeReadOnly()
+		s.application.start(s.random.Uint64())
 		s.awaitOrders()
 		s.stopApplication()
 		s.awaitCause(s.node, "disconnected", "last_error", "primary")
