@@ -130,17 +130,24 @@ func (b *Breaker) backlogProbesLeft() int {
 // nextSerialProbe is NextProbe for a serial breaker. While there is a canary, the result for
 // first attempts is the earliest time at which it can be replaced.
 func (b *Breaker) nextSerialProbe(retry bool) time.Time {
-	o := &b.outage
-	c := &o.canary
+	c := &b.outage.canary
 	switch {
 	case retry && c.event == 0:
 		return latest(c.due, c.deadLetterAt.Add(b.schedule))
 	case !b.early(retry):
 		return c.due
-	case b.backlogProbesLeft() > 0:
-		return o.failedAt.Add(minProbeDelay)
+	case c.event == 0: // if a retry could take over sooner, it would use up its attempts
+		return earliest(c.due, b.nextEarlyProbe())
 	}
-	return o.openedAt.Add(falseAlarmWithin) // a sooner event may still be part of the run
+	return b.nextEarlyProbe()
+}
+
+// nextEarlyProbe returns when a first attempt may pass the canary.
+func (b *Breaker) nextEarlyProbe() time.Time {
+	if b.backlogProbesLeft() > 0 {
+		return b.outage.failedAt.Add(minProbeDelay)
+	}
+	return b.outage.openedAt.Add(falseAlarmWithin) // a sooner event may still be part of the run
 }
 
 // allowSerial is Allow for a serial breaker that restricts the attempt.
@@ -153,6 +160,13 @@ func (b *Breaker) allowSerial(now time.Time, retry bool) (bool, time.Time) {
 		return false, next
 	}
 	return retry || b.early(retry) || b.Canary() == 0, time.Time{}
+}
+
+func earliest(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
 }
 
 func latest(a, b time.Time) time.Time {

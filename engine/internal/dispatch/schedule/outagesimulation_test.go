@@ -170,6 +170,29 @@ func TestAShortScheduleLosesNoMoreInAnOutage(t *testing.T) {
 	}
 }
 
+// Short delays make the retries more frequent than the breaker's early probes.
+func TestAnOutageCostsNoDeadLetterWhileUntriedEventsWait(t *testing.T) {
+	singleThreaded(t)
+	const schedules = 40 // each one tries an event
+	for seed := range *outageSeeds {
+		s := newSubscriber(t, seed)
+		d := s.dice
+		delay := seconds(d.logBetween(0.02, 10))
+		retries := oneOf(d, 2, 3, 7) // a single one can fail before the outage is detected
+		delays := slices.Repeat([]time.Duration{delay}, retries)
+		s.change(func(e *surehook.Endpoint) { e.Limits.Waits = delays })
+		m := receiverModel{kind: unlimited, median: ms, rtt: ms, outage: schedules * s.shortestSchedule()}
+		m.outageResponse = response{status: oneOf(d, connectionRefused, 429, 500, 503), took: ms}
+		s.serve(m)
+		s.add(400, 0, false)
+		s.add(oneOf(d, 0, schedules), delay, false)
+		s.run(time.Hour)
+		if len(s.rows) > 0 || s.deadLetters() > 0 {
+			t.Errorf("seed %d: %d pending and %d dead letters with the delays %v, want none: %+v", seed, len(s.rows), s.deadLetters(), delays, m.outageResponse)
+		}
+	}
+}
+
 // This is a busy relay's outage, in which new events keep arriving.
 func TestDuringAnOutageOneEventAtATimeIsRetriedOnItsDelays(t *testing.T) {
 	singleThreaded(t)
