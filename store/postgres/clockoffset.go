@@ -17,6 +17,9 @@ var clockOrigin = time.Now()
 // with the monotonic clock, so a step of the node's wall clock does not affect it.
 type databaseClock struct {
 	atOrigin atomic.Int64 // the database's time at clockOrigin, in Unix nanoseconds
+
+	mu       sync.Mutex
+	lastSent time.Time // when the newest observed query was sent
 }
 
 func (c *databaseClock) now() time.Time {
@@ -25,7 +28,14 @@ func (c *databaseClock) now() time.Time {
 
 // observe takes the time that a query has just returned. The database read it at some
 // point after sent, so a slow query changes the estimate no more than it must.
+// A late response is ignored, because it could undo a step that a newer query has seen.
 func (c *databaseClock) observe(ms int64, sent time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if sent.Before(c.lastSent) {
+		return
+	}
+	c.lastSent = sent
 	now := time.Now()
 	elapsed := int64(now.Sub(clockOrigin))
 	earliest := time.UnixMilli(ms - 1).UnixNano()
