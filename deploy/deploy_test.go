@@ -14,9 +14,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/surehook/surehook/internal/app"
-	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 )
@@ -115,14 +112,7 @@ func TestDashboardExpressions(t *testing.T) {
 // exposition returns the /metrics response of a new server.
 func exposition(t *testing.T) string {
 	t.Helper()
-	cfg := config.Default()
-	cfg.Sources = []source.Config{{Name: "pay", Type: source.TypeWebhook, Webhook: &source.Webhook{Provider: "github", Secrets: []source.Secret{"secret"}}}}
-	table, err := source.ParseOutboxURL("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.Sources = append(cfg.Sources, source.Config{Name: "shop", Type: source.TypeOutbox, Outbox: table})
-	a := apptest.Start(t, cfg, app.Options{})
+	a := apptest.StartWithEveryMetric(t)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
 	if err != nil {
 		t.Fatal(err)
