@@ -29,6 +29,8 @@ const program = ts.createProgram([...entries.values()], {
   strict: true,
   allowJs: true,
   types: [],
+  // The result must not depend on what is installed in the package's directory.
+  paths: { "*": [join(modules, "*")] },
 });
 const checker = program.getTypeChecker();
 
@@ -106,8 +108,8 @@ function describeParts(place, type) {
   for (const signature of [...type.getCallSignatures(), ...type.getConstructSignatures()]) describeSignature(place, signature);
   for (const property of ownProperties(type)) {
     describeType({ ...place, subject: `${subject}.${property.name}` }, checker.getTypeOfSymbol(property));
-    if (property.flags & ts.SymbolFlags.Optional) continue;
-    if (place.input) console.log(subject, "requires", property.name);
+    const optional = property.flags & ts.SymbolFlags.Optional;
+    if (place.input && !optional) console.log(subject, "requires", property.name);
   }
 }
 
@@ -130,16 +132,22 @@ function describeSignature(place, signature) {
  * @returns {string}
  */
 function typeName(type) {
+  if (type.isIntersection()) return typeName(type.types[0]); // the other members only add properties
   if (isOwn(type)) return type.getCallSignatures().length > 0 ? "function" : "object";
   if (typeArguments(type).length > 0) return (type.aliasSymbol ?? type.symbol)?.name ?? "tuple";
   return checker.typeToString(type, undefined, ts.TypeFormatFlags.NoTruncation);
 }
 
 /**
+ * Returns the arguments of a standard type, such as Promise. Those of another library's types
+ * vary with its version.
+ *
  * @param {Type} type
  * @returns {readonly Type[]}
  */
 function typeArguments(type) {
+  const file = (type.aliasSymbol ?? type.symbol)?.declarations?.[0].getSourceFile();
+  if (file && !program.isSourceFileDefaultLibrary(file)) return [];
   if (type.objectFlags & ts.ObjectFlags.Reference) return checker.getTypeArguments(type);
   return type.aliasTypeArguments ?? [];
 }
@@ -152,7 +160,9 @@ function typeArguments(type) {
  */
 function isOwn(type) {
   if (type.isIntersection()) return type.types.some(isOwn);
-  return Boolean(type.flags & ts.TypeFlags.Object) && isDeclaredHere(type.symbol);
+  if (!(type.flags & ts.TypeFlags.Object)) return false;
+  // The properties identify a mapped type, such as Partial<Options>.
+  return isDeclaredHere(type.symbol) || ownProperties(type).length > 0;
 }
 
 /**
