@@ -58,7 +58,7 @@ SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2
 EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
 RESULTS = bin/test/results
 
-test test-rest race check-tests stress cost proof: export TMPDIR := $(shell scripts/test-tmpdir.sh)
+test test-rest race check-tests stress proof: export TMPDIR := $(shell scripts/test-tmpdir.sh)
 
 test: ## the tests on SQLite, and the store and crash tests on PostgreSQL (installs it if it is missing)
 	@scripts/install-test-deps.sh test
@@ -144,10 +144,6 @@ vet-changed-platforms:
 	else \
 	  $(MAKE) --no-print-directory vet-platforms; \
 	fi
-
-.PHONY: cost
-cost: ## print the CPU time of each of PACKAGES (all) in make test, or in TEST_TIER (needs Linux)
-	TEST_TIER=$${TEST_TIER:-standard} $(GO) run ./scripts/testcost $(TESTFLAGS) -p 4 $(PACKAGES)
 
 .PHONY: test-install
 test-install: ## check the .deb, Helm chart, Compose files, image, PostgreSQL 18 and MySQL (needs root, but no Docker engine)

@@ -23,12 +23,11 @@ const (
 type Test struct {
 	Package string
 	Name    string
-	Outcome string  // empty if the test binary exited first
-	Elapsed float64 // in seconds
-	Tier    string  // set if the test was left to a higher tier
-	Reason  string  // why it was
-	Reduced bool    // it was skipped or did less work because of the race detector
-	Paused  bool    // it called Parallel, and has not continued
+	Outcome string // empty if the test binary exited first
+	Tier    string // set if the test was left to a higher tier
+	Reason  string // why it was
+	Reduced bool   // it was skipped or did less work because of the race detector
+	Paused  bool   // it called Parallel, and has not continued
 
 	output strings.Builder
 }
@@ -64,7 +63,6 @@ type event struct {
 	Package string
 	Test    string
 	Output  string
-	Elapsed float64
 	Key     string
 	Value   string
 }
@@ -145,7 +143,6 @@ func (t *Test) setAttr(key, value string) {
 func (r *reader) finish(e event) {
 	test := r.test(e)
 	test.Outcome = e.Action
-	test.Elapsed = e.Elapsed
 	if e.Test != "" {
 		if e.Action != Fail {
 			test.output.Reset()
