@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// repositoryTests is the package that checks every file: sizes, imports and links.
+// repositoryTests is the package that checks every file: imports and links.
 const repositoryTests = "internal/testkit/archtest"
 
 // A pkg is a package as go list describes it.

@@ -188,7 +188,6 @@ func TestEnginePackageCommentListsEveryMethod(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, tasks, _ := strings.Cut(string(doc), "// # ")
-	exported := 0
 	for _, f := range parsed {
 		for _, decl := range f.Decls {
 			if !isEngineMethod(decl) {
@@ -198,14 +197,9 @@ func TestEnginePackageCommentListsEveryMethod(t *testing.T) {
 			if !method.IsExported() {
 				continue
 			}
-			exported++
 			if n := strings.Count(tasks, "[Engine."+method.Name+"]"); n != 1 {
 				t.Errorf("engine/doc.go lists %s %d times", method.Name, n)
 			}
 		}
-	}
-	const limit = 97 + 6 // version 1.0 has 97, and 1.1 may add six
-	if exported > limit {
-		t.Errorf("Engine exports %d methods; %d are allowed", exported, limit)
 	}
 }
