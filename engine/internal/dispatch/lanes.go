@@ -104,7 +104,7 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 	d.mu.Lock()
 	d.Faults.reset()
 	for key, l := range d.lanes {
-		replaceEndpoint(l, endpoints[key])
+		l.replaceEndpoint(endpoints[key])
 		delete(endpoints, key)
 	}
 	d.dormant = endpoints
@@ -119,7 +119,7 @@ func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation 
 }
 
 // replaceEndpoint sets a lane's endpoint, which is nil if the store does not have it.
-func replaceEndpoint(l *lane, e *surehook.Endpoint) {
+func (l *lane) replaceEndpoint(e *surehook.Endpoint) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e == nil {

@@ -84,7 +84,7 @@ func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Paylo
 
 // record stores outcomes.
 func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
-	if err := dropErasedResponses(ctx, d, outcomes); err != nil {
+	if err := d.dropErasedResponses(ctx, outcomes); err != nil {
 		return surehook.Recorded{}, err
 	}
 	rules, limits := d.limitDisabling(outcomes, rules)
@@ -93,7 +93,7 @@ func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, ru
 
 // dropErasedResponses must precede the storing of outcomes. A response may echo its event, so
 // it is dropped if the event was erased while the request was in flight.
-func dropErasedResponses(ctx context.Context, d *Dispatcher, outcomes []surehook.Outcome) error {
+func (d *Dispatcher) dropErasedResponses(ctx context.Context, outcomes []surehook.Outcome) error {
 	var events []int64
 	if last := d.lastRecall.Load(); last != nil {
 		for i := range outcomes {

@@ -137,7 +137,7 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 		return surehook.EventDamaged, storage.DamageReason(ev)
 	}
 	if mcpevents.Is(p.Endpoint) {
-		return subscriptionRefusal(d, p.Endpoint, ev)
+		return d.subscriptionRefusal(p.Endpoint, ev)
 	}
 	code, reason := p.Outlived(row, ev, d.opt.StoreNow())
 	if code != surehook.EventUnavailable {

@@ -25,7 +25,7 @@ func (d *Dispatcher) Drain() <-chan struct{} {
 		d.halt()
 		d.stopIdleWorkers()
 		// Work starts only under a lane's lock, so none can start after each lane was locked once.
-		releaseQueues(d.all())
+		d.releaseQueues()
 		go func() {
 			d.sweep.Wait()
 			d.work.Wait()
@@ -35,8 +35,8 @@ func (d *Dispatcher) Drain() <-chan struct{} {
 	return d.drained
 }
 
-func releaseQueues(lanes []*lane) {
-	for _, l := range lanes {
+func (d *Dispatcher) releaseQueues() {
+	for _, l := range d.all() {
 		l.mu.Lock()
 		l.stopLocked(schedule.Drain{})
 		l.mu.Unlock()
@@ -55,7 +55,7 @@ func (d *Dispatcher) Stop(ctx context.Context) error {
 		}
 		go func() {
 			<-drained
-			releaseQueues(d.all()) // an event that was being stored at the drain had a place reserved
+			d.releaseQueues() // an event that was being stored at the drain had a place reserved
 			d.work.Wait()
 			close(d.recorder.stop) // every outcome was handed over
 		}()

@@ -113,7 +113,7 @@ func (s *steps) store(batch []queuedStep) ([]claim.StepResult, error) {
 		list[i] = claim.Step{Outcome: &o.Outcome, MaxBytes: o.lane.state.StepBytes(now) / len(batch)}
 		o.lane.mu.Unlock()
 	}
-	if err := dropErasedResponses(impatient, s.d, outcomes); err != nil {
+	if err := s.d.dropErasedResponses(impatient, outcomes); err != nil {
 		return nil, err
 	}
 	return s.d.opt.Stepper.Step(impatient, list)

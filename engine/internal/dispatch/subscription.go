@@ -11,7 +11,7 @@ import (
 // subscriptionRefusal returns why an MCP subscription must not get an event any more, or
 // surehook.OK. It reads the store before it refuses, because most renewals are not announced.
 // The lane keeps the result, so a renewal costs at most one round of reads.
-func subscriptionRefusal(d *Dispatcher, known *surehook.Endpoint, ev *surehook.Event) (surehook.Code, string) {
+func (d *Dispatcher) subscriptionRefusal(known *surehook.Endpoint, ev *surehook.Event) (surehook.Code, string) {
 	code, reason := judgeSubscription(known, ev, d.opt.StoreNow())
 	if code == surehook.OK {
 		return code, reason
