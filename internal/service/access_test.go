@@ -10,15 +10,17 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
-// outcomes has the expected result for each of principals.
-type outcomes [len(service.Principals)]surehook.ErrorCode
+// outcomes has the expected result for each of servicetest.Keys.
+type outcomes [len(servicetest.Keys)]surehook.ErrorCode
 
 const (
 	ok      = "ok"
@@ -148,8 +150,8 @@ func tenantUseCases(f fixture) []useCase {
 		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", service.ByID{ID: f.replay}, write},
 		{"CancelEvent", service.ByEvent{ID: f.scheduled}, write},
-		{"Publish", service.PublishRequest{Event: service.AcmeEvent}, writeNamed},
-		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent}}, writeNamed},
+		{"Publish", service.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
+		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
 	}
 }
 
@@ -231,9 +233,9 @@ type fixture struct {
 	quiet, recovery string // an endpoint without events, and a job that sends its undelivered ones
 }
 
-func newFixture(t *testing.T, s *service.Service) fixture {
-	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
-	f := fixture{url: service.FailingReceiver(t), key: c.Key.ID}
+func newFixture(t *testing.T, s *servicetest.Node) fixture {
+	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
+	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
 	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
@@ -242,10 +244,10 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: service.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
 	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: service.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
-	f.task = must(svix.New(s).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
+	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
-	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{service.AcmeEvent, service.AcmeEvent}}))
+	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
 	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
@@ -255,35 +257,49 @@ func newFixture(t *testing.T, s *service.Service) fixture {
 	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: service.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
 	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: service.ByWebhook{ID: f.quiet}})).Replay.ID
-	later := service.AcmeEvent
+	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
 	f.scheduled = must(s.Publish(ctx, c, service.PublishRequest{Event: later})).ID
 	return f
 }
 
-// invoke calls a use case of either package by name.
-func invoke(t *testing.T, s *service.Service, c *service.Principal, method string, in any) (any, error) {
-	if reflect.ValueOf(s).MethodByName(method).IsValid() {
-		return service.Invoke(t, s, c, method, in)
+// invoke calls a use case by name.
+func invoke(t *testing.T, s *servicetest.Node, c *service.Principal, method string, in any) (any, error) {
+	var call reflect.Value
+	for _, part := range parts(s) {
+		if found := part.MethodByName(method); found.IsValid() {
+			call = found
+		}
 	}
-	return service.Invoke(t, svix.New(s), c, method, in)
+	out := call.Call([]reflect.Value{reflect.ValueOf(t.Context()), reflect.ValueOf(c), reflect.ValueOf(in)})
+	err, _ := out[len(out)-1].Interface().(error)
+	if receipts, _ := out[0].Interface().([]engine.Receipt); len(receipts) > 0 {
+		err = receipts[0].Err
+	}
+	return out[0].Interface(), err
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
+// parts returns every value whose methods an interface can call.
+func parts(s *servicetest.Node) []reflect.Value {
+	all := []reflect.Value{reflect.ValueOf(svix.New(s.Service)), reflect.ValueOf(s.Service)}
+	for field, part := range reflect.ValueOf(s.Service).Elem().Fields() {
+		if field.IsExported() {
+			all = append(all, part)
+		}
 	}
-	return v
+	return all
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }
 
 // hasData matches JSON that holds an object's ID, a count above zero or a resource in use.
 var hasData = regexp.MustCompile(`"id":|":[1-9]|"(Sentinels|Sessions)":true`)
 
 func TestAccessToEveryUseCase(t *testing.T) {
-	for i, key := range service.Principals {
+	for i, key := range servicetest.Keys {
 		t.Run(key.Name, func(t *testing.T) {
-			s := service.NewForTest(t, service.RequestLimits{})
-			c := service.NewPrincipal(t, s, key)
+			s := servicetest.New(t)
+			c := s.Caller(t, key)
 			for _, u := range useCases(newFixture(t, s)) {
 				result, err := invoke(t, s, c, u.method, u.in)
 				got := surehook.CodeOf(err)
@@ -309,8 +325,8 @@ func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}
-	for _, owner := range []reflect.Type{reflect.TypeFor[*service.Service](), reflect.TypeFor[*svix.Service]()} {
-		for m := range owner.Methods() {
+	for _, part := range parts(servicetest.New(t)) {
+		for m := range part.Type().Methods() {
 			if !slices.Contains(known, m.Name) {
 				t.Errorf("add %s to useCases", m.Name)
 			}
@@ -319,8 +335,8 @@ func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
 }
 
 func TestEveryUseCaseEnforcesItsOwnRule(t *testing.T) {
-	s := service.NewForTest(t, service.RequestLimits{})
-	nobody, root := service.NewPrincipal(t, s, service.KeyInput{Permissions: []string{"mail:read"}}), service.NewPrincipal(t, s, service.Principals[0])
+	s := servicetest.New(t)
+	nobody, root := s.Caller(t, service.KeyInput{Permissions: []string{"mail:read"}}), s.Caller(t, servicetest.Keys[0])
 	var used, stated []string
 	for _, u := range useCases(newFixture(t, s)) {
 		if _, err := invoke(t, s, nobody, u.method, u.in); !errors.As(err, new(*service.PermissionError)) {

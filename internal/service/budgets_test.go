@@ -12,11 +12,12 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestEveryUseCaseTakesTheTurnThatItDeclares(t *testing.T) {
-	s := service.NewForTest(t, service.RequestLimits{})
-	c := service.NewPrincipal(t, s, service.Principals[0])
+	s := servicetest.New(t)
+	c := s.Caller(t, servicetest.Keys[0])
 	for _, u := range useCases(newFixture(t, s)) {
 		ctx, request := budget.NewRequest(t.Context())
 		c.Attach(ctx)
@@ -42,10 +43,10 @@ func TestEveryUseCaseTakesTheTurnThatItDeclares(t *testing.T) {
 
 func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
 	const endpoints, eventBytes = 20, 1 << 20
-	s := service.NewForTest(t, service.RequestLimits{})
-	ctx, c := t.Context(), service.NewPrincipal(t, s, service.Principals[0])
+	s := servicetest.New(t)
+	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
 	for range endpoints {
-		failing := service.WebhookInput{URL: service.FailingReceiver(t), Limits: &service.Limits{Attempts: 1}}
+		failing := service.WebhookInput{URL: servicetest.FailingReceiver(t), Limits: &service.Limits{Attempts: 1}}
 		must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: failing}))
 	}
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`

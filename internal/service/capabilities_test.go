@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 const (
@@ -34,10 +35,10 @@ var capabilityGrants = []struct {
 		"createAppEndpoint updateAppEndpoint setAppHeaders deleteAppEndpoint"},
 }
 
-func appToken(t *testing.T, s *service.Service, names ...operation.Capability) *service.Principal {
-	root := service.NewPrincipal(t, s, service.Principals[0])
+func appToken(t *testing.T, s *servicetest.Node, names ...operation.Capability) *service.Principal {
+	root := s.Caller(t, servicetest.Keys[0])
 	in := svix.AppTokenInput{App: "acme", Capabilities: append(service.Capabilities{operation.ViewBase}, names...)}
-	return must(s.AuthenticateSvix(t.Context(), must(svix.New(s).CreateAppToken(t.Context(), root, in)).Token, "req_1"))
+	return must(s.AuthenticateSvix(t.Context(), must(svix.New(s.Service).CreateAppToken(t.Context(), root, in)).Token, "req_1"))
 }
 
 // allowedByPermissions is the access rule of 1.1.0 for an app token.
@@ -50,7 +51,7 @@ func isForbidden(err error) bool {
 }
 
 func TestEveryCombinationOfCapabilitiesGrantsWhatItNames(t *testing.T) {
-	s := service.NewForTest(t, service.RequestLimits{})
+	s := servicetest.New(t)
 	newFixture(t, s)
 	for set := range 1 << len(capabilityGrants) {
 		var names []operation.Capability
@@ -91,7 +92,7 @@ func TestCredentialsWithoutCapabilitiesKeepTheirRights(t *testing.T) {
 func TestEachCapabilityIsEnoughForItsUseCases(t *testing.T) {
 	for _, grant := range capabilityGrants {
 		t.Run(string(grant.name), func(t *testing.T) {
-			s := service.NewForTest(t, service.RequestLimits{})
+			s := servicetest.New(t)
 			f := newFixture(t, s)
 			c := appToken(t, s, grant.name)
 			var succeeded []string
@@ -110,7 +111,7 @@ func TestEachCapabilityIsEnoughForItsUseCases(t *testing.T) {
 }
 
 func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
-	s := service.NewForTest(t, service.RequestLimits{})
+	s := servicetest.New(t)
 	f := newFixture(t, s)
 	c := appToken(t, s, operation.CreateAttempts)
 	hook := service.ByWebhook{ID: f.hook}

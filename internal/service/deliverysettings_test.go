@@ -1,22 +1,25 @@
-package service
+package service_test
 
 import (
 	"encoding/json"
 	"reflect"
 	"testing"
+
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // The settings pass through the engine's and the store's types, which list them separately.
 func TestDeliverySettingsSurviveCreateAndUpdate(t *testing.T) {
-	batched := DeliverySettings{
+	batched := service.DeliverySettings{
 		Filter:          "true",
 		Transform:       "event.data",
 		SuccessStatuses: []int{409},
 		Method:          "PUT",
-		Batch:           &Batch{MaxEvents: new(2), MaxWaitMS: new(3)},
+		Batch:           &service.Batch{MaxEvents: new(2), MaxWaitMS: new(3)},
 		Metadata:        map[string]string{"team": "billing"},
 	}
-	single := DeliverySettings{Method: "PATCH", RequestTransform: `{"path": [event.id]}`} // it excludes batches
+	single := service.DeliverySettings{Method: "PATCH", RequestTransform: `{"path": [event.id]}`} // it excludes batches
 	for field, value := range reflect.ValueOf(batched).Fields() {
 		if value.IsZero() && reflect.ValueOf(single).FieldByIndex(field.Index).IsZero() {
 			t.Fatalf("give %s a value in this test", field.Name)
@@ -26,23 +29,23 @@ func TestDeliverySettingsSurviveCreateAndUpdate(t *testing.T) {
 	expectSettingsSurvive(t, single)
 }
 
-func expectSettingsSurvive(t *testing.T, want DeliverySettings) {
+func expectSettingsSurvive(t *testing.T, want service.DeliverySettings) {
 	t.Helper()
-	var patch WebhookPatch
+	var patch service.WebhookPatch
 	if err := json.Unmarshal(must(json.Marshal(want)), &patch); err != nil {
 		t.Fatal(err)
 	}
 
-	s := newService(t, RequestLimits{})
+	s := servicetest.New(t)
 	ctx := t.Context()
-	c := newPrincipal(t, s, principals[0])
-	url := failingReceiver(t)
-	created := must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{URL: url, DeliverySettings: want}}))
-	updated := must(s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: WebhookInput{URL: url}}))
-	must(s.UpdateWebhook(ctx, c, UpdateWebhookRequest{ByWebhook: ByWebhook{ID: updated.ID}, Body: patch}))
+	c := s.Caller(t, servicetest.Keys[0])
+	url := servicetest.FailingReceiver(t)
+	created := must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url, DeliverySettings: want}}))
+	updated := must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url}}))
+	must(s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{ByWebhook: service.ByWebhook{ID: updated.ID}, Body: patch}))
 
 	for how, id := range map[string]string{"created": created.ID, "updated": updated.ID} {
-		got := must(s.GetWebhook(ctx, c, ByWebhook{ID: id})).DeliverySettings
+		got := must(s.GetWebhook(ctx, c, service.ByWebhook{ID: id})).DeliverySettings
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %s", how, must(json.Marshal(got)))
 		}

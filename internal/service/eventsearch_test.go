@@ -1,7 +1,6 @@
-package service
+package service_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -14,18 +13,18 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
-func newSearchService(t *testing.T, dsn string, scanLimit int) *Service {
+func newSearchService(t *testing.T, dsn string, scanLimit int) *servicetest.Node {
 	e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})
-	s := New(Options{Engine: e, LookThrough: scanLimit})
-	t.Cleanup(func() { s.Close(context.Background()) })
-	return s
+	return servicetest.Start(t, service.Options{Engine: e, LookThrough: scanLimit})
 }
 
 // searcher describes a caller.
@@ -34,16 +33,19 @@ type searcher struct {
 	endUser, mayMail bool
 }
 
-func (x searcher) principal(s *Service) *Principal {
-	key := &surehook.APIKey{ID: "test", Tenant: x.tenant, Partner: x.partner, Permissions: []string{"read"}}
+func (x searcher) principal(t *testing.T, s *servicetest.Node) *service.Principal {
+	permissions := []string{"read"}
 	if x.mayMail {
-		key.Permissions = append(key.Permissions, "mail:read")
+		permissions = append(permissions, "mail:read")
 	}
-	return &Principal{Key: key, tenants: s.e, endUser: x.endUser}
+	if x.endUser {
+		return s.PortalUser(t, service.PortalLinkInput{TenantID: x.tenant, Permissions: permissions})
+	}
+	return s.Caller(t, service.KeyInput{TenantID: x.tenant, PartnerID: x.partner, Permissions: permissions})
 }
 
-func setPartner(t *testing.T, s *Service, tenant, partner string) {
-	if err := s.e.PutTenant(t.Context(), &surehook.Tenant{ID: tenant, Partner: partner}, "tenant.put", engine.Actor{}); err != nil {
+func setPartner(t *testing.T, s *servicetest.Node, tenant, partner string) {
+	if err := s.Engine.PutTenant(t.Context(), &surehook.Tenant{ID: tenant, Partner: partner}, "tenant.put", engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -56,7 +58,7 @@ type seededEvent struct {
 }
 
 // matches is the oracle.
-func (e seededEvent) matches(x searcher, in ListEventsRequest) bool {
+func (e seededEvent) matches(x searcher, in service.ListEventsRequest) bool {
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(in.Search)) }
 	switch {
 	case x.tenant != "" && x.tenant != e.tenant, x.partner != "" && x.partner != e.partner:
@@ -87,12 +89,12 @@ func jsonWith(r *rand.Rand, word string) []byte {
 }
 
 // seedEvents publishes events for acme, which changes its partner halfway, and for globex. It returns the newest first.
-func seedEvents(t *testing.T, s *Service, r *rand.Rand) (all []seededEvent) {
-	admin := newPrincipal(t, s, principals[0])
-	must(s.PutEventType(t.Context(), admin, PutEventTypeRequest{ByName{"mail.received"}, EventTypeInput{Requires: "mail:read"}}))
-	hook, _, err := s.e.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: failingReceiver(t)}, engine.Actor{})
+func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEvent) {
+	admin := s.Caller(t, servicetest.Keys[0])
+	must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{service.ByName{"mail.received"}, service.EventTypeInput{Requires: "mail:read"}}))
+	hook, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: servicetest.FailingReceiver(t)}, engine.Actor{})
 	must(hook, err)
-	must(s.e.UpdateWebhook(t.Context(), hook.ID, engine.Patch{Paused: new(true)}, engine.Actor{}))
+	must(s.Engine.UpdateWebhook(t.Context(), hook.ID, engine.Patch{Paused: new(true)}, engine.Actor{}))
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	partners := map[string]string{}
 	for i := range 120 {
@@ -109,7 +111,7 @@ func seedEvents(t *testing.T, s *Service, r *rand.Rand) (all []seededEvent) {
 		kind := pick("plain", "plain", "erased", "expired", "raw", "test")
 		switch {
 		case kind == "test" && e.tenant == "acme":
-			attempt := must(s.e.SendTest(t.Context(), hook.ID, engine.TestEvent{Type: e.eventType, Data: ev.Data}, engine.Actor{}))
+			attempt := must(s.Engine.SendTest(t.Context(), hook.ID, engine.TestEvent{Type: e.eventType, Data: ev.Data}, engine.Actor{}))
 			all = append(all, seededEvent{id: attempt.EventID, tenant: e.tenant, partner: e.partner, eventType: surehook.TypeTest, word: e.word, mail: e.mail})
 			continue
 		case kind == "expired":
@@ -124,9 +126,9 @@ func seedEvents(t *testing.T, s *Service, r *rand.Rand) (all []seededEvent) {
 			ev.Owner, ev.Identity = "", ""
 			e.owner, e.identity = "", ""
 		}
-		e.id = must(s.e.Publish(t.Context(), ev)).ID
+		e.id = must(s.Engine.Publish(t.Context(), ev)).ID
 		if kind == "erased" {
-			must(s.e.Erase(t.Context(), engine.EraseRequest{Tenant: e.tenant, IDs: []string{e.id}}, engine.Actor{}))
+			must(s.Engine.Erase(t.Context(), engine.EraseRequest{Tenant: e.tenant, IDs: []string{e.id}}, engine.Actor{}))
 			e.unsearchable = true
 			e.queued = false
 		}
@@ -137,7 +139,7 @@ func seedEvents(t *testing.T, s *Service, r *rand.Rand) (all []seededEvent) {
 }
 
 // searchAll follows the cursors to the end.
-func searchAll(t *testing.T, s *Service, c *Principal, in ListEventsRequest) (ids []string, pages int) {
+func searchAll(t *testing.T, s *servicetest.Node, c *service.Principal, in service.ListEventsRequest) (ids []string, pages int) {
 	for {
 		page := must(s.ListEvents(t.Context(), c, in))
 		pages++
@@ -159,9 +161,9 @@ func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 		events := seedEvents(t, s, r)
 		matched := 0
 		for _, x := range searchers {
-			filters := []ListEventsRequest{{}, {}, {Type: "mail.received"}}
+			filters := []service.ListEventsRequest{{}, {}, {Type: "mail.received"}}
 			if x.partner == "" && x.tenant != "globex" {
-				filters = append(filters, ListEventsRequest{Status: "pending", TenantID: "acme"})
+				filters = append(filters, service.ListEventsRequest{Status: "pending", TenantID: "acme"})
 			}
 			for _, word := range append([]string{"%", "_", "'", "nowhere"}, searchWords...) {
 				in := filters[r.IntN(len(filters))]
@@ -174,7 +176,7 @@ func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 					}
 				}
 				matched += len(want)
-				if got, _ := searchAll(t, s, x.principal(s), in); !slices.Equal(got, want) {
+				if got, _ := searchAll(t, s, x.principal(t, s), in); !slices.Equal(got, want) {
 					t.Fatalf("%+v, %+v:\ngot  %v\nwant %v", x, in, got, want)
 				}
 			}
@@ -189,13 +191,13 @@ func TestSearchStopsAtItsLimitsAndResumes(t *testing.T) {
 	testkit.SkipUnderRace(t, "it makes one call at a time")
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSearchService(t, dsn, 2000)
-		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {searchBytes/200_000 + 20, 200_000}} {
-			oldest := must(s.e.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"needle"`)}))
+		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {service.SearchBytes/200_000 + 20, 200_000}} {
+			oldest := must(s.Engine.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"needle"`)}))
 			filler := surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"` + strings.Repeat("x", c.bytes) + `"`)}
 			for batch := range slices.Chunk(slices.Repeat([]surehook.Event{filler}, c.events), 50) {
-				must(s.e.Enqueue(t.Context(), batch...))
+				must(s.Engine.Enqueue(t.Context(), batch...))
 			}
-			ids, pages := searchAll(t, s, searcher{tenant: tenant}.principal(s), ListEventsRequest{Search: "needle"})
+			ids, pages := searchAll(t, s, searcher{tenant: tenant}.principal(t, s), service.ListEventsRequest{Search: "needle"})
 			if pages < 2 || !slices.Equal(ids, []string{oldest.ID}) {
 				t.Errorf("%s: found %v in %d pages", tenant, ids, pages)
 			}
@@ -209,9 +211,9 @@ func TestFindEventsByAnyID(t *testing.T) {
 		setPartner(t, s, "acme", "north")
 		setPartner(t, s, "globex", "south")
 		for _, tenant := range []string{"acme", "globex"} {
-			must(s.e.Publish(t.Context(), surehook.Event{ID: "shared", Tenant: tenant, Type: "a.b", Data: []byte("1"), Message: &surehook.Message{UID: "inv-777"}}))
+			must(s.Engine.Publish(t.Context(), surehook.Event{ID: "shared", Tenant: tenant, Type: "a.b", Data: []byte("1"), Message: &surehook.Message{UID: "inv-777"}}))
 		}
-		alias := must(s.store.Event(t.Context(), new("globex"), "shared")).Alias
+		alias := must(s.Store.Event(t.Context(), new("globex"), "shared")).Alias
 		for _, c := range []struct {
 			caller           searcher
 			id, tenant, want string
@@ -230,7 +232,7 @@ func TestFindEventsByAnyID(t *testing.T) {
 			{searcher{tenant: "other"}, "shared", "", ""},
 		} {
 			var tenants []string
-			for _, e := range must(s.FindEvents(t.Context(), c.caller.principal(s), FindEventsRequest{ID: c.id, TenantID: c.tenant})).Items {
+			for _, e := range must(s.FindEvents(t.Context(), c.caller.principal(t, s), service.FindEventsRequest{ID: c.id, TenantID: c.tenant})).Items {
 				tenants = append(tenants, string(e.TenantID))
 			}
 			if got := strings.Join(tenants, " "); got != c.want {

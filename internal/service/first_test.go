@@ -3,12 +3,13 @@ package service
 import (
 	"testing"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // Of nodes that start at once on an empty store, one makes the first admin key.
 func TestOneFirstAdminKey(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	store := s.e.Store()
+	store := enginetest.SQLite(t)
 	now := time.Now()
 	for i, want := range []bool{true, false, false} {
 		mine, err := first(t.Context(), store, now.Add(time.Duration(i)*time.Second))

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"encoding/json"
@@ -8,42 +8,43 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	const value = "private-value"
 	ctx := t.Context()
-	s := newService(t, RequestLimits{})
-	if err := s.store.PutEventType(ctx, &surehook.EventType{Name: acmeEvent.Type, Requires: "orders"}, nil); err != nil {
+	s := servicetest.New(t)
+	if err := s.Store.PutEventType(ctx, &surehook.EventType{Name: servicetest.AcmeEvent.Type, Requires: "orders:read"}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := s.e.CreateWebhook(ctx, engine.Webhook{URL: failingReceiver(t), Tenant: "acme"}, engine.Actor{}); err != nil {
+	if _, _, err := s.Engine.CreateWebhook(ctx, engine.Webhook{URL: servicetest.FailingReceiver(t), Tenant: "acme"}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
-	ev := acmeEvent
+	ev := servicetest.AcmeEvent
 	ev.Headers = map[string]string{"X-Note": value}
-	by := ByEvent{ID: must(s.e.Publish(ctx, ev)).ID}
-	key := must(s.store.Event(ctx, nil, by.ID)).Key
+	by := service.ByEvent{ID: must(s.Engine.Publish(ctx, ev)).ID}
+	key := must(s.Store.Event(ctx, nil, by.ID)).Key
 	var attempts []surehook.Attempt
 	testkit.WaitFor(t, time.Minute, "an attempt", func() bool {
-		attempts = must(s.store.EventAttempts(ctx, key, 0, surehook.Page{Limit: 1}))
+		attempts = must(s.Store.EventAttempts(ctx, key, 0, surehook.Page{Limit: 1}))
 		return len(attempts) > 0
 	})
-	expect := func(who string, c *Principal, want bool) {
+	expect := func(who string, c *service.Principal, want bool) {
 		t.Helper()
-		for _, view := range []any{must(s.GetEvent(ctx, c, by)), must(s.GetAttempt(ctx, c, GetAttemptRequest{ByEvent: by, AttemptID: attempts[0].ID}))} {
+		for _, view := range []any{must(s.GetEvent(ctx, c, by)), must(s.GetAttempt(ctx, c, service.GetAttemptRequest{ByEvent: by, AttemptID: attempts[0].ID}))} {
 			if text := string(must(json.Marshal(view))); strings.Contains(text, value) != want {
 				t.Errorf("%s sees %s", who, text)
 			}
 		}
 	}
 
-	permitted := newPrincipal(t, s, KeyInput{TenantID: "acme", Permissions: []string{"read", "orders"}})
+	permitted := s.Caller(t, service.KeyInput{TenantID: "acme", Permissions: []string{"read", "orders:read"}})
 	expect("a permitted key", permitted, true)
-	portal := newPrincipal(t, s, KeyInput{TenantID: "acme", Permissions: []string{"read"}})
-	portal.endUser = true
+	portal := s.PortalUser(t, service.PortalLinkInput{TenantID: "acme"})
 	expect("a session without the type's permission", portal, false)
-	must(s.store.Erase(ctx, surehook.Erasure{Keys: []int64{key}}, 1, nil))
+	must(s.Store.Erase(ctx, surehook.Erasure{Keys: []int64{key}}, 1, nil))
 	expect("after the erasure, a permitted key", permitted, false)
 }

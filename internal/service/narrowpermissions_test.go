@@ -6,15 +6,16 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestANarrowPermissionAllowsOnlyItsOperations(t *testing.T) {
-	s := service.NewForTest(t, service.RequestLimits{})
+	s := servicetest.New(t)
 	for name, want := range map[string][]string{
 		"portal:create": {"createAppToken", "createPortalLink"},
 		"catalog:write": {"changeEventType", "deleteEventType", "describeCatalog", "getEventType", "importEventTypes", "importOpenAPI", "listEventTypes", "listVersionedEventTypes", "putEventType"},
 	} {
-		c := service.NewPrincipal(t, s, service.KeyInput{Permissions: []string{name}})
+		c := s.Caller(t, service.KeyInput{Permissions: []string{name}})
 		var allowed []string
 		for _, op := range operation.All() {
 			if c.Allowed(op) {

@@ -1,29 +1,31 @@
-package service
+package service_test
 
 import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	ctx := t.Context()
-	s := newService(t, RequestLimits{})
-	platform := newPrincipal(t, s, principals[0])
-	must(s.PutTenant(ctx, platform, PutTenantRequest{ByID{ID: "acme"}, TenantInput{PartnerID: "north"}}))
-	must(s.PutProfile(ctx, platform, PutProfileRequest{ByProfile{"chosen"}, ProfileInput{}}))
-	must(s.PutProfile(ctx, platform, PutProfileRequest{ByProfile{"usual"}, ProfileInput{Default: new(true)}}))
-	url := failingReceiver(t)
-	create := func(c *Principal, profile string) (*WebhookCreated, error) {
-		in := WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
-		return s.CreateWebhook(ctx, c, CreateWebhookRequest{Body: in})
+	s := servicetest.New(t)
+	platform := s.Caller(t, servicetest.Keys[0])
+	must(s.PutTenant(ctx, platform, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
+	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"chosen"}, service.ProfileInput{}}))
+	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"usual"}, service.ProfileInput{Default: new(true)}}))
+	url := servicetest.FailingReceiver(t)
+	create := func(c *service.Principal, profile string) (*service.WebhookCreated, error) {
+		in := service.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
+		return s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: in})
 	}
-	move := func(c *Principal, id, profile string) error {
-		_, err := s.UpdateWebhook(ctx, c, UpdateWebhookRequest{ByWebhook{id}, WebhookPatch{Profile: &profile}})
+	move := func(c *service.Principal, id, profile string) error {
+		_, err := s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{service.ByWebhook{id}, service.WebhookPatch{Profile: &profile}})
 		return err
 	}
-	for _, key := range principals[:3] {
-		c := newPrincipal(t, s, key)
+	for _, key := range servicetest.Keys[:3] {
+		c := s.Caller(t, key)
 		custom := must(create(c, ""))
 		if custom.Profile != "usual" || must(create(c, "usual")).ProfileDefinition == nil {
 			t.Errorf("%s: the endpoint has the profile %s, or no definition", key.Name, custom.Profile)

@@ -1,18 +1,21 @@
-package service
+package service_test
 
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // patchOf returns a patch that names one field.
-func patchOf(field reflect.StructField) *WebhookPatch {
-	var patch WebhookPatch
+func patchOf(field reflect.StructField) *service.WebhookPatch {
+	var patch service.WebhookPatch
 	v := reflect.ValueOf(&patch).Elem().FieldByIndex(field.Index)
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.New(v.Type().Elem()))
@@ -22,13 +25,18 @@ func patchOf(field reflect.StructField) *WebhookPatch {
 	return &patch
 }
 
+func jsonName(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
+}
+
 // These are authorization rules, so the test repeats them instead of reading the table.
 func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
 	want := []string{"url", "event_types", "subjects", "identity_ids", "profile", "envelope", "filter", "transform", "request_transform", "destination"}
 	var got []string
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[WebhookPatch]()) {
-		if !field.Anonymous && endpointsettings.Redirects(new(patchOf(field).domain())) {
-			got = append(got, fieldName(field))
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[service.WebhookPatch]()) {
+		if !field.Anonymous && endpointsettings.Redirects(new(service.EnginePatch(patchOf(field)))) {
+			got = append(got, jsonName(field))
 		}
 	}
 	if !slices.Equal(got, want) {
@@ -38,10 +46,10 @@ func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
 
 // The checks find a setting by its Go name, and would miss a field with another one.
 func TestEverySettingOfAFeatureIsInTheRequests(t *testing.T) {
-	for _, f := range allFeatures {
+	for _, f := range allFeatures() {
 		names := endpointsettings.NamesIn(string(f))
 		for i, setting := range endpointsettings.Of(string(f)) {
-			if !setting.In(&WebhookInput{}).IsValid() || !setting.In(&WebhookPatch{}).IsValid() {
+			if !setting.In(&service.WebhookInput{}).IsValid() || !setting.In(&service.WebhookPatch{}).IsValid() {
 				t.Errorf("%s has another Go name in a request than in surehook.Endpoint", names[i])
 			}
 		}
@@ -49,16 +57,16 @@ func TestEverySettingOfAFeatureIsInTheRequests(t *testing.T) {
 }
 
 func TestOnlyManagersReadTransforms(t *testing.T) {
-	s := newService(t, RequestLimits{})
+	s := servicetest.New(t)
 	ep := &surehook.Endpoint{Profile: "standard", Filter: "true", Transform: "event", RequestTransform: "{}"}
-	for _, p := range principals {
-		c := newPrincipal(t, s, p)
-		want := DeliverySettings{Method: "POST", Filter: "true", Transform: credential.Hidden, RequestTransform: credential.Hidden}
+	for _, p := range servicetest.Keys {
+		c := s.Caller(t, p)
+		want := service.DeliverySettings{Method: "POST", Filter: "true", Transform: credential.Hidden, RequestTransform: credential.Hidden}
 		if c.May(surehook.PermWebhooksManage) {
 			want.Transform = ep.Transform
 			want.RequestTransform = ep.RequestTransform
 		}
-		if got := s.viewWebhook(c, ep).DeliverySettings; !reflect.DeepEqual(got, want) {
+		if got := service.ViewWebhook(s.Service, c, ep).DeliverySettings; !reflect.DeepEqual(got, want) {
 			t.Errorf("%v: got %+v", p, got)
 		}
 	}

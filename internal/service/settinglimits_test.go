@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // schemaLimit is a bound that the OpenAPI document states for a field.
@@ -41,8 +43,8 @@ func schemaLimits(t reflect.Type) map[schemaLimit]int {
 
 // inputOfSize returns an endpoint in which the limited field has a size or value of n. Texts
 // have characters of two bytes, unless the limit is documented in bytes or allows only ASCII.
-func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *WebhookInput {
-	in := &WebhookInput{URL: url}
+func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *service.WebhookInput {
+	in := &service.WebhookInput{URL: url}
 	switch limit.path {
 	case "url":
 		in.URL = (url + "/" + strings.Repeat("x", n))[:n]
@@ -52,7 +54,7 @@ func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *WebhookInp
 		in.Profile = "purple-wolf"
 		in.Secret = strings.Repeat("x", n)
 	case "urgency":
-		in = &WebhookInput{Target: toPull, Urgency: strings.Repeat("é", n)}
+		in = &service.WebhookInput{Target: "pull", Urgency: strings.Repeat("é", n)}
 	default:
 		value := strconv.Itoa(n)
 		switch limit.keyword {
@@ -70,10 +72,10 @@ func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *WebhookInp
 }
 
 func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	c := newPrincipal(t, s, principals[0])
-	url := failingReceiver(t)
-	limits := schemaLimits(reflect.TypeFor[WebhookInput]())
+	s := servicetest.New(t)
+	c := s.Caller(t, servicetest.Keys[0])
+	url := servicetest.FailingReceiver(t)
+	limits := schemaLimits(reflect.TypeFor[service.WebhookInput]())
 	if limits[schemaLimit{"description", "maxLength"}] == 0 || limits[schemaLimit{"batch.max_events", "maximum"}] == 0 {
 		t.Fatalf("limits are missing from %v", limits)
 	}
@@ -82,7 +84,7 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 			continue
 		}
 		check := func(n int) error { // newWebhook does not apply the schema
-			_, err := s.e.CheckWebhook(t.Context(), *must(s.newWebhook(t.Context(), c, inputOfSize(t, limit, n, url))))
+			_, err := s.Engine.CheckWebhook(t.Context(), *must(service.NewWebhook(s.Service, t.Context(), c, inputOfSize(t, limit, n, url))))
 			return err
 		}
 		beyond := bound + 1
@@ -100,18 +102,18 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 
 // An update may leave a limit to the engine, because adding one to a released schema breaks clients.
 func TestAnUpdateHasTheLimitsOfACreation(t *testing.T) {
-	create := schemaLimits(reflect.TypeFor[WebhookInput]())
-	update := schemaLimits(reflect.TypeFor[WebhookPatch]())
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[WebhookPatch]()) {
+	create := schemaLimits(reflect.TypeFor[service.WebhookInput]())
+	update := schemaLimits(reflect.TypeFor[service.WebhookPatch]())
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[service.WebhookPatch]()) {
 		for limit, bound := range create {
 			updateBound, stated := update[limit]
-			if name, _, _ := strings.Cut(limit.path, "."); name == fieldName(field) && stated && updateBound != bound {
+			if name, _, _ := strings.Cut(limit.path, "."); name == jsonName(field) && stated && updateBound != bound {
 				t.Errorf("%v is %d in a creation, and %d in an update", limit, bound, update[limit])
 			}
 		}
 	}
 	secret := schemaLimit{"secret", "maxLength"}
-	if rotation := schemaLimits(reflect.TypeOf(RotateSecretRequest{}.Body)); rotation[secret] != create[secret] {
+	if rotation := schemaLimits(reflect.TypeOf(service.RotateSecretRequest{}.Body)); rotation[secret] != create[secret] {
 		t.Errorf("a secret may have %d characters in a creation, and %d in a rotation", create[secret], rotation[secret])
 	}
 }

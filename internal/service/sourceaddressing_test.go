@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"context"
@@ -6,7 +6,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // duringUpgrade refuses webhook_ids as PostgreSQL does while an older node runs.
@@ -17,25 +20,26 @@ func (duringUpgrade) Allow(context.Context) error {
 }
 
 func TestASourceWaitsAtAnAddressedEventDuringAnUpgrade(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	if _, _, err := s.e.CreateWebhook(t.Context(), engine.Webhook{UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
+	s := servicetest.New(t)
+	if _, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
-	message := func(id string, names ...string) SourceMessage {
-		return SourceMessage{{Event: surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte("1"), WebhookIDs: names}}}
+	message := func(id string, names ...string) service.SourceMessage {
+		return service.SourceMessage{{Event: surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte("1"), WebhookIDs: names}}}
 	}
-	messages := []SourceMessage{message("first"), message("second", "jobs"), message("refused", "unknown"), message("third")}
-	upgraded := s.caps.Addressing
-	s.caps.Addressing = duringUpgrade{upgraded}
+	messages := []service.SourceMessage{message("first"), message("second", "jobs"), message("refused", "unknown"), message("third")}
+	caps := engineparts.Of(s.Engine).Capabilities
+	upgraded := caps.Addressing
+	caps.Addressing = duringUpgrade{upgraded}
 	if results, err := s.PublishFromSource(t.Context(), "", messages); len(results) != 1 || err == nil {
 		t.Fatalf("during the upgrade: got %+v and %v, want one result and an error", results, err)
 	}
-	s.caps.Addressing = upgraded
+	caps.Addressing = upgraded
 	if results := must(s.PublishFromSource(t.Context(), "", messages[1:])); results[1].Refusal == nil {
 		t.Errorf("after the upgrade: got %+v, want the unknown name refused", results)
 	}
 	for i, id := range []string{"first", "second", "third"} {
-		if got := must(s.store.Event(t.Context(), nil, id)).Sequence; got != int64(i+1) {
+		if got := must(s.Store.Event(t.Context(), nil, id)).Sequence; got != int64(i+1) {
 			t.Errorf("the %s event has the sequence number %d, want %d", id, got, i+1)
 		}
 	}

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"context"
@@ -8,7 +8,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // unreliableStore fails some appends, before or after the commit.
@@ -32,11 +34,11 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 34))
 		store := &unreliableStore{Store: enginetest.SQLite(t), random: random}
-		s := New(Options{Engine: enginetest.Start(t, engine.Options{Store: store})})
-		events := make([]SourceMessage, 40)
+		s := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: store})})
+		events := make([]service.SourceMessage, 40)
 		bad := make([]bool, len(events))
 		for i := range events {
-			ev := surehook.Event{ID: SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
+			ev := surehook.Event{ID: service.SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
 			switch random.IntN(8) {
 			case 0:
 				ev.Type = "not a type"
@@ -44,9 +46,9 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 				ev.Tenant = "globex"
 			}
 			bad[i] = ev.Type != "count" || ev.Tenant != ""
-			events[i] = SourceMessage{{Event: ev, Redelivery: true}}
+			events[i] = service.SourceMessage{{Event: ev, Redelivery: true}}
 		}
-		var results []SourceResult
+		var results []service.SourceResult
 		for len(results) < len(events) {
 			rest := events[len(results):]
 			more, _ := s.PublishFromSource(t.Context(), "acme", rest[:1+random.IntN(len(rest))]) // the loop repeats what failed
@@ -70,52 +72,52 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 }
 
 func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	event := func(data string, redelivery bool) SourceMessage {
-		return SourceMessage{{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}}
+	s := servicetest.New(t)
+	event := func(data string, redelivery bool) service.SourceMessage {
+		return service.SourceMessage{{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}}
 	}
-	results := must(s.PublishFromSource(t.Context(), "", []SourceMessage{event("1", true), event("2", true), event("3", false)}))
-	if results[0] != (SourceResult{}) || results[1] != (SourceResult{Duplicate: true}) || results[2].Refusal == nil {
+	results := must(s.PublishFromSource(t.Context(), "", []service.SourceMessage{event("1", true), event("2", true), event("3", false)}))
+	if results[0] != (service.SourceResult{}) || results[1] != (service.SourceResult{Duplicate: true}) || results[2].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestSourceEventsIgnoreTheQuota(t *testing.T) {
-	s := New(Options{Engine: enginetest.Start(t, engine.Options{DefaultQuota: surehook.Quota{BytesPerDay: new(int64(1))}})})
-	event := SourceMessage{{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}}
-	if results := must(s.PublishFromSource(t.Context(), "acme", []SourceMessage{event})); results[0] != (SourceResult{}) {
+	s := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{DefaultQuota: surehook.Quota{BytesPerDay: new(int64(1))}})})
+	event := service.SourceMessage{{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}}
+	if results := must(s.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event})); results[0] != (service.SourceResult{}) {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	event := func(id string) SourceMessage {
-		return SourceMessage{{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}}
+	s := servicetest.New(t)
+	event := func(id string) service.SourceMessage {
+		return service.SourceMessage{{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}}
 	}
-	must(s.PublishFromSource(t.Context(), "acme", []SourceMessage{event("stored")}))
+	must(s.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event("stored")}))
 	strict := &surehook.EventType{Name: "count", Schema: []byte(`{"type":"object"}`), Validate: true}
-	if err := s.store.PutEventType(t.Context(), strict, nil); err != nil {
+	if err := s.Store.PutEventType(t.Context(), strict, nil); err != nil {
 		t.Fatal(err)
 	}
-	restarted := New(Options{Engine: s.e})
+	restarted := service.New(service.Options{Engine: s.Engine})
 	defer restarted.Close(t.Context())
-	results := must(restarted.PublishFromSource(t.Context(), "acme", []SourceMessage{event("stored"), event("new")}))
+	results := must(restarted.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event("stored"), event("new")}))
 	if !results[0].Duplicate || results[1].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	event := func(id, tenant, data string) SourceEvent {
-		return SourceEvent{Event: surehook.Event{ID: id, Tenant: tenant, Type: "count", Data: []byte(data)}}
+	s := servicetest.New(t)
+	event := func(id, tenant, data string) service.SourceEvent {
+		return service.SourceEvent{Event: surehook.Event{ID: id, Tenant: tenant, Type: "count", Data: []byte(data)}}
 	}
-	publish := func(m ...SourceEvent) SourceResult {
-		return must(s.PublishFromSource(t.Context(), "", []SourceMessage{m}))[0]
+	publish := func(m ...service.SourceEvent) service.SourceResult {
+		return must(s.PublishFromSource(t.Context(), "", []service.SourceMessage{m}))[0]
 	}
 	publish(event("taken", "acme", "1"))
-	for name, bad := range map[string]SourceEvent{
+	for name, bad := range map[string]service.SourceEvent{
 		"no data":     event("other", "acme", ""),
 		"a used ID":   event("taken", "acme", "2"),
 		"an ID twice": event("new", "acme", "2"),
@@ -123,14 +125,14 @@ func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
 		if result := publish(event("new", "acme", "1"), bad); result.Refusal == nil {
 			t.Errorf("%s: %+v", name, result)
 		}
-		if _, err := s.store.Event(t.Context(), nil, "new"); surehook.CodeOf(err) != surehook.NotFound {
+		if _, err := s.Store.Event(t.Context(), nil, "new"); surehook.CodeOf(err) != surehook.NotFound {
 			t.Fatalf("%s: the valid event was stored: %v", name, err)
 		}
 	}
-	for _, want := range []SourceResult{{}, {Duplicate: true}} {
+	for _, want := range []service.SourceResult{{}, {Duplicate: true}} {
 		if got := publish(event("new", "acme", "1"), event("taken", "acme", "1"), event("new", "globex", "2")); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
-	must(s.store.Event(t.Context(), new("globex"), "new"))
+	must(s.Store.Event(t.Context(), new("globex"), "new"))
 }

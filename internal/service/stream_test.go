@@ -1,15 +1,20 @@
-package service
+package service_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
+)
 
 func TestRevokingAKeyEndsABusyStream(t *testing.T) {
-	s := newService(t, RequestLimits{})
-	ctx, owner, reader := t.Context(), newPrincipal(t, s, principals[0]), newPrincipal(t, s, principals[0])
-	hook := must(s.CreateWebhook(ctx, owner, CreateWebhookRequest{Body: WebhookInput{Target: "pull"}}))
-	stream := must(s.PullWebhook(ctx, reader, PullWebhookRequest{ByWebhook{hook.ID}, PullOptions{Stream: true}})).Stream
+	s := servicetest.New(t)
+	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
+	hook := must(s.CreateWebhook(ctx, owner, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
+	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{service.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
-	must(s.Publish(ctx, owner, PublishRequest{Event: acmeEvent}))
-	if err := s.RevokeKey(ctx, owner, ByID{reader.Key.ID}); err != nil {
+	must(s.Publish(ctx, owner, service.PublishRequest{Event: servicetest.AcmeEvent}))
+	if err := s.RevokeKey(ctx, owner, service.ByID{reader.Key.ID}); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := stream.Next(ctx); err == nil || len(page.Items) > 0 {

@@ -1,34 +1,37 @@
-package service
+package service_test
 
 import (
 	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // newCatalog returns a service with one type of each visibility, and its admin.
-func newCatalog(t *testing.T) (*Service, *Principal) {
-	s := newService(t, RequestLimits{})
-	admin := newPrincipal(t, s, KeyInput{Permissions: permissions})
-	for name, in := range map[string]EventTypeInput{
+func newCatalog(t *testing.T) (*servicetest.Node, *service.Principal) {
+	s := servicetest.New(t)
+	admin := s.Caller(t, servicetest.Keys[0])
+	for name, in := range map[string]service.EventTypeInput{
 		"order.paid":   {},
 		"mail.arrived": {Requires: "mail:read"},
-		"beta.started": {EventTypeLabels: EventTypeLabels{FeatureFlags: []string{"beta"}}},
-		"old.stopped":  {EventTypeLabels: EventTypeLabels{Archived: new(true)}},
+		"beta.started": {EventTypeLabels: service.EventTypeLabels{FeatureFlags: []string{"beta"}}},
+		"old.stopped":  {EventTypeLabels: service.EventTypeLabels{Archived: new(true)}},
 	} {
-		must(s.PutEventType(t.Context(), admin, PutEventTypeRequest{ByName: ByName{Name: name}, Body: in}))
+		must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: service.ByName{Name: name}, Body: in}))
 	}
 	return s, admin
 }
 
 func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 	s, admin := newCatalog(t)
-	tenant := newPrincipal(t, s, KeyInput{TenantID: "acme", Permissions: allButAdmin})
-	blind := newPrincipal(t, s, KeyInput{Permissions: []string{"webhooks:manage"}})
+	tenant := s.Caller(t, service.KeyInput{TenantID: "acme", Permissions: servicetest.AllButAdmin})
+	blind := s.Caller(t, service.KeyInput{Permissions: []string{"webhooks:manage"}})
 	const silent, noSuggestion = "", "Check the spelling."
 	for _, test := range []struct {
-		caller          *Principal
+		caller          *service.Principal
 		pattern, ending string
 	}{
 		{tenant, "order.paid", silent},
@@ -57,7 +60,7 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 func TestPermissionWarningsAcceptRequiredPermissions(t *testing.T) {
 	s, admin := newCatalog(t)
 	warnings := func(names ...string) []string {
-		return must(s.CreateKey(t.Context(), admin, CreateKeyRequest{Body: KeyInput{Permissions: names}})).Warnings
+		return must(s.CreateKey(t.Context(), admin, service.CreateKeyRequest{Body: service.KeyInput{Permissions: names}})).Warnings
 	}
 	if got := warnings("read", "mail:read", "portal:create"); got != nil {
 		t.Errorf("valid permissions: %q", got)
@@ -75,9 +78,9 @@ func TestPermissionWarningsAcceptRequiredPermissions(t *testing.T) {
 
 func TestExampleWarningsCoverNamedExamples(t *testing.T) {
 	s, admin := newCatalog(t)
-	in := EventTypeInput{Schema: json.RawMessage(`{"properties":{"n":{"type":"integer"}}}`), Example: json.RawMessage(`{"n":1}`)}
+	in := service.EventTypeInput{Schema: json.RawMessage(`{"properties":{"n":{"type":"integer"}}}`), Example: json.RawMessage(`{"n":1}`)}
 	in.Examples = map[string]json.RawMessage{"good": json.RawMessage(`{}`), "bad": json.RawMessage(`{"n":"1"}`)}
-	saved := must(s.PutEventType(t.Context(), admin, PutEventTypeRequest{ByName: ByName{Name: "a.b"}, Body: in}))
+	saved := must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: service.ByName{Name: "a.b"}, Body: in}))
 	want := []string{`The example "bad" of a.b is invalid: data.n does not match the event type's schema (type).`}
 	if !slices.Equal(saved.Warnings, want) {
 		t.Errorf("got %q", saved.Warnings)
