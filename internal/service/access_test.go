@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
@@ -61,9 +62,9 @@ func setupUseCases(f fixture) []useCase {
 		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", service.ListUsageRequest{}, everyone},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
-		{"CountUndelivered", service.CountUndeliveredRequest{ByWebhook: service.ByWebhook{ID: f.hook}}, read},
-		{"SendUndelivered", service.SendUndeliveredRequest{ByWebhook: service.ByWebhook{ID: f.quiet}}, write},
-		{"GetUndeliveredProgress", service.ByID{ID: f.recovery}, read},
+		{"CountUndelivered", service.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
+		{"SendUndelivered", service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
+		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
 	}
 }
 
@@ -78,7 +79,7 @@ func messageUseCases(f fixture) []useCase {
 		{"ListMessageAttempts", query, read},
 		{"GetMessageAttempt", path, read},
 		{"CountAttempts", query, read},
-		{"GetTask", service.ByID{ID: f.task}, read},
+		{"GetTask", apitypes.ByID{ID: f.task}, read},
 		{"ListTasks", svix.TaskQuery{}, readPlatform},
 		{"CreateMessage", message, write},
 		{"PrecheckMessage", message, write},
@@ -90,7 +91,7 @@ func messageUseCases(f fixture) []useCase {
 }
 
 func tenantUseCases(f fixture) []useCase {
-	hook, inbox, event, session := service.ByWebhook{ID: f.hook}, service.ByWebhook{ID: f.inbox}, service.ByEvent{ID: f.dead[0].EventID}, acmeSession
+	hook, inbox, event, session := apitypes.ByWebhook{ID: f.hook}, apitypes.ByWebhook{ID: f.inbox}, apitypes.ByEvent{ID: f.dead[0].EventID}, acmeSession
 	delivery := service.ByDelivery{ByWebhook: hook, EventID: event.ID}
 	ackWebhook, ackSession := service.AckWebhookRequest{ByWebhook: inbox}, service.AckSessionRequest{BySession: session}
 	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
@@ -116,40 +117,40 @@ func tenantUseCases(f fixture) []useCase {
 		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
 		{"GetDelivery", delivery, read},
 		{"ListDeadLetters", service.ListDeadLettersRequest{}, list},
-		{"GetDeadLetter", service.ByID{ID: f.dead[0].ID}, read},
+		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
 		{"ListReplays", service.ListReplaysRequest{}, list},
-		{"GetReplay", service.ByID{ID: f.replay}, read},
+		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
 		{"GetOverview", service.GetOverviewRequest{}, list},
 		{"GetStats", service.StatsWindow{}, list},
-		{"GetSystemStatus", service.NoInput{}, readPlatform},
-		{"ListProblems", service.NoInput{}, readPlatform},
-		{"ListNodes", service.NoInput{}, readPlatform},
-		{"ListQueues", service.NoInput{}, readPlatform},
+		{"GetSystemStatus", apitypes.NoInput{}, readPlatform},
+		{"ListProblems", apitypes.NoInput{}, readPlatform},
+		{"ListNodes", apitypes.NoInput{}, readPlatform},
+		{"ListQueues", apitypes.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},
 		{"PullWebhook", service.PullWebhookRequest{ByWebhook: inbox}, write},
 		{"AckWebhook", ackWebhook, write},
-		{"GetInUse", service.NoInput{}, list},
+		{"GetInUse", apitypes.NoInput{}, list},
 		{"ListSessions", service.ListSessionsRequest{}, list},
 		{"GetSession", session, outcomes{ok, ok, ok, denied, ok}},
 		{"OpenSession", service.OpenSessionRequest{BySession: session}, writeNamed},
 		{"PullSession", service.PullSessionRequest{BySession: session}, writeNamed},
 		{"AckSession", ackSession, writeNamed},
 		{"ListSentinels", service.ListSentinelsRequest{}, list},
-		{"GetSentinel", service.ByID{ID: f.sentinel}, read},
-		{"ListSentinelProviders", service.NoInput{}, everyone},
+		{"GetSentinel", apitypes.ByID{ID: f.sentinel}, read},
+		{"ListSentinelProviders", apitypes.NoInput{}, everyone},
 		{"GetSentinelProvider", service.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
 		{"CreateSentinel", service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
-		{"PollSentinel", service.ByID{ID: f.sentinel}, write},
-		{"UpdateSentinel", service.UpdateSentinelRequest{service.ByID{ID: f.sentinel}, service.SentinelPatch{Status: new("paused")}}, write},
-		{"DeleteSentinel", service.ByID{ID: f.sentinel}, write},
+		{"PollSentinel", apitypes.ByID{ID: f.sentinel}, write},
+		{"UpdateSentinel", service.UpdateSentinelRequest{apitypes.ByID{ID: f.sentinel}, service.SentinelPatch{Status: new("paused")}}, write},
+		{"DeleteSentinel", apitypes.ByID{ID: f.sentinel}, write},
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
 		{"ReplayDeadLetters", replay, writeByIDs},
 		{"BulkReplayDeadLetters", service.BulkReplayRequest{Body: service.BulkReplayInput{WebhookID: &f.idle}}, write},
 		{"ReplayDelivery", service.ReplayDeliveryRequest{ByDelivery: delivery}, write},
 		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
-		{"CancelReplay", service.ByID{ID: f.replay}, write},
-		{"CancelEvent", service.ByEvent{ID: f.scheduled}, write},
+		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
+		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
 		{"Publish", service.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
 		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
 	}
@@ -157,7 +158,7 @@ func tenantUseCases(f fixture) []useCase {
 
 // webhookChangeUseCases end by deleting the endpoint that the other cases use.
 func webhookChangeUseCases(f fixture) []useCase {
-	hook := service.ByWebhook{ID: f.hook}
+	hook := apitypes.ByWebhook{ID: f.hook}
 	return []useCase{
 		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
 		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
@@ -165,7 +166,7 @@ func webhookChangeUseCases(f fixture) []useCase {
 		{"CheckWebhook", hook, write},
 		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
 		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
-		{"RevealSecret", service.ByWebhook{ID: f.idle}, write},
+		{"RevealSecret", apitypes.ByWebhook{ID: f.idle}, write},
 		{"RevokePreviousSecret", hook, write},
 		{"DeleteWebhook", hook, write},
 	}
@@ -173,26 +174,26 @@ func webhookChangeUseCases(f fixture) []useCase {
 
 func adminUseCases(f fixture) []useCase {
 	return []useCase{
-		{"PutEventType", service.PutEventTypeRequest{ByName: service.ByName{Name: "order.sent"}}, admin},
+		{"PutEventType", service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.sent"}}, admin},
 		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
 		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
-		{"ExportWebhooks", service.NoInput{}, admin},
-		{"ListUnknownTypes", service.NoInput{}, everyone},
-		{"ListEventTypes", service.NoInput{}, everyone},
-		{"DescribeCatalog", service.NoInput{}, everyone},
-		{"ListVersionedEventTypes", service.NoInput{}, everyone},
+		{"ExportWebhooks", apitypes.NoInput{}, admin},
+		{"ListUnknownTypes", apitypes.NoInput{}, everyone},
+		{"ListEventTypes", apitypes.NoInput{}, everyone},
+		{"DescribeCatalog", apitypes.NoInput{}, everyone},
+		{"ListVersionedEventTypes", apitypes.NoInput{}, everyone},
 		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
 		{"ImportOpenAPI", svix.OpenAPIImport{SpecRaw: new(`{"openapi":"3.1.0","webhooks":{"a":{"post":{"requestBody":{"content":{"application/json":{"schema":{}}}}}}}}`)}, admin},
-		{"GetEventType", service.ByName{Name: "order.paid"}, everyone},
-		{"DeleteEventType", service.ByName{Name: "order.paid"}, admin},
+		{"GetEventType", apitypes.ByName{Name: "order.paid"}, everyone},
+		{"DeleteEventType", apitypes.ByName{Name: "order.paid"}, admin},
 		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},
 		{"ListKeys", service.Listing{}, admin},
-		{"RevokeKey", service.ByID{ID: f.key}, admin},
+		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
 		{"ListAudit", service.ListAuditRequest{}, admin},
 		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
 		{"ExpireAppTokens", svix.ExpireAppTokensInput{App: "acme"}, admin},
-		{"Logout", service.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
+		{"Logout", apitypes.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
 		{"CreatePortalLink", service.PortalLinkInput{TenantID: "acme"}, admin},
 		{"ExpungeMessage", svix.MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
 		{"ExpungeAllMessages", svix.MessagePath{App: "acme"}, admin},
@@ -200,27 +201,27 @@ func adminUseCases(f fixture) []useCase {
 		{"ListTenants", service.ListTenantsRequest{}, readPartner},
 		{"ListUnregisteredTenants", service.UnregisteredTenantsRequest{}, readPlatform},
 		{"GetTenantLabels", service.TenantLabelsRequest{IDs: []string{"acme"}}, list},
-		{"GetTenant", service.ByID{ID: "acme"}, readPartner},
-		{"PutTenant", service.PutTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
-		{"UpdateTenant", service.UpdateTenantRequest{ByID: service.ByID{ID: "acme"}}, admin},
-		{"DeleteTenant", service.ByID{ID: "acme"}, admin},
-		{"OffboardTenant", service.ByID{ID: "leaving"}, admin},
-		{"PutPartner", service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}, admin},
+		{"GetTenant", apitypes.ByID{ID: "acme"}, readPartner},
+		{"PutTenant", service.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"UpdateTenant", service.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"DeleteTenant", apitypes.ByID{ID: "acme"}, admin},
+		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
+		{"PutPartner", service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
 		{"PutProfile", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
 		{"GetProfile", service.ByProfile{Name: "legacy"}, readPlatform},
-		{"ListProfiles", service.NoInput{}, readPlatform},
+		{"ListProfiles", apitypes.NoInput{}, readPlatform},
 		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
 		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
 		{"DeleteProfile", service.ByProfile{Name: "legacy"}, admin},
-		{"ListSources", service.NoInput{}, readPlatform},
+		{"ListSources", apitypes.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
 		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", service.Listing{}, readPlatform},
-		{"GetPartner", service.ByID{ID: "north"}, readPlatform},
-		{"DeletePartner", service.ByID{ID: "north"}, admin},
+		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},
+		{"DeletePartner", apitypes.ByID{ID: "north"}, admin},
 	}
 }
 
@@ -236,14 +237,14 @@ type fixture struct {
 func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
 	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
-	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: service.ByID{ID: "north"}}))
+	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
 	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
-	must(s.PutTenant(ctx, c, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
-	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: service.ByName{Name: "order.paid"}}))
+	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
+	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
-	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: service.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: service.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
+	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
+	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
@@ -253,10 +254,10 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 			t.Fatal("the deliveries did not fail")
 		}
 	}
-	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: service.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
-	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: service.ByWebhook{ID: f.inbox}})).Page.Next
+	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
+	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
-	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: service.ByWebhook{ID: f.quiet}})).Replay.ID
+	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
 	f.scheduled = must(s.Publish(ctx, c, service.PublishRequest{Event: later})).ID

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"time"
-	"unicode/utf8"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -63,7 +63,7 @@ type AttemptResponse struct {
 
 // GetAttemptRequest is the input of GetAttempt.
 type GetAttemptRequest struct {
-	ByEvent
+	apitypes.ByEvent
 	AttemptID string `path:"attempt_id" doc:"The attempt's ID."`
 	WebhookID string `query:"webhook_id" doc:"The attempt's endpoint. Speeds up the request if the event was sent to many endpoints."`
 }
@@ -145,17 +145,9 @@ func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	if sent.Body == nil {
 		v.BodyUnavailable = cmp.Or(withheld, "changed")
 	} else if withheld == "" {
-		v.Body, v.BodyBase64 = textOrBytes(sent.Body)
+		v.Body, v.BodyBase64 = apitypes.TextOrBytes(sent.Body)
 	}
 	return v
-}
-
-// textOrBytes returns a body as text if JSON can carry it, and otherwise as bytes.
-func textOrBytes(body []byte) (string, []byte) {
-	if utf8.Valid(body) {
-		return string(body), nil
-	}
-	return "", body
 }
 
 func viewResponse(a *surehook.Attempt, view *AttemptView, withheld string) *AttemptResponse {
@@ -173,7 +165,7 @@ func viewResponse(a *surehook.Attempt, view *AttemptView, withheld string) *Atte
 
 // ListWebhookAttemptsRequest is the input of ListWebhookAttempts.
 type ListWebhookAttemptsRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Listing
 	Outcome    string    `query:"outcome" enum:"succeeded,failed" doc:"Only successful or only unsuccessful attempts. failed includes the status dead."`
 	Status     string    `query:"status" enum:"succeeded,failed,dead" doc:"Only attempts with this status."`
@@ -217,7 +209,7 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 		return nil, 0, surehook.Invalid("until", "must be after since")
 	}
 	if in.EventID != "" {
-		ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
+		ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 		if err != nil {
 			return nil, 0, ignoreNotFound(err)
 		}

@@ -6,19 +6,20 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // AuditView is one change.
 type AuditView struct {
-	At        Timestamp       `json:"at" doc:"When the change was made."`
-	Actor     string          `json:"actor" doc:"The ID of the API key that made the change, or system."`
-	ActorName NullString      `json:"actor_name" doc:"The API key's current name."`
-	Action    string          `json:"action" doc:"The kind of change, such as webhook.create."`
-	Target    string          `json:"target" doc:"The ID of the changed object."`
-	TenantID  NullString      `json:"tenant_id" doc:"The tenant's ID."`
-	RequestID NullString      `json:"request_id" doc:"The ID of the request that made the change."`
-	Details   json.RawMessage `json:"details,omitempty" doc:"Additional information."`
+	At        apitypes.Timestamp  `json:"at" doc:"When the change was made."`
+	Actor     string              `json:"actor" doc:"The ID of the API key that made the change, or system."`
+	ActorName apitypes.NullString `json:"actor_name" doc:"The API key's current name."`
+	Action    string              `json:"action" doc:"The kind of change, such as webhook.create."`
+	Target    string              `json:"target" doc:"The ID of the changed object."`
+	TenantID  apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	RequestID apitypes.NullString `json:"request_id" doc:"The ID of the request that made the change."`
+	Details   json.RawMessage     `json:"details,omitempty" doc:"Additional information."`
 }
 
 // ListAuditRequest is the input of ListAudit.
@@ -42,7 +43,7 @@ func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditReque
 		return nil, err
 	}
 	return paged("audit", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (AuditView, bool) {
-		v := AuditView{At: Timestamp(a.At), Actor: a.Actor, ActorName: NullString(a.ActorName), Action: a.Action, Target: a.Target, TenantID: NullString(a.Tenant), RequestID: NullString(a.RequestID)}
+		v := AuditView{At: apitypes.Timestamp(a.At), Actor: a.Actor, ActorName: apitypes.NullString(a.ActorName), Action: a.Action, Target: a.Target, TenantID: apitypes.NullString(a.Tenant), RequestID: apitypes.NullString(a.RequestID)}
 		v.Details = credential.WithoutReplaced(a.Details)
 		return v, true
 	}), nil

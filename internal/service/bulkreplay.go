@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -31,16 +32,16 @@ type BulkReplayInput struct {
 
 // BulkReplayRequest is the input of BulkReplayDeadLetters.
 type BulkReplayRequest struct {
-	Idempotency
+	apitypes.Idempotency
 	Body BulkReplayInput
 }
 
 // BulkReplayResult is the result of one step of a bulk replay.
 type BulkReplayResult struct {
-	Queued     int              `json:"queued" doc:"The number of deliveries queued."`
-	InProgress int              `json:"in_progress" doc:"The number of deliveries skipped because an attempt is in progress."`
-	Skipped    []SkippedLetters `json:"skipped" doc:"The dead letters that cannot be replayed, by endpoint and reason. They stay in the list."`
-	Next       NullString       `json:"next_cursor" doc:"If not null, repeat the request with this cursor to continue."`
+	Queued     int                 `json:"queued" doc:"The number of deliveries queued."`
+	InProgress int                 `json:"in_progress" doc:"The number of deliveries skipped because an attempt is in progress."`
+	Skipped    []SkippedLetters    `json:"skipped" doc:"The dead letters that cannot be replayed, by endpoint and reason. They stay in the list."`
+	Next       apitypes.NullString `json:"next_cursor" doc:"If not null, repeat the request with this cursor to continue."`
 }
 
 // SkippedLetters counts an endpoint's dead letters that were not replayed for one reason.
@@ -103,7 +104,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 		if selected.missing > 0 {
 			receipt.Skipped = append(receipt.Skipped, engine.SkippedLetters{Reason: skipNotFound, Count: selected.missing})
 		}
-		out := &BulkReplayResult{Queued: receipt.Queued, InProgress: receipt.InProgress, Skipped: []SkippedLetters{}, Next: NullString(formatPosition(selected.next))}
+		out := &BulkReplayResult{Queued: receipt.Queued, InProgress: receipt.InProgress, Skipped: []SkippedLetters{}, Next: apitypes.NullString(formatPosition(selected.next))}
 		for _, skipped := range receipt.Skipped {
 			out.Skipped = append(out.Skipped, SkippedLetters{WebhookID: skipped.WebhookID, Reason: string(skipped.Reason),
 				Message: skipMessages[skipped.Reason], Count: skipped.Count})
@@ -140,8 +141,8 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 
 func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
 	list := ListDeadLettersRequest{Since: in.Since, Until: in.Until}
-	assign(&list.WebhookID, in.WebhookID)
-	assign(&list.TenantID, in.TenantID)
+	apitypes.Assign(&list.WebhookID, in.WebhookID)
+	apitypes.Assign(&list.TenantID, in.TenantID)
 	f, err := s.deadLetterFilter(ctx, c, &list)
 	if err != nil {
 		return out, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -62,7 +63,7 @@ func (list Capabilities) permissions() []string {
 		all = append(all, includedCapabilities[name]...)
 	}
 	slices.Sort(all)
-	return mapSlice(slices.Compact(all), storedCapability)
+	return apitypes.MapSlice(slices.Compact(all), storedCapability)
 }
 
 func storedCapability(name operation.Capability) string { return capabilityPrefix + string(name) }

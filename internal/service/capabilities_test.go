@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -114,8 +115,8 @@ func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
 	s := servicetest.New(t)
 	f := newFixture(t, s)
 	c := appToken(t, s, operation.CreateAttempts)
-	hook := service.ByWebhook{ID: f.hook}
-	moved := service.ByWebhook{ID: f.quiet}
+	hook := apitypes.ByWebhook{ID: f.hook}
+	moved := apitypes.ByWebhook{ID: f.quiet}
 	must(s.UpdateWebhook(t.Context(), appToken(t, s, operation.ManageEndpoint), service.UpdateWebhookRequest{ByWebhook: moved, Body: service.WebhookPatch{URL: new(f.url + "/new")}}))
 	for _, u := range []useCase{
 		{method: "SendUndelivered", in: service.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},

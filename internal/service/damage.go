@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // maxNamedEndpoints limits the length of a problem's message.
@@ -15,7 +16,7 @@ func damageProblems(damaged []*surehook.Endpoint) []ServerProblem {
 	if len(damaged) == 0 {
 		return nil
 	}
-	names := mapSlice(damaged[:min(len(damaged), maxNamedEndpoints)], func(e *surehook.Endpoint) string {
+	names := apitypes.MapSlice(damaged[:min(len(damaged), maxNamedEndpoints)], func(e *surehook.Endpoint) string {
 		return fmt.Sprintf("%s (%s)", e.ID, strings.Join(e.Damaged, ", "))
 	})
 	if more := len(damaged) - len(names); more > 0 {

@@ -12,29 +12,30 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // AttemptView is one request and its outcome.
 type AttemptView struct {
-	ID             string     `json:"id" doc:"The object's ID."`
-	EventID        string     `json:"event_id" doc:"The event's ID."`
-	EventType      string     `json:"event_type" doc:"The event's type."`
-	TenantID       string     `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
-	WebhookID      string     `json:"webhook_id" doc:"The endpoint's ID."`
-	Attempt        int        `json:"attempt" doc:"The attempt's number within its delivery, starting at 1."`
-	Status         string     `json:"status" doc:"One of succeeded, failed (a retry follows) or dead (failed with no retry)."`
-	HTTPStatus     int        `json:"http_status" doc:"The response status, or 0 if there was no response."`
-	Error          NullString `json:"error" doc:"The delivery error code, or null for a success."`
-	Message        NullString `json:"message" doc:"A description of the failure. It may name the host and a redirect's target, but never a query string."`
-	Response       NullString `json:"response" doc:"The first 1 KiB of the response body, or 256 bytes for a success. The endpoint's credentials are masked."`
-	ResponseBase64 []byte     `json:"response_base64,omitempty" doc:"Replaces response if the body is not valid UTF-8."`
-	DurationMS     float64    `json:"duration_ms" doc:"The attempt's duration in milliseconds."`
-	Phases         Phases     `json:"phases" doc:"The time spent in each phase, in milliseconds."`
-	NextAttemptAt  Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
-	CreatedAt      Timestamp  `json:"created_at" doc:"When the attempt started."`
-	Late           bool       `json:"late,omitempty" doc:"Whether the result was recorded too late to affect the delivery."`
-	Test           bool       `json:"test,omitempty" doc:"Whether this was a test event."`
+	ID             string              `json:"id" doc:"The object's ID."`
+	EventID        string              `json:"event_id" doc:"The event's ID."`
+	EventType      string              `json:"event_type" doc:"The event's type."`
+	TenantID       string              `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
+	WebhookID      string              `json:"webhook_id" doc:"The endpoint's ID."`
+	Attempt        int                 `json:"attempt" doc:"The attempt's number within its delivery, starting at 1."`
+	Status         string              `json:"status" doc:"One of succeeded, failed (a retry follows) or dead (failed with no retry)."`
+	HTTPStatus     int                 `json:"http_status" doc:"The response status, or 0 if there was no response."`
+	Error          apitypes.NullString `json:"error" doc:"The delivery error code, or null for a success."`
+	Message        apitypes.NullString `json:"message" doc:"A description of the failure. It may name the host and a redirect's target, but never a query string."`
+	Response       apitypes.NullString `json:"response" doc:"The first 1 KiB of the response body, or 256 bytes for a success. The endpoint's credentials are masked."`
+	ResponseBase64 []byte              `json:"response_base64,omitempty" doc:"Replaces response if the body is not valid UTF-8."`
+	DurationMS     float64             `json:"duration_ms" doc:"The attempt's duration in milliseconds."`
+	Phases         Phases              `json:"phases" doc:"The time spent in each phase, in milliseconds."`
+	NextAttemptAt  apitypes.Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	CreatedAt      apitypes.Timestamp  `json:"created_at" doc:"When the attempt started."`
+	Late           bool                `json:"late,omitempty" doc:"Whether the result was recorded too late to affect the delivery."`
+	Test           bool                `json:"test,omitempty" doc:"Whether this was a test event."`
 }
 
 // Phases are the parts of an attempt's time.
@@ -52,32 +53,32 @@ func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehoo
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
 		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
 	}
-	text, binary := textOrBytes(a.Response)
+	text, binary := apitypes.TextOrBytes(a.Response)
 	return AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
-		HTTPStatus: a.HTTPStatus, Error: NullString(a.Code), Message: NullString(a.Error), DurationMS: millis(a.Duration), NextAttemptAt: Timestamp(a.NextDue),
-		CreatedAt: Timestamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test, Response: NullString(text), ResponseBase64: binary,
-		Phases: Phases{ResolveMS: millis(a.Phases.Resolve), ConnectMS: millis(a.Phases.Connect), TLSMS: millis(a.Phases.TLS),
-			WriteMS: millis(a.Phases.Write), WaitMS: millis(a.Phases.Wait), ReadMS: millis(a.Phases.Read)}}
+		HTTPStatus: a.HTTPStatus, Error: apitypes.NullString(a.Code), Message: apitypes.NullString(a.Error), DurationMS: apitypes.Millis(a.Duration), NextAttemptAt: apitypes.Timestamp(a.NextDue),
+		CreatedAt: apitypes.Timestamp(a.CreatedAt), TenantID: a.EventTenant, Late: a.Late, Test: a.Test, Response: apitypes.NullString(text), ResponseBase64: binary,
+		Phases: Phases{ResolveMS: apitypes.Millis(a.Phases.Resolve), ConnectMS: apitypes.Millis(a.Phases.Connect), TLSMS: apitypes.Millis(a.Phases.TLS),
+			WriteMS: apitypes.Millis(a.Phases.Write), WaitMS: apitypes.Millis(a.Phases.Wait), ReadMS: apitypes.Millis(a.Phases.Read)}}
 }
 
 // DeliveryView is an event at an endpoint.
 type DeliveryView struct {
-	EventID       string     `json:"event_id" doc:"The event's ID."`
-	EventType     string     `json:"event_type" doc:"The event's type."`
-	WebhookID     string     `json:"webhook_id" doc:"The endpoint's ID."`
-	Status        string     `json:"status" doc:"One of pending, succeeded or dead (failed permanently)."`
-	Attempts      int        `json:"attempts" doc:"The number of attempts."`
-	NextAttemptAt Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
-	LastError     NullString `json:"last_error" doc:"The error code of the latest attempt."`
-	LastStatus    int        `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
-	LastAttemptAt Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
-	WaitingReason NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
+	EventID       string              `json:"event_id" doc:"The event's ID."`
+	EventType     string              `json:"event_type" doc:"The event's type."`
+	WebhookID     string              `json:"webhook_id" doc:"The endpoint's ID."`
+	Status        string              `json:"status" doc:"One of pending, succeeded or dead (failed permanently)."`
+	Attempts      int                 `json:"attempts" doc:"The number of attempts."`
+	NextAttemptAt apitypes.Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
+	LastError     apitypes.NullString `json:"last_error" doc:"The error code of the latest attempt."`
+	LastStatus    int                 `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
+	LastAttemptAt apitypes.Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
+	WaitingReason apitypes.NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
 }
 
 func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
 	return DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
-		NextAttemptAt: Timestamp(d.NextAttemptAt), LastError: NullString(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: Timestamp(d.LastAttemptAt),
-		WaitingReason: NullString(s.e.WaitingReason(d))}
+		NextAttemptAt: apitypes.Timestamp(d.NextAttemptAt), LastError: apitypes.NullString(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: apitypes.Timestamp(d.LastAttemptAt),
+		WaitingReason: apitypes.NullString(s.e.WaitingReason(d))}
 }
 
 // visibleEndpoints tells which endpoints' deliveries the caller may see: a
@@ -130,7 +131,7 @@ func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliv
 
 // ByDelivery names an event at an endpoint.
 type ByDelivery struct {
-	ByWebhook
+	apitypes.ByWebhook
 	EventID  string `path:"event_id" doc:"The event's ID."`
 	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
 }
@@ -141,7 +142,7 @@ func (s *Service) delivery(ctx context.Context, c *Principal, in ByDelivery) (*s
 	if err != nil {
 		return nil, nil, err
 	}
-	ev, err := s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
+	ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 	return ep, ev, err
 }
 
@@ -167,7 +168,7 @@ func (s *Service) GetDelivery(ctx context.Context, c *Principal, in ByDelivery) 
 // ReplayDeliveryRequest is the input of ReplayDelivery.
 type ReplayDeliveryRequest struct {
 	ByDelivery
-	Idempotency
+	apitypes.Idempotency
 }
 
 // ReplayDelivery retries or replays a delivery.
@@ -199,22 +200,22 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDel
 
 // DeadLetterView is a delivery that ended dead.
 type DeadLetterView struct {
-	ID         string     `json:"id" doc:"The object's ID."`
-	EventID    string     `json:"event_id" doc:"The event's ID."`
-	EventType  string     `json:"event_type" doc:"The event's type."`
-	TenantID   string     `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
-	WebhookID  string     `json:"webhook_id" doc:"The endpoint's ID."`
-	Error      NullString `json:"error" doc:"The error code that ended the delivery."`
-	HTTPStatus int        `json:"http_status" doc:"The last attempt's response status, or 0."`
-	Attempts   int        `json:"attempts" doc:"The number of attempts."`
-	CreatedAt  Timestamp  `json:"created_at" doc:"When the delivery failed."`
+	ID         string              `json:"id" doc:"The object's ID."`
+	EventID    string              `json:"event_id" doc:"The event's ID."`
+	EventType  string              `json:"event_type" doc:"The event's type."`
+	TenantID   string              `json:"tenant_id,omitempty" doc:"The event's tenant, if it has one."`
+	WebhookID  string              `json:"webhook_id" doc:"The endpoint's ID."`
+	Error      apitypes.NullString `json:"error" doc:"The error code that ended the delivery."`
+	HTTPStatus int                 `json:"http_status" doc:"The last attempt's response status, or 0."`
+	Attempts   int                 `json:"attempts" doc:"The number of attempts."`
+	CreatedAt  apitypes.Timestamp  `json:"created_at" doc:"When the delivery failed."`
 
 	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased, expired or hidden from the caller."`
 }
 
 func viewDead(d *surehook.DeadLetter) DeadLetterView {
-	return DeadLetterView{ID: deadID(d.Key), EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Error: NullString(d.Code),
-		TenantID: d.EventTenant, HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: Timestamp(d.CreatedAt)}
+	return DeadLetterView{ID: deadID(d.Key), EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Error: apitypes.NullString(d.Code),
+		TenantID: d.EventTenant, HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: apitypes.Timestamp(d.CreatedAt)}
 }
 
 func deadID(key int64) string { return fmt.Sprintf("ded_%d", key) }
@@ -294,11 +295,6 @@ func lettersThatFit(rows []surehook.DeadLetter, data map[int64][]byte) int {
 	return len(rows)
 }
 
-// ByID names a thing by its id.
-type ByID struct {
-	ID string `path:"id" doc:"The object's ID."`
-}
-
 func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*surehook.DeadLetter, error) {
 	d, err := s.store.DeadLetter(ctx, deadKey(id))
 	if err != nil {
@@ -311,7 +307,7 @@ func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*sur
 }
 
 // GetDeadLetter returns a dead letter.
-func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in ByID) (*DeadLetterView, error) {
+func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in apitypes.ByID) (*DeadLetterView, error) {
 	if err := s.begin(c, operation.GetDeadLetter, &in); err != nil {
 		return nil, err
 	}
@@ -324,7 +320,7 @@ func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in ByID) (*De
 
 // DeadLettersRequest names dead letters to replay or discard.
 type DeadLettersRequest struct {
-	Idempotency
+	apitypes.Idempotency
 	Body struct {
 		IDs []string `json:"ids" minItems:"1" maxItems:"100" doc:"The IDs of the dead letters."`
 	} `nameHint:"IdsInBody"`
@@ -429,7 +425,7 @@ func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadL
 		if err != nil {
 			return nil, err
 		}
-		keys := mapSlice(letters, func(d *surehook.DeadLetter) int64 { return d.Key })
+		keys := apitypes.MapSlice(letters, func(d *surehook.DeadLetter) int64 { return d.Key })
 		n, err := s.store.DiscardDeadLetters(ctx, keys, s.audit(c, "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
 		return &DiscardResult{Discarded: n}, err
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // DeliverySettings are the endpoint settings that have the same form in a request that creates
@@ -59,13 +60,13 @@ func (c *Principal) readable(e *surehook.Endpoint) *surehook.Endpoint {
 // DeliveryPatch changes DeliverySettings. It is a separate type because an update must
 // distinguish an absent field, which keeps the setting, from null, which removes it.
 type DeliveryPatch struct {
-	Filter           Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
-	Transform        Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
-	RequestTransform Optional[string]            `json:"request_transform,omitempty" required:"false" doc:"A CEL expression that returns any of path (a list of segments), query and headers (maps), which are added to each request. Replaces the whole setting. Null removes it."`
-	SuccessStatuses  Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
-	Method           Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT, PATCH or DELETE. Null restores POST."`
-	Batch            Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
-	Metadata         Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
+	Filter           apitypes.Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
+	Transform        apitypes.Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
+	RequestTransform apitypes.Optional[string]            `json:"request_transform,omitempty" required:"false" doc:"A CEL expression that returns any of path (a list of segments), query and headers (maps), which are added to each request. Replaces the whole setting. Null removes it."`
+	SuccessStatuses  apitypes.Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
+	Method           apitypes.Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT, PATCH or DELETE. Null restores POST."`
+	Batch            apitypes.Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
+	Metadata         apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
 }
 
 // Batch makes an endpoint receive several events in each request.
@@ -80,18 +81,18 @@ func (b *Batch) domain() surehook.Batch {
 		return surehook.Batch{}
 	}
 	batch := surehook.Batch{MaxEvents: 100, MaxWait: 500 * time.Millisecond}
-	assign(&batch.MaxEvents, b.MaxEvents)
+	apitypes.Assign(&batch.MaxEvents, b.MaxEvents)
 	if b.MaxWaitMS != nil {
 		batch.MaxWait = time.Duration(*b.MaxWaitMS) * time.Millisecond
 	}
 	return batch
 }
 
-func patchBatch(o Optional[Batch]) *surehook.Batch {
+func patchBatch(o apitypes.Optional[Batch]) *surehook.Batch {
 	if !o.Set {
 		return nil
 	}
-	return new(o.pointer().domain())
+	return new(o.Pointer().domain())
 }
 
 func viewBatch(b surehook.Batch) *Batch {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -42,10 +43,10 @@ func expectSettingsSurvive(t *testing.T, want service.DeliverySettings) {
 	url := servicetest.FailingReceiver(t)
 	created := must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url, DeliverySettings: want}}))
 	updated := must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url}}))
-	must(s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{ByWebhook: service.ByWebhook{ID: updated.ID}, Body: patch}))
+	must(s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: updated.ID}, Body: patch}))
 
 	for how, id := range map[string]string{"created": created.ID, "updated": updated.ID} {
-		got := must(s.GetWebhook(ctx, c, service.ByWebhook{ID: id})).DeliverySettings
+		got := must(s.GetWebhook(ctx, c, apitypes.ByWebhook{ID: id})).DeliverySettings
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %s", how, must(json.Marshal(got)))
 		}

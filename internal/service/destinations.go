@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/destination"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -106,7 +107,7 @@ func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in Destina
 		return nil, surehook.Invalid("partner_id", "an endpoint belongs to a tenant or to a partner, not to both")
 	}
 	out := &DestinationSetup{}
-	out.Types = mapSlice(s.e.DestinationTypes(owner.Scope()), func(t surehook.DestinationType) string { return string(t) })
+	out.Types = apitypes.MapSlice(s.e.DestinationTypes(owner.Scope()), func(t surehook.DestinationType) string { return string(t) })
 	out.ExternalID, err = s.e.ExternalID(ctx, owner.Tenant, owner.Partner)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -24,13 +25,13 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"ListKeys", "limit", service.Listing{Limit: 1001}},
 		{"ListEvents", "status", service.ListEventsRequest{Status: "lost"}},
 		{"ListDeliveries", "webhook_id", service.ListDeliveriesRequest{}},
-		{"GetWebhook", "id", service.ByWebhook{"a\x00"}},
+		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
 		{"CreateKey", "permissions", service.CreateKeyRequest{}},
-		{"CreateKey", "Idempotency-Key", service.CreateKeyRequest{Idempotency: service.Idempotency{long}}},
+		{"CreateKey", "Idempotency-Key", service.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
 		{"CreateWebhook", "limits.attempts", service.CreateWebhookRequest{Body: service.WebhookInput{Limits: &service.Limits{Attempts: 101}}}},
 		{"UpdateWebhook", "concurrency", service.UpdateWebhookRequest{Body: service.WebhookPatch{Concurrency: new(-1)}}},
-		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: service.Optional[string]{Set: true, Value: long}}}},
-		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: service.Optional[string]{Set: true}}}},
+		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
+		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
 		{"Erase", "ids", service.EraseInput{TenantID: "acme", IDs: []string{}}},
 		{"Erase", "ids[0]", service.EraseInput{IDs: []string{""}}},
 		{"Publish", "Idempotency-Key", service.PublishRequest{IdempotencyKey: long}},
@@ -81,7 +82,7 @@ func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
 	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
 		t.Fatal(err)
 	}
-	got := must(s.CreateKey(ctx, c, service.CreateKeyRequest{service.Idempotency{"k"}, service.KeyInput{Permissions: []string{"read"}}}))
+	got := must(s.CreateKey(ctx, c, service.CreateKeyRequest{apitypes.Idempotency{"k"}, service.KeyInput{Permissions: []string{"read"}}}))
 	if got.ID != "key_1" || !c.Replayed {
 		t.Errorf("got %s, replayed: %v", got.ID, c.Replayed)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -21,7 +22,7 @@ type EmailFailure struct {
 	Error     string
 	Rejected  bool // it will not be tried again
 	Attempts  int
-	CreatedAt Timestamp
+	CreatedAt apitypes.Timestamp
 }
 
 // EmailFailures is the result of ListEmailFailures.
@@ -46,7 +47,7 @@ func (s *Service) ListEmailFailures(ctx context.Context, c *Principal, in EmailF
 	}
 	for _, m := range messages {
 		out.Items = append(out.Items, EmailFailure{
-			TenantID: m.Tenant, Recipient: m.Recipient, Error: m.Error, Rejected: m.Rejected, Attempts: m.Attempts, CreatedAt: Timestamp(m.CreatedAt),
+			TenantID: m.Tenant, Recipient: m.Recipient, Error: m.Error, Rejected: m.Rejected, Attempts: m.Attempts, CreatedAt: apitypes.Timestamp(m.CreatedAt),
 		})
 	}
 	return out, nil

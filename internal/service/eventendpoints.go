@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -23,14 +24,14 @@ const StatusNotSent = "not_sent"
 
 // EventEndpoint is what became of an event at one endpoint.
 type EventEndpoint struct {
-	WebhookID   string        `json:"webhook_id" doc:"The endpoint's ID."`
-	TenantID    NullString    `json:"tenant_id" doc:"The endpoint's tenant, or null for a partner's or the platform's endpoint."`
-	URL         string        `json:"url" doc:"The endpoint's URL, with its query and token-like path segments hidden. Empty if it has none."`
-	Description string        `json:"description" doc:"The endpoint's description."`
-	Status      string        `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or not_sent."`
-	Reason      NullString    `json:"reason" doc:"For not_sent, one of not_subscribed, filtered, disabled, created_later, deleted, canceled, not_addressed or unknown. More values may be added."`
-	Message     NullString    `json:"message" doc:"The reason as a sentence for people. For a delivery, it says if the endpoint has been deleted, or got another URL after the last attempt."`
-	Delivery    *DeliveryView `json:"delivery,omitempty" doc:"The delivery, unless the status is not_sent."`
+	WebhookID   string              `json:"webhook_id" doc:"The endpoint's ID."`
+	TenantID    apitypes.NullString `json:"tenant_id" doc:"The endpoint's tenant, or null for a partner's or the platform's endpoint."`
+	URL         string              `json:"url" doc:"The endpoint's URL, with its query and token-like path segments hidden. Empty if it has none."`
+	Description string              `json:"description" doc:"The endpoint's description."`
+	Status      string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or not_sent."`
+	Reason      apitypes.NullString `json:"reason" doc:"For not_sent, one of not_subscribed, filtered, disabled, created_later, deleted, canceled, not_addressed or unknown. More values may be added."`
+	Message     apitypes.NullString `json:"message" doc:"The reason as a sentence for people. For a delivery, it says if the endpoint has been deleted, or got another URL after the last attempt."`
+	Delivery    *DeliveryView       `json:"delivery,omitempty" doc:"The delivery, unless the status is not_sent."`
 
 	// Sendable reports that a replay of the event would pass the endpoint's current subscription.
 	Sendable bool `json:"-"`
@@ -79,7 +80,7 @@ func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in Event
 			return EventEndpoint{}, false
 		case r.delivery != nil:
 			v := s.viewDelivered(r.scoped.Endpoint, r.delivery)
-			v.Message = NullString(laterChange(r.scoped, r.delivery))
+			v.Message = apitypes.NullString(laterChange(r.scoped, r.delivery))
 			return v, true
 		}
 		why := s.parts.Router.Exclusion(filterCtx, *r.scoped, ev)
@@ -136,7 +137,7 @@ func describeEndpoint(ep *surehook.Endpoint) EventEndpoint {
 		return EventEndpoint{}
 	}
 	url, _ := credential.Display(ep.URL, nil, false)
-	return EventEndpoint{WebhookID: ep.ID, TenantID: NullString(ep.Tenant), URL: url, Description: ep.Description}
+	return EventEndpoint{WebhookID: ep.ID, TenantID: apitypes.NullString(ep.Tenant), URL: url, Description: ep.Description}
 }
 
 func (s *Service) viewDelivered(ep *surehook.Endpoint, d *surehook.DeliveryView) EventEndpoint {
@@ -163,8 +164,8 @@ func (s *Service) viewNotSent(ep storage.ScopedEndpoint, ev *surehook.Event, why
 	v := describeEndpoint(ep.Endpoint)
 	v.Status = StatusNotSent
 	reason, message := explainExclusion(ep, ev, why)
-	v.Reason = NullString(reason)
-	v.Message = NullString(message)
+	v.Reason = apitypes.NullString(reason)
+	v.Message = apitypes.NullString(message)
 	if slices.Contains([]string{"created_later", "disabled", "unknown"}, reason) {
 		v.Sendable = !ep.Deleted && s.parts.Router.Subscribed(ep.Endpoint, ev)
 	}
@@ -234,7 +235,7 @@ func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:
 
 // fates counts the deliveries of listed events, by the events' keys.
 func (s *Service) fates(ctx context.Context, c *Principal, events []*surehook.Event) (map[int64]*Fate, error) {
-	counts, err := s.store.Fates(ctx, mapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.viewer(), mostFates+1)
+	counts, err := s.store.Fates(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.viewer(), mostFates+1)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -49,7 +50,7 @@ func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsReq
 	keys := slices.SortedFunc(maps.Keys(l.found), func(a, b int64) int { return cmp.Compare(b, a) })
 	out := &FoundEvents{More: len(keys) > maxFoundEvents}
 	keys = keys[:min(len(keys), maxFoundEvents)]
-	fates, err := s.fates(ctx, c, mapSlice(keys, func(key int64) *surehook.Event { return l.found[key] }))
+	fates, err := s.fates(ctx, c, apitypes.MapSlice(keys, func(key int64) *surehook.Event { return l.found[key] }))
 	if err != nil {
 		return nil, err
 	}

@@ -12,35 +12,36 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EventView is an event as it is shown.
 type EventView struct {
-	ID         string          `json:"id" doc:"The object's ID."`
-	Alias      string          `json:"alias,omitempty" doc:"Present if another tenant used the same event ID first. Partner and platform endpoints receive the alias as webhook-id. To get such an event with a partner key, use the alias or pass tenant_id."`
-	Type       string          `json:"type" doc:"The event's type."`
-	TenantID   NullString      `json:"tenant_id" doc:"The tenant's ID."`
-	IdentityID NullString      `json:"identity_id" doc:"The user or account that the event is about, for filtering and erasure."`
-	Owner      NullString      `json:"owner" doc:"The ordered sequence that the event belongs to."`
-	Sequence   NullInt         `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner or was scheduled."`
-	Subjects   []string        `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
-	WebhookIDs []string        `json:"webhook_ids,omitempty" doc:"The IDs of the only endpoints that can get the event, if it named any."`
-	OccurredAt Timestamp       `json:"occurred_at" doc:"When the event occurred."`
-	CreatedAt  Timestamp       `json:"created_at" doc:"When the event was accepted."`
-	Erased     bool            `json:"erased,omitempty" doc:"Whether the event's data was erased."`
-	Deliveries *Fate           `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
-	CloudEvent json.RawMessage `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
-	Data       json.RawMessage `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
+	ID         string              `json:"id" doc:"The object's ID."`
+	Alias      string              `json:"alias,omitempty" doc:"Present if another tenant used the same event ID first. Partner and platform endpoints receive the alias as webhook-id. To get such an event with a partner key, use the alias or pass tenant_id."`
+	Type       string              `json:"type" doc:"The event's type."`
+	TenantID   apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	IdentityID apitypes.NullString `json:"identity_id" doc:"The user or account that the event is about, for filtering and erasure."`
+	Owner      apitypes.NullString `json:"owner" doc:"The ordered sequence that the event belongs to."`
+	Sequence   apitypes.NullInt    `json:"sequence" doc:"The event's position among its owner's events, starting at 1 without gaps. Null if it has no owner or was scheduled."`
+	Subjects   []string            `json:"subjects,omitempty" doc:"The resources that the event is about, for filtering."`
+	WebhookIDs []string            `json:"webhook_ids,omitempty" doc:"The IDs of the only endpoints that can get the event, if it named any."`
+	OccurredAt apitypes.Timestamp  `json:"occurred_at" doc:"When the event occurred."`
+	CreatedAt  apitypes.Timestamp  `json:"created_at" doc:"When the event was accepted."`
+	Erased     bool                `json:"erased,omitempty" doc:"Whether the event's data was erased."`
+	Deliveries *Fate               `json:"deliveries,omitempty" doc:"Delivery counts for the endpoints visible to the API key. Present only in lists."`
+	CloudEvent json.RawMessage     `json:"cloudevent,omitempty" doc:"The attributes of a CloudEvent: source, subject, time, datacontenttype, dataschema and extensions. Absent in lists."`
+	Data       json.RawMessage     `json:"data,omitempty" doc:"The data as published. A CloudEvent's binary data is a base64 string. Absent in lists."`
 
 	Headers map[string]string `json:"headers,omitempty" doc:"The headers that are forwarded to endpoints, if the event has any. Absent in lists, and whenever data is."`
 
 	DataUnavailable string   `json:"data_unavailable,omitempty" doc:"In the portal, forbidden if the event type requires a permission that the session lacks."`
 	OtherTenants    []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
 
-	Status     string     `json:"status,omitempty" enum:"scheduled,canceled" doc:"Present while the event waits for deliver_at, or if it was canceled."`
-	DeliverAt  *Timestamp `json:"deliver_at,omitempty" doc:"When the event is or was due. Present if it was scheduled."`
-	CanceledAt *Timestamp `json:"canceled_at,omitempty" doc:"When the event was canceled, if it was."`
+	Status     string              `json:"status,omitempty" enum:"scheduled,canceled" doc:"Present while the event waits for deliver_at, or if it was canceled."`
+	DeliverAt  *apitypes.Timestamp `json:"deliver_at,omitempty" doc:"When the event is or was due. Present if it was scheduled."`
+	CanceledAt *apitypes.Timestamp `json:"canceled_at,omitempty" doc:"When the event was canceled, if it was."`
 
 	UID  string   `json:"uid,omitempty" doc:"The eventId of a message from the Svix API."`
 	Tags []string `json:"tags,omitempty" doc:"The tags of a message from the Svix API."`
@@ -66,14 +67,14 @@ func viewFate(f surehook.Fate, disabled int) *Fate {
 }
 
 func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
-	v := EventView{ID: e.ID, Type: e.Type, TenantID: NullString(e.Tenant), IdentityID: NullString(e.Identity), Owner: NullString(e.Owner), Sequence: NullInt(e.Sequence), Subjects: e.Subjects,
-		OccurredAt: Timestamp(e.OccurredAt), CreatedAt: Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
+	v := EventView{ID: e.ID, Type: e.Type, TenantID: apitypes.NullString(e.Tenant), IdentityID: apitypes.NullString(e.Identity), Owner: apitypes.NullString(e.Owner), Sequence: apitypes.NullInt(e.Sequence), Subjects: e.Subjects,
+		OccurredAt: apitypes.Timestamp(e.OccurredAt), CreatedAt: apitypes.Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
 	v.Status = string(e.ScheduleStatus(s.storeNow()))
 	if !e.DeliverAt.IsZero() {
-		v.DeliverAt = new(Timestamp(e.DeliverAt))
+		v.DeliverAt = new(apitypes.Timestamp(e.DeliverAt))
 	}
 	if !e.CanceledAt.IsZero() {
-		v.CanceledAt = new(Timestamp(e.CanceledAt))
+		v.CanceledAt = new(apitypes.Timestamp(e.CanceledAt))
 	}
 	if e.Message != nil {
 		v.UID, v.Tags = e.Message.UID, e.Message.Tags
@@ -186,14 +187,8 @@ func (s *Service) eventScanLimit(f surehook.EventFilter) int {
 	return 0
 }
 
-// ByEvent names an event.
-type ByEvent struct {
-	ID       string `path:"id" doc:"The event's ID."`
-	TenantID string `query:"tenant_id" doc:"The event's tenant. Needed only if several tenants use the same event ID."`
-}
-
 // findEvent reads an event that the caller may see. A damaged one has no data.
-func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*surehook.Event, error) {
+func (s *Service) findEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*surehook.Event, error) {
 	tenant, err := c.scope(in.TenantID)
 	if err != nil {
 		return nil, err
@@ -216,7 +211,7 @@ func (s *Service) findEvent(ctx context.Context, c *Principal, in ByEvent) (*sur
 }
 
 // GetEvent returns an event with its data exactly as published.
-func (s *Service) GetEvent(ctx context.Context, c *Principal, in ByEvent) (*EventView, error) {
+func (s *Service) GetEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*EventView, error) {
 	if err := s.begin(c, operation.GetEvent, &in); err != nil {
 		return nil, err
 	}
@@ -297,15 +292,15 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []
 // CanceledEvent is the result of CancelEvent. It has none of the event's content, because
 // the caller may lack the permission to read.
 type CanceledEvent struct {
-	ID         string     `json:"id" doc:"The event's ID."`
-	TenantID   NullString `json:"tenant_id" doc:"The tenant's ID."`
-	Status     string     `json:"status" enum:"canceled" doc:"Always canceled."`
-	DeliverAt  Timestamp  `json:"deliver_at" doc:"When the event would have been delivered."`
-	CanceledAt Timestamp  `json:"canceled_at" doc:"When the event was canceled."`
+	ID         string              `json:"id" doc:"The event's ID."`
+	TenantID   apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	Status     string              `json:"status" enum:"canceled" doc:"Always canceled."`
+	DeliverAt  apitypes.Timestamp  `json:"deliver_at" doc:"When the event would have been delivered."`
+	CanceledAt apitypes.Timestamp  `json:"canceled_at" doc:"When the event was canceled."`
 }
 
 // CancelEvent cancels a scheduled event whose time has not come.
-func (s *Service) CancelEvent(ctx context.Context, c *Principal, in ByEvent) (*CanceledEvent, error) {
+func (s *Service) CancelEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*CanceledEvent, error) {
 	if err := s.begin(c, operation.CancelEvent, &in); err != nil {
 		return nil, err
 	}
@@ -324,13 +319,13 @@ func (s *Service) CancelEvent(ctx context.Context, c *Principal, in ByEvent) (*C
 	if err != nil {
 		return nil, err
 	}
-	return &CanceledEvent{ID: ev.ID, TenantID: NullString(ev.Tenant), Status: string(surehook.Canceled),
-		DeliverAt: Timestamp(ev.DeliverAt), CanceledAt: Timestamp(ev.CanceledAt)}, nil
+	return &CanceledEvent{ID: ev.ID, TenantID: apitypes.NullString(ev.Tenant), Status: string(surehook.Canceled),
+		DeliverAt: apitypes.Timestamp(ev.DeliverAt), CanceledAt: apitypes.Timestamp(ev.CanceledAt)}, nil
 }
 
 // refuseAmbiguous fails if the request could mean another event than ev in the caller's
 // scope. An alias is unique, and an event without a tenant has no other name.
-func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in ByEvent, ev *surehook.Event) error {
+func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in apitypes.ByEvent, ev *surehook.Event) error {
 	namesTenant := in.TenantID != "" || c.Tenant() != ""
 	unique := ev.ID != in.ID || ev.Tenant == ""
 	if namesTenant || unique {
@@ -357,7 +352,7 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in ByEvent,
 
 // EventPage asks for a page of what belongs to an event.
 type EventPage struct {
-	ByEvent
+	apitypes.ByEvent
 	Listing
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -91,7 +92,7 @@ func jsonWith(r *rand.Rand, word string) []byte {
 // seedEvents publishes events for acme, which changes its partner halfway, and for globex. It returns the newest first.
 func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEvent) {
 	admin := s.Caller(t, servicetest.Keys[0])
-	must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{service.ByName{"mail.received"}, service.EventTypeInput{Requires: "mail:read"}}))
+	must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{apitypes.ByName{"mail.received"}, service.EventTypeInput{Requires: "mail:read"}}))
 	hook, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: servicetest.FailingReceiver(t)}, engine.Actor{})
 	must(hook, err)
 	must(s.Engine.UpdateWebhook(t.Context(), hook.ID, engine.Patch{Paused: new(true)}, engine.Actor{}))

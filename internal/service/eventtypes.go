@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -65,10 +66,10 @@ func (in *EventTypeInput) textFor(stored *surehook.EventType) string {
 type EventTypeView struct {
 	Name string `json:"name" doc:"The event type's name."`
 	EventTypeInput
-	Managed   bool      `json:"managed,omitempty" doc:"Whether surehook apply created the type, and may prune it."`
-	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
-	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
-	Warnings  []string  `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as a change that can break receivers, or an example that does not match the schema."`
+	Managed   bool               `json:"managed,omitempty" doc:"Whether surehook apply created the type, and may prune it."`
+	CreatedAt apitypes.Timestamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt apitypes.Timestamp `json:"updated_at" doc:"When the object was last changed."`
+	Warnings  []string           `json:"warnings,omitempty" doc:"Probable mistakes in this request, such as a change that can break receivers, or an example that does not match the schema."`
 }
 
 func viewType(t *surehook.EventType) EventTypeView {
@@ -78,8 +79,8 @@ func viewType(t *surehook.EventType) EventTypeView {
 		EventTypeInput: EventTypeInput{Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
 			EventTypeLabels: viewLabels(attributes)},
 		Managed:   attributes.Managed,
-		CreatedAt: Timestamp(t.CreatedAt),
-		UpdatedAt: Timestamp(t.UpdatedAt),
+		CreatedAt: apitypes.Timestamp(t.CreatedAt),
+		UpdatedAt: apitypes.Timestamp(t.UpdatedAt),
 	}
 	v.SetText(t.Description)
 	return v
@@ -116,17 +117,12 @@ func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
 
 // ViewEventTypes returns the views of event types, in the same order.
 func ViewEventTypes(types []*surehook.EventType) []EventTypeView {
-	return mapSlice(types, viewType)
-}
-
-// ByName names a thing by its name.
-type ByName struct {
-	Name string `path:"name" maxLength:"256" doc:"The event type's name. Encode a slash as %2F."`
+	return apitypes.MapSlice(types, viewType)
 }
 
 // PutEventTypeRequest is the input of PutEventType.
 type PutEventTypeRequest struct {
-	ByName
+	apitypes.ByName
 	Body EventTypeInput
 }
 
@@ -217,7 +213,7 @@ type EventTypeList struct {
 }
 
 // ListEventTypes lists event types.
-func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in NoInput) (*EventTypeList, error) {
+func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in apitypes.NoInput) (*EventTypeList, error) {
 	if err := s.begin(c, operation.ListEventTypes, &in); err != nil {
 		return nil, err
 	}
@@ -246,7 +242,7 @@ func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType
 
 // DescribeCatalog is ListEventTypes for a transport that writes the types as an API
 // description, which costs as much as an export.
-func (s *Service) DescribeCatalog(ctx context.Context, c *Principal, in NoInput) (*EventTypeList, error) {
+func (s *Service) DescribeCatalog(ctx context.Context, c *Principal, in apitypes.NoInput) (*EventTypeList, error) {
 	if err := s.begin(c, operation.DescribeCatalog, &in); err != nil {
 		return nil, err
 	}
@@ -254,7 +250,7 @@ func (s *Service) DescribeCatalog(ctx context.Context, c *Principal, in NoInput)
 }
 
 // GetEventType returns an event type.
-func (s *Service) GetEventType(ctx context.Context, c *Principal, in ByName) (*EventTypeView, error) {
+func (s *Service) GetEventType(ctx context.Context, c *Principal, in apitypes.ByName) (*EventTypeView, error) {
 	if err := s.begin(c, operation.GetEventType, &in); err != nil {
 		return nil, err
 	}
@@ -277,7 +273,7 @@ func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*Ev
 type DeletedEventType struct{ Warnings []string }
 
 // DeleteEventType deletes an event type, and warns if it has subscribers.
-func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in ByName) (*DeletedEventType, error) {
+func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in apitypes.ByName) (*DeletedEventType, error) {
 	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
 		return nil, err
 	}
@@ -301,7 +297,7 @@ func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.E
 	if err != nil {
 		return nil, err
 	}
-	return mapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), current.Redacted), nil
+	return apitypes.MapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), current.Redacted), nil
 }
 
 // seesType reports whether a type exists for the caller. Tenants see a flagged type only with one of its flags.

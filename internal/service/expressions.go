@@ -3,13 +3,14 @@ package service
 import (
 	"context"
 
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // UpdateExpressionsRequest is the input of UpdateExpressions.
 type UpdateExpressionsRequest struct {
-	ByWebhook
-	Filter, Transform, RequestTransform Optional[string]
+	apitypes.ByWebhook
+	Filter, Transform, RequestTransform apitypes.Optional[string]
 }
 
 // UpdateExpressions is UpdateWebhook for only the filter and the transforms, which need fewer rights.

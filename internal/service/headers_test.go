@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -25,7 +26,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	}
 	ev := servicetest.AcmeEvent
 	ev.Headers = map[string]string{"X-Note": value}
-	by := service.ByEvent{ID: must(s.Engine.Publish(ctx, ev)).ID}
+	by := apitypes.ByEvent{ID: must(s.Engine.Publish(ctx, ev)).ID}
 	key := must(s.Store.Event(ctx, nil, by.ID)).Key
 	var attempts []surehook.Attempt
 	testkit.WaitFor(t, time.Minute, "an attempt", func() bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -20,15 +21,15 @@ type KeyInput struct {
 
 // KeyView is a key as it is shown: never itself.
 type KeyView struct {
-	ID          string     `json:"id" doc:"The object's ID."`
-	Name        string     `json:"name" doc:"The display name."`
-	Hint        string     `json:"hint" doc:"The key's last four characters."`
-	TenantID    NullString `json:"tenant_id" doc:"The tenant's ID."`
-	PartnerID   NullString `json:"partner_id" doc:"The partner's ID."`
-	Permissions []string   `json:"permissions" doc:"The key's permissions."`
-	CreatedAt   Timestamp  `json:"created_at" doc:"When the object was created."`
-	RevokedAt   Timestamp  `json:"revoked_at" doc:"When the key was revoked, or null."`
-	LastUsedAt  Timestamp  `json:"last_used_at" doc:"When the key was last used, or null if never. Can lag by a minute."`
+	ID          string              `json:"id" doc:"The object's ID."`
+	Name        string              `json:"name" doc:"The display name."`
+	Hint        string              `json:"hint" doc:"The key's last four characters."`
+	TenantID    apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID   apitypes.NullString `json:"partner_id" doc:"The partner's ID."`
+	Permissions []string            `json:"permissions" doc:"The key's permissions."`
+	CreatedAt   apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
+	RevokedAt   apitypes.Timestamp  `json:"revoked_at" doc:"When the key was revoked, or null."`
+	LastUsedAt  apitypes.Timestamp  `json:"last_used_at" doc:"When the key was last used, or null if never. Can lag by a minute."`
 }
 
 // KeyCreated is a new key.
@@ -40,13 +41,13 @@ type KeyCreated struct {
 }
 
 func viewKey(k *surehook.APIKey) KeyView {
-	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: NullString(k.Tenant), PartnerID: NullString(k.Partner), Permissions: shownPermissions(k.Permissions), CreatedAt: Timestamp(k.CreatedAt),
-		RevokedAt: Timestamp(k.RevokedAt), LastUsedAt: Timestamp(k.LastUsedAt)}
+	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: apitypes.NullString(k.Tenant), PartnerID: apitypes.NullString(k.Partner), Permissions: shownPermissions(k.Permissions), CreatedAt: apitypes.Timestamp(k.CreatedAt),
+		RevokedAt: apitypes.Timestamp(k.RevokedAt), LastUsedAt: apitypes.Timestamp(k.LastUsedAt)}
 }
 
 // CreateKeyRequest is the input of CreateKey.
 type CreateKeyRequest struct {
-	Idempotency
+	apitypes.Idempotency
 	Body KeyInput
 }
 
@@ -138,7 +139,7 @@ func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List
 }
 
 // RevokeKey revokes an API key.
-func (s *Service) RevokeKey(ctx context.Context, c *Principal, in ByID) error {
+func (s *Service) RevokeKey(ctx context.Context, c *Principal, in apitypes.ByID) error {
 	if err := s.begin(c, operation.RevokeKey, &in); err != nil {
 		return err
 	}

@@ -12,22 +12,23 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 type mcpSubscribed struct {
 	mcpResult
 	ID             string             `json:"id"`
-	RefreshBefore  Timestamp          `json:"refreshBefore"`
+	RefreshBefore  apitypes.Timestamp `json:"refreshBefore"`
 	Cursor         *string            `json:"cursor"`    // always null: there is no replay
 	Truncated      bool               `json:"truncated"` // always false without cursors
 	DeliveryStatus *mcpDeliveryStatus `json:"deliveryStatus,omitempty"`
 }
 
 type mcpDeliveryStatus struct {
-	Active         bool       `json:"active"`
-	LastDeliveryAt Timestamp  `json:"lastDeliveryAt"`
-	LastError      NullString `json:"lastError"`
-	FailedSince    *Timestamp `json:"failedSince,omitempty"`
+	Active         bool                `json:"active"`
+	LastDeliveryAt apitypes.Timestamp  `json:"lastDeliveryAt"`
+	LastError      apitypes.NullString `json:"lastError"`
+	FailedSince    *apitypes.Timestamp `json:"failedSince,omitempty"`
 }
 
 // findSubscription derives the ID of the subscription that a call means, and reads it if it exists.
@@ -113,7 +114,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 	if err != nil {
 		return nil, err
 	}
-	result := &mcpSubscribed{mcpResult: mcpComplete, ID: r.ID, RefreshBefore: Timestamp(ep.Sentinel.Until.At)}
+	result := &mcpSubscribed{mcpResult: mcpComplete, ID: r.ID, RefreshBefore: apitypes.Timestamp(ep.Sentinel.Until.At)}
 	if !created {
 		result.DeliveryStatus, err = s.mcpDeliveryStatus(ctx, ep)
 		return result, err
@@ -228,17 +229,17 @@ func (s *Service) limitChallenges(who subscriber) error {
 }
 
 func (s *Service) mcpDeliveryStatus(ctx context.Context, ep *surehook.Endpoint) (*mcpDeliveryStatus, error) {
-	status := &mcpDeliveryStatus{Active: ep.Sentinel.Status == surehook.SentinelActive && !s.e.Held(ep), LastDeliveryAt: Timestamp(ep.Health.LastSuccessAt)}
+	status := &mcpDeliveryStatus{Active: ep.Sentinel.Status == surehook.SentinelActive && !s.e.Held(ep), LastDeliveryAt: apitypes.Timestamp(ep.Health.LastSuccessAt)}
 	// An event that was too large to send does not count as a failure of the callback.
 	if ep.Health.ConsecutiveFailures == 0 && !ep.Sentinel.LastEventAt.After(ep.Health.LastSuccessAt) {
 		return status, nil
 	}
 	if since := ep.Health.FirstFailureAt; !since.IsZero() {
-		status.FailedSince = new(Timestamp(since))
+		status.FailedSince = new(apitypes.Timestamp(since))
 	}
 	latest, err := s.store.LatestAttempts(ctx, []int64{ep.Key})
 	if last, found := latest[ep.Key]; found && last.Status != surehook.AttemptSucceeded {
-		status.LastError = NullString(mcpevents.Reason(last.Code, last.HTTPStatus))
+		status.LastError = apitypes.NullString(mcpevents.Reason(last.Code, last.HTTPStatus))
 	}
 	return status, err
 }

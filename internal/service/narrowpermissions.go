@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -26,7 +27,7 @@ func storedPermission(name string) string {
 
 // storedPermissions returns the sorted permissions of a new key.
 func storedPermissions(names []string) []string {
-	return mapSlice(slices.Compact(slices.Sorted(slices.Values(names))), storedPermission)
+	return apitypes.MapSlice(slices.Compact(slices.Sorted(slices.Values(names))), storedPermission)
 }
 
 // shownPermissions reverses storedPermissions.

@@ -11,11 +11,6 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Idempotency is embedded in the input of a use case that is not otherwise safe to retry.
-type Idempotency struct {
-	IdempotencyKey string `header:"Idempotency-Key" maxLength:"255" doc:"Makes the request safe to retry. For 24 hours, a repeat returns the first response, including any secret, with the header Idempotency-Replayed."`
-}
-
 // savedResult is the stored form of a result, which other releases read too.
 type savedResult struct{ Body any }
 

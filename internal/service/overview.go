@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -51,7 +52,7 @@ type InUse struct {
 }
 
 // GetInUse is for menus. Unlike the lists of these resources, it counts no deliveries.
-func (s *Service) GetInUse(ctx context.Context, c *Principal, in NoInput) (*InUse, error) {
+func (s *Service) GetInUse(ctx context.Context, c *Principal, in apitypes.NoInput) (*InUse, error) {
 	if err := s.begin(c, operation.GetInUse, &in); err != nil {
 		return nil, err
 	}
@@ -69,11 +70,11 @@ func (s *Service) GetInUse(ctx context.Context, c *Principal, in NoInput) (*InUs
 
 // PendingView counts deliveries that are still to do.
 type PendingView struct {
-	Owned     int64     `json:"owned" doc:"Deliveries that a node has queued or is sending."`
-	Due       int64     `json:"due" doc:"Deliveries that are due but not yet queued."`
-	Waiting   int64     `json:"waiting" doc:"Deliveries scheduled for later."`
-	Held      int64     `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended tenant or partner."`
-	OldestDue Timestamp `json:"oldest_due_at"`
+	Owned     int64              `json:"owned" doc:"Deliveries that a node has queued or is sending."`
+	Due       int64              `json:"due" doc:"Deliveries that are due but not yet queued."`
+	Waiting   int64              `json:"waiting" doc:"Deliveries scheduled for later."`
+	Held      int64              `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended tenant or partner."`
+	OldestDue apitypes.Timestamp `json:"oldest_due_at"`
 }
 
 // LanesView is where a node's lanes stand.
@@ -89,20 +90,20 @@ type LanesView struct {
 
 // SystemStatus describes this node and its database.
 type SystemStatus struct {
-	Version      string      `json:"version"`
-	Go           string      `json:"go"`
-	Platform     string      `json:"platform"`
-	Store        string      `json:"store"`
-	StartedAt    Timestamp   `json:"started_at"`
-	Nodes        int64       `json:"nodes" doc:"The number of live nodes."`
-	LostNodes    int64       `json:"lost_nodes" doc:"The number of nodes that stopped unexpectedly. Their deliveries resume when their leases expire."`
-	Undispatched Timestamp   `json:"oldest_undispatched_at" doc:"The time of the oldest event that has not been routed to endpoints yet."`
-	Pending      PendingView `json:"pending"`
-	Lanes        LanesView   `json:"lanes"`
+	Version      string             `json:"version"`
+	Go           string             `json:"go"`
+	Platform     string             `json:"platform"`
+	Store        string             `json:"store"`
+	StartedAt    apitypes.Timestamp `json:"started_at"`
+	Nodes        int64              `json:"nodes" doc:"The number of live nodes."`
+	LostNodes    int64              `json:"lost_nodes" doc:"The number of nodes that stopped unexpectedly. Their deliveries resume when their leases expire."`
+	Undispatched apitypes.Timestamp `json:"oldest_undispatched_at" doc:"The time of the oldest event that has not been routed to endpoints yet."`
+	Pending      PendingView        `json:"pending"`
+	Lanes        LanesView          `json:"lanes"`
 }
 
 // GetSystemStatus returns system status.
-func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in NoInput) (*SystemStatus, error) {
+func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in apitypes.NoInput) (*SystemStatus, error) {
 	if err := s.begin(c, operation.System, &in); err != nil {
 		return nil, err
 	}
@@ -116,24 +117,24 @@ func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in NoInput)
 	}
 	l := s.e.Stats()
 	out := &SystemStatus{}
-	out.Version, out.Go, out.Platform, out.Store, out.StartedAt = s.opt.Version, runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH, s.opt.Store, Timestamp(s.started)
-	out.Nodes, out.LostNodes, out.Undispatched = counts.Leases, counts.ExpiredLeases, Timestamp(counts.Undispatched)
-	out.Pending = PendingView{Owned: p.Owned, Due: p.Due, Waiting: p.Waiting, Held: p.Held, OldestDue: Timestamp(p.OldestDue)}
+	out.Version, out.Go, out.Platform, out.Store, out.StartedAt = s.opt.Version, runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH, s.opt.Store, apitypes.Timestamp(s.started)
+	out.Nodes, out.LostNodes, out.Undispatched = counts.Leases, counts.ExpiredLeases, apitypes.Timestamp(counts.Undispatched)
+	out.Pending = PendingView{Owned: p.Owned, Due: p.Due, Waiting: p.Waiting, Held: p.Held, OldestDue: apitypes.Timestamp(p.OldestDue)}
 	out.Lanes = LanesView{Lanes: l.Lanes, Queued: l.Queued, Bytes: l.Bytes, InFlight: l.InFlight, Backlog: l.Backlog, Open: l.Open, HalfOpen: l.HalfOpen}
 	return out, nil
 }
 
 // NodeView is a server that shares the store.
 type NodeView struct {
-	Name      NullString `json:"name" doc:"The node's host name."`
-	Here      bool       `json:"here" doc:"Whether this node served the request."`
-	Delivers  bool       `json:"delivers" doc:"Whether the node sends deliveries. If false, it only serves the API."`
-	Lost      bool       `json:"lost" doc:"Whether the node stopped unexpectedly. Its deliveries resume when its lease expires."`
-	StartedAt Timestamp  `json:"started_at"`
+	Name      apitypes.NullString `json:"name" doc:"The node's host name."`
+	Here      bool                `json:"here" doc:"Whether this node served the request."`
+	Delivers  bool                `json:"delivers" doc:"Whether the node sends deliveries. If false, it only serves the API."`
+	Lost      bool                `json:"lost" doc:"Whether the node stopped unexpectedly. Its deliveries resume when its lease expires."`
+	StartedAt apitypes.Timestamp  `json:"started_at"`
 }
 
 // ListNodes lists nodes.
-func (s *Service) ListNodes(ctx context.Context, c *Principal, in NoInput) (*List[NodeView], error) {
+func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[NodeView], error) {
 	if err := s.begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
@@ -144,7 +145,7 @@ func (s *Service) ListNodes(ctx context.Context, c *Principal, in NoInput) (*Lis
 	out := &List[NodeView]{Items: []NodeView{}}
 	here := s.store.Lease().Epoch
 	for _, n := range nodes {
-		out.Items = append(out.Items, NodeView{Name: NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: Timestamp(n.StartedAt)})
+		out.Items = append(out.Items, NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)})
 	}
 	return out, nil
 }
@@ -153,30 +154,30 @@ func (s *Service) ListNodes(ctx context.Context, c *Principal, in NoInput) (*Lis
 const mostLanes = 20
 
 // ListQueues lists this node's busiest queues.
-func (s *Service) ListQueues(_ context.Context, c *Principal, in NoInput) (*List[LaneView], error) {
+func (s *Service) ListQueues(_ context.Context, c *Principal, in apitypes.NoInput) (*List[LaneView], error) {
 	if err := s.begin(c, operation.Lanes, &in); err != nil {
 		return nil, err
 	}
 	view := func(l engine.LaneStats) LaneView { return s.viewLane(l.Endpoint, l) }
-	return &List[LaneView]{Items: mapSlice(s.e.Lanes(mostLanes), view)}, nil
+	return &List[LaneView]{Items: apitypes.MapSlice(s.e.Lanes(mostLanes), view)}, nil
 }
 
 // LaneView is where an endpoint's lane stands on a node.
 type LaneView struct {
-	WebhookID NullString `json:"webhook_id" doc:"The endpoint's ID."`
-	Queued    int        `json:"queued" doc:"The number of deliveries in memory."`
-	InFlight  int        `json:"in_flight" doc:"The number of requests in flight."`
-	Breaker   string     `json:"breaker" enum:"closed,open,half_open" doc:"The circuit breaker state. It opens after 10 or more consecutive failures and postpones attempts. When half_open, it allows one request at a time."`
-	Since     Timestamp  `json:"open_since" doc:"When the circuit breaker opened. Null if it is closed."`
-	Until     Timestamp  `json:"open_until" doc:"When the circuit breaker allows the next request. Null unless it is open."`
-	Limit     int        `json:"concurrency_limit" doc:"The current limit on this node's requests in flight, or 0 if this node is not sending to the endpoint."`
-	Adaptive  bool       `json:"adaptive_concurrency" doc:"Whether the concurrency limit adapts to the receiver's capacity."`
-	Waiting   NullString `json:"waiting_reason" doc:"Why this node is not sending due deliveries, or null. The values are the same as for a delivery's waiting_reason."`
+	WebhookID apitypes.NullString `json:"webhook_id" doc:"The endpoint's ID."`
+	Queued    int                 `json:"queued" doc:"The number of deliveries in memory."`
+	InFlight  int                 `json:"in_flight" doc:"The number of requests in flight."`
+	Breaker   string              `json:"breaker" enum:"closed,open,half_open" doc:"The circuit breaker state. It opens after 10 or more consecutive failures and postpones attempts. When half_open, it allows one request at a time."`
+	Since     apitypes.Timestamp  `json:"open_since" doc:"When the circuit breaker opened. Null if it is closed."`
+	Until     apitypes.Timestamp  `json:"open_until" doc:"When the circuit breaker allows the next request. Null unless it is open."`
+	Limit     int                 `json:"concurrency_limit" doc:"The current limit on this node's requests in flight, or 0 if this node is not sending to the endpoint."`
+	Adaptive  bool                `json:"adaptive_concurrency" doc:"Whether the concurrency limit adapts to the receiver's capacity."`
+	Waiting   apitypes.NullString `json:"waiting_reason" doc:"Why this node is not sending due deliveries, or null. The values are the same as for a delivery's waiting_reason."`
 }
 
 func (s *Service) viewLane(ep *surehook.Endpoint, l engine.LaneStats) LaneView {
-	return LaneView{WebhookID: NullString(ep.ID), Queued: l.Queued, InFlight: l.InFlight, Breaker: l.Breaker, Since: Timestamp(l.Since), Until: Timestamp(l.Until),
-		Limit: l.Limit, Adaptive: s.e.Adaptive(ep), Waiting: NullString(s.e.EndpointWaitingReason(ep))}
+	return LaneView{WebhookID: apitypes.NullString(ep.ID), Queued: l.Queued, InFlight: l.InFlight, Breaker: l.Breaker, Since: apitypes.Timestamp(l.Since), Until: apitypes.Timestamp(l.Until),
+		Limit: l.Limit, Adaptive: s.e.Adaptive(ep), Waiting: apitypes.NullString(s.e.EndpointWaitingReason(ep))}
 }
 
 // WebhookQueue is an endpoint's queue on this node.
@@ -189,7 +190,7 @@ type WebhookQueue struct {
 }
 
 // GetWebhookQueue returns an endpoint's queue.
-func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in ByWebhook) (*WebhookQueue, error) {
+func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookQueue, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.WebhookLane, &in, in.ID)
 	if err != nil {
 		return nil, err
@@ -207,13 +208,13 @@ const MaxPendingCount = 10_000
 
 // PendingCount counts an endpoint's pending deliveries.
 type PendingCount struct {
-	Deliveries int       `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
-	More       bool      `json:"more" doc:"Whether the count was capped."`
-	NextAt     Timestamp `json:"next_attempt_at" doc:"When the next delivery that is not yet queued is due."`
+	Deliveries int                `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
+	More       bool               `json:"more" doc:"Whether the count was capped."`
+	NextAt     apitypes.Timestamp `json:"next_attempt_at" doc:"When the next delivery that is not yet queued is due."`
 }
 
 // CountPending counts an endpoint's pending deliveries.
-func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) (*PendingCount, error) {
+func (s *Service) CountPending(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*PendingCount, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.WebhookPending, &in, in.ID)
 	if err != nil {
 		return nil, err
@@ -225,5 +226,5 @@ func (s *Service) CountPending(ctx context.Context, c *Principal, in ByWebhook) 
 	w, err := count(ctx, ep.Key, MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
 	n := w.Deliveries + l.Queued + l.InFlight
-	return &PendingCount{Deliveries: min(n, MaxPendingCount), More: n > MaxPendingCount, NextAt: Timestamp(w.Next)}, err
+	return &PendingCount{Deliveries: min(n, MaxPendingCount), More: n > MaxPendingCount, NextAt: apitypes.Timestamp(w.Next)}, err
 }

@@ -5,26 +5,27 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PartnerInput names a partner.
 type PartnerInput struct {
-	Name   Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Unchanged if omitted."`
-	Status string           `json:"status,omitempty" enum:"active,suspended" doc:"The partner's status. Unchanged if omitted. A new partner is active by default."`
+	Name   apitypes.Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Unchanged if omitted."`
+	Status string                    `json:"status,omitempty" enum:"active,suspended" doc:"The partner's status. Unchanged if omitted. A new partner is active by default."`
 }
 
 // PartnerView is a partner.
 type PartnerView struct {
-	ID        string    `json:"id" doc:"The object's ID."`
-	Name      string    `json:"name" doc:"The display name."`
-	Status    string    `json:"status" doc:"Either active or suspended."`
-	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
-	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
+	ID        string             `json:"id" doc:"The object's ID."`
+	Name      string             `json:"name" doc:"The display name."`
+	Status    string             `json:"status" doc:"Either active or suspended."`
+	CreatedAt apitypes.Timestamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt apitypes.Timestamp `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewPartner(p *surehook.Partner) PartnerView {
-	v := PartnerView{ID: p.ID, Name: p.Name, Status: "active", CreatedAt: Timestamp(p.CreatedAt), UpdatedAt: Timestamp(p.UpdatedAt)}
+	v := PartnerView{ID: p.ID, Name: p.Name, Status: "active", CreatedAt: apitypes.Timestamp(p.CreatedAt), UpdatedAt: apitypes.Timestamp(p.UpdatedAt)}
 	if p.Suspended {
 		v.Status = "suspended"
 	}
@@ -33,7 +34,7 @@ func viewPartner(p *surehook.Partner) PartnerView {
 
 // PutPartnerRequest is the input of PutPartner.
 type PutPartnerRequest struct {
-	ByID
+	apitypes.ByID
 	Body PartnerInput
 }
 
@@ -78,7 +79,7 @@ func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*
 }
 
 // GetPartner returns a partner.
-func (s *Service) GetPartner(ctx context.Context, c *Principal, in ByID) (*PartnerView, error) {
+func (s *Service) GetPartner(ctx context.Context, c *Principal, in apitypes.ByID) (*PartnerView, error) {
 	if err := s.begin(c, operation.GetPartner, &in); err != nil {
 		return nil, err
 	}
@@ -90,7 +91,7 @@ func (s *Service) GetPartner(ctx context.Context, c *Principal, in ByID) (*Partn
 }
 
 // DeletePartner deletes a partner's entry.
-func (s *Service) DeletePartner(ctx context.Context, c *Principal, in ByID) error {
+func (s *Service) DeletePartner(ctx context.Context, c *Principal, in apitypes.ByID) error {
 	if err := s.begin(c, operation.DeletePartner, &in); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Feature is a part of the portal that a link can turn off.
@@ -151,7 +152,7 @@ func (c *Principal) restrictPatch(ep *surehook.Endpoint, b *WebhookPatch) error 
 func (c *Principal) keepSettings(f Feature, ep *surehook.Endpoint, b *WebhookPatch) error {
 	for _, setting := range endpointsettings.Of(string(f)) {
 		field := setting.In(b)
-		value, changes := field.Interface().(optional).given()
+		value, changes := field.Interface().(apitypes.AnyOptional).Given()
 		if text, ok := value.(string); ok && changes {
 			changes = text != "" && text != setting.In(ep).String()
 		}
@@ -184,7 +185,7 @@ func (c *Principal) keepOperationalTypes(ep *surehook.Endpoint, b *WebhookPatch)
 	if c.Allows(FeatureOperationalEvents) || !b.EventTypes.Set {
 		return nil
 	}
-	types := slices.Clone(*b.EventTypes.patch([]string{"*"}))
+	types := slices.Clone(*b.EventTypes.Patch([]string{"*"}))
 	for _, name := range types {
 		if surehook.IsOperational(name) && !slices.Contains(ep.EventTypes, name) {
 			return c.require(FeatureOperationalEvents)
@@ -195,7 +196,7 @@ func (c *Principal) keepOperationalTypes(ep *surehook.Endpoint, b *WebhookPatch)
 			types = append(types, name)
 		}
 	}
-	b.EventTypes = Optional[[]string]{Set: true, Value: types}
+	b.EventTypes = apitypes.Optional[[]string]{Set: true, Value: types}
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -57,7 +58,7 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		}
 		for body, used := range uses {
 			plain := must(s.CreateWebhook(t.Context(), c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url}}))
-			_, err := s.UpdateWebhook(t.Context(), c, service.UpdateWebhookRequest{service.ByWebhook{plain.ID}, decoded[service.WebhookPatch](body)})
+			_, err := s.UpdateWebhook(t.Context(), c, service.UpdateWebhookRequest{apitypes.ByWebhook{plain.ID}, decoded[service.WebhookPatch](body)})
 			check("update "+body, used, err)
 			in := decoded[service.WebhookInput](body)
 			in.URL = url
@@ -70,10 +71,10 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 				check("preview "+body, used, err)
 			}
 			if used == service.FeatureOperationalEvents {
-				_, err = s.TestWebhook(t.Context(), c, service.TestWebhookRequest{ByWebhook: service.ByWebhook{plain.ID}, Body: &service.TestInput{Type: surehook.TypeEndpointCreated}})
+				_, err = s.TestWebhook(t.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{plain.ID}, Body: &service.TestInput{Type: surehook.TypeEndpointCreated}})
 				check("test", used, err)
 			}
-			if err := s.DeleteWebhook(t.Context(), c, service.ByWebhook{plain.ID}); err != nil {
+			if err := s.DeleteWebhook(t.Context(), c, apitypes.ByWebhook{plain.ID}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -88,7 +89,7 @@ func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 	in := decoded[service.WebhookInput](`{"tenant_id":"acme","filter":"true","transform":"event","basic_auth":{"username":"a","password":"b"},
 		"event_types":["order.paid","surehook:endpoint.disabled"]}`)
 	in.URL = servicetest.FailingReceiver(t)
-	id := service.ByWebhook{must(s.CreateWebhook(t.Context(), operator, service.CreateWebhookRequest{Body: in})).ID}
+	id := apitypes.ByWebhook{must(s.CreateWebhook(t.Context(), operator, service.CreateWebhookRequest{Body: in})).ID}
 	before := must(s.Store.Endpoint(t.Context(), id.ID))
 	c := s.PortalUser(t, managingLink(allFeatures()...))
 

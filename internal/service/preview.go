@@ -11,19 +11,20 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PreviewInput selects the expressions and the event of a preview.
 type PreviewInput struct {
-	WebhookID string           `json:"webhook_id,omitempty" maxLength:"200" doc:"The endpoint whose settings to use."`
-	Filter    Optional[string] `json:"filter,omitempty" required:"false" doc:"A filter to use instead of the endpoint's. Null means no filter."`
-	Transform Optional[string] `json:"transform,omitempty" required:"false" doc:"A transform to use instead of the endpoint's. Null means no transform."`
-	TenantID  string           `json:"tenant_id,omitempty" maxLength:"200" doc:"The event's tenant. Default: the endpoint's or the API key's."`
-	EventID   string           `json:"event_id,omitempty" doc:"A stored event. Pass either event_id or event."`
-	Event     *ExampleEvent    `json:"event,omitempty" doc:"An example event, which is not stored."`
+	WebhookID string                    `json:"webhook_id,omitempty" maxLength:"200" doc:"The endpoint whose settings to use."`
+	Filter    apitypes.Optional[string] `json:"filter,omitempty" required:"false" doc:"A filter to use instead of the endpoint's. Null means no filter."`
+	Transform apitypes.Optional[string] `json:"transform,omitempty" required:"false" doc:"A transform to use instead of the endpoint's. Null means no transform."`
+	TenantID  string                    `json:"tenant_id,omitempty" maxLength:"200" doc:"The event's tenant. Default: the endpoint's or the API key's."`
+	EventID   string                    `json:"event_id,omitempty" doc:"A stored event. Pass either event_id or event."`
+	Event     *ExampleEvent             `json:"event,omitempty" doc:"An example event, which is not stored."`
 
-	RequestTransform Optional[string] `json:"request_transform,omitempty" required:"false" doc:"A request transform to use instead of the endpoint's. Null means none."`
+	RequestTransform apitypes.Optional[string] `json:"request_transform,omitempty" required:"false" doc:"A request transform to use instead of the endpoint's. Null means none."`
 
 	ContentType string `json:"content_type,omitempty" maxLength:"200" doc:"A Content-Type header to use instead of the endpoint's. It selects the format of a transform's output."`
 }
@@ -80,9 +81,9 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		}
 		ep = *saved
 	}
-	ep.Filter, ep.Transform = *cmp.Or(in.Filter.patch(""), &ep.Filter), *cmp.Or(in.Transform.patch(""), &ep.Transform)
+	ep.Filter, ep.Transform = *cmp.Or(in.Filter.Patch(""), &ep.Filter), *cmp.Or(in.Transform.Patch(""), &ep.Transform)
 	if in.RequestTransform.Set {
-		ep.RequestTransform = *in.RequestTransform.patch("")
+		ep.RequestTransform = *in.RequestTransform.Patch("")
 	} else if !c.editsTransforms() {
 		ep.RequestTransform = "" // its values and errors can quote it
 	}
@@ -108,7 +109,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		body = []byte(c.forManagers(string(body)))
 		out.TransformError = c.forManagers(out.TransformError)
 	}
-	text, binary := textOrBytes(body)
+	text, binary := apitypes.TextOrBytes(body)
 	out.Body = text
 	out.BodyBase64 = base64.StdEncoding.EncodeToString(binary)
 	if request := viewRequest(p.Request, ""); request != nil {
@@ -156,7 +157,7 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	case in.Event != nil:
 		return s.exampleEvent(ctx, c, in.Event, tenant)
 	}
-	ev, err := storage.RequireIntact(s.findEvent(ctx, c, ByEvent{ID: in.EventID, TenantID: tenant}))
+	ev, err := storage.RequireIntact(s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: tenant}))
 	if err != nil {
 		return nil, err
 	}

@@ -2,17 +2,16 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/core/system/clock"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -49,15 +48,15 @@ var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoD
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string     `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
-	Message string     `json:"message" doc:"What fails, and why. The wording may change."`
-	Source  NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
+	Code    string              `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
+	Message string              `json:"message" doc:"What fails, and why. The wording may change."`
+	Source  apitypes.NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
 
 	RunbookURL string `json:"runbook_url" doc:"The manual's section on this code: what it means, how to confirm it, and what to do."`
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
-func (s *Service) ListProblems(ctx context.Context, c *Principal, in NoInput) (*List[ServerProblem], error) {
+func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[ServerProblem], error) {
 	if err := s.begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
 	}
@@ -89,7 +88,7 @@ func (s *Service) sourceProblems(ctx context.Context) ([]ServerProblem, error) {
 	var problems []ServerProblem
 	for _, summary := range summaries {
 		if cause, failing := sourceFailure(summary); failing {
-			problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: NullString(summary.Name),
+			problems = append(problems, ServerProblem{Code: ProblemSourceFailing, Source: apitypes.NullString(summary.Name),
 				Message: fmt.Sprintf("The source %s is %s: %s", summary.Name, summary.State, cause)})
 		}
 	}
@@ -115,7 +114,7 @@ func refusedRowProblems(summaries []*source.Summary) []ServerProblem {
 	var problems []ServerProblem
 	for _, s := range summaries {
 		if s.Outbox.Refused > 0 {
-			problems = append(problems, ServerProblem{Code: ProblemOutboxRowsRefused, Source: NullString(s.Name), Message: fmt.Sprintf(
+			problems = append(problems, ServerProblem{Code: ProblemOutboxRowsRefused, Source: apitypes.NullString(s.Name), Message: fmt.Sprintf(
 				`The outbox table of source %s has refused rows (%d). See why with "surehook sources refusals %[1]s", then delete them, or correct them and run "surehook sources reprocess %[1]s"`,
 				s.Name, s.Outbox.Refused)})
 		}
@@ -128,7 +127,7 @@ func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*
 	if len(summaries) == 0 {
 		return nil, nil
 	}
-	budgets, err := tracker.Budgets(ctx, mapSlice(summaries, func(s *source.Summary) storage.SourceID { return s.SourceID }))
+	budgets, err := tracker.Budgets(ctx, apitypes.MapSlice(summaries, func(s *source.Summary) storage.SourceID { return s.SourceID }))
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +138,7 @@ func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*
 			continue
 		}
 		name := summaries[i].Name
-		problems = append(problems, ServerProblem{Code: ProblemRefusalsAtRisk, Source: NullString(name),
+		problems = append(problems, ServerProblem{Code: ProblemRefusalsAtRisk, Source: apitypes.NullString(name),
 			Message: fmt.Sprintf(`The source %s %s. Correct it, restart the nodes if you changed the sources file, and run "surehook sources reprocess %[1]s"`, name, warning)})
 	}
 	return problems, nil
@@ -150,7 +149,7 @@ func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*
 func (s *Service) NodeProblems() []ServerProblem {
 	problems := []ServerProblem{}
 	if err := s.e.StoreFailure(); err != nil {
-		problem := ServerProblem{Code: ProblemStoreFailing, Message: storeFailing + publicMessage(err)}
+		problem := ServerProblem{Code: ProblemStoreFailing, Message: storeFailing + apitypes.PublicMessage(err)}
 		if storage.IsDiskFull(err) {
 			problem.Code = ProblemDiskFull
 			problem.Message += diskFullAdvice
@@ -180,7 +179,7 @@ func (s *Service) NodeProblems() []ServerProblem {
 func backgroundProblems(status background.Status, storeJobs *background.Runner) []ServerProblem {
 	var problems []ServerProblem
 	if failures := append(status.Runner.Failures(), storeJobs.Failures()...); len(failures) > 0 {
-		jobs := mapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, publicMessage(f.Err)) })
+		jobs := apitypes.MapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, apitypes.PublicMessage(f.Err)) })
 		problems = append(problems, ServerProblem{Code: ProblemJobFailing, Message: "Background jobs keep failing: " + strings.Join(jobs, "; ")})
 	}
 	if differences := status.Differences(); differences != "" {
@@ -232,12 +231,4 @@ func (s *Service) nobodyDelivers() bool {
 	}
 	lease := s.store.Lease()
 	return len(lease.Nodes) == len(lease.Silent)
-}
-
-// publicMessage leaves out an error's cause, which is only for the log.
-func publicMessage(err error) string {
-	if known, ok := errors.AsType[*surehook.Error](err); ok {
-		return known.Message
-	}
-	return "the store failed"
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // The codes of the problems that keep a node from sending, through no fault of the customer.
@@ -25,7 +26,7 @@ var faultAdvice = map[engineparts.FaultKind]string{
 
 // faultProblems returns at most one problem of each code.
 func faultProblems(faults engineparts.Faults) []ServerProblem {
-	return mapSlice(faults.Current(), func(f engineparts.FaultSummary) ServerProblem {
+	return apitypes.MapSlice(faults.Current(), func(f engineparts.FaultSummary) ServerProblem {
 		endpoints := "the endpoint " + f.Example
 		if f.Endpoints > 1 {
 			endpoints = fmt.Sprintf("%d endpoints, such as %s", f.Endpoints, f.Example)

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
@@ -321,7 +322,7 @@ func (c *comparer) compareWith(ctx context.Context, r *recorded.Request, e *sure
 	out = Comparison{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, FoundBy: foundBy}
 	to := c.sender(e)
 	if to.signer == nil {
-		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint cannot send with this profile: " + publicMessage(to.err)}}
+		out.Differences = []RequestDifference{{Kind: string(recorded.NoEndpoint), Message: "the endpoint cannot send with this profile: " + apitypes.PublicMessage(to.err)}}
 		return out, nil
 	}
 	result := to.format.Compare(r, to.signer, c.options)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -33,8 +34,8 @@ type ComparedEndpoint struct {
 	UnknownTypes []string   `json:"unknown_types,omitempty" doc:"The entries of event_types that match no type in the catalog."`
 	Obstacles    []Obstacle `json:"obstacles,omitempty" doc:"Other reasons why the endpoint sends nothing."`
 
-	EventTypes              []string   `json:"event_types,omitempty" doc:"The endpoint's subscriptions."`
-	PreviousSecretExpiresAt *Timestamp `json:"previous_secret_expires_at,omitempty" doc:"When its previous secret stops signing, if it has one."`
+	EventTypes              []string            `json:"event_types,omitempty" doc:"The endpoint's subscriptions."`
+	PreviousSecretExpiresAt *apitypes.Timestamp `json:"previous_secret_expires_at,omitempty" doc:"When its previous secret stops signing, if it has one."`
 }
 
 // ComparedEndpoints lists the endpoints that a recording should cover. It is separate from
@@ -62,7 +63,7 @@ func (s *Service) ComparedEndpoints(ctx context.Context, c *Principal, in Compar
 		item := ComparedEndpoint{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, EventTypes: e.EventTypes,
 			UnknownTypes: slices.DeleteFunc(slices.Clone(e.EventTypes), known)}
 		if until := e.Secrets.PreviousUntil; until.After(s.storeNow()) {
-			item.PreviousSecretExpiresAt = new(Timestamp(until))
+			item.PreviousSecretExpiresAt = new(apitypes.Timestamp(until))
 		}
 		var ignored endpointstate.Reason
 		if !e.Enabled && e.DisabledReason == surehook.ReasonManual {

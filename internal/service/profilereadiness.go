@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
@@ -122,7 +123,7 @@ func refusalObstacles(subject string, err error) ([]Obstacle, error) {
 	if !refusesContent(err) {
 		return nil, err
 	}
-	return []Obstacle{{Kind: "publish", Message: "publishing " + subject + " would be refused: " + publicMessage(err)}}, nil
+	return []Obstacle{{Kind: "publish", Message: "publishing " + subject + " would be refused: " + apitypes.PublicMessage(err)}}, nil
 }
 
 func subscriptionObstacle(e *surehook.Endpoint, eventType string) Obstacle {
@@ -140,7 +141,7 @@ func (c *comparer) expressionObstacles(ctx context.Context, e *surehook.Endpoint
 	obstacle := Obstacle{Kind: "filter", Hint: previewHint}
 	switch {
 	case err != nil:
-		obstacle.Message = "the endpoint's expressions cannot be evaluated: " + publicMessage(err)
+		obstacle.Message = "the endpoint's expressions cannot be evaluated: " + apitypes.PublicMessage(err)
 	case preview.FilterError+preview.RequestTransformError != "":
 		obstacle.Message = "the endpoint's filter or request transform fails for " + ev.Type
 	case !preview.Matched:

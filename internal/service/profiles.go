@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -19,9 +20,9 @@ type ProfileView struct {
 	Name    string `json:"name" doc:"The profile's name."`
 	Default bool   `json:"default" doc:"Whether new endpoints that name no profile get this one, unless the server has --default-profile."`
 	surehook.ProfileDefinition
-	Warnings  []string  `json:"warnings,omitempty" doc:"Reasons why the profile may not apply as expected."`
-	CreatedAt Timestamp `json:"created_at" doc:"When the object was created."`
-	UpdatedAt Timestamp `json:"updated_at" doc:"When the object was last changed."`
+	Warnings  []string           `json:"warnings,omitempty" doc:"Reasons why the profile may not apply as expected."`
+	CreatedAt apitypes.Timestamp `json:"created_at" doc:"When the object was created."`
+	UpdatedAt apitypes.Timestamp `json:"updated_at" doc:"When the object was last changed."`
 }
 
 // ProfileList is the result of ListProfiles.
@@ -74,7 +75,7 @@ func (s *Service) GetProfile(ctx context.Context, c *Principal, in ByProfile) (*
 }
 
 // ListProfiles returns all custom profiles.
-func (s *Service) ListProfiles(ctx context.Context, c *Principal, in NoInput) (*ProfileList, error) {
+func (s *Service) ListProfiles(ctx context.Context, c *Principal, in apitypes.NoInput) (*ProfileList, error) {
 	if err := s.begin(c, operation.ListProfiles, &in); err != nil {
 		return nil, err
 	}
@@ -110,7 +111,7 @@ func (s *Service) DefaultProfile(ctx context.Context) (profiles.Profile, error) 
 
 func (s *Service) viewProfile(ctx context.Context, stored *surehook.CustomProfile) (*ProfileView, error) {
 	v := &ProfileView{Name: stored.Name, Default: stored.Default, ProfileDefinition: stored.Definition,
-		CreatedAt: Timestamp(stored.CreatedAt), UpdatedAt: Timestamp(stored.UpdatedAt)}
+		CreatedAt: apitypes.Timestamp(stored.CreatedAt), UpdatedAt: apitypes.Timestamp(stored.UpdatedAt)}
 	if !stored.Default {
 		return v, nil
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -12,7 +13,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	ctx := t.Context()
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
-	must(s.PutTenant(ctx, platform, service.PutTenantRequest{service.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
+	must(s.PutTenant(ctx, platform, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
 	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"chosen"}, service.ProfileInput{}}))
 	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"usual"}, service.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)
@@ -21,7 +22,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 		return s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: in})
 	}
 	move := func(c *service.Principal, id, profile string) error {
-		_, err := s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{service.ByWebhook{id}, service.WebhookPatch{Profile: &profile}})
+		_, err := s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{apitypes.ByWebhook{id}, service.WebhookPatch{Profile: &profile}})
 		return err
 	}
 	for _, key := range servicetest.Keys[:3] {

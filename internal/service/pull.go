@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -34,7 +35,7 @@ type pullFunc func(ctx context.Context, req engine.PullRequest) (engine.PullPage
 
 // PullWebhookRequest is the input of PullWebhook.
 type PullWebhookRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	PullOptions
 }
 
@@ -147,7 +148,7 @@ func (s *Service) isClosing() bool { return s.closing.Err() != nil }
 
 // AckWebhookRequest is the input of AckWebhook.
 type AckWebhookRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Body struct {
 		Cursor string `json:"cursor" maxLength:"64" doc:"The cursor of the last event to acknowledge."`
 	} `nameHint:"AckWebhookInBody"`
@@ -176,14 +177,14 @@ func (s *Service) AckWebhook(ctx context.Context, c *Principal, in AckWebhookReq
 
 // InboxView is how full an inbox is.
 type InboxView struct {
-	Events   int64     `json:"events" doc:"The number of unacknowledged events. Can lag by a few seconds."`
-	Bytes    int64     `json:"bytes" doc:"The total size of the events' data."`
-	OldestAt Timestamp `json:"oldest_at" doc:"When the oldest event was accepted."`
-	Dropped  int64     `json:"dropped" doc:"The total number of events dropped unread because of retention, erasure or the inbox limit."`
+	Events   int64              `json:"events" doc:"The number of unacknowledged events. Can lag by a few seconds."`
+	Bytes    int64              `json:"bytes" doc:"The total size of the events' data."`
+	OldestAt apitypes.Timestamp `json:"oldest_at" doc:"When the oldest event was accepted."`
+	Dropped  int64              `json:"dropped" doc:"The total number of events dropped unread because of retention, erasure or the inbox limit."`
 }
 
 func viewInbox(st surehook.InboxState) InboxView {
-	return InboxView{Events: st.Events, Bytes: st.Bytes, OldestAt: Timestamp(st.Oldest), Dropped: st.Dropped}
+	return InboxView{Events: st.Events, Bytes: st.Bytes, OldestAt: apitypes.Timestamp(st.Oldest), Dropped: st.Dropped}
 }
 
 // inboxes tells how full some are, by key.
@@ -200,7 +201,7 @@ func (s *Service) inboxes(ctx context.Context, keys []int64) (map[int64]InboxVie
 }
 
 // GetInbox returns an endpoint's inbox size.
-func (s *Service) GetInbox(ctx context.Context, c *Principal, in ByWebhook) (*InboxView, error) {
+func (s *Service) GetInbox(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*InboxView, error) {
 	if _, err := s.beginWebhook(ctx, c, operation.GetInbox, &in, in.ID); err != nil {
 		return nil, err
 	}

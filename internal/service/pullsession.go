@@ -5,26 +5,27 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // PullSessionView is a session that pulls.
 type PullSessionView struct {
-	ID        string     `json:"id" doc:"The object's ID."`
-	TenantID  NullString `json:"tenant_id" doc:"The tenant's ID."`
-	PartnerID NullString `json:"partner_id" doc:"The partner's ID."`
-	Alive     bool       `json:"alive" doc:"Whether the session is open."`
-	CreatedAt Timestamp  `json:"created_at" doc:"When the object was created."`
-	SeenAt    Timestamp  `json:"seen_at" doc:"When the session was last active, accurate to a few seconds."`
-	EndedAt   Timestamp  `json:"ended_at"`
-	EndReason NullString `json:"end_reason" doc:"Why the session ended: closed or idle."`
+	ID        string              `json:"id" doc:"The object's ID."`
+	TenantID  apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID apitypes.NullString `json:"partner_id" doc:"The partner's ID."`
+	Alive     bool                `json:"alive" doc:"Whether the session is open."`
+	CreatedAt apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
+	SeenAt    apitypes.Timestamp  `json:"seen_at" doc:"When the session was last active, accurate to a few seconds."`
+	EndedAt   apitypes.Timestamp  `json:"ended_at"`
+	EndReason apitypes.NullString `json:"end_reason" doc:"Why the session ended: closed or idle."`
 
 	Inbox InboxView `json:"inbox" doc:"The size of the session's inbox."`
 }
 
 func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
-	return PullSessionView{ID: p.ID, TenantID: NullString(p.Tenant), PartnerID: NullString(p.Partner), Alive: p.EndedAt.IsZero(), CreatedAt: Timestamp(p.CreatedAt),
-		SeenAt: Timestamp(p.SeenAt), EndedAt: Timestamp(p.EndedAt), EndReason: NullString(p.EndReason), Inbox: in}
+	return PullSessionView{ID: p.ID, TenantID: apitypes.NullString(p.Tenant), PartnerID: apitypes.NullString(p.Partner), Alive: p.EndedAt.IsZero(), CreatedAt: apitypes.Timestamp(p.CreatedAt),
+		SeenAt: apitypes.Timestamp(p.SeenAt), EndedAt: apitypes.Timestamp(p.EndedAt), EndReason: apitypes.NullString(p.EndReason), Inbox: in}
 }
 
 // BySession names a session, in the caller's scope or that of a tenant which it sees.
@@ -133,7 +134,7 @@ func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSession
 		return nil, err
 	}
 	key := func(x *surehook.PullSession) int64 { return x.Key }
-	inboxes, err := s.inboxes(ctx, mapSlice(rows, key))
+	inboxes, err := s.inboxes(ctx, apitypes.MapSlice(rows, key))
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package service
 import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // OAuth2Input configures the client credentials grant.
@@ -67,10 +68,10 @@ type BasicAuthView struct {
 
 // TLSView summarizes a TLSInput.
 type TLSView struct {
-	Subject    string    `json:"subject,omitempty" doc:"The client certificate's subject."`
-	ExpiresAt  Timestamp `json:"expires_at" doc:"When the client certificate expires. Null if there is none."`
-	HasCA      bool      `json:"has_ca" doc:"Whether the endpoint has its own CA certificates."`
-	MaxVersion string    `json:"max_version,omitempty" doc:"The highest TLS version, if one was set."`
+	Subject    string             `json:"subject,omitempty" doc:"The client certificate's subject."`
+	ExpiresAt  apitypes.Timestamp `json:"expires_at" doc:"When the client certificate expires. Null if there is none."`
+	HasCA      bool               `json:"has_ca" doc:"Whether the endpoint has its own CA certificates."`
+	MaxVersion string             `json:"max_version,omitempty" doc:"The highest TLS version, if one was set."`
 }
 
 // SecondarySignatureView is a SecondarySignatureInput without its secret.
@@ -127,7 +128,7 @@ func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsVie
 	}
 	if saved.TLS != nil {
 		summary := saved.TLS.Summary()
-		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: Timestamp(summary.NotAfter), HasCA: summary.HasCA, MaxVersion: saved.TLS.MaxVersion}
+		v.TLS = &TLSView{Subject: summary.Subject, ExpiresAt: apitypes.Timestamp(summary.NotAfter), HasCA: summary.HasCA, MaxVersion: saved.TLS.MaxVersion}
 	}
 	if s := saved.SecondarySignature; s != nil {
 		v.SecondarySignature = &SecondarySignatureView{Format: s.Format, Header: s.Header, Algorithm: s.Algorithm, Encoding: s.Encoding, Prefix: s.Prefix,

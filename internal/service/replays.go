@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -65,18 +66,18 @@ func replayWarning(ep *surehook.Endpoint) string {
 
 // ReplayView is a background replay.
 type ReplayView struct {
-	ID        string     `json:"id" doc:"The object's ID."`
-	WebhookID string     `json:"webhook_id" doc:"The endpoint's ID."`
-	Since     Timestamp  `json:"since"`
-	Until     Timestamp  `json:"until"`
-	Status    NullString `json:"status" doc:"The status filter of the replay."`
-	State     string     `json:"state" doc:"One of running, done, cancelled or failed."`
-	Scanned   int64      `json:"scanned" doc:"The number of events searched."`
-	Queued    int64      `json:"queued" doc:"The number of deliveries queued."`
-	Total     int64      `json:"total" doc:"The estimated number of events in the time range."`
-	Error     NullString `json:"error" doc:"Why the replay failed."`
-	CreatedAt Timestamp  `json:"created_at" doc:"When the object was created."`
-	UpdatedAt Timestamp  `json:"updated_at" doc:"When the object was last changed."`
+	ID        string              `json:"id" doc:"The object's ID."`
+	WebhookID string              `json:"webhook_id" doc:"The endpoint's ID."`
+	Since     apitypes.Timestamp  `json:"since"`
+	Until     apitypes.Timestamp  `json:"until"`
+	Status    apitypes.NullString `json:"status" doc:"The status filter of the replay."`
+	State     string              `json:"state" doc:"One of running, done, cancelled or failed."`
+	Scanned   int64               `json:"scanned" doc:"The number of events searched."`
+	Queued    int64               `json:"queued" doc:"The number of deliveries queued."`
+	Total     int64               `json:"total" doc:"The estimated number of events in the time range."`
+	Error     apitypes.NullString `json:"error" doc:"Why the replay failed."`
+	CreatedAt apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
+	UpdatedAt apitypes.Timestamp  `json:"updated_at" doc:"When the object was last changed."`
 }
 
 func viewReplay(r *surehook.Replay) ReplayView {
@@ -84,14 +85,14 @@ func viewReplay(r *surehook.Replay) ReplayView {
 	if storage.SendsUndelivered(status) {
 		status = storage.ReplayUndelivered
 	}
-	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: Timestamp(r.Since), Until: Timestamp(r.Until), Status: NullString(status), State: string(r.State),
-		Scanned: r.Scanned, Queued: r.Queued, Total: r.Total, Error: NullString(r.Error), CreatedAt: Timestamp(r.CreatedAt), UpdatedAt: Timestamp(r.UpdatedAt)}
+	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: apitypes.Timestamp(r.Since), Until: apitypes.Timestamp(r.Until), Status: apitypes.NullString(status), State: string(r.State),
+		Scanned: r.Scanned, Queued: r.Queued, Total: r.Total, Error: apitypes.NullString(r.Error), CreatedAt: apitypes.Timestamp(r.CreatedAt), UpdatedAt: apitypes.Timestamp(r.UpdatedAt)}
 }
 
 // ReplayRequest is the input of Replay.
 type ReplayRequest struct {
-	ByWebhook
-	Idempotency
+	apitypes.ByWebhook
+	apitypes.Idempotency
 	Body ReplayInput
 }
 
@@ -112,9 +113,9 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	}
 	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
 		Permit: func(typ string) error { return s.permitTypes(ctx, c, []string{typ}) }}
-	assign(&req.Since, in.Since)
-	assign(&req.Until, in.Until)
-	assign(&req.AcceptedSince, in.AcceptedSince)
+	apitypes.Assign(&req.Since, in.Since)
+	apitypes.Assign(&req.Until, in.Until)
+	apitypes.Assign(&req.AcceptedSince, in.AcceptedSince)
 	if len(req.IDs) > 0 && (in.Since != nil || in.Until != nil || in.AcceptedSince != nil || req.Status != "") {
 		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
 	}
@@ -138,7 +139,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 		q.Warning = replayWarning(ep)
 	}
 	if len(req.IDs) == 1 {
-		if ev, err := s.findEvent(ctx, c, ByEvent{ID: req.IDs[0], TenantID: ep.Tenant}); err == nil { // the pylota profile skips unknown IDs
+		if ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: req.IDs[0], TenantID: ep.Tenant}); err == nil { // the pylota profile skips unknown IDs
 			singleRetry{s, c, ep, ev.Key}.prioritize(ctx, q)
 		}
 	}
@@ -186,7 +187,7 @@ func (s *Service) findReplay(ctx context.Context, c *Principal, id string) (*Rep
 }
 
 // GetReplay returns a background replay.
-func (s *Service) GetReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
+func (s *Service) GetReplay(ctx context.Context, c *Principal, in apitypes.ByID) (*ReplayView, error) {
 	if err := s.begin(c, operation.GetReplay, &in); err != nil {
 		return nil, err
 	}
@@ -194,7 +195,7 @@ func (s *Service) GetReplay(ctx context.Context, c *Principal, in ByID) (*Replay
 }
 
 // CancelReplay cancels a background replay.
-func (s *Service) CancelReplay(ctx context.Context, c *Principal, in ByID) (*ReplayView, error) {
+func (s *Service) CancelReplay(ctx context.Context, c *Principal, in apitypes.ByID) (*ReplayView, error) {
 	if err := s.begin(c, operation.CancelReplay, &in); err != nil {
 		return nil, err
 	}

@@ -8,14 +8,15 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // RetryWait says why the replay of a single delivery is not sent at once.
 type RetryWait struct {
-	Reason       string    `json:"reason" doc:"One of sequence, paused, held, disabled, pull, scheduled, retry_after, rate_limit, concurrency, store, other_node, no_node or retry_limit. More values may be added."`
-	Until        Timestamp `json:"until" doc:"When the wait ends, or null if no time ends it. For sequence, it is the earlier event's next attempt. For retry_limit, it is when a retry can have priority again."`
-	AfterEventID string    `json:"after_event_id,omitempty" doc:"For sequence, the earlier event that must be delivered first."`
-	Message      string    `json:"message" doc:"The reason as a sentence for people."`
+	Reason       string             `json:"reason" doc:"One of sequence, paused, held, disabled, pull, scheduled, retry_after, rate_limit, concurrency, store, other_node, no_node or retry_limit. More values may be added."`
+	Until        apitypes.Timestamp `json:"until" doc:"When the wait ends, or null if no time ends it. For sequence, it is the earlier event's next attempt. For retry_limit, it is when a retry can have priority again."`
+	AfterEventID string             `json:"after_event_id,omitempty" doc:"For sequence, the earlier event that must be delivered first."`
+	Message      string             `json:"message" doc:"The reason as a sentence for people."`
 }
 
 // Explain returns the wait as a sentence.
@@ -116,7 +117,7 @@ func (r singleRetry) view(ctx context.Context, wait engineparts.RetryWait) *Retr
 	if wait.Reason == "" {
 		return nil
 	}
-	v := &RetryWait{Reason: wait.Reason, Until: Timestamp(wait.Until)}
+	v := &RetryWait{Reason: wait.Reason, Until: apitypes.Timestamp(wait.Until)}
 	if wait.Predecessor != 0 {
 		ev, err := storage.AllowDamaged(r.s.store.EventByKey(ctx, wait.Predecessor))
 		if err == nil && r.caller.SeesEvent(ev, r.s.storeNow()) { // the message is still true without the ID

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 const oldSecondaryWarning = "the secondary signature still uses the old signing secret, which stays valid for it until you set secondary_signature.secret"
@@ -23,8 +24,8 @@ func (s *Service) rotateSecret(ctx context.Context, c *Principal, id, given stri
 	}
 	out := &RotatedSecret{
 		Secret:                 secret,
-		PreviousSecretUntil:    Timestamp(after.Secrets.PreviousUntil),
-		PreviousExpiresAt:      Timestamp(cmp.Or(after.Secrets.PreviousUntil, after.UpdatedAt)),
+		PreviousSecretUntil:    apitypes.Timestamp(after.Secrets.PreviousUntil),
+		PreviousExpiresAt:      apitypes.Timestamp(cmp.Or(after.Secrets.PreviousUntil, after.UpdatedAt)),
 		SecondaryUsesOldSecret: s.parts.SecondaryKeepsOldSecret(before, after),
 	}
 	if out.SecondaryUsesOldSecret {
@@ -35,7 +36,7 @@ func (s *Service) rotateSecret(ctx context.Context, c *Principal, id, given stri
 
 // AcceptOfferRequest is the input of AcceptSecondarySecret.
 type AcceptOfferRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Offer string
 }
 
@@ -61,7 +62,7 @@ func (s *Service) AcceptSecondarySecret(ctx context.Context, c *Principal, in Ac
 	signature := SecondarySignatureInput(*ep.Credentials.SecondarySignature)
 	signature.Secret = secret
 	update := UpdateWebhookRequest{ByWebhook: in.ByWebhook}
-	update.Body.SecondarySignature = Optional[SecondarySignatureInput]{Set: true, Value: signature}
+	update.Body.SecondarySignature = apitypes.Optional[SecondarySignatureInput]{Set: true, Value: signature}
 	return s.UpdateWebhook(ctx, c, update)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -124,7 +125,7 @@ func (c *Principal) watcher(tenant string) sentinel.Caller {
 
 // CreateSentinelRequest is the input of CreateSentinel.
 type CreateSentinelRequest struct {
-	Idempotency
+	apitypes.Idempotency
 	Body SentinelInput
 }
 
@@ -186,7 +187,7 @@ func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentin
 }
 
 // GetSentinel returns a sentinel.
-func (s *Service) GetSentinel(ctx context.Context, c *Principal, in ByID) (*sentinel.View, error) {
+func (s *Service) GetSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*sentinel.View, error) {
 	if err := s.begin(c, operation.GetSentinel, &in); err != nil {
 		return nil, err
 	}
@@ -199,7 +200,7 @@ func (s *Service) GetSentinel(ctx context.Context, c *Principal, in ByID) (*sent
 
 // UpdateSentinelRequest is the input of UpdateSentinel.
 type UpdateSentinelRequest struct {
-	ByID
+	apitypes.ByID
 	Body SentinelPatch
 }
 
@@ -252,7 +253,7 @@ func (s *Service) permitClauses(ctx context.Context, c *Principal, match []senti
 }
 
 // DeleteSentinel deletes a sentinel.
-func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in ByID) (*DeletedSentinel, error) {
+func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*DeletedSentinel, error) {
 	if err := s.begin(c, operation.DeleteSentinel, &in); err != nil {
 		return nil, err
 	}
@@ -269,7 +270,7 @@ type PollResult struct {
 }
 
 // PollSentinel polls a sentinel's provider now.
-func (s *Service) PollSentinel(ctx context.Context, c *Principal, in ByID) (*PollResult, error) {
+func (s *Service) PollSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*PollResult, error) {
 	if err := s.begin(c, operation.PollSentinel, &in); err != nil {
 		return nil, err
 	}
@@ -297,12 +298,12 @@ func viewProvider(ctx context.Context, p sentinel.Provider) SentinelProviderView
 }
 
 // ListSentinelProviders lists sentinel providers.
-func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in NoInput) (*SentinelProviderList, error) {
+func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in apitypes.NoInput) (*SentinelProviderList, error) {
 	if err := s.begin(c, operation.ListSentinelProviders, &in); err != nil {
 		return nil, err
 	}
 	view := func(p sentinel.Provider) SentinelProviderView { return viewProvider(ctx, p) }
-	return &SentinelProviderList{Providers: mapSlice(s.opt.Sentinels.Providers().All(), view)}, nil
+	return &SentinelProviderList{Providers: apitypes.MapSlice(s.opt.Sentinels.Providers().All(), view)}, nil
 }
 
 // GetSentinelProviderRequest is the input of GetSentinelProvider.

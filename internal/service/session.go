@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -80,9 +81,9 @@ type PortalLinkInput struct {
 
 // PortalLink is a single-use link. Its URL is relative if Options.Portal is.
 type PortalLink struct {
-	URL       string    `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
-	ExpiresAt Timestamp `json:"expires_at" doc:"When the unused link expires."`
-	Warnings  []string  `json:"warnings,omitempty" doc:"Probable mistakes in the request, such as a misspelled permission."`
+	URL       string             `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
+	ExpiresAt apitypes.Timestamp `json:"expires_at" doc:"When the unused link expires."`
+	Warnings  []string           `json:"warnings,omitempty" doc:"Probable mistakes in the request, such as a misspelled permission."`
 }
 
 // MakeAbsolute resolves a relative URL against the host that the request named. Only
@@ -160,7 +161,7 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalL
 	if err := s.store.OpenSession(ctx, link, nil, a); err != nil {
 		return nil, err
 	}
-	return &PortalLink{URL: linkURL, ExpiresAt: Timestamp(link.ExpiresAt), Warnings: s.permissionWarnings(ctx, c, perms, portalPermissions)}, nil
+	return &PortalLink{URL: linkURL, ExpiresAt: apitypes.Timestamp(link.ExpiresAt), Warnings: s.permissionWarnings(ctx, c, perms, portalPermissions)}, nil
 }
 
 // maxReturnURL keeps a sealed return URL well within the limits of cookies and proxies.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -33,24 +34,24 @@ type SampleMessage struct {
 
 // SourcePreview is what a source would do with a message.
 type SourcePreview struct {
-	Result string          `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null or an empty list, or the refusal's tenant has been erased."`
-	Reason NullString      `json:"reason" doc:"Why the message is refused."`
-	Event  *PreviewedEvent `json:"event,omitempty" doc:"The event of an accepted message, or the first of its events."`
+	Result string              `json:"result" enum:"accepted,skipped,refused" doc:"skipped: the transform returned null or an empty list, or the refusal's tenant has been erased."`
+	Reason apitypes.NullString `json:"reason" doc:"Why the message is refused."`
+	Event  *PreviewedEvent     `json:"event,omitempty" doc:"The event of an accepted message, or the first of its events."`
 
 	Events []PreviewedEvent `json:"events,omitempty" doc:"All events of an accepted message that has several."`
 }
 
 // PreviewedEvent is an event that was not stored.
 type PreviewedEvent struct {
-	ID         NullString      `json:"id" doc:"Null if it would come from an identity that the message does not have."`
-	Type       string          `json:"type" doc:"The event's type."`
-	TenantID   NullString      `json:"tenant_id" doc:"The event's tenant."`
-	IdentityID NullString      `json:"identity_id" doc:"The identity that the event is about."`
-	Owner      NullString      `json:"owner" doc:"The key of the event's sequence."`
-	Subjects   []string        `json:"subjects" doc:"The resources that the event is about."`
-	OccurredAt Timestamp       `json:"occurred_at" doc:"When it occurred, if the message or an outbox row's created_at says so."`
-	DeliverAt  Timestamp       `json:"deliver_at" doc:"When it would be delivered, if it is scheduled."`
-	Data       json.RawMessage `json:"data" doc:"The event's data."`
+	ID         apitypes.NullString `json:"id" doc:"Null if it would come from an identity that the message does not have."`
+	Type       string              `json:"type" doc:"The event's type."`
+	TenantID   apitypes.NullString `json:"tenant_id" doc:"The event's tenant."`
+	IdentityID apitypes.NullString `json:"identity_id" doc:"The identity that the event is about."`
+	Owner      apitypes.NullString `json:"owner" doc:"The key of the event's sequence."`
+	Subjects   []string            `json:"subjects" doc:"The resources that the event is about."`
+	OccurredAt apitypes.Timestamp  `json:"occurred_at" doc:"When it occurred, if the message or an outbox row's created_at says so."`
+	DeliverAt  apitypes.Timestamp  `json:"deliver_at" doc:"When it would be delivered, if it is scheduled."`
+	Data       json.RawMessage     `json:"data" doc:"The event's data."`
 
 	Headers    map[string]string `json:"headers,omitempty" doc:"The headers that endpoints would get with it."`
 	WebhookIDs []string          `json:"webhook_ids,omitempty" doc:"The only endpoints that would get it, as the message names them."`
@@ -102,7 +103,7 @@ func (p sourcePublisher) preview(ctx context.Context, m SourceMessage) (*SourceP
 			return nil, err
 		}
 	}
-	views := mapSlice(m, previewedEvent)
+	views := apitypes.MapSlice(m, previewedEvent)
 	out := &SourcePreview{Result: "accepted", Event: &views[0]}
 	if len(views) > 1 {
 		out.Events = views
@@ -112,17 +113,17 @@ func (p sourcePublisher) preview(ctx context.Context, m SourceMessage) (*SourceP
 
 func previewedEvent(decoded SourceEvent) PreviewedEvent {
 	ev := &decoded.Event
-	view := PreviewedEvent{Type: ev.Type, TenantID: NullString(ev.Tenant), IdentityID: NullString(ev.Identity), Owner: NullString(ev.Owner),
-		Subjects: append([]string{}, ev.Subjects...), OccurredAt: Timestamp(ev.OccurredAt), DeliverAt: Timestamp(ev.DeliverAt), Data: ev.Content(),
+	view := PreviewedEvent{Type: ev.Type, TenantID: apitypes.NullString(ev.Tenant), IdentityID: apitypes.NullString(ev.Identity), Owner: apitypes.NullString(ev.Owner),
+		Subjects: append([]string{}, ev.Subjects...), OccurredAt: apitypes.Timestamp(ev.OccurredAt), DeliverAt: apitypes.Timestamp(ev.DeliverAt), Data: ev.Content(),
 		Headers: ev.Headers, WebhookIDs: ev.WebhookIDs}
 	if !decoded.RandomID {
-		view.ID = NullString(ev.ID)
+		view.ID = apitypes.NullString(ev.ID)
 	}
 	return view
 }
 
 func refusedPreview(reason error) *SourcePreview {
-	return &SourcePreview{Result: "refused", Reason: NullString(reason.Error())}
+	return &SourcePreview{Result: "refused", Reason: apitypes.NullString(reason.Error())}
 }
 
 func (s *Service) previewedSource(in *SourcePreviewInput) (config source.Config, err error) {

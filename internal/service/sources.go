@@ -10,39 +10,40 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // SourceView is the status of a broker subscription, an outbox table or an inbound webhook.
 type SourceView struct {
-	Name          string           `json:"name" doc:"The source's name in the sources file."`
-	Type          string           `json:"type" doc:"One of webhook, kafka, rabbitmq, sqs and outbox."`
-	TenantID      NullString       `json:"tenant_id" doc:"The tenant of all its events, if the sources file sets one."`
-	State         string           `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored, many of them are bad, or no signature is valid. stopped: no node runs the source."`
-	LastError     NullString       `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
-	LastErrorAt   Timestamp        `json:"last_error_at" doc:"When that error occurred."`
-	Warning       NullString       `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters."`
-	Accepted      int64            `json:"accepted" doc:"Messages that became events."`
-	Duplicate     int64            `json:"duplicate" doc:"Messages whose events already existed."`
-	Refused       int64            `json:"refused" doc:"Bad messages, including requests with a bad signature."`
-	Skipped       int64            `json:"skipped" doc:"Messages for which the transform returned null."`
-	Lag           *int64           `json:"lag" doc:"Messages waiting in the broker or the outbox table, or null if unknown."`
-	LagSeconds    *int64           `json:"lag_seconds" doc:"How long the first waiting row of an outbox table has waited. Null if unknown, and for other types."`
-	RefusedRows   *int64           `json:"refused_rows" doc:"The rows of an outbox table that have an error now. Null if unknown, and for other types."`
-	LastMessageAt Timestamp        `json:"last_message_at" doc:"When the latest message arrived."`
-	Nodes         []SourceNodeView `json:"nodes" doc:"The nodes that run the source. A node that crashed is listed for 30 seconds."`
+	Name          string              `json:"name" doc:"The source's name in the sources file."`
+	Type          string              `json:"type" doc:"One of webhook, kafka, rabbitmq, sqs and outbox."`
+	TenantID      apitypes.NullString `json:"tenant_id" doc:"The tenant of all its events, if the sources file sets one."`
+	State         string              `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored, many of them are bad, or no signature is valid. stopped: no node runs the source."`
+	LastError     apitypes.NullString `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
+	LastErrorAt   apitypes.Timestamp  `json:"last_error_at" doc:"When that error occurred."`
+	Warning       apitypes.NullString `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters."`
+	Accepted      int64               `json:"accepted" doc:"Messages that became events."`
+	Duplicate     int64               `json:"duplicate" doc:"Messages whose events already existed."`
+	Refused       int64               `json:"refused" doc:"Bad messages, including requests with a bad signature."`
+	Skipped       int64               `json:"skipped" doc:"Messages for which the transform returned null."`
+	Lag           *int64              `json:"lag" doc:"Messages waiting in the broker or the outbox table, or null if unknown."`
+	LagSeconds    *int64              `json:"lag_seconds" doc:"How long the first waiting row of an outbox table has waited. Null if unknown, and for other types."`
+	RefusedRows   *int64              `json:"refused_rows" doc:"The rows of an outbox table that have an error now. Null if unknown, and for other types."`
+	LastMessageAt apitypes.Timestamp  `json:"last_message_at" doc:"When the latest message arrived."`
+	Nodes         []SourceNodeView    `json:"nodes" doc:"The nodes that run the source. A node that crashed is listed for 30 seconds."`
 }
 
 // SourceNodeView is a source's state on one node.
 type SourceNodeView struct {
-	Name  NullString `json:"name" doc:"The node's host name."`
-	Here  bool       `json:"here" doc:"Whether this node served the request."`
-	State string     `json:"state" enum:"connecting,running,disconnected,blocked" doc:"The source's state on this node."`
+	Name  apitypes.NullString `json:"name" doc:"The node's host name."`
+	Here  bool                `json:"here" doc:"Whether this node served the request."`
+	State string              `json:"state" enum:"connecting,running,disconnected,blocked" doc:"The source's state on this node."`
 }
 
 // ListSources lists the sources of all nodes, by name.
-func (s *Service) ListSources(ctx context.Context, c *Principal, in NoInput) (*List[SourceView], error) {
+func (s *Service) ListSources(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[SourceView], error) {
 	if err := s.begin(c, operation.ListSources, &in); err != nil {
 		return nil, err
 	}
@@ -50,7 +51,7 @@ func (s *Service) ListSources(ctx context.Context, c *Principal, in NoInput) (*L
 	if err != nil {
 		return nil, err
 	}
-	return &List[SourceView]{Items: mapSlice(summaries, sourceView)}, nil
+	return &List[SourceView]{Items: apitypes.MapSlice(summaries, sourceView)}, nil
 }
 
 func (s *Service) sourceSummaries(ctx context.Context) ([]*source.Summary, error) {
@@ -62,10 +63,10 @@ func (s *Service) sourceSummaries(ctx context.Context) ([]*source.Summary, error
 
 func sourceView(s *source.Summary) SourceView {
 	v := SourceView{
-		Name: s.Name, Type: s.Type, TenantID: NullString(s.Tenant), State: string(s.State),
-		LastError: NullString(s.LastError), LastErrorAt: Timestamp(s.LastErrorAt), Warning: NullString(s.Warning),
+		Name: s.Name, Type: s.Type, TenantID: apitypes.NullString(s.Tenant), State: string(s.State),
+		LastError: apitypes.NullString(s.LastError), LastErrorAt: apitypes.Timestamp(s.LastErrorAt), Warning: apitypes.NullString(s.Warning),
 		Accepted: s.Counts.Accepted, Duplicate: s.Counts.Duplicate, Refused: s.Counts.Refused, Skipped: s.Counts.Skipped,
-		LastMessageAt: Timestamp(s.LastMessageAt), Nodes: make([]SourceNodeView, len(s.Nodes)),
+		LastMessageAt: apitypes.Timestamp(s.LastMessageAt), Nodes: make([]SourceNodeView, len(s.Nodes)),
 	}
 	if s.Lag >= 0 {
 		v.Lag = &s.Lag
@@ -75,7 +76,7 @@ func sourceView(s *source.Summary) SourceView {
 		v.RefusedRows = &s.Outbox.Refused
 	}
 	for i, n := range s.Nodes {
-		v.Nodes[i] = SourceNodeView{Name: NullString(n.Name), Here: n.Here, State: string(n.State)}
+		v.Nodes[i] = SourceNodeView{Name: apitypes.NullString(n.Name), Here: n.Here, State: string(n.State)}
 	}
 	return v
 }
@@ -104,15 +105,15 @@ type ListSourceRefusalsRequest struct {
 
 // SourceRefusalView is a message that could not become an event.
 type SourceRefusalView struct {
-	ID        string    `json:"id" doc:"Identifies the refusal within its source."`
-	Position  string    `json:"position" doc:"Where the message was in its source, such as a Kafka topic, partition and offset."`
-	Reason    string    `json:"reason" doc:"Why it was refused."`
-	Body      *string   `json:"body" doc:"The first 4 KiB of the message. Null unless the API key has the admin permission."`
-	Base64    bool      `json:"base64" doc:"Whether body is in base64, because the message is not UTF-8 text."`
-	Truncated bool      `json:"truncated" doc:"Whether the message is longer than body."`
-	Whole     bool      `json:"whole" doc:"Whether the message was kept in full, with its key and headers, so that it can be previewed and reprocessed."`
-	Size      int64     `json:"size" doc:"The size of the whole message in bytes."`
-	CreatedAt Timestamp `json:"created_at" doc:"When it was first refused. For an outbox row, its created_at."`
+	ID        string             `json:"id" doc:"Identifies the refusal within its source."`
+	Position  string             `json:"position" doc:"Where the message was in its source, such as a Kafka topic, partition and offset."`
+	Reason    string             `json:"reason" doc:"Why it was refused."`
+	Body      *string            `json:"body" doc:"The first 4 KiB of the message. Null unless the API key has the admin permission."`
+	Base64    bool               `json:"base64" doc:"Whether body is in base64, because the message is not UTF-8 text."`
+	Truncated bool               `json:"truncated" doc:"Whether the message is longer than body."`
+	Whole     bool               `json:"whole" doc:"Whether the message was kept in full, with its key and headers, so that it can be previewed and reprocessed."`
+	Size      int64              `json:"size" doc:"The size of the whole message in bytes."`
+	CreatedAt apitypes.Timestamp `json:"created_at" doc:"When it was first refused. For an outbox row, its created_at."`
 }
 
 // ListSourceRefusals lists a source's bad messages, newest first.
@@ -157,7 +158,7 @@ func (s *Service) refusals(ctx context.Context, id storage.SourceID, p surehook.
 
 func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {
 	v := SourceRefusalView{ID: r.Digest, Position: r.Position, Reason: r.Reason, Truncated: r.Size > int64(len(r.Body)),
-		Whole: r.Whole, Size: r.Size, CreatedAt: Timestamp(r.CreatedAt)}
+		Whole: r.Whole, Size: r.Size, CreatedAt: apitypes.Timestamp(r.CreatedAt)}
 	if !c.seesRefusedBodies() {
 		return v
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -18,26 +19,26 @@ type StatsWindow struct {
 
 // GetWebhookStatsRequest is the input of GetWebhookStats.
 type GetWebhookStatsRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	StatsWindow
 }
 
 // StatsBucket sums the attempts of one step of time.
 type StatsBucket struct {
-	Start     Timestamp `json:"start"`
-	Attempts  int64     `json:"attempts" doc:"The number of attempts."`
-	Succeeded int64     `json:"succeeded"`
-	Failed    int64     `json:"failed"`
-	Dead      int64     `json:"dead"`
-	P50MS     float64   `json:"p50_ms"`
-	P95MS     float64   `json:"p95_ms"`
-	P99MS     float64   `json:"p99_ms"`
+	Start     apitypes.Timestamp `json:"start"`
+	Attempts  int64              `json:"attempts" doc:"The number of attempts."`
+	Succeeded int64              `json:"succeeded"`
+	Failed    int64              `json:"failed"`
+	Dead      int64              `json:"dead"`
+	P50MS     float64            `json:"p50_ms"`
+	P95MS     float64            `json:"p95_ms"`
+	P99MS     float64            `json:"p99_ms"`
 }
 
 // Stats holds attempt counts and latency over time.
 type Stats struct {
-	Items []StatsBucket `json:"items" doc:"The results."`
-	From  Timestamp     `json:"from" doc:"The start of the first bucket. It is later than since if wait_ms ran out."`
+	Items []StatsBucket      `json:"items" doc:"The results."`
+	From  apitypes.Timestamp `json:"from" doc:"The start of the first bucket. It is later than since if wait_ms ran out."`
 }
 
 const maxBuckets = 1000
@@ -88,9 +89,9 @@ func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindo
 	if err != nil {
 		return nil, err
 	}
-	items := mapSlice(rows, func(b surehook.StatsBucket) StatsBucket {
-		return StatsBucket{Start: Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
-			P50MS: millis(b.P50), P95MS: millis(b.P95), P99MS: millis(b.P99)}
+	items := apitypes.MapSlice(rows, func(b surehook.StatsBucket) StatsBucket {
+		return StatsBucket{Start: apitypes.Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
+			P50MS: apitypes.Millis(b.P50), P95MS: apitypes.Millis(b.P95), P99MS: apitypes.Millis(b.P99)}
 	})
-	return &Stats{Items: items, From: Timestamp(from)}, nil
+	return &Stats{Items: items, From: apitypes.Timestamp(from)}, nil
 }

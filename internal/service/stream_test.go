@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -11,10 +12,10 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
 	hook := must(s.CreateWebhook(ctx, owner, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
-	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{service.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
+	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
 	must(s.Publish(ctx, owner, service.PublishRequest{Event: servicetest.AcmeEvent}))
-	if err := s.RevokeKey(ctx, owner, service.ByID{reader.Key.ID}); err != nil {
+	if err := s.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := stream.Next(ctx); err == nil || len(page.Items) > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -20,15 +21,15 @@ type TenantInput struct {
 	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`
 	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
 
-	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
+	Metadata apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
 
-	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
+	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
 
-	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
+	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
-	Quota Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces the tenant's daily limits. If omitted, the stored quota is kept. Null restores the server's defaults."`
+	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces the tenant's daily limits. If omitted, the stored quota is kept. Null restores the server's defaults."`
 }
 
 // TenantQuota limits what is accepted for a tenant in one UTC day.
@@ -39,17 +40,17 @@ type TenantQuota struct {
 }
 
 // patchQuota returns the quota to save: nil if it is absent, and an empty one for null.
-func patchQuota(given Optional[TenantQuota]) *surehook.Quota {
-	return (*surehook.Quota)(given.patch(TenantQuota{}))
+func patchQuota(given apitypes.Optional[TenantQuota]) *surehook.Quota {
+	return (*surehook.Quota)(given.Patch(TenantQuota{}))
 }
 
 // TenantView is a tenant.
 type TenantView struct {
-	ID         string     `json:"id" doc:"The object's ID."`
-	Name       string     `json:"name" doc:"The display name."`
-	PartnerID  NullString `json:"partner_id" doc:"The partner's ID."`
-	EventsDays int        `json:"events_days" doc:"Retention in days. 0 means the server's default."`
-	CreatedAt  Timestamp  `json:"created_at" doc:"When the object was created."`
+	ID         string              `json:"id" doc:"The object's ID."`
+	Name       string              `json:"name" doc:"The display name."`
+	PartnerID  apitypes.NullString `json:"partner_id" doc:"The partner's ID."`
+	EventsDays int                 `json:"events_days" doc:"Retention in days. 0 means the server's default."`
+	CreatedAt  apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
 
 	Metadata map[string]string `json:"metadata,omitempty" doc:"Your own keys and values."`
 	UID      string            `json:"uid,omitempty" doc:"The alias that was set through the Svix API."`
@@ -68,20 +69,20 @@ func (t TenantView) Contacts() []string {
 }
 
 func viewTenant(t *surehook.Tenant) TenantView {
-	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: Timestamp(t.CreatedAt),
+	v := TenantView{ID: t.ID, UID: t.UID, Name: t.Name, PartnerID: apitypes.NullString(t.Partner), EventsDays: t.EventsDays, CreatedAt: apitypes.Timestamp(t.CreatedAt),
 		Status: statusActive, Quota: (*TenantQuota)(t.Quota)}
 	if t.IsSuspended() {
 		v.Status = statusSuspended
 	}
-	assign(&v.Metadata, t.Metadata)
-	assign(&v.ContactEmails, t.ContactEmails)
-	assign(&v.TextBytes, t.TextBytes)
+	apitypes.Assign(&v.Metadata, t.Metadata)
+	apitypes.Assign(&v.ContactEmails, t.ContactEmails)
+	apitypes.Assign(&v.TextBytes, t.TextBytes)
 	return v
 }
 
 // PutTenantRequest is the input of PutTenant.
 type PutTenantRequest struct {
-	ByID
+	apitypes.ByID
 	Body TenantInput
 }
 
@@ -94,7 +95,7 @@ func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantReque
 		return nil, err
 	}
 	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
-		Metadata: in.Body.Metadata.patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.patch([]string{}), TextBytes: in.Body.TextBytes.patch(0),
+		Metadata: in.Body.Metadata.Patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.Patch([]string{}), TextBytes: in.Body.TextBytes.Patch(0),
 		Quota: patchQuota(in.Body.Quota), Suspended: patchSuspended(in.Body.Status)}
 	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
 		return nil, err
@@ -107,24 +108,24 @@ var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII char
 
 // TenantPatch holds the fields of a tenant to change.
 type TenantPatch struct {
-	Name       Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
-	PartnerID  Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
-	EventsDays Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
+	Name       apitypes.Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
+	PartnerID  apitypes.Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
+	EventsDays apitypes.Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
 
-	Metadata Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
+	Metadata apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
 
-	ContactEmails Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
+	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
 
-	TextBytes Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. Null or 0 restores the server's limit."`
+	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. Null or 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
-	Quota Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces all of the tenant's daily limits. Null restores the server's defaults."`
+	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces all of the tenant's daily limits. Null restores the server's defaults."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
 type UpdateTenantRequest struct {
-	ByID
+	apitypes.ByID
 	Body TenantPatch
 }
 
@@ -135,8 +136,8 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 		return nil, err
 	}
 	b := &in.Body
-	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.patch(""), Partner: b.PartnerID.patch(""), EventsDays: b.EventsDays.patch(0),
-		Metadata: b.Metadata.patch(map[string]string{}), ContactEmails: b.ContactEmails.patch([]string{}), TextBytes: b.TextBytes.patch(0),
+	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.Patch(""), Partner: b.PartnerID.Patch(""), EventsDays: b.EventsDays.Patch(0),
+		Metadata: b.Metadata.Patch(map[string]string{}), ContactEmails: b.ContactEmails.Patch([]string{}), TextBytes: b.TextBytes.Patch(0),
 		Quota: patchQuota(b.Quota), Suspended: patchSuspended(b.Status)}, c.Actor())
 	if err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 }
 
 // GetTenant returns a tenant.
-func (s *Service) GetTenant(ctx context.Context, c *Principal, in ByID) (*TenantView, error) {
+func (s *Service) GetTenant(ctx context.Context, c *Principal, in apitypes.ByID) (*TenantView, error) {
 	if err := s.begin(c, operation.GetTenant, &in); err != nil {
 		return nil, err
 	}
@@ -170,7 +171,7 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 
 // DeleteTenant deletes a tenant's entry, and ends its portal sessions and tokens. An application
 // of the Svix API needs its entry, so only its partner, retention, text limit and quota are cleared.
-func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in ByID) error {
+func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in apitypes.ByID) error {
 	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
 	}
@@ -210,7 +211,7 @@ type OffboardedTenant struct {
 }
 
 // OffboardTenant suspends a tenant, and ends all of its credentials and endpoints.
-func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in ByID) (*OffboardedTenant, error) {
+func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in apitypes.ByID) (*OffboardedTenant, error) {
 	id, err := s.beginTenant(c, operation.OffboardTenant, &in, in.ID)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -22,7 +23,7 @@ type Undelivered struct {
 
 // CountUndeliveredRequest is the input of CountUndelivered.
 type CountUndeliveredRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Limit int `query:"limit" minimum:"1" maximum:"10000" default:"1000"`
 }
 
@@ -47,8 +48,8 @@ func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUn
 
 // SendUndeliveredRequest is the input of SendUndelivered.
 type SendUndeliveredRequest struct {
-	ByWebhook
-	Idempotency
+	apitypes.ByWebhook
+	apitypes.Idempotency
 	Enable bool // enables a disabled endpoint, and resumes a paused one
 }
 
@@ -95,7 +96,7 @@ type UndeliveredProgress struct {
 }
 
 // GetUndeliveredProgress reports the progress of a job that SendUndelivered started.
-func (s *Service) GetUndeliveredProgress(ctx context.Context, c *Principal, in ByID) (*UndeliveredProgress, error) {
+func (s *Service) GetUndeliveredProgress(ctx context.Context, c *Principal, in apitypes.ByID) (*UndeliveredProgress, error) {
 	if err := s.begin(c, operation.UndeliveredProgress, &in); err != nil {
 		return nil, err
 	}
@@ -109,16 +110,16 @@ func (s *Service) GetUndeliveredProgress(ctx context.Context, c *Principal, in B
 
 // SkippedView reports the events that an endpoint's last outage left undelivered.
 type SkippedView struct {
-	Events        int        `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
-	Failed        int        `json:"failed" doc:"The number of other replayable events whose deliveries became dead letters in the outage."`
-	More          bool       `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
-	Since         Timestamp  `json:"since" doc:"To deliver the skipped and failed events, replay from this time with status missed."`
-	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
-	Replay        string     `json:"replay,omitempty" doc:"The API request that replays the skipped and failed events."`
+	Events        int                `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
+	Failed        int                `json:"failed" doc:"The number of other replayable events whose deliveries became dead letters in the outage."`
+	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
+	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped and failed events, replay from this time with status missed."`
+	AcceptedSince *time.Time         `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
+	Replay        string             `json:"replay,omitempty" doc:"The API request that replays the skipped and failed events."`
 }
 
 // CountSkipped counts events skipped while disabled.
-func (s *Service) CountSkipped(ctx context.Context, c *Principal, in ByWebhook) (*SkippedView, error) {
+func (s *Service) CountSkipped(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*SkippedView, error) {
 	if _, err := s.beginWebhook(ctx, c, operation.WebhookSkipped, &in, in.ID); err != nil {
 		return nil, err
 	}
@@ -134,7 +135,7 @@ func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
 	if found.Events+found.Failed == 0 && !found.More {
 		return SkippedView{}, nil
 	}
-	view := SkippedView{Events: found.Events, Failed: found.Failed, More: found.More, Since: Timestamp(found.Since)}
+	view := SkippedView{Events: found.Events, Failed: found.Failed, More: found.More, Since: apitypes.Timestamp(found.Since)}
 	var bounds string
 	if !found.More {
 		bounds = fmt.Sprintf(`"since":%q,`, found.Since.UTC().Format(time.RFC3339Nano))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -29,12 +30,12 @@ type UnknownTypes struct {
 type UnknownType struct {
 	Name   string
 	Events int64 // within the sample
-	LastAt Timestamp
+	LastAt apitypes.Timestamp
 }
 
 // ListUnknownTypes lists the types of the caller's newest events that are not in the catalog, or
 // none if the catalog is empty. A type that is hidden from the caller counts as missing.
-func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in NoInput) (*UnknownTypes, error) {
+func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in apitypes.NoInput) (*UnknownTypes, error) {
 	if err := s.begin(c, operation.ListUnknownTypes, &in); err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in NoInput
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(uses)), isBuiltInType)
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(uses[b].LastAt.Compare(uses[a].LastAt), cmp.Compare(a, b)) })
 	for _, name := range names[:min(len(names), maxUnknownTypes)] {
-		out.Items = append(out.Items, UnknownType{Name: name, Events: uses[name].Events, LastAt: Timestamp(uses[name].LastAt)})
+		out.Items = append(out.Items, UnknownType{Name: name, Events: uses[name].Events, LastAt: apitypes.Timestamp(uses[name].LastAt)})
 	}
 	out.More = len(names) - len(out.Items)
 	return out, nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -26,12 +27,12 @@ type ListUsageRequest struct {
 
 // UsageView is a tenant's usage on one day, or over the period of a ranking.
 type UsageView struct {
-	TenantID   NullString `json:"tenant_id" doc:"The tenant's ID. It is null for events without a tenant."`
-	Day        string     `json:"day,omitempty" format:"date" doc:"The day in UTC. It is absent in a ranking."`
-	Events     int64      `json:"events" doc:"Accepted events, without duplicates."`
-	Bytes      int64      `json:"bytes" doc:"The size of their data."`
-	Deliveries int64      `json:"deliveries" doc:"The deliveries that they caused: one for each endpoint that subscribes to the event, unless its filter rejects it."`
-	Attempts   int64      `json:"attempts" doc:"Delivery attempts, including retries and replays."`
+	TenantID   apitypes.NullString `json:"tenant_id" doc:"The tenant's ID. It is null for events without a tenant."`
+	Day        string              `json:"day,omitempty" format:"date" doc:"The day in UTC. It is absent in a ranking."`
+	Events     int64               `json:"events" doc:"Accepted events, without duplicates."`
+	Bytes      int64               `json:"bytes" doc:"The size of their data."`
+	Deliveries int64               `json:"deliveries" doc:"The deliveries that they caused: one for each endpoint that subscribes to the event, unless its filter rejects it."`
+	Attempts   int64               `json:"attempts" doc:"Delivery attempts, including retries and replays."`
 }
 
 // ListUsage returns daily usage by day and tenant, or ranks tenants over a period.
@@ -70,7 +71,7 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 	}
 	out.Items = make([]UsageView, len(rows))
 	for i, r := range rows {
-		out.Items[i] = UsageView{TenantID: NullString(r.Tenant), Events: r.Events, Bytes: r.Bytes, Deliveries: r.Deliveries, Attempts: r.Attempts}
+		out.Items[i] = UsageView{TenantID: apitypes.NullString(r.Tenant), Events: r.Events, Bytes: r.Bytes, Deliveries: r.Deliveries, Attempts: r.Attempts}
 		if q.RankBy == "" {
 			out.Items[i].Day = r.Day.String()
 		}

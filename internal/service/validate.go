@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -24,9 +25,6 @@ type inputCheck struct {
 	collect   bool     // record invalid fields and go on
 	invalid   accept.FieldErrors
 }
-
-// optional is implemented by every Optional.
-type optional interface{ given() (value any, ok bool) }
 
 // value checks v, which belongs to field f. It is explicit if even a zero value was
 // given on purpose: behind a pointer, in an Optional or in a list.
@@ -66,8 +64,8 @@ func (k *inputCheck) value(v reflect.Value, f reflect.StructField, path string, 
 }
 
 func (k *inputCheck) fields(v reflect.Value, parent reflect.StructField, path string) error {
-	if o, ok := v.Interface().(optional); ok {
-		if value, ok := o.given(); ok {
+	if o, ok := v.Interface().(apitypes.AnyOptional); ok {
+		if value, ok := o.Given(); ok {
 			return k.value(reflect.ValueOf(value), parent, path, true)
 		}
 		return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -31,7 +32,7 @@ func (s *Service) permissionWarnings(ctx context.Context, c *Principal, given, b
 	if err != nil {
 		return nil
 	}
-	required := mapSlice(current.Restricted, func(t *surehook.EventType) string { return t.Requires })
+	required := apitypes.MapSlice(current.Restricted, func(t *surehook.EventType) string { return t.Requires })
 	candidates := builtIn
 	if c.Allowed(operation.ListEventTypes) {
 		candidates = slices.Concat(builtIn, required)

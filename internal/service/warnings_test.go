@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -20,7 +21,7 @@ func newCatalog(t *testing.T) (*servicetest.Node, *service.Principal) {
 		"beta.started": {EventTypeLabels: service.EventTypeLabels{FeatureFlags: []string{"beta"}}},
 		"old.stopped":  {EventTypeLabels: service.EventTypeLabels{Archived: new(true)}},
 	} {
-		must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: service.ByName{Name: name}, Body: in}))
+		must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}, Body: in}))
 	}
 	return s, admin
 }
@@ -80,7 +81,7 @@ func TestExampleWarningsCoverNamedExamples(t *testing.T) {
 	s, admin := newCatalog(t)
 	in := service.EventTypeInput{Schema: json.RawMessage(`{"properties":{"n":{"type":"integer"}}}`), Example: json.RawMessage(`{"n":1}`)}
 	in.Examples = map[string]json.RawMessage{"good": json.RawMessage(`{}`), "bad": json.RawMessage(`{"n":"1"}`)}
-	saved := must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: service.ByName{Name: "a.b"}, Body: in}))
+	saved := must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "a.b"}, Body: in}))
 	want := []string{`The example "bad" of a.b is invalid: data.n does not match the event type's schema (type).`}
 	if !slices.Equal(saved.Warnings, want) {
 		t.Errorf("got %q", saved.Warnings)

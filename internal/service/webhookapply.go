@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -311,7 +312,7 @@ func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint
 		return updated, []engine.Patch{patch}, nil
 	}
 	enabled := endpointstate.Of(ep).Keeps
-	assign(&enabled, patch.Enabled)
+	apitypes.Assign(&enabled, patch.Enabled)
 	if !enabled { // only a patch without a URL ends a hold this way
 		updated.DisabledReason = surehook.ReasonManual
 		return updated, []engine.Patch{patch, {Enabled: &enabled}}, nil
@@ -366,3 +367,11 @@ func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpo
 	}
 	return nil
 }
+
+// The actions of a plan for endpoints.
+const (
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionRemove = "remove"
+	actionNone   = "none"
+)

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -27,7 +28,7 @@ type AddressCheck struct {
 }
 
 // CheckWebhook connects to each of an endpoint's addresses. It sends no request and stores nothing.
-func (s *Service) CheckWebhook(ctx context.Context, c *Principal, in ByWebhook) (*WebhookCheck, error) {
+func (s *Service) CheckWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookCheck, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.CheckWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
@@ -36,7 +37,7 @@ func (s *Service) CheckWebhook(ctx context.Context, c *Principal, in ByWebhook) 
 	if err != nil {
 		return nil, err
 	}
-	return &WebhookCheck{WebhookID: ep.ID, Status: checkStatus(checks), Addresses: mapSlice(checks, viewAddressCheck), Unchecked: unchecked}, nil
+	return &WebhookCheck{WebhookID: ep.ID, Status: checkStatus(checks), Addresses: apitypes.MapSlice(checks, viewAddressCheck), Unchecked: unchecked}, nil
 }
 
 func checkStatus(checks []egress.ConnectionCheck) string {

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -37,7 +38,7 @@ type WebhookExport struct {
 }
 
 // ExportWebhooks returns the operator's endpoints without their secrets.
-func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in NoInput) (*WebhookExport, error) {
+func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in apitypes.NoInput) (*WebhookExport, error) {
 	if err := s.begin(c, operation.ExportWebhooks, &in); err != nil {
 		return nil, err
 	}

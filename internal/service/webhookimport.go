@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -106,7 +107,7 @@ type importRow struct {
 // ImportWebhooks creates the endpoints that do not exist, and may update the others. An
 // invalid endpoint does not stop the rest.
 func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWebhooksInput) (*WebhookImportReport, error) {
-	if err := s.begin(c, operation.ImportWebhooks, &NoInput{}); err != nil {
+	if err := s.begin(c, operation.ImportWebhooks, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	switch {
@@ -132,7 +133,7 @@ func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWeb
 	if err := batch.save(ctx, rows, in.DryRun); err != nil {
 		return nil, err
 	}
-	return &WebhookImportReport{Items: mapSlice(rows, func(r *importRow) WebhookImportResult { return batch.result(ctx, c, r) })}, nil
+	return &WebhookImportReport{Items: apitypes.MapSlice(rows, func(r *importRow) WebhookImportResult { return batch.result(ctx, c, r) })}, nil
 }
 
 // cachedTenants resolves names as publishing does, without a read of the store for each.
@@ -159,7 +160,7 @@ func (im *importBatch) plan(ctx context.Context, c *Principal) ([]*importRow, er
 			return nil, r.err
 		}
 	}
-	stored, err := im.s.caps.EndpointBatches.Find(ctx, mapSlice(named, func(r *importRow) storage.EndpointName { return r.name }))
+	stored, err := im.s.caps.EndpointBatches.Find(ctx, apitypes.MapSlice(named, func(r *importRow) storage.EndpointName { return r.name }))
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +226,7 @@ func (im *importBatch) planCreation(ctx context.Context, c *Principal, r *import
 	if err != nil {
 		return err
 	}
-	assign(&w.Limits.Paused, r.in.Paused)
+	apitypes.Assign(&w.Limits.Paused, r.in.Paused)
 	r.create, err = im.engine.PlanCreation(ctx, *w, previous, c.Actor())
 	return err
 }
@@ -272,14 +273,14 @@ func (im *importBatch) patch(ctx context.Context, c *Principal, ep *surehook.End
 	if ep.Pulled() {
 		whole.Target = toPull
 	}
-	if b.EventTypes.pointer() == nil {
-		whole.EventTypes = Optional[[]string]{Set: true, Value: ep.EventTypes}
+	if b.EventTypes.Pointer() == nil {
+		whole.EventTypes = apitypes.Optional[[]string]{Set: true, Value: ep.EventTypes}
 	}
 	w, err := im.s.newWebhook(ctx, c, &whole)
 	if err != nil {
 		return engine.Patch{}, err
 	}
-	p := engine.Patch{Enabled: b.Enabled, Paused: b.Paused, EventTypes: b.EventTypes.pointer(),
+	p := engine.Patch{Enabled: b.Enabled, Paused: b.Paused, EventTypes: b.EventTypes.Pointer(),
 		OAuth2: w.Credentials.OAuth2, BasicAuth: w.Credentials.BasicAuth, TLS: w.Credentials.TLS,
 		SecondarySignature: w.Credentials.SecondarySignature, Destination: w.Credentials.Destination}
 	w.URL = b.URL

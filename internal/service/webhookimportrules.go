@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // The values of ImportWebhooksInput.EmptyEventTypes.
@@ -69,9 +70,9 @@ func (im *importBatch) resolveEmptyTypes(r *importRow) error {
 	switch {
 	case !r.noTypes:
 	case im.in.EmptyEventTypes == emptyMeansAll:
-		r.in.EventTypes = Optional[[]string]{Set: true, Value: []string{"*"}}
+		r.in.EventTypes = apitypes.Optional[[]string]{Set: true, Value: []string{"*"}}
 	case im.in.EmptyEventTypes == emptyMeansDisable:
-		r.in.EventTypes = Optional[[]string]{}
+		r.in.EventTypes = apitypes.Optional[[]string]{}
 		r.in.Enabled = new(false)
 	case im.in.Sync:
 		return surehook.Invalid("event_types", ambiguousTypes)

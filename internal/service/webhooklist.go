@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -79,7 +80,7 @@ func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.
 			shown[i].Inbox = &in
 		}
 		if a, ok := latest[e.Key]; ok && a.Status != surehook.AttemptSucceeded {
-			shown[i].LastError, shown[i].LastStatus = NullString(a.Code), a.HTTPStatus
+			shown[i].LastError, shown[i].LastStatus = apitypes.NullString(a.Code), a.HTTPStatus
 		}
 		shown[i].ProfileDefinition = nil
 		out[e.Key] = shown[i]
@@ -89,7 +90,7 @@ func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.
 
 // views shows endpoints, and whose session's inbox they feed.
 func (s *Service) views(ctx context.Context, c *Principal, eps ...*surehook.Endpoint) ([]WebhookView, error) {
-	out, sessions := make([]WebhookView, len(eps)), map[int64]NullString{}
+	out, sessions := make([]WebhookView, len(eps)), map[int64]apitypes.NullString{}
 	for i, e := range eps {
 		out[i] = s.viewWebhook(c, e)
 		if !e.Pulled() || e.Inbox == e.Key {
@@ -100,7 +101,7 @@ func (s *Service) views(ctx context.Context, c *Principal, eps ...*surehook.Endp
 			if err != nil {
 				return nil, err
 			}
-			sessions[e.Inbox] = NullString(p.ID)
+			sessions[e.Inbox] = apitypes.NullString(p.ID)
 		}
 		out[i].SessionID = sessions[e.Inbox]
 	}

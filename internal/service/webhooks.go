@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -49,24 +50,24 @@ func viewLimits(l surehook.Limits) Limits {
 
 // WebhookInput is an endpoint to create.
 type WebhookInput struct {
-	Target      string             `json:"target,omitempty" enum:"webhook,pull" doc:"How events are delivered: webhook (default) sends them to url, and pull keeps them in an inbox."`
-	URL         string             `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, of up to 2,048 bytes, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
-	SessionID   string             `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
-	Urgency     string             `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
-	Description string             `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
-	EventTypes  Optional[[]string] `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.* or a single asterisk. Omit it to receive all types. An empty list is rejected."`
-	Subjects    []string           `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
-	IdentityIDs []string           `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
-	TenantID    string             `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
-	PartnerID   string             `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
-	Profile     string             `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or, for a platform key, a custom profile. The default is the server's, which is standard unless it is configured."`
-	Envelope    string             `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
-	Signature   string             `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
-	Headers     map[string]string  `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
-	Limits      *Limits            `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
-	Ordering    string             `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
-	Secret      string             `json:"secret,omitempty" maxLength:"16384" doc:"An existing signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
-	Enabled     *bool              `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
+	Target      string                      `json:"target,omitempty" enum:"webhook,pull" doc:"How events are delivered: webhook (default) sends them to url, and pull keeps them in an inbox."`
+	URL         string                      `json:"url,omitempty" maxLength:"2048" doc:"The receiver's HTTPS URL, of up to 2,048 bytes, with a public host name. Required unless target is pull." example:"https://hooks.example.com/in"`
+	SessionID   string                      `json:"session_id,omitempty" maxLength:"200" doc:"For a pull endpoint, the open session whose inbox receives the events."`
+	Urgency     string                      `json:"urgency,omitempty" maxLength:"100" doc:"For a pull endpoint, a hint that is returned with each event."`
+	Description string                      `json:"description,omitempty" maxLength:"1000" doc:"A description for people to read."`
+	EventTypes  apitypes.Optional[[]string] `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.* or a single asterisk. Omit it to receive all types. An empty list is rejected."`
+	Subjects    []string                    `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
+	IdentityIDs []string                    `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
+	TenantID    string                      `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
+	PartnerID   string                      `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
+	Profile     string                      `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or, for a platform key, a custom profile. The default is the server's, which is standard unless it is configured."`
+	Envelope    string                      `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Signature   string                      `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers     map[string]string           `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
+	Limits      *Limits                     `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
+	Ordering    string                      `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
+	Secret      string                      `json:"secret,omitempty" maxLength:"16384" doc:"An existing signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
+	Enabled     *bool                       `json:"enabled,omitempty" doc:"Whether the endpoint receives new events."`
 
 	DeliverySettings
 	OAuth2             *OAuth2Input             `json:"oauth2,omitempty" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant."`
@@ -79,70 +80,70 @@ type WebhookInput struct {
 
 // WebhookPatch changes an endpoint: what is absent stays.
 type WebhookPatch struct {
-	URL         *string                     `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once."`
-	Description Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
-	EventTypes  Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
-	Subjects    Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
-	IdentityIDs Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
-	Profile     *string                     `json:"profile,omitempty" doc:"The retry policy and wire format. Only a platform key can choose or leave a custom profile."`
-	Envelope    *string                     `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
-	Headers     Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
-	Limits      Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Replaces all of the endpoint's limits: an omitted rate limit, concurrency cap or retry schedule is removed. To change one limit, send the current limits with it. Null restores the profile's defaults."`
-	Ordering    *string                     `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
-	Enabled     *bool                       `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
-	Paused      *bool                       `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
-	Concurrency *int                        `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap, including a legacy one."`
+	URL         *string                              `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once."`
+	Description apitypes.Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
+	EventTypes  apitypes.Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
+	Subjects    apitypes.Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	IdentityIDs apitypes.Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	Profile     *string                              `json:"profile,omitempty" doc:"The retry policy and wire format. Only a platform key can choose or leave a custom profile."`
+	Envelope    *string                              `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
+	Headers     apitypes.Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
+	Limits      apitypes.Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Replaces all of the endpoint's limits: an omitted rate limit, concurrency cap or retry schedule is removed. To change one limit, send the current limits with it. Null restores the profile's defaults."`
+	Ordering    *string                              `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
+	Enabled     *bool                                `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
+	Paused      *bool                                `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
+	Concurrency *int                                 `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap, including a legacy one."`
 
 	DeliveryPatch
-	OAuth2             Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`
-	BasicAuth          Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
-	TLS                Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
-	SecondarySignature Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
-	Destination        Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Replaces the whole setting, but keeps omitted keys. Null removes it. A new type or event bus counts as a new URL."`
-	UID                Optional[string]                  `json:"uid,omitempty" required:"false" maxLength:"256" doc:"Your own name for the endpoint, unique within its scope. Null removes it."`
+	OAuth2             apitypes.Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`
+	BasicAuth          apitypes.Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
+	TLS                apitypes.Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
+	SecondarySignature apitypes.Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
+	Destination        apitypes.Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Replaces the whole setting, but keeps omitted keys. Null removes it. A new type or event bus counts as a new URL."`
+	UID                apitypes.Optional[string]                  `json:"uid,omitempty" required:"false" maxLength:"256" doc:"Your own name for the endpoint, unique within its scope. Null removes it."`
 }
 
 // WebhookView is an endpoint as it is shown: never with a secret.
 type WebhookView struct {
-	ID                  string            `json:"id" doc:"The object's ID."`
-	Scope               string            `json:"scope" doc:"Who owns the endpoint: tenant, partner or platform."`
-	TenantID            NullString        `json:"tenant_id" doc:"The tenant's ID."`
-	PartnerID           NullString        `json:"partner_id" doc:"The partner's ID."`
-	Target              string            `json:"target" enum:"webhook,pull" doc:"How events are delivered: webhook sends them to url, and pull keeps them in an inbox."`
-	URL                 string            `json:"url" doc:"The receiver's URL. Empty for a pull endpoint. The query and token-like path segments are hidden from keys without webhooks:manage."`
-	Description         string            `json:"description" doc:"A description for people to read."`
-	EventTypes          []string          `json:"event_types" doc:"The event types that the endpoint receives."`
-	Subjects            []string          `json:"subjects,omitempty" doc:"The subject filter."`
-	IdentityIDs         []string          `json:"identity_ids,omitempty" doc:"The identity filter."`
-	Profile             string            `json:"profile" doc:"The retry policy and wire format."`
-	Envelope            string            `json:"envelope" doc:"The format of the request body. The pylota profile replaces standard with its own format."`
-	Signature           string            `json:"signature" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
-	Headers             map[string]string `json:"headers,omitempty" doc:"The custom headers. Values are hidden from keys without webhooks:manage."`
-	Limits              Limits            `json:"limits" doc:"The limits set on this endpoint."`
-	Effective           Limits            `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
-	Adaptive            bool              `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity. If so, effective_limits.concurrency is a nominal 8, and the endpoint's lane has the current limit."`
-	Legacy              bool              `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
-	Ordering            string            `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
-	Enabled             bool              `json:"enabled" doc:"Whether the endpoint receives new events."`
-	Paused              bool              `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
-	DisabledReason      NullString        `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
-	ConsecutiveFailures int               `json:"consecutive_failures" doc:"The number of failures since the last success."`
-	ExpressionFailures  int               `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They make the endpoint failing, but never disable it."`
-	ExpiredDeliveries   int64             `json:"expired_deliveries,omitempty" doc:"The number of deliveries that were still pending when their event passed its retention period or replay window."`
-	LastExpiredAt       Timestamp         `json:"last_expired_at,omitzero" required:"false" doc:"When a delivery last expired. It is absent if none has."`
-	FirstFailureAt      Timestamp         `json:"first_failure_at" doc:"When the current run of failures began. With the pylota profile, a passing test clears it."`
-	LastFailureAt       Timestamp         `json:"last_failure_at" doc:"When the latest failure occurred."`
-	LastSuccessAt       Timestamp         `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
-	PreviousSecretUntil Timestamp         `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`
-	CreatedAt           Timestamp         `json:"created_at" doc:"When the object was created."`
-	UpdatedAt           Timestamp         `json:"updated_at" doc:"When the object was last changed."`
-	SessionID           NullString        `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
-	Urgency             string            `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
-	LastError           NullString        `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
-	LastStatus          int               `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
-	Inbox               *InboxView        `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
-	Skipped             *SkippedView      `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
-	Warnings            []string          `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
+	ID                  string              `json:"id" doc:"The object's ID."`
+	Scope               string              `json:"scope" doc:"Who owns the endpoint: tenant, partner or platform."`
+	TenantID            apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
+	PartnerID           apitypes.NullString `json:"partner_id" doc:"The partner's ID."`
+	Target              string              `json:"target" enum:"webhook,pull" doc:"How events are delivered: webhook sends them to url, and pull keeps them in an inbox."`
+	URL                 string              `json:"url" doc:"The receiver's URL. Empty for a pull endpoint. The query and token-like path segments are hidden from keys without webhooks:manage."`
+	Description         string              `json:"description" doc:"A description for people to read."`
+	EventTypes          []string            `json:"event_types" doc:"The event types that the endpoint receives."`
+	Subjects            []string            `json:"subjects,omitempty" doc:"The subject filter."`
+	IdentityIDs         []string            `json:"identity_ids,omitempty" doc:"The identity filter."`
+	Profile             string              `json:"profile" doc:"The retry policy and wire format."`
+	Envelope            string              `json:"envelope" doc:"The format of the request body. The pylota profile replaces standard with its own format."`
+	Signature           string              `json:"signature" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Headers             map[string]string   `json:"headers,omitempty" doc:"The custom headers. Values are hidden from keys without webhooks:manage."`
+	Limits              Limits              `json:"limits" doc:"The limits set on this endpoint."`
+	Effective           Limits              `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
+	Adaptive            bool                `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity. If so, effective_limits.concurrency is a nominal 8, and the endpoint's lane has the current limit."`
+	Legacy              bool                `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
+	Ordering            string              `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
+	Enabled             bool                `json:"enabled" doc:"Whether the endpoint receives new events."`
+	Paused              bool                `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
+	DisabledReason      apitypes.NullString `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
+	ConsecutiveFailures int                 `json:"consecutive_failures" doc:"The number of failures since the last success."`
+	ExpressionFailures  int                 `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They make the endpoint failing, but never disable it."`
+	ExpiredDeliveries   int64               `json:"expired_deliveries,omitempty" doc:"The number of deliveries that were still pending when their event passed its retention period or replay window."`
+	LastExpiredAt       apitypes.Timestamp  `json:"last_expired_at,omitzero" required:"false" doc:"When a delivery last expired. It is absent if none has."`
+	FirstFailureAt      apitypes.Timestamp  `json:"first_failure_at" doc:"When the current run of failures began. With the pylota profile, a passing test clears it."`
+	LastFailureAt       apitypes.Timestamp  `json:"last_failure_at" doc:"When the latest failure occurred."`
+	LastSuccessAt       apitypes.Timestamp  `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
+	PreviousSecretUntil apitypes.Timestamp  `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`
+	CreatedAt           apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
+	UpdatedAt           apitypes.Timestamp  `json:"updated_at" doc:"When the object was last changed."`
+	SessionID           apitypes.NullString `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
+	Urgency             string              `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
+	LastError           apitypes.NullString `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
+	LastStatus          int                 `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
+	Inbox               *InboxView          `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
+	Skipped             *SkippedView        `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
+	Warnings            []string            `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
 
 	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty" doc:"The content of a custom profile. Absent in lists, and if the profile is missing, which holds the endpoint's deliveries."`
 	MaxOverlapHours   float64                     `json:"max_overlap_hours" required:"false" doc:"The longest overlap that a rotation of the signing secret can have. It is 0 if the profile signs with one secret."`
@@ -174,12 +175,12 @@ func ordering(ordered bool) string {
 // viewWebhook shows an endpoint. A URL and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
 func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
-	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: NullString(e.Tenant), PartnerID: NullString(e.Partner), Target: target(e),
+	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: apitypes.NullString(e.Tenant), PartnerID: apitypes.NullString(e.Partner), Target: target(e),
 		IdentityIDs: e.Identities, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Paused: e.Limits.Paused,
 		ExpressionFailures: e.Health.ExpressionFailures,
-		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: Timestamp(e.Health.LastExpiredAt),
-		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: Timestamp(e.Health.FirstFailureAt), LastFailureAt: Timestamp(e.Health.LastFailureAt), LastSuccessAt: Timestamp(e.Health.LastSuccessAt),
-		PreviousSecretUntil: Timestamp(e.Secrets.PreviousUntil), CreatedAt: Timestamp(e.CreatedAt), UpdatedAt: Timestamp(e.UpdatedAt), Urgency: e.Urgency}
+		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: apitypes.Timestamp(e.Health.LastExpiredAt),
+		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: apitypes.Timestamp(e.Health.FirstFailureAt), LastFailureAt: apitypes.Timestamp(e.Health.LastFailureAt), LastSuccessAt: apitypes.Timestamp(e.Health.LastSuccessAt),
+		PreviousSecretUntil: apitypes.Timestamp(e.Secrets.PreviousUntil), CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
 	endpointsettings.Copy(&v, c.readable(e))
 	v.Envelope = string(engine.Envelope(e))
 	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
@@ -194,11 +195,6 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	v.MaxOverlapHours = profiles.Of(e).OverlapMax.Hours()
 	v.CredentialsView = viewCredentials(c, e.Credentials)
 	return v
-}
-
-// ByWebhook names an endpoint.
-type ByWebhook struct {
-	ID string `path:"id" doc:"The endpoint's ID."`
 }
 
 // endpoint reads an endpoint that the caller may see.
@@ -221,7 +217,7 @@ func (s *Service) endpointFilter(ctx context.Context, c *Principal, id string) (
 
 // CreateWebhookRequest is the input of CreateWebhook.
 type CreateWebhookRequest struct {
-	Idempotency
+	apitypes.Idempotency
 	Body WebhookInput
 }
 
@@ -282,7 +278,7 @@ func orAll(patterns []string) []string {
 }
 
 // GetWebhook returns an endpoint.
-func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*WebhookView, error) {
+func (s *Service) GetWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookView, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.GetWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
@@ -297,7 +293,7 @@ func (s *Service) GetWebhook(ctx context.Context, c *Principal, in ByWebhook) (*
 
 // UpdateWebhookRequest is the input of UpdateWebhook.
 type UpdateWebhookRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Body WebhookPatch
 }
 
@@ -324,7 +320,7 @@ func (s *Service) updateWebhook(ctx context.Context, c *Principal, op *operation
 			return nil, err
 		}
 	}
-	if err := refuseEmptyCredentials(b.OAuth2.pointer(), b.BasicAuth.pointer(), b.TLS.pointer()); err != nil {
+	if err := refuseEmptyCredentials(b.OAuth2.Pointer(), b.BasicAuth.Pointer(), b.TLS.Pointer()); err != nil {
 		return nil, err
 	}
 	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
@@ -350,10 +346,10 @@ func (s *Service) updateWebhook(ctx context.Context, c *Principal, op *operation
 }
 
 func (b *WebhookPatch) domain() engine.Patch {
-	p := engine.Patch{EventTypes: b.EventTypes.patch([]string{"*"}), Identities: b.IdentityIDs.patch(nil), Batch: patchBatch(b.Batch),
-		Destination: b.Destination.patch(DestinationInput{}).domain()}
+	p := engine.Patch{EventTypes: b.EventTypes.Patch([]string{"*"}), Identities: b.IdentityIDs.Patch(nil), Batch: patchBatch(b.Batch),
+		Destination: b.Destination.Patch(DestinationInput{}).domain()}
 	endpointsettings.Copy(&p, b, "event_types")
-	if l := b.Limits.patch(Limits{}); l != nil {
+	if l := b.Limits.Patch(Limits{}); l != nil {
 		p.Limits = new(l.domain())
 	}
 	if b.Ordering != nil {
@@ -363,7 +359,7 @@ func (b *WebhookPatch) domain() engine.Patch {
 }
 
 // DeleteWebhook deletes an endpoint.
-func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in ByWebhook) error {
+func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) error {
 	if _, err := s.beginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
 		return err
 	}
@@ -372,8 +368,8 @@ func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in ByWebhook)
 
 // RotateSecretRequest is the input of RotateSecret.
 type RotateSecretRequest struct {
-	ByWebhook
-	Idempotency
+	apitypes.ByWebhook
+	apitypes.Idempotency
 	Body struct {
 		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
 		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
@@ -382,9 +378,9 @@ type RotateSecretRequest struct {
 
 // RotatedSecret is an endpoint's new signing secret.
 type RotatedSecret struct {
-	Secret              string    `json:"secret" doc:"The new signing secret, or the public key for v1a signatures. It will not be shown again."`
-	PreviousSecretUntil Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
-	PreviousExpiresAt   Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
+	Secret              string             `json:"secret" doc:"The new signing secret, or the public key for v1a signatures. It will not be shown again."`
+	PreviousSecretUntil apitypes.Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
+	PreviousExpiresAt   apitypes.Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
 
 	SecondaryUsesOldSecret bool   `json:"secondary_uses_old_secret,omitempty" doc:"Whether the secondary signature has the same secret as was rotated. A rotation does not change it; update secondary_signature to replace it."`
 	Warning                string `json:"warning,omitempty" doc:"A problem that the rotation leaves, for people to read."`
@@ -401,7 +397,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 }
 
 // RevokePreviousSecret revokes the previous signing secret.
-func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in ByWebhook) error {
+func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in apitypes.ByWebhook) error {
 	if _, err := s.beginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
 		return err
 	}
@@ -414,7 +410,7 @@ type RevealedSecret struct{ Secret string }
 
 // RevealSecret reads back a signing secret, and records that in the audit log.
 // Unlike the Svix API, it also finds endpoints whose tenant is not an application.
-func (s *Service) RevealSecret(ctx context.Context, c *Principal, in ByWebhook) (*RevealedSecret, error) {
+func (s *Service) RevealSecret(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*RevealedSecret, error) {
 	ep, err := s.beginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
 	if err != nil {
 		return nil, err
@@ -458,6 +454,6 @@ func (s *Service) CheckURL(ctx context.Context, c *Principal, in CheckURLInput) 
 
 // ListWebhookHistoryRequest is the input of ListWebhookHistory.
 type ListWebhookHistoryRequest struct {
-	ByWebhook
+	apitypes.ByWebhook
 	Listing
 }

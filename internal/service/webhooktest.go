@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -32,8 +33,8 @@ type TestResult struct {
 
 // TestWebhookRequest is the input of TestWebhook.
 type TestWebhookRequest struct {
-	ByWebhook
-	Idempotency
+	apitypes.ByWebhook
+	apitypes.Idempotency
 	Body *TestInput
 }
 
@@ -158,7 +159,7 @@ func (s *Service) permitTest(ctx context.Context, c *Principal, ep *surehook.End
 func (r TestResult) withoutResponse() *TestResult {
 	r.Response = ""
 	r.ResponseBase64 = nil
-	if r.Error == NullString(surehook.Redirect) {
+	if r.Error == apitypes.NullString(surehook.Redirect) {
 		r.Message = ""
 	}
 	return &r

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // EventInput is an event to publish.
@@ -40,8 +41,8 @@ type Receipt struct {
 	Duplicate  bool   `json:"duplicate" doc:"Whether an event with the same ID and content already existed."`
 	Deliveries int    `json:"deliveries" doc:"The number of endpoints visible to the API key that will receive the event. It is 0 for a duplicate, or while earlier events of the same owner are in the outbox."`
 
-	DeliverAt *service.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
-	Status    string             `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
+	DeliverAt *apitypes.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
+	Status    string              `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
 }
 
 // BatchResult is a receipt, or why the event was refused.
@@ -51,8 +52,8 @@ type BatchResult struct {
 	Deliveries int         `json:"deliveries,omitempty" doc:"The number of endpoints that will receive the event."`
 	Error      *BatchError `json:"error,omitempty" doc:"Why the event was rejected. If present, it is the only field."`
 
-	DeliverAt *service.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
-	Status    string             `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
+	DeliverAt *apitypes.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
+	Status    string              `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`
 }
 
 // BatchOutput is what became of a batch.
@@ -75,7 +76,7 @@ type rawOut struct {
 }
 
 // getEvent writes its answer by hand: encoding/json would compact the data.
-func (s *server) getEvent(ctx context.Context, c *service.Principal, in service.ByEvent) (*rawOut, error) {
+func (s *server) getEvent(ctx context.Context, c *service.Principal, in apitypes.ByEvent) (*rawOut, error) {
 	ev, err := s.svc.GetEvent(ctx, c, in)
 	if err != nil {
 		return nil, err

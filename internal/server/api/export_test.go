@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Patterns lists the routes that a handler answers, "METHOD /path".
@@ -63,7 +64,7 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
 		"GET /v1/tenants":   withoutInput(h.svc.ListTenants),
 		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *service.Principal) (any, error) {
-			return h.svc.TestWebhook(r.Context(), c, service.TestWebhookRequest{ByWebhook: service.ByWebhook{ID: r.PathValue("id")}})
+			return h.svc.TestWebhook(r.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})
 		},
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

@@ -11,25 +11,26 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 const eventStream = "text/event-stream"
 
 // PulledView is an event out of an inbox.
 type PulledView struct {
-	Cursor      string            `json:"cursor" doc:"The cursor that acknowledges this event and all earlier ones."`
-	ID          string            `json:"id" doc:"The webhook-id. It is the same each time the event is returned, so use it to detect duplicates."`
-	Type        string            `json:"type" doc:"The event's type."`
-	WebhookID   string            `json:"webhook_id" doc:"The endpoint's ID."`
-	Attempt     int               `json:"attempt" doc:"The attempt number. Greater than 1 if the event was replayed."`
-	OccurredAt  service.Timestamp `json:"occurred_at" doc:"When the event occurred."`
-	Urgency     string            `json:"urgency,omitempty" doc:"The endpoint's urgency."`
-	Sequence    int64             `json:"sequence,omitempty" doc:"The event's position among its owner's events, if it has an owner."`
-	TenantID    string            `json:"tenant_id,omitempty" doc:"The event's tenant, at platform and partner endpoints."`
-	Headers     map[string]string `json:"headers,omitempty" doc:"The event's forwarded headers, if an HTTP delivery would have any."`
-	ContentType string            `json:"content_type,omitempty" doc:"The content type that a Svix message has set for an endpoint with the svix profile."`
-	BodyIsText  bool              `json:"body_is_text,omitempty" doc:"Whether body is a string that holds a Svix message's raw payload, because that is not JSON."`
-	Body        any               `json:"body" doc:"The exact body that an HTTP delivery would have, in the endpoint's envelope."`
+	Cursor      string             `json:"cursor" doc:"The cursor that acknowledges this event and all earlier ones."`
+	ID          string             `json:"id" doc:"The webhook-id. It is the same each time the event is returned, so use it to detect duplicates."`
+	Type        string             `json:"type" doc:"The event's type."`
+	WebhookID   string             `json:"webhook_id" doc:"The endpoint's ID."`
+	Attempt     int                `json:"attempt" doc:"The attempt number. Greater than 1 if the event was replayed."`
+	OccurredAt  apitypes.Timestamp `json:"occurred_at" doc:"When the event occurred."`
+	Urgency     string             `json:"urgency,omitempty" doc:"The endpoint's urgency."`
+	Sequence    int64              `json:"sequence,omitempty" doc:"The event's position among its owner's events, if it has an owner."`
+	TenantID    string             `json:"tenant_id,omitempty" doc:"The event's tenant, at platform and partner endpoints."`
+	Headers     map[string]string  `json:"headers,omitempty" doc:"The event's forwarded headers, if an HTTP delivery would have any."`
+	ContentType string             `json:"content_type,omitempty" doc:"The content type that a Svix message has set for an endpoint with the svix profile."`
+	BodyIsText  bool               `json:"body_is_text,omitempty" doc:"Whether body is a string that holds a Svix message's raw payload, because that is not JSON."`
+	Body        any                `json:"body" doc:"The exact body that an HTTP delivery would have, in the endpoint's envelope."`
 }
 
 // PullView is a page of an inbox.
@@ -42,7 +43,7 @@ type PullView struct {
 // putItem writes an item. Its body stands in it as it is.
 func putItem(b []byte, it *engine.PulledEvent) []byte {
 	head, err := json.Marshal(PulledView{Cursor: it.Cursor, ID: it.ID, Type: it.Type, WebhookID: it.EndpointID, Attempt: it.Attempt,
-		OccurredAt: service.Timestamp(it.OccurredAt), Urgency: it.Urgency, Sequence: it.Sequence, TenantID: it.Tenant, Headers: it.Headers,
+		OccurredAt: apitypes.Timestamp(it.OccurredAt), Urgency: it.Urgency, Sequence: it.Sequence, TenantID: it.Tenant, Headers: it.Headers,
 		ContentType: it.ContentType, BodyIsText: it.BodyIsText})
 	if err != nil {
 		return append(b, "null"...) // its fields always marshal

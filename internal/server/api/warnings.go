@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // warned is a response without a body.
@@ -12,8 +13,8 @@ type warned struct {
 	Warnings []string `header:"Surehook-Warning" doc:"Present if the change can break receivers."`
 }
 
-func deleteEventType(svc *service.Service) handler[service.ByName, warned] {
-	return func(ctx context.Context, c *service.Principal, in service.ByName) (*warned, error) {
+func deleteEventType(svc *service.Service) handler[apitypes.ByName, warned] {
+	return func(ctx context.Context, c *service.Principal, in apitypes.ByName) (*warned, error) {
 		deleted, err := svc.DeleteEventType(ctx, c, in)
 		if err != nil {
 			return nil, err

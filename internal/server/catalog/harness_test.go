@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -91,7 +92,7 @@ func (s *site) check(err error) {
 
 func (s *site) put(name, body string) {
 	s.Helper()
-	in := service.PutEventTypeRequest{ByName: service.ByName{Name: name}}
+	in := service.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}}
 	s.check(json.Unmarshal([]byte(body), &in.Body))
 	_, err := s.svc.PutEventType(s.Context(), s.admin, in)
 	s.check(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // documents writes one OpenAPI document at a time, apart from the pages, because a large
@@ -83,7 +84,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 		return nil, err
 	}
 	caller.Attach(r.Context())
-	types, err := c.opt.Service.DescribeCatalog(r.Context(), caller, service.NoInput{})
+	types, err := c.opt.Service.DescribeCatalog(r.Context(), caller, apitypes.NoInput{})
 	if err != nil {
 		return nil, err
 	}

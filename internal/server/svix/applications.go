@@ -6,26 +6,26 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
 type applicationOut struct {
-	ID           string             `json:"id"`
-	UID          service.NullString `json:"uid"`
-	Name         string             `json:"name"`
-	ThrottleRate service.NullInt    `json:"throttleRate"`
-	RateLimit    service.NullInt    `json:"rateLimit"`
-	Metadata     map[string]string  `json:"metadata"`
-	CreatedAt    service.Timestamp  `json:"createdAt"`
-	UpdatedAt    service.Timestamp  `json:"updatedAt"`
+	ID           string              `json:"id"`
+	UID          apitypes.NullString `json:"uid"`
+	Name         string              `json:"name"`
+	ThrottleRate apitypes.NullInt    `json:"throttleRate"`
+	RateLimit    apitypes.NullInt    `json:"rateLimit"`
+	Metadata     map[string]string   `json:"metadata"`
+	CreatedAt    apitypes.Timestamp  `json:"createdAt"`
+	UpdatedAt    apitypes.Timestamp  `json:"updatedAt"`
 }
 
 func viewApplication(t *surehook.Tenant) applicationOut {
-	rate := service.NullInt(t.ThrottleRate)
-	out := applicationOut{t.ID, service.NullString(t.UID), cmp.Or(t.Name, t.ID), rate, rate, map[string]string{},
-		service.Timestamp(t.CreatedAt), service.Timestamp(cmp.Or(t.UpdatedAt, t.CreatedAt))}
+	rate := apitypes.NullInt(t.ThrottleRate)
+	out := applicationOut{t.ID, apitypes.NullString(t.UID), cmp.Or(t.Name, t.ID), rate, rate, map[string]string{},
+		apitypes.Timestamp(t.CreatedAt), apitypes.Timestamp(cmp.Or(t.UpdatedAt, t.CreatedAt))}
 	if t.Metadata != nil && *t.Metadata != nil {
 		out.Metadata = *t.Metadata
 	}
@@ -38,14 +38,14 @@ func (s *server) applicationRoutes() {
 	s.route("PUT", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
 	s.route("PATCH", "/app/{app}", operation.UpdateApplication, http.StatusOK, s.saveApplication)
 	s.route("GET", "/app/{app}", operation.GetApplication, http.StatusOK, func(r *request) (any, error) {
-		app, err := s.uses.GetApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+		app, err := s.uses.GetApplication(r.Context(), r.caller, apitypes.ByID{ID: r.PathValue("app")})
 		if err != nil {
 			return nil, err
 		}
 		return viewApplication(app), nil
 	})
 	s.route("DELETE", "/app/{app}", operation.DeleteApplication, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.uses.DeleteApplication(r.Context(), r.caller, service.ByID{ID: r.PathValue("app")})
+		return nil, s.uses.DeleteApplication(r.Context(), r.caller, apitypes.ByID{ID: r.PathValue("app")})
 	})
 }
 
@@ -71,7 +71,7 @@ func (s *server) saveApplication(r *request) (any, error) {
 
 func (s *server) listApplications(r *request) (any, error) {
 	if err := r.checkIterator(func(id string) bool {
-		_, err := s.uses.GetApplication(r.Context(), r.caller, service.ByID{ID: id})
+		_, err := s.uses.GetApplication(r.Context(), r.caller, apitypes.ByID{ID: id})
 		return surehook.CodeOf(err) != surehook.NotFound
 	}); err != nil {
 		return nil, err

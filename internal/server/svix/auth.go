@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -21,7 +21,7 @@ func (s *server) authRoutes() {
 		return nil, s.uses.ExpireAppTokens(r.Context(), r.caller, in)
 	})
 	s.routeDirect("POST", "/auth/logout", operation.Logout, http.StatusNoContent, func(r *request) (any, error) {
-		return nil, s.uses.Logout(r.Context(), r.caller, service.NoInput{})
+		return nil, s.uses.Logout(r.Context(), r.caller, apitypes.NoInput{})
 	})
 }
 

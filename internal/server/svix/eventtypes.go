@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -29,20 +29,20 @@ type eventTypeOut struct {
 	Archived     bool                       `json:"archived"`
 	Deprecated   bool                       `json:"deprecated"`
 	Schemas      map[string]json.RawMessage `json:"schemas"`
-	GroupName    service.NullString         `json:"groupName"`
-	FeatureFlag  service.NullString         `json:"featureFlag"`
+	GroupName    apitypes.NullString        `json:"groupName"`
+	FeatureFlag  apitypes.NullString        `json:"featureFlag"`
 	FeatureFlags []string                   `json:"featureFlags"`
-	CreatedAt    service.Timestamp          `json:"createdAt"`
-	UpdatedAt    service.Timestamp          `json:"updatedAt"`
+	CreatedAt    apitypes.Timestamp         `json:"createdAt"`
+	UpdatedAt    apitypes.Timestamp         `json:"updatedAt"`
 }
 
 func viewEventType(t usecase.VersionedEventType) eventTypeOut {
-	return eventTypeOut{t.Name, t.Description, t.Archived, t.Deprecated, t.Schemas, service.NullString(t.Group),
-		service.NullString(cmp.Or(t.FeatureFlags...)), t.FeatureFlags, t.CreatedAt, t.UpdatedAt}
+	return eventTypeOut{t.Name, t.Description, t.Archived, t.Deprecated, t.Schemas, apitypes.NullString(t.Group),
+		apitypes.NullString(cmp.Or(t.FeatureFlags...)), t.FeatureFlags, t.CreatedAt, t.UpdatedAt}
 }
 
 func (s *server) listEventTypes(r *request) (any, error) {
-	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, apitypes.NoInput{})
 	page, pageErr := r.paging()
 	archived, archivedErr := r.flag("include_archived", false)
 	content, contentErr := r.flag("with_content", false)
@@ -75,7 +75,7 @@ func (s *server) listEventTypes(r *request) (any, error) {
 }
 
 func (s *server) getEventType(r *request) (any, error) {
-	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, service.NoInput{})
+	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, apitypes.NoInput{})
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *server) getEventType(r *request) (any, error) {
 func (s *server) saveEventType(r *request) (any, error) {
 	var in struct {
 		usecase.EventTypeChange
-		FeatureFlag service.Optional[string] `json:"featureFlag"` // older clients
+		FeatureFlag apitypes.Optional[string] `json:"featureFlag"` // older clients
 	}
 	if err := r.decode(&in); err != nil {
 		return nil, err
@@ -122,13 +122,13 @@ func (s *server) deleteEventType(r *request) (any, error) {
 		return nil, err
 	}
 	if expunge {
-		deleted, err := s.svc.DeleteEventType(r.Context(), r.caller, service.ByName{Name: name})
+		deleted, err := s.svc.DeleteEventType(r.Context(), r.caller, apitypes.ByName{Name: name})
 		if err == nil {
 			r.warnings = deleted.Warnings
 		}
 		return nil, err
 	}
-	archived, err := s.uses.ChangeEventType(r.Context(), r.caller, usecase.EventTypeChange{Name: name, Archived: service.Optional[bool]{Set: true, Value: true}})
+	archived, err := s.uses.ChangeEventType(r.Context(), r.caller, usecase.EventTypeChange{Name: name, Archived: apitypes.Optional[bool]{Set: true, Value: true}})
 	if err == nil {
 		r.warnings = archived.Warnings
 	}

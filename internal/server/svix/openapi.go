@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
 
@@ -20,7 +20,7 @@ type eventTypeFromAPI struct {
 	Description  string                     `json:"description"`
 	Schemas      map[string]json.RawMessage `json:"schemas"`
 	Deprecated   bool                       `json:"deprecated"`
-	GroupName    service.NullString         `json:"groupName"`
+	GroupName    apitypes.NullString        `json:"groupName"`
 	FeatureFlags []string                   `json:"featureFlags"`
 }
 
@@ -45,7 +45,7 @@ func (s *server) importOpenAPI(r *request) (any, error) {
 		if !in.DryRun {
 			continue
 		}
-		entry := eventTypeFromAPI{Name: t.Name, Description: t.Description, Deprecated: t.Deprecated, GroupName: service.NullString(t.Group), FeatureFlags: t.FeatureFlags}
+		entry := eventTypeFromAPI{Name: t.Name, Description: t.Description, Deprecated: t.Deprecated, GroupName: apitypes.NullString(t.Group), FeatureFlags: t.FeatureFlags}
 		if len(t.Schema) > 0 {
 			entry.Schemas = map[string]json.RawMessage{"1": t.Schema}
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -21,7 +21,7 @@ func (s *server) taskRoutes() {
 	})
 	s.route("GET", "/background-task", operation.ListTasks, http.StatusOK, s.listTasks)
 	s.route("GET", "/background-task/{id}", operation.GetTask, http.StatusOK, func(r *request) (any, error) {
-		return taskResult(s.uses.GetTask(r.Context(), r.caller, service.ByID{ID: r.PathValue("id")}))
+		return taskResult(s.uses.GetTask(r.Context(), r.caller, apitypes.ByID{ID: r.PathValue("id")}))
 	})
 	// Svix's DLQ holds queue items that its workers could not process, not failed
 	// deliveries. Surehook has no such queue, so there is never anything to redrive.

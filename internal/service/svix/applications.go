@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -18,12 +19,12 @@ var errNoApplication = surehook.Errorf(surehook.NotFound, "no such application")
 
 // ApplicationInput is a tenant as the Svix API writes it.
 type ApplicationInput struct {
-	Name         service.Optional[string]            `json:"name" minLength:"1" maxLength:"1000"`
-	UID          service.Optional[string]            `json:"uid" minLength:"1"`
-	ThrottleRate service.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
-	RateLimit    service.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
-	Metadata     service.Optional[map[string]string] `json:"metadata"`
-	Import       *ImportedResource                   `json:"surehookImport"`
+	Name         apitypes.Optional[string]            `json:"name" minLength:"1" maxLength:"1000"`
+	UID          apitypes.Optional[string]            `json:"uid" minLength:"1"`
+	ThrottleRate apitypes.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    apitypes.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     apitypes.Optional[map[string]string] `json:"metadata"`
+	Import       *ImportedResource                    `json:"surehookImport"`
 }
 
 // ImportedResource keeps the identity that an application or endpoint had in Svix.
@@ -136,8 +137,8 @@ func (s *Service) ListApplications(ctx context.Context, c *service.Principal, in
 }
 
 // GetApplication finds a tenant by ID or uid.
-func (s *Service) GetApplication(ctx context.Context, c *service.Principal, in service.ByID) (*surehook.Tenant, error) {
-	if err := s.shared.Begin(c, operation.GetApplication, &service.NoInput{}); err != nil {
+func (s *Service) GetApplication(ctx context.Context, c *service.Principal, in apitypes.ByID) (*surehook.Tenant, error) {
+	if err := s.shared.Begin(c, operation.GetApplication, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	return s.currentApplication(ctx, c, in.ID)
@@ -176,8 +177,8 @@ func (s *Service) UpdateApplication(ctx context.Context, c *service.Principal, i
 }
 
 // DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
-func (s *Service) DeleteApplication(ctx context.Context, c *service.Principal, in service.ByID) error {
-	if err := s.shared.Begin(c, operation.DeleteApplication, &service.NoInput{}); err != nil {
+func (s *Service) DeleteApplication(ctx context.Context, c *service.Principal, in apitypes.ByID) error {
+	if err := s.shared.Begin(c, operation.DeleteApplication, &apitypes.NoInput{}); err != nil {
 		return err
 	}
 	app, err := s.currentApplication(ctx, c, in.ID)

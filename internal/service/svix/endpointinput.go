@@ -14,28 +14,28 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/text/parse"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 const maxEndpointChannels = 10
 
 // AppEndpointInput is an endpoint as the Svix API writes it.
 type AppEndpointInput struct {
-	URL          service.Optional[string]            `json:"url" maxLength:"8192"`
-	UID          service.Optional[string]            `json:"uid"`
-	Description  service.Optional[string]            `json:"description"`
-	Disabled     service.Optional[bool]              `json:"disabled"`
-	EventTypes   service.Optional[[]string]          `json:"eventTypes" maxItems:"2000"`
-	FilterTypes  service.Optional[[]string]          `json:"filterTypes" maxItems:"2000"` // the older name
-	Channels     service.Optional[[]string]          `json:"channels" maxItems:"200"`
-	ThrottleRate service.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
-	RateLimit    service.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
-	Metadata     service.Optional[map[string]string] `json:"metadata"`
+	URL          apitypes.Optional[string]            `json:"url" maxLength:"8192"`
+	UID          apitypes.Optional[string]            `json:"uid"`
+	Description  apitypes.Optional[string]            `json:"description"`
+	Disabled     apitypes.Optional[bool]              `json:"disabled"`
+	EventTypes   apitypes.Optional[[]string]          `json:"eventTypes" maxItems:"2000"`
+	FilterTypes  apitypes.Optional[[]string]          `json:"filterTypes" maxItems:"2000"` // the older name
+	Channels     apitypes.Optional[[]string]          `json:"channels" maxItems:"200"`
+	ThrottleRate apitypes.Optional[int]               `json:"throttleRate" minimum:"1" maximum:"65535"`
+	RateLimit    apitypes.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
+	Metadata     apitypes.Optional[map[string]string] `json:"metadata"`
 
 	// These apply only to a new endpoint.
-	Secret  service.Optional[string] `json:"secret" minLength:"1" maxLength:"200"`
-	Headers map[string]string        `json:"headers"`
-	Import  *ImportedResource        `json:"surehookImport"`
+	Secret  apitypes.Optional[string] `json:"secret" minLength:"1" maxLength:"200"`
+	Headers map[string]string         `json:"headers"`
+	Import  *ImportedResource         `json:"surehookImport"`
 }
 
 // endpointPatch validates in as a change of ep. Values that ep already has are accepted

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
 )
@@ -27,28 +28,28 @@ type EndpointRef struct{ App, Endpoint string }
 
 // AppEndpointView is an endpoint in the Svix API, with the field names of all client versions.
 type AppEndpointView struct {
-	ID           string             `json:"id"`
-	UID          service.NullString `json:"uid"`
-	URL          string             `json:"url"`
-	Description  string             `json:"description"`
-	Disabled     bool               `json:"disabled"`
-	EventTypes   []string           `json:"eventTypes"`
-	FilterTypes  []string           `json:"filterTypes"`
-	Channels     []string           `json:"channels"`
-	ThrottleRate service.NullInt    `json:"throttleRate"`
-	RateLimit    service.NullInt    `json:"rateLimit"`
-	Metadata     map[string]string  `json:"metadata"`
-	Version      int                `json:"version"`
-	CreatedAt    service.Timestamp  `json:"createdAt"`
-	UpdatedAt    service.Timestamp  `json:"updatedAt"`
-	Credentials  bool               `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
-	Paused       bool               `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
+	ID           string              `json:"id"`
+	UID          apitypes.NullString `json:"uid"`
+	URL          string              `json:"url"`
+	Description  string              `json:"description"`
+	Disabled     bool                `json:"disabled"`
+	EventTypes   []string            `json:"eventTypes"`
+	FilterTypes  []string            `json:"filterTypes"`
+	Channels     []string            `json:"channels"`
+	ThrottleRate apitypes.NullInt    `json:"throttleRate"`
+	RateLimit    apitypes.NullInt    `json:"rateLimit"`
+	Metadata     map[string]string   `json:"metadata"`
+	Version      int                 `json:"version"`
+	CreatedAt    apitypes.Timestamp  `json:"createdAt"`
+	UpdatedAt    apitypes.Timestamp  `json:"updatedAt"`
+	Credentials  bool                `json:"surehookCredentials,omitempty"` // it has credentials that are not shown
+	Paused       bool                `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
 }
 
 func viewAppEndpoint(c *service.Principal, ep *surehook.Endpoint) *AppEndpointView {
-	v := &AppEndpointView{ID: ep.ID, UID: service.NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
-		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: service.NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
-		CreatedAt: service.Timestamp(ep.CreatedAt), UpdatedAt: service.Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
+	v := &AppEndpointView{ID: ep.ID, UID: apitypes.NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
+		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: apitypes.NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
+		CreatedAt: apitypes.Timestamp(ep.CreatedAt), UpdatedAt: apitypes.Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
 	v.Paused = ep.Limits.Paused
 	v.URL, _ = credential.Display(ep.URL, nil, c.EditsEndpoints())
 	if !slices.Equal(ep.EventTypes, allTypes(ep)) {
@@ -136,7 +137,7 @@ type SaveAppEndpointRequest struct {
 // resumes reports whether the request patches disabled to false. A replacement does not
 // count, because clients send that field with every edit.
 func (in *SaveAppEndpointRequest) resumes() bool {
-	return !in.Replace && in.Body.Disabled == service.Optional[bool]{Set: true}
+	return !in.Replace && in.Body.Disabled == apitypes.Optional[bool]{Set: true}
 }
 
 // CreateAppEndpoint creates an endpoint with the svix profile.
@@ -254,8 +255,8 @@ type RotateAppSecretRequest struct {
 	EndpointRef
 	DiscardsResult bool // the client will not see the new secret
 	Body           struct {
-		Key   service.Optional[string] `json:"key" maxLength:"200"`
-		Grace *int                     `json:"gracePeriodSeconds" minimum:"0" maximum:"604800"`
+		Key   apitypes.Optional[string] `json:"key" maxLength:"200"`
+		Grace *int                      `json:"gracePeriodSeconds" minimum:"0" maximum:"604800"`
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -22,12 +23,12 @@ const pingType = "svix.ping"
 // VersionedEventType is a catalog entry with its attributes and all versions of its schema.
 type VersionedEventType struct {
 	Name, Description    string
-	CreatedAt, UpdatedAt service.Timestamp
+	CreatedAt, UpdatedAt apitypes.Timestamp
 	surehook.EventTypeAttributes
 }
 
 func viewVersioned(t *surehook.EventType) VersionedEventType {
-	v := VersionedEventType{t.Name, t.Description, service.Timestamp(t.CreatedAt), service.Timestamp(t.UpdatedAt), catalog.AttributesOf(t)}
+	v := VersionedEventType{t.Name, t.Description, apitypes.Timestamp(t.CreatedAt), apitypes.Timestamp(t.UpdatedAt), catalog.AttributesOf(t)}
 	if len(t.Schema) > 0 {
 		v.Schemas = map[string]json.RawMessage{catalog.PrimaryVersion: t.Schema}
 		maps.Copy(v.Schemas, catalog.AttributesOf(t).Schemas)
@@ -36,7 +37,7 @@ func viewVersioned(t *surehook.EventType) VersionedEventType {
 }
 
 // ListVersionedEventTypes lists event types by name, including archived ones.
-func (s *Service) ListVersionedEventTypes(ctx context.Context, c *service.Principal, in service.NoInput) ([]VersionedEventType, error) {
+func (s *Service) ListVersionedEventTypes(ctx context.Context, c *service.Principal, in apitypes.NoInput) ([]VersionedEventType, error) {
 	if err := s.shared.Begin(c, operation.ListVersionedEventTypes, &in); err != nil {
 		return nil, err
 	}
@@ -50,13 +51,13 @@ func (s *Service) ListVersionedEventTypes(ctx context.Context, c *service.Princi
 
 // EventTypeChange is the input of ChangeEventType. Absent fields are kept, and null clears.
 type EventTypeChange struct {
-	Name         string                                       `json:"name"`
-	Description  service.Optional[string]                     `json:"description" maxLength:"65536"`
-	Archived     service.Optional[bool]                       `json:"archived"`
-	Deprecated   service.Optional[bool]                       `json:"deprecated"`
-	Group        service.Optional[string]                     `json:"groupName" maxLength:"256"`
-	FeatureFlags service.Optional[[]string]                   `json:"featureFlags" maxItems:"100" maxLength:"256"`
-	Schemas      service.Optional[map[string]json.RawMessage] `json:"schemas"`
+	Name         string                                        `json:"name"`
+	Description  apitypes.Optional[string]                     `json:"description" maxLength:"65536"`
+	Archived     apitypes.Optional[bool]                       `json:"archived"`
+	Deprecated   apitypes.Optional[bool]                       `json:"deprecated"`
+	Group        apitypes.Optional[string]                     `json:"groupName" maxLength:"256"`
+	FeatureFlags apitypes.Optional[[]string]                   `json:"featureFlags" maxItems:"100" maxLength:"256"`
+	Schemas      apitypes.Optional[map[string]json.RawMessage] `json:"schemas"`
 
 	Replace bool `json:"-"` // create the type if needed, and clear absent fields
 	Create  bool `json:"-"` // with Replace, fail if the type exists and is not archived

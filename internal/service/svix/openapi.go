@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -43,7 +44,7 @@ type ImportedOpenAPI struct {
 // ImportOpenAPI creates, updates and unarchives the event types of a document, and returns
 // them. Svix's clients cannot confirm a breaking change, so it only causes a warning.
 func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in OpenAPIImport) (*ImportedOpenAPI, error) {
-	if err := s.shared.Begin(c, operation.ImportOpenAPI, &service.NoInput{}); err != nil {
+	if err := s.shared.Begin(c, operation.ImportOpenAPI, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	text, field, err := in.document()

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -53,7 +54,7 @@ func (s *Service) ExpungeAllMessages(ctx context.Context, c *service.Principal, 
 }
 
 // GetTask returns a background task.
-func (s *Service) GetTask(ctx context.Context, c *service.Principal, in service.ByID) (*surehook.Replay, error) {
+func (s *Service) GetTask(ctx context.Context, c *service.Principal, in apitypes.ByID) (*surehook.Replay, error) {
 	if err := s.shared.Begin(c, operation.GetTask, &in); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -63,7 +64,7 @@ func (s *Service) ExpireAppTokens(ctx context.Context, c *service.Principal, in 
 }
 
 // Logout revokes the caller's app token.
-func (s *Service) Logout(ctx context.Context, c *service.Principal, in service.NoInput) error {
+func (s *Service) Logout(ctx context.Context, c *service.Principal, in apitypes.NoInput) error {
 	if err := s.shared.Begin(c, operation.Logout, &in); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // httpMessage is the request or response of an attempt, so that one template shows both.
@@ -98,7 +99,7 @@ func load(v *session.Visit) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	event := service.ByEvent{ID: v.R.PathValue("event"), TenantID: v.Query("tenant_id")}
+	event := apitypes.ByEvent{ID: v.R.PathValue("event"), TenantID: v.Query("tenant_id")}
 	found, err := session.Call(v, v.Service.GetAttempt, service.GetAttemptRequest{ByEvent: event, AttemptID: v.R.PathValue("attempt"), WebhookID: e.ID})
 	if err != nil {
 		return page{}, err

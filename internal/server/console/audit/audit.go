@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 type page struct{ tables.Page[entry] }
@@ -62,5 +63,5 @@ func list(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p page) TenantIDs() []string {
-	return tables.TenantIDs(p.Items, func(a entry) service.NullString { return a.TenantID })
+	return tables.TenantIDs(p.Items, func(a entry) apitypes.NullString { return a.TenantID })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // customProfile is a stored profile beside the server's default.
@@ -29,7 +30,7 @@ type listPage struct {
 }
 
 func list(v *session.Visit) error {
-	stored, err := session.Call(v, v.Service.ListProfiles, service.NoInput{})
+	stored, err := session.Call(v, v.Service.ListProfiles, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Owner names the endpoint's tenant or partner.
@@ -37,11 +38,11 @@ func JoinStatuses(statuses []int) string {
 type Endpoint service.WebhookView
 
 // Ref selects the endpoint in a call to the service.
-func (e Endpoint) Ref() service.ByWebhook { return service.ByWebhook{ID: e.ID} }
+func (e Endpoint) Ref() apitypes.ByWebhook { return apitypes.ByWebhook{ID: e.ID} }
 
 // GetEndpoint reads an endpoint.
 func GetEndpoint(v *session.Visit, id string) (Endpoint, error) {
-	e, err := session.Call(v, v.Service.GetWebhook, service.ByWebhook{ID: id})
+	e, err := session.Call(v, v.Service.GetWebhook, apitypes.ByWebhook{ID: id})
 	return Endpoint(e), err
 }
 
@@ -176,7 +177,7 @@ func PatchEndpoint(v *session.Visit, patch service.WebhookPatch, note string) er
 
 // EndpointTenants returns the tenant of each item.
 func EndpointTenants(items []Endpoint) []string {
-	return tables.TenantIDs(items, func(item Endpoint) service.NullString { return item.TenantID })
+	return tables.TenantIDs(items, func(item Endpoint) apitypes.NullString { return item.TenantID })
 }
 
 // PresetTransform returns the expression of a chat preset.
@@ -200,7 +201,7 @@ func EndpointsByID(v *session.Visit, ids ...string) map[string]*Endpoint {
 		}
 		if strings.HasPrefix(id, "sen_") {
 			if w, err := GetSentinel(v, id); err == nil {
-				e.SessionID = service.NullString(w.Target.SessionID)
+				e.SessionID = apitypes.NullString(w.Target.SessionID)
 				e.Urgency = w.Target.Urgency
 				e.Description = "sentinel " + w.Name()
 			}

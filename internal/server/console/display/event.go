@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // EventLink returns the path of an event's page.
@@ -31,7 +32,7 @@ type EventType service.EventTypeView
 
 // EventTypes reads the catalog.
 func EventTypes(v *session.Visit) ([]EventType, error) {
-	l, err := session.Call(v, v.Service.ListEventTypes, service.NoInput{})
+	l, err := session.Call(v, v.Service.ListEventTypes, apitypes.NoInput{})
 	types := make([]EventType, len(l.Items))
 	for i, t := range l.Items {
 		types[i] = EventType(t)
@@ -96,7 +97,7 @@ func listedEvent(v *session.Visit, listed service.EventView) Event {
 	if !e.IsTest() {
 		return e
 	}
-	by := service.EventPage{ByEvent: service.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: service.Listing{Limit: 1}}
+	by := service.EventPage{ByEvent: apitypes.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: service.Listing{Limit: 1}}
 	attempts, _ := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: by}) // the list then omits the outcome
 	if len(attempts.Items) == 0 {
 		return e
@@ -119,7 +120,7 @@ func FindEvents(v *session.Visit, id, tenant string) (events []Event, more bool,
 
 // EventTenants returns the tenant of each item.
 func EventTenants(items []Event) []string {
-	return tables.TenantIDs(items, func(item Event) service.NullString { return item.TenantID })
+	return tables.TenantIDs(items, func(item Event) apitypes.NullString { return item.TenantID })
 }
 
 // Reference identifies an event among those of all tenants.

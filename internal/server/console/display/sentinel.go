@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Sentinel is a sentinel, with the methods that pages need.
@@ -18,7 +19,7 @@ type Sentinel sentinel.View
 
 // GetSentinel reads a sentinel.
 func GetSentinel(v *session.Visit, id string) (Sentinel, error) {
-	w, err := session.Call(v, v.Service.GetSentinel, service.ByID{ID: id})
+	w, err := session.Call(v, v.Service.GetSentinel, apitypes.ByID{ID: id})
 	return Sentinel(w), err
 }
 

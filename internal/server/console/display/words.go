@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
-var waitDescriptions = map[service.NullString]string{
+var waitDescriptions = map[apitypes.NullString]string{
 	"in_flight":       "the request is in flight",
 	"ready":           "the next attempt is about to start",
 	"scheduled":       "the next attempt is scheduled",
@@ -34,7 +34,7 @@ var waitDescriptions = map[service.NullString]string{
 }
 
 // describeWait returns a waiting reason as a lower-case clause.
-func describeWait(r service.NullString) string {
+func describeWait(r apitypes.NullString) string {
 	if text, ok := waitDescriptions[r]; ok {
 		return text
 	}

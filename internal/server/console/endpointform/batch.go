@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // batchFields are the endpoint form's batch settings. A blank MaxEvents turns batching off.
@@ -25,8 +26,8 @@ func savedBatchFields(b *service.Batch) batchFields {
 
 // change returns the batch setting, which is unset if neither field was changed.
 // The service checks the ranges.
-func (f batchFields) change() (service.Optional[service.Batch], error) {
-	var unchanged service.Optional[service.Batch]
+func (f batchFields) change() (apitypes.Optional[service.Batch], error) {
+	var unchanged apitypes.Optional[service.Batch]
 	if !f.MaxEvents.Change().Set && !f.MaxWait.Change().Set {
 		return unchanged, nil
 	}

@@ -13,14 +13,15 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
-func parseStatuses(text string) (service.Optional[[]int], error) {
+func parseStatuses(text string) (apitypes.Optional[[]int], error) {
 	statuses := []int{}
 	for _, item := range forms.Split(text) {
 		status, err := strconv.Atoi(item)
 		if err != nil {
-			return service.Optional[[]int]{}, forms.Refused(map[string]string{"success_statuses": "must be status codes such as 302, 409"})
+			return apitypes.Optional[[]int]{}, forms.Refused(map[string]string{"success_statuses": "must be status codes such as 302, 409"})
 		}
 		statuses = append(statuses, status)
 	}

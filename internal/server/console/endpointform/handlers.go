@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
@@ -168,7 +169,7 @@ func save(v *session.Visit) error {
 	}
 	shown := slices.DeleteFunc(slices.Clone(e.EventTypes), func(name string) bool { return hiddenType(v, name) })
 	if len(f.Types) == 0 && f.Others == "" && len(shown) == 0 {
-		in.EventTypes = service.Optional[[]string]{} // the form could show none of them
+		in.EventTypes = apitypes.Optional[[]string]{} // the form could show none of them
 	} else if len(f.Types) == 0 && f.Others == "" && format.Join(shown) != "*" {
 		return render(v, id, f, forms.Refused(map[string]string{"event_types": noEventTypes}))
 	}
@@ -177,13 +178,13 @@ func save(v *session.Visit) error {
 		in.EventTypes = forms.Set(append([]string{"*"}, f.Types...)) // adding operational events must not unsubscribe from all others
 	}
 	if slices.Equal(slices.Sorted(slices.Values(in.EventTypes.Value)), slices.Sorted(slices.Values(shown))) {
-		in.EventTypes = service.Optional[[]string]{} // keeping a restricted type needs no permission
+		in.EventTypes = apitypes.Optional[[]string]{} // keeping a restricted type needs no permission
 	}
 	if f.URL == format.Inert(e.URL) {
 		in.URL = nil // it may be hidden in part, and the same one needs no test
 	}
 	if f.Subjects == parse.Trim(format.Inert(format.Join(e.Subjects))) {
-		in.Subjects = service.Optional[[]string]{} // a subject may contain the separators
+		in.Subjects = apitypes.Optional[[]string]{} // a subject may contain the separators
 	}
 	if f.Envelope == e.Envelope {
 		in.Envelope = nil // a profile may have one of its own for the standard one

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -63,7 +63,7 @@ func offeredProfiles(v *session.Visit) (offered []*profiles.Profile, err error) 
 	if !v.Platform() {
 		return offered, nil
 	}
-	custom, err := session.Call(v, v.Service.ListProfiles, service.NoInput{})
+	custom, err := session.Call(v, v.Service.ListProfiles, apitypes.NoInput{})
 	for _, stored := range custom.Items {
 		offered = append(offered, new(profiles.New(stored.Name, &stored.ProfileDefinition)))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -30,7 +31,7 @@ type historyEntry struct {
 	Times  int   // that the same was done
 	Events int64 // that were queued again
 
-	Actor, ActorName service.NullString
+	Actor, ActorName apitypes.NullString
 }
 
 func (m historyEntry) latest() time.Time {
@@ -92,7 +93,7 @@ type auditEntry struct {
 
 // listAuditEntries reads a page of an endpoint's audit log.
 func listAuditEntries(v *session.Visit, id string, page service.Listing) (service.List[auditEntry], error) {
-	l, err := session.Call(v, v.Service.ListWebhookHistory, service.ListWebhookHistoryRequest{ByWebhook: service.ByWebhook{ID: id}, Listing: page})
+	l, err := session.Call(v, v.Service.ListWebhookHistory, service.ListWebhookHistoryRequest{ByWebhook: apitypes.ByWebhook{ID: id}, Listing: page})
 	return tables.MapItems(l, func(entry service.HistoryView) auditEntry {
 		d := auditEntry{HistoryView: entry}
 		_ = json.Unmarshal(entry.Details, &d.Facts) // an entry without details is described by its action

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // spellingWarnings reports the names in a saved endpoint that are probably misspelled.
@@ -31,7 +32,7 @@ func unknownTenant(v *session.Visit, id string) string {
 	if id == "" || !v.Platform() {
 		return ""
 	}
-	if _, err := session.Call(v, v.Service.GetTenant, service.ByID{ID: id}); err == nil {
+	if _, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: id}); err == nil {
 		return ""
 	}
 	registered, err := session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: service.Listing{Limit: 1}})
@@ -42,7 +43,7 @@ func unknownTenant(v *session.Visit, id string) string {
 		return ""
 	}
 	warning := "The tenant " + id + " is not registered. Check the spelling: IDs are case-sensitive."
-	if similar, err := session.Call(v, v.Service.GetTenant, service.ByID{ID: strings.ToLower(id)}); err == nil {
+	if similar, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: strings.ToLower(id)}); err == nil {
 		warning += " Did you mean " + similar.ID + "?"
 	}
 	return warning

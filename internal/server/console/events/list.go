@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // listPage lists events.
@@ -125,7 +126,7 @@ func showMissing(v *session.Visit) error {
 	if v.Platform() { // others aren't told how long theirs are kept
 		p.Days = int(v.Settings.Retain.Hours() / 24)
 		if of != "" {
-			if t, err := session.Call(v, v.Service.GetTenant, service.ByID{ID: of}); err == nil && t.EventsDays > 0 {
+			if t, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: of}); err == nil && t.EventsDays > 0 {
 				p.Days = t.EventsDays
 			}
 		}

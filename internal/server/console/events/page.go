@@ -15,10 +15,11 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
-func byEvent(v *session.Visit) service.ByEvent {
-	return service.ByEvent{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id")}
+func byEvent(v *session.Visit) apitypes.ByEvent {
+	return apitypes.ByEvent{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id")}
 }
 
 // delivery is an event at an endpoint.
@@ -104,7 +105,7 @@ func show(v *session.Visit) error {
 			}
 		}
 		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
-			d.Lane, _ = session.Call(v, v.Service.GetWebhookQueue, service.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
+			d.Lane, _ = session.Call(v, v.Service.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
 			d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // followFor is how long after a retry the event's page reloads itself to show the result.
@@ -29,7 +30,7 @@ type retryStatus struct {
 func replayEvent(v *session.Visit) error {
 	id := v.R.PathValue("id")
 	q := forms.Only(v.R.URL.Query(), "tenant_id")
-	by := service.ByDelivery{ByWebhook: service.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
+	by := service.ByDelivery{ByWebhook: apitypes.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
 	if v.R.PostForm.Has("enable") {
 		enable := service.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: service.WebhookPatch{Enabled: new(true)}}
 		if _, err := session.Call(v, v.Service.UpdateWebhook, enable); err != nil {
@@ -68,9 +69,9 @@ func (p *page) followRetry(v *session.Visit) {
 	if p.Retry.Done {
 		return
 	}
-	wait := service.RetryWait{Reason: v.Query("wait"), Until: service.Timestamp(queryTime(v, "until"))}
+	wait := service.RetryWait{Reason: v.Query("wait"), Until: apitypes.Timestamp(queryTime(v, "until"))}
 	if id := v.Query("after"); id != "" { // looked up, so that a link cannot put its own text on the page
-		earlier, _ := session.Call(v, v.Service.GetEvent, service.ByEvent{ID: id, TenantID: v.Query("tenant_id")})
+		earlier, _ := session.Call(v, v.Service.GetEvent, apitypes.ByEvent{ID: id, TenantID: v.Query("tenant_id")})
 		wait.AfterEventID = earlier.ID
 	}
 	p.Retry.Waiting = wait.Explain()

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // typeForm is an event type as somebody typed it.
@@ -51,7 +52,7 @@ func showTypes(v *session.Visit, status int, p typesPage) error {
 	}
 	p.Total = len(types)
 	if !v.Portal() && v.May(surehook.PermRead) {
-		if p.Unknown, err = session.Call(v, v.Service.ListUnknownTypes, service.NoInput{}); err != nil {
+		if p.Unknown, err = session.Call(v, v.Service.ListUnknownTypes, apitypes.NoInput{}); err != nil {
 			return err
 		}
 	}
@@ -72,7 +73,7 @@ type typePage struct {
 func show(v *session.Visit) error { return showType(v, http.StatusOK, typePage{}) }
 
 func showType(v *session.Visit, status int, p typePage) error {
-	found, err := session.Call(v, v.Service.GetEventType, service.ByName{Name: v.R.PathValue("name")})
+	found, err := session.Call(v, v.Service.GetEventType, apitypes.ByName{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func saveType(v *session.Visit) error {
 	if len(problems) > 0 {
 		err = forms.Refused(problems)
 	} else {
-		saved, err = session.Call(v, v.Service.PutEventType, service.PutEventTypeRequest{ByName: service.ByName{Name: f.Name}, Body: in})
+		saved, err = session.Call(v, v.Service.PutEventType, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in})
 	}
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 {
 		return showTypes(v, refused.Status, typesPage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
@@ -143,7 +144,7 @@ func deleteType(v *session.Visit) error {
 	if !v.Confirmed() {
 		return showType(v, http.StatusBadRequest, typePage{Problems: map[string]string{"sure": "Select the checkbox to confirm."}})
 	}
-	deleted, err := session.Call(v, v.Service.DeleteEventType, service.ByName{Name: v.R.PathValue("name")})
+	deleted, err := session.Call(v, v.Service.DeleteEventType, apitypes.ByName{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // page edits and previews an endpoint's filter and transform.
@@ -63,7 +64,7 @@ func render(v *session.Visit, status int, p page) error {
 		}
 	}
 	if chosen, err := url.ParseQuery(p.Event); err == nil && !listed { // newer events have displaced it
-		p.Events = append(p.Events, display.Event{ID: chosen.Get("event_id"), TenantID: service.NullString(chosen.Get("tenant_id"))})
+		p.Events = append(p.Events, display.Event{ID: chosen.Get("event_id"), TenantID: apitypes.NullString(chosen.Get("tenant_id"))})
 	}
 	if v.R.Method != http.MethodPost {
 		p.chooseDefaultEvent()
@@ -91,7 +92,7 @@ func (p *page) loadSelected(v *session.Visit) error {
 		return nil
 	}
 	chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
-	e, err := session.Call(v, v.Service.GetEvent, service.ByEvent{ID: chosen.Get("event_id"), TenantID: chosen.Get("tenant_id")})
+	e, err := session.Call(v, v.Service.GetEvent, apitypes.ByEvent{ID: chosen.Get("event_id"), TenantID: chosen.Get("tenant_id")})
 	_, refused := forms.InvalidInput(err)
 	switch {
 	case refused, e.Erased:

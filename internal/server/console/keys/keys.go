@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 type page struct{ tables.Page[service.KeyView] }
@@ -47,5 +48,5 @@ func create(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p page) TenantIDs() []string {
-	return tables.TenantIDs(p.Items, func(k service.KeyView) service.NullString { return k.TenantID })
+	return tables.TenantIDs(p.Items, func(k service.KeyView) apitypes.NullString { return k.TenantID })
 }

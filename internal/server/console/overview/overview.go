@@ -5,6 +5,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // totals is how endpoints do, and what waits.
@@ -36,7 +37,7 @@ func show(v *session.Visit) error {
 	}
 	p.Standing = totals(counts)
 	if v.Platform() {
-		problems, err := session.Call(v, v.Service.ListProblems, service.NoInput{})
+		problems, err := session.Call(v, v.Service.ListProblems, apitypes.NoInput{})
 		if err != nil {
 			return err
 		}

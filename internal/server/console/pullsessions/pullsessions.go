@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // pullSession is a session that pulls.
@@ -103,7 +104,7 @@ func closeSession(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p sessionsPage) TenantIDs() []string {
-	return tables.TenantIDs(p.Items, func(r pullSession) service.NullString { return r.TenantID })
+	return tables.TenantIDs(p.Items, func(r pullSession) apitypes.NullString { return r.TenantID })
 }
 
 // TenantIDs lists the tenants that the page names.

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // replay is a background job that delivers past events again.
@@ -21,7 +22,7 @@ type replay struct {
 
 // Selection names the replay's status filter.
 func (r replay) Selection() string {
-	return map[service.NullString]string{"": "All events", "missed": "Missed events", "dead": "Deliveries with no retries left",
+	return map[apitypes.NullString]string{"": "All events", "missed": "Missed events", "dead": "Deliveries with no retries left",
 		"failed": "Deliveries whose last attempt failed", "succeeded": "Succeeded deliveries", "undelivered": "Undelivered events"}[r.Status]
 }
 

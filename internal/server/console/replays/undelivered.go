@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // How often the progress is read again, in seconds. Retries are at least seconds apart,
@@ -96,7 +97,7 @@ func undelivered(v *session.Visit) error {
 	if v.Query("replay") == "" {
 		return showCount(v)
 	}
-	found, err := session.Call(v, v.Service.GetUndeliveredProgress, service.ByID{ID: v.Query("replay")})
+	found, err := session.Call(v, v.Service.GetUndeliveredProgress, apitypes.ByID{ID: v.Query("replay")})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -25,7 +26,7 @@ type sourcePage struct {
 }
 
 func list(v *session.Visit) error {
-	l, err := session.Call(v, v.Service.ListSources, service.NoInput{})
+	l, err := session.Call(v, v.Service.ListSources, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func list(v *session.Visit) error {
 
 // find returns the source in the request's path.
 func find(v *session.Visit) (service.SourceView, error) {
-	l, err := session.Call(v, v.Service.ListSources, service.NoInput{})
+	l, err := session.Call(v, v.Service.ListSources, apitypes.NoInput{})
 	if err != nil {
 		return service.SourceView{}, err
 	}

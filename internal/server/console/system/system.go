@@ -5,6 +5,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // page is what runs here.
@@ -22,15 +23,15 @@ type busyQueue struct {
 }
 
 func show(v *session.Visit) error {
-	status, err := session.Call(v, v.Service.GetSystemStatus, service.NoInput{})
+	status, err := session.Call(v, v.Service.GetSystemStatus, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	nodes, err := session.Call(v, v.Service.ListNodes, service.NoInput{})
+	nodes, err := session.Call(v, v.Service.ListNodes, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	lanes, err := session.Call(v, v.Service.ListQueues, service.NoInput{})
+	lanes, err := session.Call(v, v.Service.ListQueues, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/usage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // tenantRows is how many endpoints and failures a tenant's page shows. It links to the full lists.
@@ -72,7 +73,7 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 // findTenant reads a tenant. For the platform, any unknown name is an unregistered tenant.
 // A partner's tenants are all registered.
 func findTenant(v *session.Visit, name string) (tenant service.TenantView, registered bool, err error) {
-	tenant, err = session.Call(v, v.Service.GetTenant, service.ByID{ID: name})
+	tenant, err = session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: name})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusNotFound && v.Platform() {
 		return service.TenantView{ID: name}, false, nil
 	}

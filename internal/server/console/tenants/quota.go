@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // quotaField is one limit of a quota in the tenant form. Its name is the API's path,
@@ -46,8 +47,8 @@ func (f quotaField) text(q *service.TenantQuota) string {
 }
 
 // readQuota returns the form's whole quota if any of its limits was edited.
-func readQuota(form url.Values) (service.Optional[service.TenantQuota], error) {
-	var unchanged service.Optional[service.TenantQuota]
+func readQuota(form url.Values) (apitypes.Optional[service.TenantQuota], error) {
+	var unchanged apitypes.Optional[service.TenantQuota]
 	if !slices.ContainsFunc(quotaFields, func(f quotaField) bool { return tenantChange(form, f.name).Set }) {
 		return unchanged, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // tenantsPage lists registered tenants, and then the unregistered tenants that have endpoints.
@@ -89,13 +90,13 @@ func tenantForm(t service.TenantView) url.Values {
 
 // tenantChange returns a field of the tenant form, which is unset if the field still has
 // the value that the form was opened with.
-func tenantChange(form url.Values, name string) service.Optional[string] {
+func tenantChange(form url.Values, name string) apitypes.Optional[string] {
 	if !form.Has(name) {
-		return service.Optional[string]{}
+		return apitypes.Optional[string]{}
 	}
 	switch value := strings.TrimSpace(form.Get(name)); value {
 	case form.Get("old_" + name):
-		return service.Optional[string]{}
+		return apitypes.Optional[string]{}
 	case "":
 		return forms.Null[string]()
 	default:
@@ -111,11 +112,11 @@ func blankIfZero(n int) string {
 }
 
 // tenantNumber is tenantChange for a whole number of some unit.
-func tenantNumber(form url.Values, name, unit string) (service.Optional[int], error) {
-	return forms.ParseChange(tenantChange(form, name), func(text string) (service.Optional[int], error) {
+func tenantNumber(form url.Values, name, unit string) (apitypes.Optional[int], error) {
+	return forms.ParseChange(tenantChange(form, name), func(text string) (apitypes.Optional[int], error) {
 		n, err := strconv.Atoi(text)
 		if err != nil {
-			return service.Optional[int]{}, forms.Refused(map[string]string{name: "must be a whole number of " + unit})
+			return apitypes.Optional[int]{}, forms.Refused(map[string]string{name: "must be a whole number of " + unit})
 		}
 		return forms.Set(n), nil
 	})
@@ -147,7 +148,7 @@ func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error)
 	return in, err
 }
 
-func parseContacts(text string) (service.Optional[[]string], error) {
+func parseContacts(text string) (apitypes.Optional[[]string], error) {
 	return forms.Set(forms.Split(text)), nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Window is a span of time that a chart can show.
@@ -43,7 +44,7 @@ func Stats(v *session.Visit, endpoint string, since, until time.Time, step time.
 	if endpoint == "" {
 		return session.Call(v, v.Service.GetStats, window)
 	}
-	return session.Call(v, v.Service.GetWebhookStats, service.GetWebhookStatsRequest{ByWebhook: service.ByWebhook{ID: endpoint}, StatsWindow: window})
+	return session.Call(v, v.Service.GetWebhookStats, service.GetWebhookStatsRequest{ByWebhook: apitypes.ByWebhook{ID: endpoint}, StatsWindow: window})
 }
 
 // Load reads a chart: of one endpoint, or of all.

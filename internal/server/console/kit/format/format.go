@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Segment is an id as a part of a path.
@@ -27,7 +28,7 @@ const MaxShownData = 24 << 10
 const IndentedDepth = 64
 
 // Time is a time in one of the service's views.
-type Time = service.Timestamp
+type Time = apitypes.Timestamp
 
 // Funcs are the template functions that format values.
 var Funcs = template.FuncMap{

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // EditedField is a form field with the value that it had when the form was opened.
@@ -23,10 +23,10 @@ func ReadField(form url.Values, name string) EditedField {
 
 // Change returns the field as an input, which is unset if the field is unchanged.
 // A blank field removes the setting.
-func (f EditedField) Change() service.Optional[string] {
+func (f EditedField) Change() apitypes.Optional[string] {
 	switch strings.TrimSpace(f.Value) {
 	case strings.TrimSpace(f.Old):
-		return service.Optional[string]{}
+		return apitypes.Optional[string]{}
 	case "":
 		return Null[string]()
 	}
@@ -34,9 +34,9 @@ func (f EditedField) Change() service.Optional[string] {
 }
 
 // ParseChange parses the text of an optional input, if it has one.
-func ParseChange[T any](text service.Optional[string], parse func(string) (service.Optional[T], error)) (service.Optional[T], error) {
+func ParseChange[T any](text apitypes.Optional[string], parse func(string) (apitypes.Optional[T], error)) (apitypes.Optional[T], error) {
 	if text.Value == "" {
-		return service.Optional[T]{Set: text.Set, Null: text.Null}, nil
+		return apitypes.Optional[T]{Set: text.Set, Null: text.Null}, nil
 	}
 	return parse(text.Value)
 }
@@ -53,8 +53,8 @@ func MetadataText(metadata map[string]string) string {
 }
 
 // ParseMetadata reads a JSON object of strings, or null.
-func ParseMetadata(text string) (service.Optional[map[string]string], error) {
-	var none service.Optional[map[string]string]
+func ParseMetadata(text string) (apitypes.Optional[map[string]string], error) {
+	var none apitypes.Optional[map[string]string]
 	invalid := Refused(map[string]string{"metadata": `must be a JSON object of strings, such as {"team": "billing"}`})
 	var values map[string]*string
 	if err := json.Unmarshal([]byte(text), &values); err != nil {

@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // State is the state of that form.
@@ -33,13 +33,13 @@ func (p State) Chosen(name, value string) bool {
 }
 
 // ID reads the ID of a tenant or partner that a form saves.
-func ID(form url.Values) (service.ByID, error) {
+func ID(form url.Values) (apitypes.ByID, error) {
 	id := strings.TrimSpace(form.Get("id"))
 	switch id {
 	case "":
-		return service.ByID{}, Refused(map[string]string{"id": "is required"})
+		return apitypes.ByID{}, Refused(map[string]string{"id": "is required"})
 	case ".", "..": // no link could lead to it
-		return service.ByID{}, Refused(map[string]string{"id": "is invalid"})
+		return apitypes.ByID{}, Refused(map[string]string{"id": "is invalid"})
 	}
-	return service.ByID{ID: id}, nil
+	return apitypes.ByID{ID: id}, nil
 }

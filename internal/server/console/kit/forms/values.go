@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/text/parse"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // Choice normalizes a filter with a fixed set of values, which are all in lower case.
@@ -18,10 +18,10 @@ import (
 func Choice(text string) string { return cmp.Or(strings.ToLower(parse.Trim(text)), text) }
 
 // Set returns an optional input that has a value.
-func Set[T any](value T) service.Optional[T] { return service.Optional[T]{Set: true, Value: value} }
+func Set[T any](value T) apitypes.Optional[T] { return apitypes.Optional[T]{Set: true, Value: value} }
 
 // Null returns an optional input that removes a setting.
-func Null[T any]() service.Optional[T] { return service.Optional[T]{Set: true, Null: true} }
+func Null[T any]() apitypes.Optional[T] { return apitypes.Optional[T]{Set: true, Null: true} }
 
 // NonEmpty returns nil for an empty string.
 func NonEmpty(text string) *string {
@@ -69,7 +69,7 @@ func Number(text string) (float64, bool) {
 }
 
 // SetOrRemove returns an optional input that has the value, unless remove is set.
-func SetOrRemove[T any](remove bool, value T) service.Optional[T] {
+func SetOrRemove[T any](remove bool, value T) apitypes.Optional[T] {
 	if remove {
 		return Null[T]()
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // usedSections reports which optional sections the menu links to: those with content. A
@@ -11,19 +12,19 @@ import (
 func (v *Visit) usedSections() map[string]bool {
 	first := service.Listing{Limit: 1}
 	used := map[string]bool{"replays": true, "event-types": true}
-	inUse, err := Call(v, v.Service.GetInUse, service.NoInput{})
+	inUse, err := Call(v, v.Service.GetInUse, apitypes.NoInput{})
 	used["sentinels"] = err != nil || inUse.Sentinels
 	used["sessions"] = err != nil || inUse.Sessions
 	switch {
 	case v.Portal():
 		used["replays"] = hasItems(Call(v, v.Service.ListReplays, service.ListReplaysRequest{Listing: first}))
-		types, err := Call(v, v.Service.ListEventTypes, service.NoInput{})
+		types, err := Call(v, v.Service.ListEventTypes, apitypes.NoInput{})
 		used["event-types"] = err != nil || len(types.Items) > 0
 	case v.Platform():
 		used["partners"] = hasItems(Call(v, v.Service.ListPartners, first))
-		sources, err := Call(v, v.Service.ListSources, service.NoInput{})
+		sources, err := Call(v, v.Service.ListSources, apitypes.NoInput{})
 		used["sources"] = err != nil || len(sources.Items) > 0
-		custom, err := Call(v, v.Service.ListProfiles, service.NoInput{})
+		custom, err := Call(v, v.Service.ListProfiles, apitypes.NoInput{})
 		used["profiles"] = err != nil || len(custom.Items) > 0
 	}
 	return used

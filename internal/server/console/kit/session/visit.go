@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -25,10 +26,10 @@ func (v *Visit) Listing(limit int) service.Listing {
 }
 
 // ByID selects the object in the request's path.
-func (v *Visit) ByID() service.ByID { return service.ByID{ID: v.R.PathValue("id")} }
+func (v *Visit) ByID() apitypes.ByID { return apitypes.ByID{ID: v.R.PathValue("id")} }
 
 // ByWebhook selects the endpoint in the request's path.
-func (v *Visit) ByWebhook() service.ByWebhook { return service.ByWebhook{ID: v.R.PathValue("id")} }
+func (v *Visit) ByWebhook() apitypes.ByWebhook { return apitypes.ByWebhook{ID: v.R.PathValue("id")} }
 
 // Visit is one request of a session.
 type Visit struct {
@@ -75,14 +76,14 @@ func (v *Visit) Refresh() error {
 
 // Once makes a form that is sent twice, by a reload, count once. Whoever goes back,
 // changes something and sends it again means another request.
-func (v *Visit) Once() service.Idempotency {
+func (v *Visit) Once() apitypes.Idempotency {
 	if v.R.PostForm.Get("once") == "" {
-		return service.Idempotency{}
+		return apitypes.Idempotency{}
 	}
 	typed := maps.Clone(v.R.PostForm)
 	typed.Del("form") // after signing in anew it is still the same request
 	sum := sha256.Sum256([]byte(typed.Encode()))
-	return service.Idempotency{IdempotencyKey: base64.RawURLEncoding.EncodeToString(sum[:])}
+	return apitypes.Idempotency{IdempotencyKey: base64.RawURLEncoding.EncodeToString(sum[:])}
 }
 
 // FirstTime gives a secret when it is first shown. A page that is reloaded sends its form

@@ -9,13 +9,14 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // ShowFunc responds with a listing and the state of its form.
 type ShowFunc func(v *session.Visit, status int, form forms.State) error
 
 // Remove deletes the object in the path if the form confirms it.
-func Remove(v *session.Visit, useCase func(context.Context, *service.Principal, service.ByID) error, show ShowFunc, then string) error {
+func Remove(v *session.Visit, useCase func(context.Context, *service.Principal, apitypes.ByID) error, show ShowFunc, then string) error {
 	if !v.Confirmed() {
 		return show(v, http.StatusBadRequest, forms.State{Unsure: true})
 	}
