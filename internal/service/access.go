@@ -93,7 +93,7 @@ func (s *Service) begin(c *Principal, op *operation.Spec, in any) error {
 
 // pager is an input that embeds Listing.
 type pager interface {
-	page(kind string) (surehook.Page, error)
+	Page(kind string) (surehook.Page, error)
 }
 
 // beginList is begin for a list. It returns the rows to read.
@@ -101,7 +101,7 @@ func (s *Service) beginList(c *Principal, op *operation.Spec, in pager, kind str
 	if err := s.begin(c, op, in); err != nil {
 		return surehook.Page{}, err
 	}
-	return in.page(kind)
+	return in.Page(kind)
 }
 
 // beginWebhook is begin for a use case about one endpoint, which the caller must see.

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -188,7 +189,7 @@ func adminUseCases(f fixture) []useCase {
 		{"GetEventType", apitypes.ByName{Name: "order.paid"}, everyone},
 		{"DeleteEventType", apitypes.ByName{Name: "order.paid"}, admin},
 		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},
-		{"ListKeys", service.Listing{}, admin},
+		{"ListKeys", paging.Listing{}, admin},
 		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
 		{"ListAudit", service.ListAuditRequest{}, admin},
 		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
@@ -219,7 +220,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
 		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
-		{"ListPartners", service.Listing{}, readPlatform},
+		{"ListPartners", paging.Listing{}, readPlatform},
 		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},
 		{"DeletePartner", apitypes.ByID{ID: "north"}, admin},
 	}

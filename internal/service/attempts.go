@@ -8,9 +8,11 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // AttemptDetail is an attempt with its request and response.
@@ -166,7 +168,7 @@ func viewResponse(a *surehook.Attempt, view *AttemptView, withheld string) *Atte
 // ListWebhookAttemptsRequest is the input of ListWebhookAttempts.
 type ListWebhookAttemptsRequest struct {
 	apitypes.ByWebhook
-	Listing
+	paging.Listing
 	Outcome    string    `query:"outcome" enum:"succeeded,failed" doc:"Only successful or only unsuccessful attempts. failed includes the status dead."`
 	Status     string    `query:"status" enum:"succeeded,failed,dead" doc:"Only attempts with this status."`
 	Error      string    `query:"error" maxLength:"64" doc:"Only attempts with this delivery error code, such as timeout."`
@@ -179,7 +181,7 @@ type ListWebhookAttemptsRequest struct {
 }
 
 // ListWebhookAttempts lists an endpoint's attempts.
-func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in ListWebhookAttemptsRequest) (*List[AttemptView], error) {
+func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in ListWebhookAttemptsRequest) (*paging.List[AttemptView], error) {
 	p, err := s.beginList(c, operation.ListAttempts, &in, "attempts")
 	if err != nil {
 		return nil, err
@@ -192,11 +194,11 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in List
 	if err != nil {
 		return nil, err
 	}
-	out := paged("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
+	out := paging.NewList("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
 			return s.viewAttempt(ctx, c, &a), c.SeesStatus(a.EventSchedule)
 		})
-	return out.resumeAt("attempts", resume), nil
+	return out.ResumeAt("attempts", resume), nil
 }
 
 func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ListWebhookAttemptsRequest, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {
@@ -211,11 +213,11 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 	if in.EventID != "" {
 		ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 		if err != nil {
-			return nil, 0, ignoreNotFound(err)
+			return nil, 0, storage.IgnoreNotFound(err)
 		}
 		f.Event = ev.Key
 	}
-	return searchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
+	return paging.SearchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
 		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // AuditView is one change.
@@ -24,12 +25,12 @@ type AuditView struct {
 
 // ListAuditRequest is the input of ListAudit.
 type ListAuditRequest struct {
-	Listing
+	paging.Listing
 	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
 }
 
 // ListAudit lists audit log entries.
-func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditRequest) (*List[AuditView], error) {
+func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditRequest) (*paging.List[AuditView], error) {
 	p, err := s.beginList(c, operation.ListAudit, &in, "audit")
 	if err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditReque
 	if err != nil {
 		return nil, err
 	}
-	return paged("audit", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (AuditView, bool) {
+	return paging.NewList("audit", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (AuditView, bool) {
 		v := AuditView{At: apitypes.Timestamp(a.At), Actor: a.Actor, ActorName: apitypes.NullString(a.ActorName), Action: a.Action, Target: a.Target, TenantID: apitypes.NullString(a.Tenant), RequestID: apitypes.NullString(a.RequestID)}
 		v.Details = credential.WithoutReplaced(a.Details)
 		return v, true

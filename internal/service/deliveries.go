@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // AttemptView is one request and its outcome.
@@ -105,13 +106,13 @@ func (s *Service) visibleEndpoints(ctx context.Context, c *Principal) func(key i
 
 // ListDeliveriesRequest is the input of ListDeliveries.
 type ListDeliveriesRequest struct {
-	Listing
+	paging.Listing
 	WebhookID string `query:"webhook_id" required:"true" doc:"Only results for this endpoint."`
 	Status    string `query:"status" enum:"pending,succeeded,dead" default:"pending" doc:"Only results with this status."`
 }
 
 // ListDeliveries lists an endpoint's deliveries.
-func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliveriesRequest) (*List[DeliveryView], error) {
+func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliveriesRequest) (*paging.List[DeliveryView], error) {
 	p, err := s.beginList(c, operation.ListDeliveries, &in, "deliveries")
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliv
 	read := func(p surehook.Page) ([]surehook.DeliveryView, error) {
 		return s.store.ListDeliveries(ctx, surehook.DeliveryFilter{Endpoint: ep.Key, Status: surehook.DeliveryStatus(in.Status)}, p)
 	}
-	return sifted("deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EventKey },
+	return paging.Sift("deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EventKey },
 		func(d surehook.DeliveryView) (DeliveryView, bool) {
 			return s.viewDelivery(&d), c.SeesStatus(d.EventSchedule)
 		})
@@ -230,7 +231,7 @@ func deadKey(id string) int64 {
 
 // ListDeadLettersRequest is the input of ListDeadLetters.
 type ListDeadLettersRequest struct {
-	Listing
+	paging.Listing
 	WebhookID string    `query:"webhook_id" doc:"Only results for this endpoint."`
 	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
 	Since     time.Time `query:"since" doc:"Only dead letters created at or after this time."`
@@ -242,7 +243,7 @@ type ListDeadLettersRequest struct {
 const deadWithData = 50
 
 // ListDeadLetters lists dead letters.
-func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDeadLettersRequest) (*List[DeadLetterView], error) {
+func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDeadLettersRequest) (*paging.List[DeadLetterView], error) {
 	p, err := s.beginList(c, operation.ListDeadLetters, &in, "dead-letters")
 	if err != nil {
 		return nil, err
@@ -275,7 +276,7 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 		return nil, err
 	}
 	p.Limit = min(p.Limit, lettersThatFit(rows, data)+1)
-	return paged("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
+	return paging.NewList("dead-letters", p, rows, func(d surehook.DeadLetter) int64 { return d.Key },
 		func(d surehook.DeadLetter) (DeadLetterView, bool) {
 			v := viewDead(&d)
 			v.Data = (&surehook.Event{Data: data[d.EventKey]}).Content()

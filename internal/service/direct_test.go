@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -22,7 +23,7 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		method, path string
 		in           any
 	}{
-		{"ListKeys", "limit", service.Listing{Limit: 1001}},
+		{"ListKeys", "limit", paging.Listing{Limit: 1001}},
 		{"ListEvents", "status", service.ListEventsRequest{Status: "lost"}},
 		{"ListDeliveries", "webhook_id", service.ListDeliveriesRequest{}},
 		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // EraseInput says whose data to erase.
@@ -30,7 +31,7 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	if err := s.begin(c, operation.Erase, &in); err != nil {
 		return nil, err
 	}
-	p, err := Listing{Cursor: in.Next}.page("erasure")
+	p, err := paging.Listing{Cursor: in.Next}.Page("erasure")
 	if err != nil {
 		return nil, surehook.Invalid("next", "must be the value of next from the previous erasure response")
 	}
@@ -45,7 +46,7 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 	}
 	out := &EraseOutput{Events: got.Events, Deliveries: got.Deliveries}
 	if got.Next != 0 {
-		out.Next = cursor("erasure", got.Next)
+		out.Next = paging.Cursor("erasure", got.Next)
 	}
 	return out, nil
 }

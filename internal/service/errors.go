@@ -5,8 +5,6 @@ import (
 	"math"
 	"strings"
 	"time"
-
-	"github.com/surehook/surehook"
 )
 
 // PermissionError reports a missing permission, or a key whose scope is too narrow.
@@ -43,13 +41,6 @@ func (e *PermissionError) Error() string {
 		return message + " or " + e.alternative
 	}
 	return message
-}
-
-func ignoreNotFound(err error) error {
-	if surehook.CodeOf(err) == surehook.NotFound {
-		return nil
-	}
-	return err
 }
 
 // UnknownOutcomeError means that events may have been stored. Publishing them again

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // filterCheckTime limits how long one page waits to evaluate its endpoints' filters.
@@ -52,7 +53,7 @@ func (r eventEndpointRow) key() int64 {
 
 // ListEventEndpoints lists the endpoints in an event's scope and all others that have a delivery
 // of it, oldest first.
-func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in EventPage) (*List[EventEndpoint], error) {
+func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in EventPage) (*paging.List[EventEndpoint], error) {
 	p, err := s.beginList(c, operation.ListEventEndpoints, &in, "event-endpoints")
 	if err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in Event
 	defer cancel()
 	visible := s.visibleEndpoints(ctx, c)
 	read := func(p surehook.Page) ([]eventEndpointRow, error) { return s.readEventEndpoints(ctx, c, ev, p) }
-	return sifted("event-endpoints", p, read, eventEndpointRow.key, func(r eventEndpointRow) (EventEndpoint, bool) {
+	return paging.Sift("event-endpoints", p, read, eventEndpointRow.key, func(r eventEndpointRow) (EventEndpoint, bool) {
 		switch {
 		case r.scoped == nil:
 			return s.viewDelivered(s.e.Endpoint(r.key()), r.delivery), visible(r.key(), r.delivery.EndpointID)

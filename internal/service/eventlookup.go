@@ -74,7 +74,7 @@ type eventLookup struct {
 // add takes the result of a read, and keeps the event if it is in scope.
 func (l eventLookup) add(ev *surehook.Event, err error) error {
 	if err != nil {
-		return ignoreNotFound(err)
+		return storage.IgnoreNotFound(err)
 	}
 	inTenant := l.tenant == "" || l.tenant == ev.Tenant
 	if inTenant && l.caller.SeesEvent(ev, l.s.storeNow()) {
@@ -120,7 +120,7 @@ func (l eventLookup) byUID(ctx context.Context) error {
 	if l.tenant != "" {
 		key, err := log.KeyHolder(ctx, messagelog.UIDKey(l.tenant, l.id))
 		if err != nil {
-			return ignoreNotFound(err)
+			return storage.IgnoreNotFound(err)
 		}
 		return l.add(storage.AllowDamaged(l.s.store.EventByKey(ctx, key)))
 	}
@@ -142,7 +142,7 @@ func (l eventLookup) byDeadLetter(ctx context.Context) error {
 	}
 	letter, err := l.s.deadLetter(ctx, l.caller, l.id)
 	if err != nil {
-		return ignoreNotFound(err)
+		return storage.IgnoreNotFound(err)
 	}
 	return l.add(storage.AllowDamaged(l.s.store.EventByKey(ctx, letter.EventKey)))
 }

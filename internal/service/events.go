@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // EventView is an event as it is shown.
@@ -88,7 +89,7 @@ func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
 
 // ListEventsRequest is the input of ListEvents.
 type ListEventsRequest struct {
-	Listing
+	paging.Listing
 	TenantID  string    `query:"tenant_id" doc:"Only results for this tenant."`
 	Type      string    `query:"type" doc:"Only events of this type. To match a prefix, put * after a dot, slash or colon."`
 	Subject   string    `query:"subject" maxLength:"256" doc:"Only events with this subject. Add since and until to speed up the search."`
@@ -103,7 +104,7 @@ type ListEventsRequest struct {
 }
 
 // ListEvents lists events.
-func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsRequest) (*List[EventView], error) {
+func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsRequest) (*paging.List[EventView], error) {
 	p, err := s.beginList(c, operation.ListEvents, &in, "events")
 	if err != nil {
 		return nil, err
@@ -139,13 +140,13 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 	if err != nil {
 		return nil, err
 	}
-	out := paged("events", p, rows, key, func(e *surehook.Event) (EventView, bool) {
+	out := paging.NewList("events", p, rows, key, func(e *surehook.Event) (EventView, bool) {
 		v := s.viewEvent(c, e)
 		v.Deliveries = fates[e.Key]
 		v.Match = excerpts[e.Key]
 		return v, c.SeesEvent(e, s.storeNow())
 	})
-	return out.resumeAt("events", resume), nil
+	return out.ResumeAt("events", resume), nil
 }
 
 // searchEvents reads a page of events. If it stopped early, resume is the cursor from which to continue.
@@ -158,7 +159,7 @@ func (s *Service) searchEvents(ctx context.Context, c *Principal, f surehook.Eve
 		rows, err = s.store.ListEvents(ctx, f, p)
 		return rows, 0, err
 	}
-	return searchInSteps(p, scanLimit, func(p surehook.Page, n int) (rows []*surehook.Event, resume int64, err error) {
+	return paging.SearchInSteps(p, scanLimit, func(p surehook.Page, n int) (rows []*surehook.Event, resume int64, err error) {
 		if f.Above, err = s.store.EventBelow(ctx, f, p.Cursor, n); err != nil {
 			return nil, 0, err
 		}
@@ -277,7 +278,7 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []
 		}
 		if !c.IsPlatform() {
 			ev, err := storage.AllowDamaged(s.store.Event(ctx, &tenant, id))
-			if ignoreNotFound(err) != nil {
+			if storage.IgnoreNotFound(err) != nil {
 				return nil, err
 			}
 			if ev == nil || !c.SeesEvent(ev, s.storeNow()) {
@@ -353,11 +354,11 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in apitypes
 // EventPage asks for a page of what belongs to an event.
 type EventPage struct {
 	apitypes.ByEvent
-	Listing
+	paging.Listing
 }
 
 // ListEventDeliveries lists an event's deliveries.
-func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in EventPage) (*List[DeliveryView], error) {
+func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in EventPage) (*paging.List[DeliveryView], error) {
 	p, err := s.beginList(c, operation.ListEventDeliveries, &in, "event-deliveries")
 	if err != nil {
 		return nil, err
@@ -368,7 +369,7 @@ func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in Even
 	}
 	read := func(p surehook.Page) ([]surehook.DeliveryView, error) { return s.store.EventDeliveries(ctx, ev.Key, p) }
 	visible := s.visibleEndpoints(ctx, c)
-	return sifted("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey },
+	return paging.Sift("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey },
 		func(d surehook.DeliveryView) (DeliveryView, bool) {
 			return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
 		})
@@ -381,7 +382,7 @@ type ListEventAttemptsRequest struct {
 }
 
 // ListEventAttempts lists an event's attempts.
-func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEventAttemptsRequest) (*List[AttemptView], error) {
+func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEventAttemptsRequest) (*paging.List[AttemptView], error) {
 	p, err := s.beginList(c, operation.ListEventAttempts, &in, "event-attempts")
 	if err != nil {
 		return nil, err
@@ -398,7 +399,7 @@ func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEv
 		return s.store.EventAttempts(ctx, ev.Key, ep.Key, p)
 	}
 	visible := s.visibleEndpoints(ctx, c)
-	return sifted("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
+	return paging.Sift("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
 			return s.viewAttempt(ctx, c, &a), visible(a.EndpointKey, a.EndpointID)
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // The catalog's inputs and results, for transports, which must not import it.
@@ -187,7 +188,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 // eachSubscriber visits the endpoints, and the sentinels and MCP subscriptions that have not ended.
 func (s *Service) eachSubscriber(ctx context.Context, visit func(*surehook.Endpoint)) error {
 	now := s.storeNow()
-	return s.eachEndpoint(ctx, surehook.AnyKind, func(ep *surehook.Endpoint) {
+	return paging.EachEndpoint(ctx, s.store, surehook.AnyKind, func(ep *surehook.Endpoint) {
 		if ep.Sentinel == nil || !sentinelEnded(ep.Sentinel, now) {
 			visit(ep)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // HistoryView is one thing that was done to an endpoint.
@@ -21,7 +22,7 @@ type HistoryView struct {
 }
 
 // ListWebhookHistory lists an endpoint's audit log. Only platform keys see other keys' IDs.
-func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*List[HistoryView], error) {
+func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*paging.List[HistoryView], error) {
 	p, err := s.beginList(c, operation.WebhookHistory, &in, "history")
 	if err != nil {
 		return nil, err
@@ -34,7 +35,7 @@ func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListW
 	if err != nil {
 		return nil, err
 	}
-	return paged("history", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (HistoryView, bool) {
+	return paging.NewList("history", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (HistoryView, bool) {
 		v := HistoryView{At: apitypes.Timestamp(a.At), Action: a.Action}
 		if c.IsPlatform() || a.Actor == c.Key.ID || a.Actor == "system" || strings.HasPrefix(a.Actor, "ses_") { // a portal's session is the tenant's own
 			v.Actor, v.ActorName = apitypes.NullString(a.Actor), apitypes.NullString(a.ActorName)

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // KeyInput is a key to make.
@@ -125,7 +126,7 @@ func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyC
 }
 
 // ListKeys lists API keys.
-func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List[KeyView], error) {
+func (s *Service) ListKeys(ctx context.Context, c *Principal, in paging.Listing) (*paging.List[KeyView], error) {
 	p, err := s.beginList(c, operation.ListKeys, &in, "keys")
 	if err != nil {
 		return nil, err
@@ -134,7 +135,7 @@ func (s *Service) ListKeys(ctx context.Context, c *Principal, in Listing) (*List
 	if err != nil {
 		return nil, err
 	}
-	return paged("keys", p, rows, func(k *surehook.APIKey) int64 { return k.Key },
+	return paging.NewList("keys", p, rows, func(k *surehook.APIKey) int64 { return k.Key },
 		func(k *surehook.APIKey) (KeyView, bool) { return viewKey(k), true }), nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
@@ -149,7 +150,7 @@ type pendingSubscription struct {
 
 func (p *pendingSubscription) latestRevocation(ctx context.Context) (string, error) {
 	value, err := p.service.store.Setting(ctx, p.who.revocationSetting())
-	return string(value), ignoreNotFound(err)
+	return string(value), storage.IgnoreNotFound(err)
 }
 
 func (p *pendingSubscription) begin(ctx context.Context) error {

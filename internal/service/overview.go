@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // EndpointCounts counts endpoints, each once.
@@ -134,7 +135,7 @@ type NodeView struct {
 }
 
 // ListNodes lists nodes.
-func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[NodeView], error) {
+func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[NodeView], error) {
 	if err := s.begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
@@ -142,7 +143,7 @@ func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInp
 	if err != nil {
 		return nil, err
 	}
-	out := &List[NodeView]{Items: []NodeView{}}
+	out := &paging.List[NodeView]{Items: []NodeView{}}
 	here := s.store.Lease().Epoch
 	for _, n := range nodes {
 		out.Items = append(out.Items, NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)})
@@ -154,12 +155,12 @@ func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInp
 const mostLanes = 20
 
 // ListQueues lists this node's busiest queues.
-func (s *Service) ListQueues(_ context.Context, c *Principal, in apitypes.NoInput) (*List[LaneView], error) {
+func (s *Service) ListQueues(_ context.Context, c *Principal, in apitypes.NoInput) (*paging.List[LaneView], error) {
 	if err := s.begin(c, operation.Lanes, &in); err != nil {
 		return nil, err
 	}
 	view := func(l engine.LaneStats) LaneView { return s.viewLane(l.Endpoint, l) }
-	return &List[LaneView]{Items: apitypes.MapSlice(s.e.Lanes(mostLanes), view)}, nil
+	return &paging.List[LaneView]{Items: apitypes.MapSlice(s.e.Lanes(mostLanes), view)}, nil
 }
 
 // LaneView is where an endpoint's lane stands on a node.

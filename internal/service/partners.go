@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // PartnerInput names a partner.
@@ -65,7 +66,7 @@ func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerReq
 }
 
 // ListPartners lists partners.
-func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*List[PartnerView], error) {
+func (s *Service) ListPartners(ctx context.Context, c *Principal, in paging.Listing) (*paging.List[PartnerView], error) {
 	p, err := s.beginList(c, operation.ListPartners, &in, "partners")
 	if err != nil {
 		return nil, err
@@ -74,7 +75,7 @@ func (s *Service) ListPartners(ctx context.Context, c *Principal, in Listing) (*
 	if err != nil {
 		return nil, err
 	}
-	return paged("partners", p, rows, func(p *surehook.Partner) int64 { return p.Key },
+	return paging.NewList("partners", p, rows, func(p *surehook.Partner) int64 { return p.Key },
 		func(p *surehook.Partner) (PartnerView, bool) { return viewPartner(p), true }), nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -56,7 +57,7 @@ type ServerProblem struct {
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
-func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[ServerProblem], error) {
+func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[ServerProblem], error) {
 	if err := s.begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
 	}
@@ -73,7 +74,7 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.No
 	for i := range problems {
 		problems[i].RunbookURL = runbookPage + "#" + problems[i].Code
 	}
-	return &List[ServerProblem]{Items: problems}, nil
+	return &paging.List[ServerProblem]{Items: problems}, nil
 }
 
 // Urgent returns a context for listing problems, and for authenticating that call. Its reads
@@ -81,7 +82,7 @@ func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.No
 func Urgent(ctx context.Context) context.Context { return storage.Urgent(budget.Exempt(ctx)) }
 
 func (s *Service) sourceProblems(ctx context.Context) ([]ServerProblem, error) {
-	summaries, err := s.sourceSummaries(ctx)
+	summaries, err := s.opt.Sources.List(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // PullSessionView is a session that pulls.
@@ -115,12 +116,12 @@ func (s *Service) GetSession(ctx context.Context, c *Principal, in BySession) (*
 
 // ListSessionsRequest is the input of ListSessions.
 type ListSessionsRequest struct {
-	Listing
+	paging.Listing
 	TenantID string `query:"tenant_id" doc:"Only sessions of this tenant."`
 }
 
 // ListSessions lists sessions.
-func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSessionsRequest) (*List[PullSessionView], error) {
+func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSessionsRequest) (*paging.List[PullSessionView], error) {
 	p, err := s.beginList(c, operation.ListSessions, &in, "sessions")
 	if err != nil {
 		return nil, err
@@ -138,7 +139,7 @@ func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSession
 	if err != nil {
 		return nil, err
 	}
-	return paged("sessions", p, rows, key,
+	return paging.NewList("sessions", p, rows, key,
 		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, inboxes[x.Key]), true }), nil
 }
 

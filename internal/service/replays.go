@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ReplayInput says which events to deliver again.
@@ -148,12 +149,12 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 
 // ListReplaysRequest is the input of ListReplays.
 type ListReplaysRequest struct {
-	Listing
+	paging.Listing
 	WebhookID string `query:"webhook_id" doc:"Only results for this endpoint."`
 }
 
 // ListReplays lists background replays.
-func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysRequest) (*List[ReplayView], error) {
+func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysRequest) (*paging.List[ReplayView], error) {
 	p, err := s.beginList(c, operation.ListReplays, &in, "replays")
 	if err != nil {
 		return nil, err
@@ -166,7 +167,7 @@ func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysR
 	if err != nil {
 		return nil, err
 	}
-	return paged("replays", p, rows, func(r *surehook.Replay) int64 { return r.Key },
+	return paging.NewList("replays", p, rows, func(r *surehook.Replay) int64 { return r.Key },
 		func(r *surehook.Replay) (ReplayView, bool) { return viewReplay(r), true }), nil
 }
 

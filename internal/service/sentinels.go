@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // SentinelInput asks for a sentinel: in full (match, until, target), or in short for a
@@ -156,7 +157,7 @@ func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSen
 
 // ListSentinelsRequest is the input of ListSentinels.
 type ListSentinelsRequest struct {
-	Listing
+	paging.Listing
 	TenantID string `query:"tenant_id" doc:"Only results for this tenant."`
 	Session  string `query:"session" doc:"Only sentinels that deliver to this session."`
 	Group    string `query:"group" doc:"Only sentinels in this group."`
@@ -181,7 +182,7 @@ func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentin
 	}
 	out := &SentinelList{Sentinels: views}
 	if next != 0 {
-		out.Next = cursor("sentinels", next)
+		out.Next = paging.Cursor("sentinels", next)
 	}
 	return out, nil
 }

@@ -373,7 +373,7 @@ const bookmarkPrefix = "source_bookmark_"
 func (s *Service) SourceBookmark(ctx context.Context, name string) ([]byte, error) {
 	value, err := s.store.Setting(ctx, bookmarkPrefix+name)
 	if err != nil {
-		return nil, ignoreNotFound(err)
+		return nil, storage.IgnoreNotFound(err)
 	}
 	return value, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -43,22 +44,15 @@ type SourceNodeView struct {
 }
 
 // ListSources lists the sources of all nodes, by name.
-func (s *Service) ListSources(ctx context.Context, c *Principal, in apitypes.NoInput) (*List[SourceView], error) {
+func (s *Service) ListSources(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[SourceView], error) {
 	if err := s.begin(c, operation.ListSources, &in); err != nil {
 		return nil, err
 	}
-	summaries, err := s.sourceSummaries(ctx)
+	summaries, err := s.opt.Sources.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &List[SourceView]{Items: apitypes.MapSlice(summaries, sourceView)}, nil
-}
-
-func (s *Service) sourceSummaries(ctx context.Context) ([]*source.Summary, error) {
-	if s.opt.Sources == nil {
-		return nil, nil
-	}
-	return s.opt.Sources.List(ctx)
+	return &paging.List[SourceView]{Items: apitypes.MapSlice(summaries, sourceView)}, nil
 }
 
 func sourceView(s *source.Summary) SourceView {
@@ -99,7 +93,7 @@ func (s *Service) RetireSource(ctx context.Context, c *Principal, in RetireSourc
 
 // ListSourceRefusalsRequest is the input of ListSourceRefusals.
 type ListSourceRefusalsRequest struct {
-	Listing
+	paging.Listing
 	Name string `path:"name" doc:"The source's name."`
 }
 
@@ -117,13 +111,13 @@ type SourceRefusalView struct {
 }
 
 // ListSourceRefusals lists a source's bad messages, newest first.
-func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListSourceRefusalsRequest) (*List[SourceRefusalView], error) {
+func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListSourceRefusalsRequest) (*paging.List[SourceRefusalView], error) {
 	kind := "refusals " + in.Name
 	p, err := s.beginList(c, operation.ListSourceRefusals, &in, kind)
 	if err != nil {
 		return nil, err
 	}
-	summaries, err := s.sourceSummaries(ctx)
+	summaries, err := s.opt.Sources.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +129,7 @@ func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListS
 	if err != nil {
 		return nil, err
 	}
-	return paged(kind, p, rows, func(r storage.SourceRefusal) int64 { return r.Key }, func(r storage.SourceRefusal) (SourceRefusalView, bool) {
+	return paging.NewList(kind, p, rows, func(r storage.SourceRefusal) int64 { return r.Key }, func(r storage.SourceRefusal) (SourceRefusalView, bool) {
 		return refusalView(c, &r), true
 	}), nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // SvixJWT accepts the tokens that a Svix server issued for one organization.
@@ -138,7 +139,7 @@ const (
 func (s *Service) jwtCutoffs(ctx context.Context, tenant string) ([]jwtCutoff, error) {
 	raw, err := s.store.Setting(ctx, jwtCutoffSetting+tenant)
 	if err != nil {
-		return nil, ignoreNotFound(err)
+		return nil, storage.IgnoreNotFound(err)
 	}
 	var stored storedCutoffs
 	if err := json.Unmarshal(raw, &stored); err != nil {

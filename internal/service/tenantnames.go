@@ -80,7 +80,7 @@ func (s *Service) rememberUID(ctx context.Context, app *surehook.Tenant) error {
 func (s *Service) refuseDeletedUID(ctx context.Context, name string) error {
 	id, err := s.store.Setting(ctx, deletedUIDSetting+name)
 	if err != nil {
-		return ignoreNotFound(err)
+		return storage.IgnoreNotFound(err)
 	}
 	if _, err := s.store.Tenant(ctx, name); surehook.CodeOf(err) != surehook.NotFound {
 		return err // nil if the name belongs to a new tenant

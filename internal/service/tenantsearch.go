@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 const (
@@ -38,12 +39,12 @@ func (s tenantSearch) matches(names ...string) bool {
 
 // ListTenantsRequest is the input of ListTenants.
 type ListTenantsRequest struct {
-	Listing
+	paging.Listing
 	Search string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid or name, in any letter case. A request examines up to 20,000 tenants, so a short or empty page can have a next cursor."`
 }
 
 // ListTenants lists registered tenants, newest first.
-func (s *Service) ListTenants(ctx context.Context, c *Principal, in ListTenantsRequest) (*List[TenantView], error) {
+func (s *Service) ListTenants(ctx context.Context, c *Principal, in ListTenantsRequest) (*paging.List[TenantView], error) {
 	p, err := s.beginList(c, operation.ListTenants, &in, "tenants")
 	if err != nil {
 		return nil, err
@@ -58,13 +59,13 @@ func (s *Service) ListTenants(ctx context.Context, c *Principal, in ListTenantsR
 	if err != nil {
 		return nil, err
 	}
-	out := paged("tenants", p, rows, func(t *surehook.Tenant) int64 { return t.Key },
+	out := paging.NewList("tenants", p, rows, func(t *surehook.Tenant) int64 { return t.Key },
 		func(t *surehook.Tenant) (TenantView, bool) { return viewTenant(t), true })
-	return out.resumeAt("tenants", resume), nil
+	return out.ResumeAt("tenants", resume), nil
 }
 
 func (s *Service) searchTenants(ctx context.Context, partner string, search tenantSearch, page surehook.Page) ([]*surehook.Tenant, int64, error) {
-	return searchInSteps(page, tenantScanLimit, func(p surehook.Page, n int) ([]*surehook.Tenant, int64, error) {
+	return paging.SearchInSteps(page, tenantScanLimit, func(p surehook.Page, n int) ([]*surehook.Tenant, int64, error) {
 		var found []*surehook.Tenant
 		next := p.Cursor
 		for ; n > 0; n -= maxStorePage {
@@ -99,11 +100,11 @@ type UnregisteredTenantsRequest struct {
 
 // ListUnregisteredTenants lists the IDs of tenants that have an endpoint but no record, in
 // ascending order. A short or empty page can have a next one.
-func (s *Service) ListUnregisteredTenants(ctx context.Context, c *Principal, in UnregisteredTenantsRequest) (*List[string], error) {
+func (s *Service) ListUnregisteredTenants(ctx context.Context, c *Principal, in UnregisteredTenantsRequest) (*paging.List[string], error) {
 	if err := s.begin(c, operation.ListUnregisteredTenants, &in); err != nil {
 		return nil, err
 	}
-	out := &List[string]{}
+	out := &paging.List[string]{}
 	search := newTenantSearch(in.Search)
 	out.Next = in.After
 	err := storage.ScanPage(in.Limit, tenantScanLimit, func(n int) (bool, error) {
@@ -143,11 +144,11 @@ type TenantLabel struct {
 
 // GetTenantLabels reads the labels of some tenants at once. It leaves out tenants that
 // have none, and tenants that the caller may not see.
-func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLabelsRequest) (*List[TenantLabel], error) {
+func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLabelsRequest) (*paging.List[TenantLabel], error) {
 	if err := s.begin(c, operation.GetTenantLabels, &in); err != nil {
 		return nil, err
 	}
-	out := &List[TenantLabel]{}
+	out := &paging.List[TenantLabel]{}
 	tenants, err := s.caps.TenantIndex.ByIDs(ctx, in.IDs)
 	if err != nil {
 		return nil, fmt.Errorf("reading tenants' names: %w", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ListUsageRequest is the input of ListUsage.
@@ -36,7 +37,7 @@ type UsageView struct {
 }
 
 // ListUsage returns daily usage by day and tenant, or ranks tenants over a period.
-func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageRequest) (*List[UsageView], error) {
+func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageRequest) (*paging.List[UsageView], error) {
 	if err := s.begin(c, operation.ListUsage, &in); err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageReque
 			return nil, err
 		}
 	}
-	out := &List[UsageView]{}
+	out := &paging.List[UsageView]{}
 	if len(rows) > in.Limit {
 		rows = rows[:in.Limit]
 		out.Next = usageCursor(q.RankBy, rows[in.Limit-1])
@@ -105,22 +106,22 @@ func (in *ListUsageRequest) query() (q storage.UsageQuery, err error) {
 }
 
 // A usage cursor is a check, the row's day or count, and its tenant.
-const usageCursorHead = checkLen + 8
+const usageCursorHead = paging.ChecksumLen + 8
 
 func usageCursor(rankBy string, last storage.UsageRow) string {
 	value := map[string]int64{"": int64(last.Day), "events": last.Events, "bytes": last.Bytes, "deliveries": last.Deliveries, "attempts": last.Attempts}[rankBy]
 	position := append(binary.BigEndian.AppendUint64(nil, uint64(value)), last.Tenant...)
-	return base64.RawURLEncoding.EncodeToString(append(cursorCheck("usage"+rankBy, position), position...))
+	return base64.RawURLEncoding.EncodeToString(append(paging.Checksum("usage"+rankBy, position), position...))
 }
 
 func parseUsageCursor(rankBy, cursor string) (*storage.UsagePosition, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(cursor)
 	if err != nil {
-		return nil, errCursor()
+		return nil, paging.InvalidCursor()
 	}
-	if len(b) < usageCursorHead || string(cursorCheck("usage"+rankBy, b[checkLen:])) != string(b[:checkLen]) {
-		return nil, errCursor()
+	if len(b) < usageCursorHead || string(paging.Checksum("usage"+rankBy, b[paging.ChecksumLen:])) != string(b[:paging.ChecksumLen]) {
+		return nil, paging.InvalidCursor()
 	}
-	value := int64(binary.BigEndian.Uint64(b[checkLen:]))
+	value := int64(binary.BigEndian.Uint64(b[paging.ChecksumLen:]))
 	return &storage.UsagePosition{Value: value, Tenant: string(b[usageCursorHead:])}, nil
 }

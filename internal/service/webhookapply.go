@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // appliedSecretOverlap gives a receiver time to get a secret that was changed in a file.
@@ -150,7 +151,7 @@ type endpointPlanner struct {
 
 func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
 	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
-	if err := s.eachEndpoint(ctx, surehook.Webhooks, p.index); err != nil {
+	if err := paging.EachEndpoint(ctx, s.store, surehook.Webhooks, p.index); err != nil {
 		return nil, nil, err
 	}
 	var invalid accept.FieldErrors

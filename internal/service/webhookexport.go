@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ExportedWebhook is an endpoint in the form that ApplyWebhooks takes.
@@ -43,7 +44,7 @@ func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in apitypes.
 		return nil, err
 	}
 	out := &WebhookExport{Endpoints: []ExportedWebhook{}}
-	err := s.eachEndpoint(ctx, surehook.Webhooks, func(ep *surehook.Endpoint) {
+	err := paging.EachEndpoint(ctx, s.store, surehook.Webhooks, func(ep *surehook.Endpoint) {
 		if isExported(ep) {
 			out.Endpoints = append(out.Endpoints, exportWebhook(c, ep))
 		} else {

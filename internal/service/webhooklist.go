@@ -6,11 +6,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ListWebhooksRequest is the input of ListWebhooks.
 type ListWebhooksRequest struct {
-	Listing
+	paging.Listing
 	TenantID  string `query:"tenant_id" doc:"Only results for this tenant."`
 	PartnerID string `query:"partner_id" doc:"Only results for this partner."`
 	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
@@ -21,7 +22,7 @@ type ListWebhooksRequest struct {
 }
 
 // ListWebhooks lists endpoints.
-func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhooksRequest) (*List[WebhookView], error) {
+func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhooksRequest) (*paging.List[WebhookView], error) {
 	p, err := s.beginList(c, operation.ListWebhooks, &in, "webhooks")
 	if err != nil {
 		return nil, err
@@ -47,7 +48,7 @@ func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhook
 	if err != nil {
 		return nil, err
 	}
-	return paged("webhooks", p, rows, func(e *surehook.Endpoint) int64 { return e.Key },
+	return paging.NewList("webhooks", p, rows, func(e *surehook.Endpoint) int64 { return e.Key },
 		func(e *surehook.Endpoint) (WebhookView, bool) { return views[e.Key], c.seesEndpoint(e) }), nil
 }
 

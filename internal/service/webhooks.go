@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Limits override the profile's, within bounds.
@@ -455,5 +456,5 @@ func (s *Service) CheckURL(ctx context.Context, c *Principal, in CheckURLInput) 
 // ListWebhookHistoryRequest is the input of ListWebhookHistory.
 type ListWebhookHistoryRequest struct {
 	apitypes.ByWebhook
-	Listing
+	paging.Listing
 }

@@ -29,8 +29,11 @@ type NodeState struct {
 }
 
 // List returns the sources of all nodes, ordered by name. This node's figures are
-// current, and those of other nodes are about a second old.
+// current, and those of other nodes are about a second old. A nil Tracker has no sources.
 func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
+	if t == nil {
+		return nil, nil
+	}
 	own := make(map[string]storage.SourceReport, len(t.statuses))
 	for name, s := range t.statuses {
 		own[name] = s.snapshot()

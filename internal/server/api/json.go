@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // huma's settings for the whole process. Names are matched exactly, arrays
@@ -41,7 +42,7 @@ const pathMark = "\x00"
 // that never repeat the caller's.
 var format = huma.Format{
 	Marshal: func(w io.Writer, v any) error {
-		if page, ok := v.(*service.List[service.DeadLetterView]); ok {
+		if page, ok := v.(*paging.List[service.DeadLetterView]); ok {
 			return writeDeadLetters(w, page)
 		}
 		enc := json.NewEncoder(w)
@@ -60,7 +61,7 @@ var format = huma.Format{
 }
 
 // writeDeadLetters encodes a page that may hold many megabytes of event data.
-func writeDeadLetters(w io.Writer, page *service.List[service.DeadLetterView]) error {
+func writeDeadLetters(w io.Writer, page *paging.List[service.DeadLetterView]) error {
 	empty := *page
 	empty.Items = []service.DeadLetterView{}
 	body, err := rawjson.EncodePage(empty, page.Items, false)

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Link returns the path of the attempt's page.
@@ -28,7 +29,7 @@ func (a Attempt) path() string {
 const AttemptRows = 25
 
 // ListAttempts reads a page of an endpoint's attempts.
-func ListAttempts(v *session.Visit, in service.ListWebhookAttemptsRequest) (service.List[Attempt], error) {
+func ListAttempts(v *session.Visit, in service.ListWebhookAttemptsRequest) (paging.List[Attempt], error) {
 	l, err := session.Call(v, v.Service.ListWebhookAttempts, in)
 	return tables.MapItems(l, AsAttempt), err
 }

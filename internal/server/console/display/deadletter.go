@@ -4,6 +4,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // DeadLetter is a delivery that ended dead.
@@ -16,7 +17,7 @@ type DeadLetter struct {
 func (l DeadLetter) EventLink() string { return EventLink(l.EventID, l.TenantID) }
 
 // ListDeadLetters reads dead letters, with their endpoints.
-func ListDeadLetters(v *session.Visit, in service.ListDeadLettersRequest) (service.List[DeadLetter], error) {
+func ListDeadLetters(v *session.Visit, in service.ListDeadLettersRequest) (paging.List[DeadLetter], error) {
 	found, err := session.Call(v, v.Service.ListDeadLetters, in)
 	l := tables.MapItems(found, func(d service.DeadLetterView) DeadLetter { return DeadLetter{DeadLetterView: d} })
 	ids := make([]string, len(l.Items))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 const elsewhereRows = 10
@@ -51,7 +52,7 @@ func SearchElsewhere(v *session.Visit, tenant, text string) (*Elsewhere, error) 
 	if found == nil {
 		return nil, err
 	}
-	inData, err := ListEvents(v, service.ListEventsRequest{Listing: service.Listing{Limit: elsewhereRows}, Search: text})
+	inData, err := ListEvents(v, service.ListEventsRequest{Listing: paging.Listing{Limit: elsewhereRows}, Search: text})
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Owner names the endpoint's tenant or partner.
@@ -47,7 +48,7 @@ func GetEndpoint(v *session.Visit, id string) (Endpoint, error) {
 }
 
 // ListEndpoints reads a page of endpoints.
-func ListEndpoints(v *session.Visit, in service.ListWebhooksRequest) (service.List[Endpoint], error) {
+func ListEndpoints(v *session.Visit, in service.ListWebhooksRequest) (paging.List[Endpoint], error) {
 	l, err := session.Call(v, v.Service.ListWebhooks, in)
 	return tables.MapItems(l, func(e service.WebhookView) Endpoint { return Endpoint(e) }), err
 }

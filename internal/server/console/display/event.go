@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // EventLink returns the path of an event's page.
@@ -72,7 +73,7 @@ type Event service.EventView
 func (e Event) Fate() service.Fate { return format.ValueOrZero(e.Deliveries) }
 
 // ListEvents reads a page of events. In a search, the page's whole-value matches come first.
-func ListEvents(v *session.Visit, in service.ListEventsRequest) (service.List[Event], error) {
+func ListEvents(v *session.Visit, in service.ListEventsRequest) (paging.List[Event], error) {
 	in.Excerpts = true
 	l, err := session.Call(v, v.Service.ListEvents, in)
 	var whole, partial []service.EventView
@@ -97,7 +98,7 @@ func listedEvent(v *session.Visit, listed service.EventView) Event {
 	if !e.IsTest() {
 		return e
 	}
-	by := service.EventPage{ByEvent: apitypes.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: service.Listing{Limit: 1}}
+	by := service.EventPage{ByEvent: apitypes.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: paging.Listing{Limit: 1}}
 	attempts, _ := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: by}) // the list then omits the outcome
 	if len(attempts.Items) == 0 {
 		return e

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Sentinel is a sentinel, with the methods that pages need.
@@ -24,9 +25,9 @@ func GetSentinel(v *session.Visit, id string) (Sentinel, error) {
 }
 
 // ListSentinels reads a page of sentinels.
-func ListSentinels(v *session.Visit, in service.ListSentinelsRequest) (service.List[Sentinel], error) {
+func ListSentinels(v *session.Visit, in service.ListSentinelsRequest) (paging.List[Sentinel], error) {
 	l, err := session.Call(v, v.Service.ListSentinels, in)
-	return tables.MapItems(service.List[sentinel.View]{Items: l.Sentinels, Next: l.Next}, func(w sentinel.View) Sentinel { return Sentinel(w) }), err
+	return tables.MapItems(paging.List[sentinel.View]{Items: l.Sentinels, Next: l.Next}, func(w sentinel.View) Sentinel { return Sentinel(w) }), err
 }
 
 // SessionLink is the page of its session.

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // historyEntry is one thing in an endpoint's history.
@@ -92,7 +93,7 @@ type auditEntry struct {
 }
 
 // listAuditEntries reads a page of an endpoint's audit log.
-func listAuditEntries(v *session.Visit, id string, page service.Listing) (service.List[auditEntry], error) {
+func listAuditEntries(v *session.Visit, id string, page paging.Listing) (paging.List[auditEntry], error) {
 	l, err := session.Call(v, v.Service.ListWebhookHistory, service.ListWebhookHistoryRequest{ByWebhook: apitypes.ByWebhook{ID: id}, Listing: page})
 	return tables.MapItems(l, func(entry service.HistoryView) auditEntry {
 		d := auditEntry{HistoryView: entry}
@@ -111,7 +112,7 @@ func (d auditEntry) ends() bool {
 func missingSince(v *session.Visit, e display.Endpoint) (string, error) {
 	since := e.FirstFailureAt
 	if since.IsZero() && v.Allowed(operation.Replay) {
-		l, err := listAuditEntries(v, e.ID, service.Listing{})
+		l, err := listAuditEntries(v, e.ID, paging.Listing{})
 		if err != nil {
 			return "", err
 		}
@@ -232,7 +233,7 @@ const (
 // part begins.
 func loadChanges(v *session.Visit, id, cursor string) (out []historyEntry, next string, err error) {
 	for range maxAuditPages {
-		l, err := listAuditEntries(v, id, service.Listing{Cursor: cursor, Limit: auditPageSize})
+		l, err := listAuditEntries(v, id, paging.Listing{Cursor: cursor, Limit: auditPageSize})
 		if err != nil {
 			return nil, "", err
 		}

@@ -9,11 +9,12 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // listPage lists endpoints.
 type listPage struct {
-	service.List[display.Endpoint]
+	paging.List[display.Endpoint]
 	Query url.Values
 	More  string
 }

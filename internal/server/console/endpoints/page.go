@@ -14,12 +14,13 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Page is one endpoint with what happens there.
 type Page struct {
 	Endpoint display.Endpoint
-	Attempts service.List[display.Attempt]
+	Attempts paging.List[display.Attempt]
 	More     string
 	Chart    *charts.Attempts
 	History  historyPart

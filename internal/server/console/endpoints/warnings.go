@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // spellingWarnings reports the names in a saved endpoint that are probably misspelled.
@@ -35,7 +36,7 @@ func unknownTenant(v *session.Visit, id string) string {
 	if _, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: id}); err == nil {
 		return ""
 	}
-	registered, err := session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: service.Listing{Limit: 1}})
+	registered, err := session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: paging.Listing{Limit: 1}})
 	if err != nil {
 		return ""
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // listPage lists events.
 type listPage struct {
-	service.List[display.Event]
+	paging.List[display.Event]
 	Query   url.Values
 	More    string
 	Types   []display.EventType

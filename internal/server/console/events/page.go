@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 func byEvent(v *session.Visit) apitypes.ByEvent {
@@ -73,11 +74,11 @@ func show(v *session.Visit) error {
 	}
 	p := page{Event: e, Query: query}
 	p.formatData()
-	ds, err := session.Call(v, v.Service.ListEventDeliveries, service.EventPage{ByEvent: byEvent(v), Listing: service.Listing{Limit: tables.Rows}})
+	ds, err := session.Call(v, v.Service.ListEventDeliveries, service.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: tables.Rows}})
 	if err != nil {
 		return err
 	}
-	tries, err := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: byEvent(v), Listing: service.Listing{Limit: 200}}})
+	tries, err := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: 200}}})
 	if err != nil {
 		return err
 	}

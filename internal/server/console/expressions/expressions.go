@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // page edits and previews an endpoint's filter and transform.
@@ -50,7 +51,7 @@ func render(v *session.Visit, status int, p page) error {
 	if !v.Allows(service.FeatureTransforms) {
 		return session.ErrNoPage
 	}
-	events, err := display.ListEvents(v, service.ListEventsRequest{Listing: service.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
+	events, err := display.ListEvents(v, service.ListEventsRequest{Listing: paging.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // totals is how endpoints do, and what waits.
@@ -51,7 +52,7 @@ func show(v *session.Visit) error {
 		p.Chart = &c
 	}
 	if p.Standing.DeadLetters > 0 {
-		l, err := display.ListDeadLetters(v, service.ListDeadLettersRequest{Listing: service.Listing{Limit: 5}})
+		l, err := display.ListDeadLetters(v, service.ListDeadLettersRequest{Listing: paging.Listing{Limit: 5}})
 		if err != nil {
 			return err
 		}
@@ -62,7 +63,7 @@ func show(v *session.Visit) error {
 		if left == 0 || p.Standing.Webhooks.Failing+p.Standing.Webhooks.Disabled == 0 {
 			break
 		}
-		l, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: service.Listing{Limit: left}, State: state})
+		l, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: left}, State: state})
 		if err != nil {
 			return err
 		}

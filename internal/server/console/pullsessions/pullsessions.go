@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // pullSession is a session that pulls.
@@ -31,7 +32,7 @@ func (r pullSession) Link() string {
 
 // sessionsPage lists sessions.
 type sessionsPage struct {
-	service.List[pullSession]
+	paging.List[pullSession]
 	Query url.Values
 	More  string
 }
@@ -72,7 +73,7 @@ func showSession(v *session.Visit, status int, problem string) error {
 		p.Query = "?" + q.Encode()
 	}
 	p.Command = display.PullCommand(v, "sessions", by.ID, q)
-	page := service.Listing{Limit: tables.Rows}
+	page := paging.Listing{Limit: tables.Rows}
 	hooks, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: page, SessionID: by.ID, TenantID: by.TenantID, PartnerID: by.PartnerID})
 	if err != nil {
 		return err

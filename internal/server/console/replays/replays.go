@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // replay is a background job that delivers past events again.
@@ -31,7 +32,7 @@ func (r replay) Running() bool { return r.State == "running" }
 
 // replaysPage lists replays.
 type replaysPage struct {
-	service.List[replay]
+	paging.List[replay]
 	Query url.Values
 	More  string
 }

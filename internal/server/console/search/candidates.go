@@ -6,11 +6,12 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // tenantCandidates is the tenants that the first words of a search may name.
 type tenantCandidates struct {
-	service.List[service.TenantView]
+	paging.List[service.TenantView]
 	Name string // those words
 	Text string // what to find in the tenants' events
 }

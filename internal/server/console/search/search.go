@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 const (
@@ -34,9 +35,9 @@ const (
 type searchPage struct {
 	Text      string
 	Problem   string
-	Tenants   service.List[service.TenantView]
-	NoRecord  service.List[string] // tenants that have endpoints but are not registered
-	Endpoints service.List[display.Endpoint]
+	Tenants   paging.List[service.TenantView]
+	NoRecord  paging.List[string] // tenants that have endpoints but are not registered
+	Endpoints paging.List[display.Endpoint]
 	ByID      []display.Event
 	MoreByID  bool
 	InData    []dataMatches
@@ -47,7 +48,7 @@ type searchPage struct {
 
 // dataMatches is the first page of events that contain a text.
 type dataMatches struct {
-	service.List[display.Event]
+	paging.List[display.Event]
 	Text   string
 	Tenant *service.TenantView // nil: all tenants
 	Cut    bool                // more matches were found than are shown
@@ -121,7 +122,7 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 	if len(p.ByID) > 0 && utf8.RuneCountInString(p.Text) > maxSearchText {
 		return nil
 	}
-	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: service.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
+	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
 		return err
 	}
 	if p.Tenants, err = searchTenants(v, p.Text, searchRows); err != nil {
@@ -139,11 +140,11 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 }
 
 // searchTenants finds none for a tenant's own session, which may not list tenants.
-func searchTenants(v *session.Visit, text string, limit int) (service.List[service.TenantView], error) {
+func searchTenants(v *session.Visit, text string, limit int) (paging.List[service.TenantView], error) {
 	if v.Key.Tenant != "" {
-		return service.List[service.TenantView]{}, nil
+		return paging.List[service.TenantView]{}, nil
 	}
-	return session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: service.Listing{Limit: limit}, Search: text})
+	return session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: paging.Listing{Limit: limit}, Search: text})
 }
 
 // searchData searches events for the text. It also reads "Blue Yonder Air order A-17" as a
@@ -185,7 +186,7 @@ func (p searchPage) foundNothingFor(c tenantCandidates) bool {
 
 // addMatches runs a search, and keeps it unless it is complete and found nothing.
 func (p *searchPage) addMatches(v *session.Visit, m dataMatches) (err error) {
-	in := service.ListEventsRequest{Listing: service.Listing{Limit: rankedMatches}, Search: m.Text, TenantID: m.query().Get("tenant_id")}
+	in := service.ListEventsRequest{Listing: paging.Listing{Limit: rankedMatches}, Search: m.Text, TenantID: m.query().Get("tenant_id")}
 	if m.List, err = display.ListEvents(v, in); err != nil {
 		return err
 	}

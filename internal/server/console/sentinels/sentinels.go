@@ -11,11 +11,12 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // sentinelsPage lists sentinels.
 type sentinelsPage struct {
-	service.List[display.Sentinel]
+	paging.List[display.Sentinel]
 	Query url.Values
 	More  string
 }
@@ -33,7 +34,7 @@ func list(v *session.Visit) error {
 // sentinelPage is one sentinel with what became of its events.
 type sentinelPage struct {
 	Watch    display.Sentinel
-	Attempts service.List[display.Attempt]
+	Attempts paging.List[display.Attempt]
 	More     string
 	Problem  string            // of the form that was sent
 	Problems map[string]string // by field

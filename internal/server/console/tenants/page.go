@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/usage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // tenantRows is how many endpoints and failures a tenant's page shows. It links to the full lists.
@@ -29,8 +30,8 @@ type tenantPage struct {
 	forms.State
 	Tenant     service.TenantView
 	Registered bool
-	Endpoints  service.List[display.Endpoint]
-	Letters    service.List[display.DeadLetter]
+	Endpoints  paging.List[display.Endpoint]
+	Letters    paging.List[display.DeadLetter]
 	Usage      charts.Usage
 	Email      service.EmailFailures // for platform sessions only
 }
@@ -52,7 +53,7 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 	p.Form = tenantForm(p.Tenant)
 	maps.Copy(p.Form, form.Form)
 	id := p.Tenant.ID
-	first := service.Listing{Limit: tenantRows}
+	first := paging.Listing{Limit: tenantRows}
 	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 const (
@@ -26,7 +27,7 @@ var usagePeriods = []usagePeriod{{"month", "Last 30 days", 30}, {"week", "Last 7
 
 // usagePage ranks the tenants.
 type usagePage struct {
-	service.List[service.UsageView]
+	paging.List[service.UsageView]
 	Periods      []usagePeriod
 	Period, Sort string
 }

@@ -5,12 +5,13 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // usedSections reports which optional sections the menu links to: those with content. A
 // section that cannot be listed counts as used, so that its own page can report the error.
 func (v *Visit) usedSections() map[string]bool {
-	first := service.Listing{Limit: 1}
+	first := paging.Listing{Limit: 1}
 	used := map[string]bool{"replays": true, "event-types": true}
 	inUse, err := Call(v, v.Service.GetInUse, apitypes.NoInput{})
 	used["sentinels"] = err != nil || inUse.Sentinels
@@ -30,7 +31,7 @@ func (v *Visit) usedSections() map[string]bool {
 	return used
 }
 
-func hasItems[T any](l service.List[T], err error) bool { return err != nil || len(l.Items) > 0 }
+func hasItems[T any](l paging.List[T], err error) bool { return err != nil || len(l.Items) > 0 }
 
 // tenantLabels reads the labels for a page in one lookup. If that fails, the page shows IDs.
 func (v *Visit) tenantLabels(page any) map[string]string {

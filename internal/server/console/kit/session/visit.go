@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Confirmed tells whether the box was ticked that stands beside what can't be undone.
@@ -21,8 +22,8 @@ func (v *Visit) Confirmed() bool { return v.R.PostForm.Get("sure") == "yes" }
 func (v *Visit) Query(name string) string { return v.R.URL.Query().Get(name) }
 
 // Listing selects the rows that the request's cursor leads to.
-func (v *Visit) Listing(limit int) service.Listing {
-	return service.Listing{Cursor: v.Query("cursor"), Limit: limit}
+func (v *Visit) Listing(limit int) paging.Listing {
+	return paging.Listing{Cursor: v.Query("cursor"), Limit: limit}
 }
 
 // ByID selects the object in the request's path.

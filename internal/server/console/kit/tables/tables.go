@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ShowFunc responds with a listing and the state of its form.
@@ -28,14 +29,14 @@ func Remove(v *session.Visit, useCase func(context.Context, *service.Principal, 
 
 // Page is a listing with a form to add to it.
 type Page[T any] struct {
-	service.List[T]
+	paging.List[T]
 	forms.State
 	More  string
 	Query url.Values
 }
 
 // Load reads the requested page of a list.
-func Load[T any](v *session.Visit, list func(context.Context, *service.Principal, service.Listing) (*service.List[T], error), form forms.State) (Page[T], error) {
+func Load[T any](v *session.Visit, list func(context.Context, *service.Principal, paging.Listing) (*paging.List[T], error), form forms.State) (Page[T], error) {
 	if form.Form == nil {
 		form.Form = url.Values{"once": {service.NewToken()}}
 	}
@@ -53,8 +54,8 @@ func ShowRefused(v *session.Visit, show ShowFunc, err error) error {
 }
 
 // MapItems converts the items of a listing to the type that a template shows.
-func MapItems[V, T any](l service.List[V], convert func(V) T) service.List[T] {
-	out := service.List[T]{Next: l.Next}
+func MapItems[V, T any](l paging.List[V], convert func(V) T) paging.List[T] {
+	out := paging.List[T]{Next: l.Next}
 	for _, item := range l.Items {
 		out.Items = append(out.Items, convert(item))
 	}

@@ -1,4 +1,5 @@
-package service
+// Package paging turns the rows that a store returns into pages with opaque cursors.
+package paging
 
 import (
 	"cmp"
@@ -11,15 +12,16 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// A cursor is a version, a key, and a check over both and the listing, so that
-// a mangled one, or one of another listing, is refused and not misread.
+// A cursor is a version, a key, and a checksum of both and of the kind of list. A damaged
+// cursor, or one from another list, is therefore refused instead of being misread.
 const (
 	cursorVersion = 1
-	checkLen      = 4
-	cursorLen     = 1 + 8 + checkLen
+	// ChecksumLen is the length of a Checksum.
+	ChecksumLen = 4
+	cursorLen   = 1 + 8 + ChecksumLen
 )
 
-// Listing is what every listing takes.
+// Listing is embedded in the input of every list.
 type Listing struct {
 	Cursor string `query:"cursor" doc:"The value of next from the previous page." maxLength:"64"`
 	Limit  int    `query:"limit" doc:"The maximum number of items to return." minimum:"1" maximum:"1000" default:"100"`
@@ -31,40 +33,42 @@ type List[T any] struct {
 	Next  string `json:"next,omitempty" doc:"The cursor for the next page. Absent on the last page."`
 }
 
-func cursor(kind string, key int64) string {
+// Cursor returns the cursor that continues a kind of list after the row with a key.
+func Cursor(kind string, key int64) string {
 	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, uint64(key))
-	b = append(b, cursorCheck(kind, b)...)
+	b = append(b, Checksum(kind, b)...)
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-func cursorCheck(kind string, b []byte) []byte {
+// Checksum ties the bytes of a cursor to a kind of list.
+func Checksum(kind string, b []byte) []byte {
 	sum := sha256.Sum256(append([]byte(kind+"\x00"), b...))
-	return sum[:checkLen]
+	return sum[:ChecksumLen]
 }
 
-func errCursor() error {
+// InvalidCursor returns the error for a cursor that the list did not issue.
+func InvalidCursor() error {
 	return surehook.Invalid("cursor", "is not valid for this list; use the value of next from the previous page")
 }
 
-// page returns the rows to read: one more than the caller asked for, which shows
+// Page returns the rows to read: one more than the caller asked for, which shows
 // whether another page follows.
-func (l Listing) page(kind string) (surehook.Page, error) {
+func (l Listing) Page(kind string) (surehook.Page, error) {
 	p := surehook.Page{Limit: cmp.Or(l.Limit, 100) + 1}
 	if l.Cursor == "" {
 		return p, nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(l.Cursor)
-	if err != nil || len(b) != cursorLen || b[0] != cursorVersion || string(cursorCheck(kind, b[:9])) != string(b[9:]) {
-		return p, errCursor()
+	if err != nil || len(b) != cursorLen || b[0] != cursorVersion || string(Checksum(kind, b[:9])) != string(b[9:]) {
+		return p, InvalidCursor()
 	}
 	p.Cursor = int64(binary.BigEndian.Uint64(b[1:9]))
 	return p, nil
 }
 
-// sifted makes a page of rows of which the caller sees only some. It reads on until
-// the page is full of those: a short or an empty one with a next would tell that
-// there are others.
-func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*List[V], error) {
+// Sift returns a page of the rows that view accepts. It keeps reading until the page is full,
+// because a short or empty page with a cursor would reveal that hidden rows exist.
+func Sift[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*List[V], error) {
 	out := &List[V]{Items: []V{}}
 	full, last := p.Limit-1, int64(0)
 	for p.Limit = max(p.Limit, 100); ; {
@@ -79,7 +83,7 @@ func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]
 				continue
 			}
 			if len(out.Items) == full {
-				out.Next = cursor(kind, last)
+				out.Next = Cursor(kind, last)
 				return out, nil
 			}
 			out.Items, last = append(out.Items, v), p.Cursor
@@ -90,13 +94,13 @@ func sifted[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]
 	}
 }
 
-// paged makes a page of rows. view may hide some; the next page starts after
-// the last row of this one, shown or not.
-func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, view func(R) (V, bool)) *List[V] {
+// NewList returns the page of the given rows. view may hide some. The next page starts after
+// the last row of this one, whether that row is shown or not.
+func NewList[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, view func(R) (V, bool)) *List[V] {
 	out := &List[V]{}
 	if len(rows) >= p.Limit {
 		rows = rows[:p.Limit-1]
-		out.Next = cursor(kind, key(rows[len(rows)-1]))
+		out.Next = Cursor(kind, key(rows[len(rows)-1]))
 	}
 	out.Items = make([]V, 0, len(rows))
 	for _, r := range rows {
@@ -107,18 +111,18 @@ func paged[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, 
 	return out
 }
 
-// resumeAt continues a short page from the key at which its search stopped early, unless that is 0.
-func (l *List[T]) resumeAt(kind string, key int64) *List[T] {
+// ResumeAt continues a short page from the key at which its search stopped early, unless that is 0.
+func (l *List[T]) ResumeAt(kind string, key int64) *List[T] {
 	if l.Next == "" && key > 0 {
-		l.Next = cursor(kind, key)
+		l.Next = Cursor(kind, key)
 	}
 	return l
 }
 
-// searchInSteps fills a page of a filtered list. step examines n rows below a cursor, and
+// SearchInSteps fills a page of a filtered list. step examines n rows below a cursor, and
 // returns the matches, and the cursor for the next step unless the list has ended. If the
 // search stops early, resume is the cursor from which to continue.
-func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.Page, n int) ([]R, int64, error)) (rows []R, resume int64, err error) {
+func SearchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.Page, n int) ([]R, int64, error)) (rows []R, resume int64, err error) {
 	err = storage.ScanPage(p.Limit, scanLimit, func(n int) (bool, error) {
 		found, next, err := step(p, n)
 		if err != nil {
@@ -134,11 +138,11 @@ func searchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.P
 	return rows, p.Cursor, err
 }
 
-// eachEndpoint visits all endpoints of a kind, newest first.
-func (s *Service) eachEndpoint(ctx context.Context, kind surehook.EndpointKind, visit func(*surehook.Endpoint)) error {
+// EachEndpoint visits all endpoints of a kind, newest first.
+func EachEndpoint(ctx context.Context, store surehook.Endpoints, kind surehook.EndpointKind, visit func(*surehook.Endpoint)) error {
 	page := surehook.Page{Limit: 1000}
 	for {
-		endpoints, err := s.store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: kind}, page)
+		endpoints, err := store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: kind}, page)
 		if err != nil {
 			return err
 		}
