@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"reflect"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -10,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // Admit applies an operation's access rule and the request rate limits. Every use case
@@ -76,19 +76,16 @@ func (s *Service) begin(c *Principal, op *operation.Spec, in any) error {
 	if err := s.Admit(c, op); err != nil {
 		return err
 	}
-	check := inputCheck{operation: op, collect: c.AllFieldErrors}
-	if err := check.value(reflect.ValueOf(in), reflect.StructField{}, "", false); err != nil {
-		return err
-	}
-	if err := check.invalid.Err(); err != nil {
+	given, err := validation.CheckInput(op, in, c.AllFieldErrors)
+	if err != nil {
 		return err
 	}
 	if !prepaid {
-		if err := s.limitOutbound(c, op, func(path string) bool { return slices.Contains(check.given, path) }); err != nil {
+		if err := s.limitOutbound(c, op, func(path string) bool { return slices.Contains(given, path) }); err != nil {
 			return err
 		}
 	}
-	return s.takeTurn(c, op.CostOf(check.given))
+	return s.takeTurn(c, op.CostOf(given))
 }
 
 // pager is an input that embeds Listing.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // savedResult is the stored form of a result, which other releases read too.
@@ -64,7 +65,7 @@ func once[O any](ctx context.Context, s *Service, c *Principal, what, key string
 // Idempotent runs do once for each caller, URL and key, and returns its saved result to
 // repeats, whatever their input. Without a key, it always runs do.
 func Idempotent[O any](ctx context.Context, s *Service, c *Principal, url, key string, do func() (*O, error)) (*O, error) {
-	if err := CheckIdempotencyKey(key); err != nil {
+	if err := validation.CheckIdempotencyKey(key); err != nil {
 		return nil, err
 	}
 	if key != "" {

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // MaxBatch is the maximum number of events in a batch.
@@ -29,7 +30,7 @@ type PublishRequest struct {
 // Publish stores an event durably and queues its deliveries. The engine validates the
 // event's fields, so this path uses no reflection.
 func (s *Service) Publish(ctx context.Context, c *Principal, in PublishRequest) (engine.Receipt, error) {
-	if err := cmp.Or(s.Admit(c, operation.PublishEvent), CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+	if err := cmp.Or(s.Admit(c, operation.PublishEvent), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return engine.Receipt{}, err
 	}
 	if err := s.prepare(ctx, c, &in.Event, in.IdempotencyKey, -1); err != nil {
@@ -58,7 +59,7 @@ type PublishBatchRequest struct {
 // If load prevents the validation of an event, it stores none.
 func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
 	n := len(in.Events)
-	if err := cmp.Or(s.Admit(c, operation.PublishEvents), CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
+	if err := cmp.Or(s.Admit(c, operation.PublishEvents), validation.CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
 		return nil, err
 	}
 	receipts := make([]engine.Receipt, n)
@@ -85,14 +86,6 @@ func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatc
 		receipts[where[j]] = stored[j]
 	}
 	return receipts, nil
-}
-
-// CheckIdempotencyKey refuses a key that is too long to publish with.
-func CheckIdempotencyKey(key string) error {
-	if len(key) > 255 {
-		return surehook.Invalid("Idempotency-Key", "must be at most 255 characters")
-	}
-	return nil
 }
 
 // CheckBatchSize refuses more than MaxBatch events in the named field.

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"reflect"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -29,12 +28,6 @@ func (x Shared) ScanLimit() int { return x.s.opt.LookThrough }
 
 // Begin admits the caller, validates the input that in points to and applies the outbound limits.
 func (x Shared) Begin(c *Principal, op *operation.Spec, in any) error { return x.s.begin(c, op, in) }
-
-// Validate checks the part of an input at path by its struct tags.
-func (Shared) Validate(op *operation.Spec, in any, path string) error {
-	check := inputCheck{operation: op}
-	return check.value(reflect.ValueOf(in), reflect.StructField{}, path, false)
-}
 
 // Audit returns an audit entry for a change that does not pass through the engine.
 func (x Shared) Audit(c *Principal, action, target, details string) *surehook.AuditEntry {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -17,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // MaxImportedWebhooks is the number of endpoints in one call of ImportWebhooks. It bounds the
@@ -184,8 +184,7 @@ func (im *importBatch) plan(ctx context.Context, c *Principal) ([]*importRow, er
 
 // identify validates the fields as begin would, and returns the endpoint's name.
 func (b *ImportedWebhook) identify(c *Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
-	check := inputCheck{operation: operation.ImportWebhooks}
-	if err := cmp.Or(check.value(reflect.ValueOf(b), reflect.StructField{}, "", false), b.refusePlaceholders(), b.checkEmpty(in.EmptyEventTypes)); err != nil {
+	if err := cmp.Or(validation.Check(operation.ImportWebhooks, b, ""), b.refusePlaceholders(), b.checkEmpty(in.EmptyEventTypes)); err != nil {
 		return storage.EndpointName{}, err
 	}
 	if b.UID == "" {

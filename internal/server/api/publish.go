@@ -16,12 +16,13 @@ import (
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // publishOne answers POST /v1/events.
 func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
 	name := r.Header.Get("Idempotency-Key")
-	if err := service.CheckIdempotencyKey(name); err != nil {
+	if err := validation.CheckIdempotencyKey(name); err != nil {
 		return nil, err
 	}
 	as, err := formOf(r, false)
@@ -79,7 +80,7 @@ var fieldPrefixes = sync.OnceValue(func() []string {
 // publishMany answers POST /v1/events/batch.
 func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
 	name := r.Header.Get("Idempotency-Key")
-	if err := service.CheckIdempotencyKey(name); err != nil {
+	if err := validation.CheckIdempotencyKey(name); err != nil {
 		return nil, err
 	}
 	as, err := formOf(r, true)

@@ -17,8 +17,8 @@ import (
 
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // requestDecoder inspects a request before huma decodes it into a struct, where
@@ -45,7 +45,7 @@ func (d *requestDecoder) query(raw string) string {
 		value, err := url.QueryUnescape(escaped)
 		if err != nil {
 			d.Refuse(name, "has invalid percent-encoding")
-		} else if why := service.EmptyValueError(routeOf(d.op).spec, name, value); why != "" && changesState(d.op) {
+		} else if why := validation.EmptyValueError(routeOf(d.op).spec, name, value); why != "" && changesState(d.op) {
 			d.Refuse(name, why)
 		} else if value != "" {
 			pairs[i] = name + "=" + url.QueryEscape(d.parameter(d.op.Parameters[at], value))
@@ -101,7 +101,7 @@ func (d *requestDecoder) value(schema *huma.Schema, path, name string, v any) an
 	if schema == nil || schema.Type == "" { // an unknown field, or arbitrary JSON
 		return v
 	}
-	if why := service.EmptyValueError(routeOf(d.op).spec, name, v); why != "" {
+	if why := validation.EmptyValueError(routeOf(d.op).spec, name, v); why != "" {
 		d.Refuse(path, why)
 		return v
 	}

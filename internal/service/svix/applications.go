@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 var errNoApplication = surehook.Errorf(surehook.NotFound, "no such application")
@@ -82,7 +83,7 @@ func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, i
 	if in.UID.Value != idOrUID {
 		return nil, surehook.Invalid("application.uid", "must equal the application in the path")
 	}
-	if err := s.shared.Validate(operation.CreateApplication, in, "application"); err != nil {
+	if err := validation.Check(operation.CreateApplication, in, "application"); err != nil {
 		return nil, err
 	}
 	app, _, err = s.createApplication(ctx, c, in, true)

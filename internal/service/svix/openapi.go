@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // OpenAPIImport is the input of ImportOpenAPI.
@@ -69,7 +70,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 			return nil, err
 		}
 	}
-	if err := s.shared.Validate(operation.ImportEventTypes, &request, ""); err != nil {
+	if err := validation.Check(operation.ImportEventTypes, &request, ""); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
 	plan, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), s.shared.Auditor(c))

@@ -22,6 +22,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/validation"
 )
 
 const (
@@ -95,7 +96,7 @@ type CreateMessageRequest struct {
 // CreateMessage publishes a message. A repeated idempotency key returns the first message,
 // whatever the body. The key is stored with the event, and looked up only after a failure.
 func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (*surehook.Event, error) {
-	if err := cmp.Or(s.core.Admit(c, operation.CreateMessage), service.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+	if err := cmp.Or(s.core.Admit(c, operation.CreateMessage), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return nil, err
 	}
 	key := ""

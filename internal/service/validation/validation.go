@@ -1,4 +1,6 @@
-package service
+// Package validation applies the limits and defaults in the struct tags of a use case's input,
+// so that a direct call gets the same checks as a request to the REST API.
+package validation
 
 import (
 	"cmp"
@@ -165,7 +167,7 @@ func refuseNUL(path, s string) error {
 	return nil
 }
 
-// fieldName is a field's name for the caller; none for what only holds others.
+// fieldName returns the name that callers use for a field. It is empty for a field that only groups others.
 func fieldName(f reflect.StructField) string {
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	return cmp.Or(f.Tag.Get("path"), f.Tag.Get("query"), f.Tag.Get("header"), name)
@@ -214,4 +216,28 @@ func EmptyValueError(op *operation.Spec, name string, value any) string {
 		}
 	}
 	return ""
+}
+
+// Check validates the part of an input at path, and fills in its defaults. It returns the first error.
+func Check(op *operation.Spec, in any, path string) error {
+	check := inputCheck{operation: op}
+	return check.value(reflect.ValueOf(in), reflect.StructField{}, path, false)
+}
+
+// CheckInput is Check for a whole input. With all set, its error names every invalid field.
+// It returns the paths of the fields that are set.
+func CheckInput(op *operation.Spec, in any, all bool) (given []string, err error) {
+	check := inputCheck{operation: op, collect: all}
+	if err := check.value(reflect.ValueOf(in), reflect.StructField{}, "", false); err != nil {
+		return nil, err
+	}
+	return check.given, check.invalid.Err()
+}
+
+// CheckIdempotencyKey refuses a key that is too long, for a use case that does not call CheckInput.
+func CheckIdempotencyKey(key string) error {
+	if len(key) > 255 {
+		return surehook.Invalid("Idempotency-Key", "must be at most 255 characters")
+	}
+	return nil
 }
