@@ -30,7 +30,7 @@ import (
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/server/inbound"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // The files in a data directory.
@@ -293,7 +293,7 @@ func sharedSettings(cfg config.Config) map[string]string {
 
 // firstKey makes the first admin key, or takes the given one.
 func (a *App) firstKey(ctx context.Context, e *engine.Engine, cfg config.Config, opt Options) error {
-	shown, created, err := service.EnsureAdminKey(ctx, e, cfg.AdminKey)
+	shown, created, err := access.EnsureAdminKey(ctx, e, cfg.AdminKey)
 	if err != nil || !created || opt.Notice == nil {
 		a.AdminKey = shown
 		return err

@@ -26,7 +26,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.Console {
 		return all, nil, nil
 	}
-	appToken := h.Service().AuthenticateAppToken
+	appToken := h.Service().Auth.AuthenticateAppToken
 	if !cfg.SvixAPI {
 		appToken = nil
 	}

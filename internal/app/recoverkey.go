@@ -10,7 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -22,7 +22,7 @@ func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, 
 		return "", "", err
 	}
 	defer func() { _ = store.Close() }() // a committed key must be shown even if this fails
-	return service.IssueAdminKey(ctx, store)
+	return access.IssueAdminKey(ctx, store)
 }
 
 // openExisting opens a store for a command, and never creates one.

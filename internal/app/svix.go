@@ -9,12 +9,12 @@ import (
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/svix"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
-func svixJWT(cfg config.Config) (service.SvixJWT, error) {
+func svixJWT(cfg config.Config) (access.SvixJWT, error) {
 	if !cfg.SvixAPI {
-		return service.SvixJWT{}, nil
+		return access.SvixJWT{}, nil
 	}
 	secret := cfg.SvixJWTSecret
 	if cfg.SvixJWTSecretFile != "" {
@@ -23,10 +23,10 @@ func svixJWT(cfg config.Config) (service.SvixJWT, error) {
 			err = errors.New("the file is empty")
 		}
 		if err != nil {
-			return service.SvixJWT{}, fmt.Errorf("svix-jwt-secret-file: %w", err)
+			return access.SvixJWT{}, fmt.Errorf("svix-jwt-secret-file: %w", err)
 		}
 	}
-	return service.SvixJWT{Secret: []byte(secret), Organization: cfg.SvixOrg}, nil
+	return access.SvixJWT{Secret: []byte(secret), Organization: cfg.SvixOrg}, nil
 }
 
 // withSvix serves the Svix API in front of next.

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -71,25 +72,25 @@ type GetAttemptRequest struct {
 }
 
 // GetAttempt returns an attempt.
-func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptRequest) (*AttemptDetail, error) {
-	if err := s.begin(c, operation.GetAttempt, &in); err != nil {
+func (s *Service) GetAttempt(ctx context.Context, c *access.Principal, in GetAttemptRequest) (*AttemptDetail, error) {
+	if err := s.gate.Begin(c, operation.GetAttempt, &in); err != nil {
 		return nil, err
 	}
-	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
 	if err != nil {
 		return nil, err
 	}
 	in.TenantID = cmp.Or(in.TenantID, ep.Tenant)
-	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	ev, err := s.policy.Event(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.findAttempt(ctx, c, ev.Key, ep.Key, in.AttemptID)
+	a, err := s.policy.Attempt(ctx, c, ev.Key, ep.Key, in.AttemptID)
 	if err != nil {
 		return nil, err
 	}
-	describeEvent(a, ev)
-	withheld, err := s.bodiesWithheld(ctx, c, a)
+	access.DescribeEvent(a, ev)
+	withheld, err := s.policy.BodiesWithheld(ctx, c, a)
 	if err != nil {
 		return nil, err
 	}
@@ -109,25 +110,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *Principal, in GetAttemptReq
 	if sent != nil && sent.BatchSize > 1 {
 		withheld = cmp.Or(withheld, "batch")
 	}
-	return &AttemptDetail{view, request, viewResponse(new(s.visibleAttempt(ctx, c, a)), &view, withheld)}, nil
-}
-
-func (s *Service) findAttempt(ctx context.Context, c *Principal, event, endpoint int64, id string) (*surehook.Attempt, error) {
-	for p := (surehook.Page{Limit: 1000}); ; {
-		rows, err := s.store.EventAttempts(ctx, event, endpoint, p)
-		if err != nil {
-			return nil, err
-		}
-		for i := range rows {
-			if a := &rows[i]; a.ID == id && s.visibleEndpoints(ctx, c)(a.EndpointKey, a.EndpointID) {
-				return a, nil
-			}
-		}
-		if len(rows) < p.Limit {
-			return nil, surehook.Errorf(surehook.NotFound, "no such attempt")
-		}
-		p.Cursor = rows[len(rows)-1].Key
-	}
+	return &AttemptDetail{view, request, viewResponse(new(s.policy.VisibleAttempt(ctx, c, a)), &view, withheld)}, nil
 }
 
 func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
@@ -181,12 +164,12 @@ type ListWebhookAttemptsRequest struct {
 }
 
 // ListWebhookAttempts lists an endpoint's attempts.
-func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in ListWebhookAttemptsRequest) (*paging.List[AttemptView], error) {
-	p, err := s.beginList(c, operation.ListAttempts, &in, "attempts")
+func (s *Service) ListWebhookAttempts(ctx context.Context, c *access.Principal, in ListWebhookAttemptsRequest) (*paging.List[AttemptView], error) {
+	p, err := s.gate.BeginList(c, operation.ListAttempts, &in, "attempts")
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.endpoint(ctx, c, in.ID)
+	ep, err := s.policy.Endpoint(ctx, c, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +184,7 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *Principal, in List
 	return out.ResumeAt("attempts", resume), nil
 }
 
-func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ListWebhookAttemptsRequest, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {
+func (s *Service) searchAttempts(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ListWebhookAttemptsRequest, p surehook.Page) (rows []surehook.Attempt, resume int64, err error) {
 	f := attemptlog.Filter{Endpoint: ep.Key, EventType: in.EventType, Status: surehook.AttemptStatus(in.Status),
 		Outcome: surehook.AttemptStatus(in.Outcome), Code: surehook.Code(in.Error), HTTPStatus: in.HTTPStatus, Since: in.Since, Until: in.Until}
 	if in.EventType != "" && in.EventType != "*" && !accept.ValidTypePattern(in.EventType) {
@@ -211,7 +194,7 @@ func (s *Service) searchAttempts(ctx context.Context, c *Principal, ep *surehook
 		return nil, 0, surehook.Invalid("until", "must be after since")
 	}
 	if in.EventID != "" {
-		ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
+		ev, err := s.policy.Event(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 		if err != nil {
 			return nil, 0, storage.IgnoreNotFound(err)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -30,12 +31,12 @@ type ListAuditRequest struct {
 }
 
 // ListAudit lists audit log entries.
-func (s *Service) ListAudit(ctx context.Context, c *Principal, in ListAuditRequest) (*paging.List[AuditView], error) {
-	p, err := s.beginList(c, operation.ListAudit, &in, "audit")
+func (s *Service) ListAudit(ctx context.Context, c *access.Principal, in ListAuditRequest) (*paging.List[AuditView], error) {
+	p, err := s.gate.BeginList(c, operation.ListAudit, &in, "audit")
 	if err != nil {
 		return nil, err
 	}
-	tenant, err := c.tenantID(in.TenantID)
+	tenant, err := c.TenantID(in.TenantID)
 	if err != nil {
 		return nil, err
 	}

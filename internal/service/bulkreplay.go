@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -72,8 +73,8 @@ var skipMessages = map[engine.SkipReason]string{
 
 // BulkReplayDeadLetters replays the selected dead letters that can be replayed, each
 // endpoint's oldest events first, and reports the others.
-func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in BulkReplayRequest) (*BulkReplayResult, error) {
-	if err := s.begin(c, operation.BulkReplayDeadLetters, &in); err != nil {
+func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *access.Principal, in BulkReplayRequest) (*BulkReplayResult, error) {
+	if err := s.gate.Begin(c, operation.BulkReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {
@@ -86,11 +87,11 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *Principal, in Bu
 			return nil, err
 		}
 		permitted := func(eventType string) (bool, error) {
-			forbidden, err := s.typeForbidden(ctx, c, eventType)
+			forbidden, err := s.policy.TypeForbidden(ctx, c, eventType)
 			return !forbidden, err
 		}
 		found := len(selected.letters)
-		letters := slices.DeleteFunc(selected.letters, func(d surehook.DeadLetter) bool { return !c.seesPartner(d.EventPartner) })
+		letters := slices.DeleteFunc(selected.letters, func(d surehook.DeadLetter) bool { return !c.SeesPartner(d.EventPartner) })
 		receipt, err := s.e.ReplayDeadLetters(ctx, letters, permitted, c.Actor())
 		if err != nil {
 			return nil, err
@@ -119,7 +120,7 @@ type selectedLetters struct {
 	next    storage.DeadLetterPosition
 }
 
-func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
+func (s *Service) lettersByID(ctx context.Context, c *access.Principal, in *BulkReplayInput) (out selectedLetters, err error) {
 	if len(in.IDs) == 0 {
 		return out, surehook.Invalid("ids", "must not be empty")
 	}
@@ -127,7 +128,7 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 		return out, surehook.Invalid("ids", "cannot be combined with other fields")
 	}
 	for _, id := range in.IDs {
-		switch d, err := s.deadLetter(ctx, c, id); {
+		switch d, err := s.policy.DeadLetter(ctx, c, deadKey(id)); {
 		case err == nil:
 			out.letters = append(out.letters, *d)
 		case surehook.CodeOf(err) == surehook.NotFound:
@@ -139,7 +140,7 @@ func (s *Service) lettersByID(ctx context.Context, c *Principal, in *BulkReplayI
 	return out, nil
 }
 
-func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkReplayInput) (out selectedLetters, err error) {
+func (s *Service) lettersByFilter(ctx context.Context, c *access.Principal, in *BulkReplayInput) (out selectedLetters, err error) {
 	list := ListDeadLettersRequest{Since: in.Since, Until: in.Until}
 	apitypes.Assign(&list.WebhookID, in.WebhookID)
 	apitypes.Assign(&list.TenantID, in.TenantID)
@@ -162,12 +163,12 @@ func (s *Service) lettersByFilter(ctx context.Context, c *Principal, in *BulkRep
 }
 
 // deadLetterFilter limits a request's filter to what the caller may see.
-func (s *Service) deadLetterFilter(ctx context.Context, c *Principal, in *ListDeadLettersRequest) (f surehook.DeadLetterFilter, err error) {
-	f = surehook.DeadLetterFilter{For: c.viewer(), Since: in.Since, Until: in.Until}
-	if f.Tenant, err = c.scope(in.TenantID); err != nil {
+func (s *Service) deadLetterFilter(ctx context.Context, c *access.Principal, in *ListDeadLettersRequest) (f surehook.DeadLetterFilter, err error) {
+	f = surehook.DeadLetterFilter{For: c.Viewer(), Since: in.Since, Until: in.Until}
+	if f.Tenant, err = c.Scope(in.TenantID); err != nil {
 		return f, err
 	}
-	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
 	if err != nil {
 		return f, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/claim"
-	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -49,11 +49,8 @@ type Phases struct {
 	ReadMS    float64 `json:"read_ms" doc:"Reading the response."`
 }
 
-func (s *Service) viewAttempt(ctx context.Context, c *Principal, stored *surehook.Attempt) AttemptView {
-	a := s.visibleAttempt(ctx, c, stored)
-	if ep := s.e.Endpoint(a.EndpointKey); ep != nil && a.HTTPStatus != 0 { // older releases recorded responses unredacted
-		a.Error, a.Response = credential.Redact(a.Error, ep.URL, ep.Headers), []byte(credential.Redact(string(a.Response), ep.URL, ep.Headers))
-	}
+func (s *Service) viewAttempt(ctx context.Context, c *access.Principal, stored *surehook.Attempt) AttemptView {
+	a := s.policy.RedactedAttempt(ctx, c, stored)
 	text, binary := apitypes.TextOrBytes(a.Response)
 	return AttemptView{ID: a.ID, EventID: a.EventID, EventType: a.EventType, WebhookID: a.EndpointID, Attempt: a.Number, Status: string(a.Status),
 		HTTPStatus: a.HTTPStatus, Error: apitypes.NullString(a.Code), Message: apitypes.NullString(a.Error), DurationMS: apitypes.Millis(a.Duration), NextAttemptAt: apitypes.Timestamp(a.NextDue),
@@ -82,28 +79,6 @@ func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
 		WaitingReason: apitypes.NullString(s.e.WaitingReason(d))}
 }
 
-// visibleEndpoints tells which endpoints' deliveries the caller may see: a
-// tenant sees its own, and not that platform endpoints get its events too. The store
-// is asked for those alone that the engine doesn't know.
-func (s *Service) visibleEndpoints(ctx context.Context, c *Principal) func(key int64, id string) bool {
-	if c.IsPlatform() {
-		return func(int64, string) bool { return true }
-	}
-	known := map[string]bool{}
-	return func(key int64, id string) bool {
-		if ep := s.e.Endpoint(key); ep != nil {
-			return c.seesEndpoint(ep)
-		}
-		v, ok := known[id]
-		if !ok {
-			_, err := s.endpoint(ctx, c, id)
-			v = err == nil
-			known[id] = v
-		}
-		return v
-	}
-}
-
 // ListDeliveriesRequest is the input of ListDeliveries.
 type ListDeliveriesRequest struct {
 	paging.Listing
@@ -112,12 +87,12 @@ type ListDeliveriesRequest struct {
 }
 
 // ListDeliveries lists an endpoint's deliveries.
-func (s *Service) ListDeliveries(ctx context.Context, c *Principal, in ListDeliveriesRequest) (*paging.List[DeliveryView], error) {
-	p, err := s.beginList(c, operation.ListDeliveries, &in, "deliveries")
+func (s *Service) ListDeliveries(ctx context.Context, c *access.Principal, in ListDeliveriesRequest) (*paging.List[DeliveryView], error) {
+	p, err := s.gate.BeginList(c, operation.ListDeliveries, &in, "deliveries")
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.endpoint(ctx, c, in.WebhookID)
+	ep, err := s.policy.Endpoint(ctx, c, in.WebhookID)
 	if err != nil {
 		return nil, err
 	}
@@ -138,18 +113,18 @@ type ByDelivery struct {
 }
 
 // delivery finds an endpoint and one of its events.
-func (s *Service) delivery(ctx context.Context, c *Principal, in ByDelivery) (*surehook.Endpoint, *surehook.Event, error) {
-	ep, err := s.endpoint(ctx, c, in.ID)
+func (s *Service) delivery(ctx context.Context, c *access.Principal, in ByDelivery) (*surehook.Endpoint, *surehook.Event, error) {
+	ep, err := s.policy.Endpoint(ctx, c, in.ID)
 	if err != nil {
 		return nil, nil, err
 	}
-	ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
+	ev, err := s.policy.Event(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: cmp.Or(ep.Tenant, in.TenantID)})
 	return ep, ev, err
 }
 
 // GetDelivery returns a delivery.
-func (s *Service) GetDelivery(ctx context.Context, c *Principal, in ByDelivery) (*DeliveryView, error) {
-	if err := s.begin(c, operation.GetDelivery, &in); err != nil {
+func (s *Service) GetDelivery(ctx context.Context, c *access.Principal, in ByDelivery) (*DeliveryView, error) {
+	if err := s.gate.Begin(c, operation.GetDelivery, &in); err != nil {
 		return nil, err
 	}
 	ep, ev, err := s.delivery(ctx, c, in)
@@ -173,13 +148,13 @@ type ReplayDeliveryRequest struct {
 }
 
 // ReplayDelivery retries or replays a delivery.
-func (s *Service) ReplayDelivery(ctx context.Context, c *Principal, in ReplayDeliveryRequest) (*Queued, error) {
-	if err := s.begin(c, operation.ReplayDelivery, &in); err != nil {
+func (s *Service) ReplayDelivery(ctx context.Context, c *access.Principal, in ReplayDeliveryRequest) (*Queued, error) {
+	if err := s.gate.Begin(c, operation.ReplayDelivery, &in); err != nil {
 		return nil, err
 	}
 	ep, ev, err := s.delivery(ctx, c, in.ByDelivery)
 	if err == nil {
-		err = s.permitTypes(ctx, c, []string{ev.Type})
+		err = s.policy.PermitTypes(ctx, c, []string{ev.Type})
 	}
 	if err != nil {
 		return nil, err
@@ -243,8 +218,8 @@ type ListDeadLettersRequest struct {
 const deadWithData = 50
 
 // ListDeadLetters lists dead letters.
-func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDeadLettersRequest) (*paging.List[DeadLetterView], error) {
-	p, err := s.beginList(c, operation.ListDeadLetters, &in, "dead-letters")
+func (s *Service) ListDeadLetters(ctx context.Context, c *access.Principal, in ListDeadLettersRequest) (*paging.List[DeadLetterView], error) {
+	p, err := s.gate.BeginList(c, operation.ListDeadLetters, &in, "dead-letters")
 	if err != nil {
 		return nil, err
 	}
@@ -262,7 +237,7 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 	var keys []int64
 	if in.Data {
 		for _, d := range rows[:min(len(rows), p.Limit-1)] {
-			forbidden, err := s.dataForbidden(ctx, c, d.EventType, d.EventPartner)
+			forbidden, err := s.policy.DataForbidden(ctx, c, d.EventType, d.EventPartner)
 			if err != nil {
 				return nil, err
 			}
@@ -271,7 +246,7 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *Principal, in ListDead
 			}
 		}
 	}
-	data, err := s.payloads(ctx, keys, MaxPageData)
+	data, err := s.payloads(ctx, keys, access.MaxPageData)
 	if err != nil {
 		return nil, err
 	}
@@ -289,30 +264,19 @@ func lettersThatFit(rows []surehook.DeadLetter, data map[int64][]byte) int {
 	size := 0
 	for i, d := range rows {
 		size += len(data[d.EventKey])
-		if size >= MaxPageData {
+		if size >= access.MaxPageData {
 			return i + 1
 		}
 	}
 	return len(rows)
 }
 
-func (s *Service) deadLetter(ctx context.Context, c *Principal, id string) (*surehook.DeadLetter, error) {
-	d, err := s.store.DeadLetter(ctx, deadKey(id))
-	if err != nil {
-		return nil, err
-	}
-	if !c.SeesStatus(d.EventSchedule) || !s.visibleEndpoints(ctx, c)(d.EndpointKey, d.EndpointID) {
-		return nil, surehook.Errorf(surehook.NotFound, "no such dead letter")
-	}
-	return d, nil
-}
-
 // GetDeadLetter returns a dead letter.
-func (s *Service) GetDeadLetter(ctx context.Context, c *Principal, in apitypes.ByID) (*DeadLetterView, error) {
-	if err := s.begin(c, operation.GetDeadLetter, &in); err != nil {
+func (s *Service) GetDeadLetter(ctx context.Context, c *access.Principal, in apitypes.ByID) (*DeadLetterView, error) {
+	if err := s.gate.Begin(c, operation.GetDeadLetter, &in); err != nil {
 		return nil, err
 	}
-	d, err := s.deadLetter(ctx, c, in.ID)
+	d, err := s.policy.DeadLetter(ctx, c, deadKey(in.ID))
 	if err != nil {
 		return nil, err
 	}
@@ -328,10 +292,10 @@ type DeadLettersRequest struct {
 }
 
 // letters reads the dead letters that a request names, all or none.
-func (s *Service) letters(ctx context.Context, c *Principal, ids []string) ([]*surehook.DeadLetter, error) {
+func (s *Service) letters(ctx context.Context, c *access.Principal, ids []string) ([]*surehook.DeadLetter, error) {
 	out := make([]*surehook.DeadLetter, len(ids))
 	for i, id := range ids {
-		d, err := s.deadLetter(ctx, c, id)
+		d, err := s.policy.DeadLetter(ctx, c, deadKey(id))
 		if surehook.CodeOf(err) == surehook.NotFound && err != nil {
 			return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "is not the ID of an existing dead letter")
 		}
@@ -369,8 +333,8 @@ func byHook(letters []*surehook.DeadLetter) []*batchOf {
 }
 
 // ReplayDeadLetters replays dead letters.
-func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*Queued, error) {
-	if err := s.begin(c, operation.ReplayDeadLetters, &in); err != nil {
+func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in DeadLettersRequest) (*Queued, error) {
+	if err := s.gate.Begin(c, operation.ReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "replayDead", in.IdempotencyKey, in.Body, func() (*Queued, error) {
@@ -379,10 +343,10 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *Principal, in DeadLe
 			return nil, err
 		}
 		for i, d := range letters {
-			if !c.seesPartner(d.EventPartner) {
+			if !c.SeesPartner(d.EventPartner) {
 				return nil, surehook.Invalid(fmt.Sprintf("ids[%d]", i), "cannot be replayed: "+skipMessages[skipOtherPartner])
 			}
-			if err := s.permitTypes(ctx, c, []string{d.EventType}); err != nil {
+			if err := s.policy.PermitTypes(ctx, c, []string{d.EventType}); err != nil {
 				return nil, err
 			}
 		}
@@ -417,8 +381,8 @@ type DiscardResult struct {
 }
 
 // DiscardDeadLetters discards dead letters.
-func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadLettersRequest) (*DiscardResult, error) {
-	if err := s.begin(c, operation.DiscardDeadLetters, &in); err != nil {
+func (s *Service) DiscardDeadLetters(ctx context.Context, c *access.Principal, in DeadLettersRequest) (*DiscardResult, error) {
+	if err := s.gate.Begin(c, operation.DiscardDeadLetters, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "discardDead", in.IdempotencyKey, in.Body, func() (*DiscardResult, error) {
@@ -427,7 +391,7 @@ func (s *Service) DiscardDeadLetters(ctx context.Context, c *Principal, in DeadL
 			return nil, err
 		}
 		keys := apitypes.MapSlice(letters, func(d *surehook.DeadLetter) int64 { return d.Key })
-		n, err := s.store.DiscardDeadLetters(ctx, keys, s.audit(c, "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
+		n, err := s.store.DiscardDeadLetters(ctx, keys, c.Audit(s.now(), "dead_letter.discard", "", fmt.Sprintf(`{"dead_letters":%d}`, len(keys))))
 		return &DiscardResult{Discarded: n}, err
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -47,14 +46,6 @@ func (v *WebhookView) setMethod(e *surehook.Endpoint) {
 		v.HTTPMethod = v.Method
 		v.Method = ""
 	}
-}
-
-// readable returns an endpoint without the expressions that the caller may not read.
-func (c *Principal) readable(e *surehook.Endpoint) *surehook.Endpoint {
-	if c.editsTransforms() {
-		return e
-	}
-	return endpointsettings.Conceal(e)
 }
 
 // DeliveryPatch changes DeliverySettings. It is a separate type because an update must

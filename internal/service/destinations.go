@@ -1,11 +1,11 @@
 package service
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/destination"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -92,14 +92,14 @@ type DestinationSetup struct {
 }
 
 // DestinationSetup returns the allowed types, the external ID and the IAM policies of an owner.
-func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in DestinationSetupRequest) (*DestinationSetup, error) {
-	if err := s.begin(c, operation.DestinationSetup, &in); err != nil {
+func (s *Service) DestinationSetup(ctx context.Context, c *access.Principal, in DestinationSetupRequest) (*DestinationSetup, error) {
+	if err := s.gate.Begin(c, operation.DestinationSetup, &in); err != nil {
 		return nil, err
 	}
-	if err := c.require(FeatureDestinations); err != nil {
+	if err := c.Require(access.FeatureDestinations); err != nil {
 		return nil, err
 	}
-	owner, err := c.endpointOwner(in.TenantID, in.PartnerID)
+	owner, err := c.EndpointOwner(in.TenantID, in.PartnerID)
 	if err != nil {
 		return nil, err
 	}
@@ -127,24 +127,4 @@ func (s *Service) DestinationSetup(ctx context.Context, c *Principal, in Destina
 	}
 	out.PermissionPolicy = destination.PermissionPolicy(d, in.URL)
 	return out, nil
-}
-
-// endpointOwner returns an endpoint with only the tenant and the partner that a request
-// names. Without either, the owner is the caller's scope.
-func (c *Principal) endpointOwner(tenantName, partner string) (*surehook.Endpoint, error) {
-	tenant, err := c.scope(tenantName)
-	if err != nil {
-		return nil, err
-	}
-	if partner != "" && !c.actsForPartner(partner) {
-		return nil, &PermissionError{Scope: "platform"}
-	}
-	if tenant == "" {
-		partner = cmp.Or(partner, c.Partner())
-	}
-	return &surehook.Endpoint{Tenant: tenant, Partner: partner}, nil
-}
-
-func (c *Principal) actsForPartner(partner string) bool {
-	return c.IsPlatform() || partner == c.Partner()
 }

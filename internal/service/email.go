@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -32,11 +33,11 @@ type EmailFailures struct {
 }
 
 // ListEmailFailures lists the 50 newest messages that could not be sent.
-func (s *Service) ListEmailFailures(ctx context.Context, c *Principal, in EmailFailuresRequest) (*EmailFailures, error) {
-	if err := s.begin(c, operation.ListEmailFailures, &in); err != nil {
+func (s *Service) ListEmailFailures(ctx context.Context, c *access.Principal, in EmailFailuresRequest) (*EmailFailures, error) {
+	if err := s.gate.Begin(c, operation.ListEmailFailures, &in); err != nil {
 		return nil, err
 	}
-	tenant, err := c.scope(in.TenantID)
+	tenant, err := c.Scope(in.TenantID)
 	if err != nil {
 		return nil, err
 	}

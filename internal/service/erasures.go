@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -27,8 +28,8 @@ type EraseOutput struct {
 }
 
 // Erase erases event data.
-func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*EraseOutput, error) {
-	if err := s.begin(c, operation.Erase, &in); err != nil {
+func (s *Service) Erase(ctx context.Context, c *access.Principal, in EraseInput) (*EraseOutput, error) {
+	if err := s.gate.Begin(c, operation.Erase, &in); err != nil {
 		return nil, err
 	}
 	p, err := paging.Listing{Cursor: in.Next}.Page("erasure")
@@ -40,7 +41,7 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 		return nil, err
 	}
 	if wholeTenant := len(in.IDs) == 0 && in.IdentityID == ""; wholeTenant {
-		if err := s.endPortalAccess(ctx, c, in.TenantID); err != nil {
+		if err := s.issuer.EndPortalAccess(ctx, c, in.TenantID); err != nil {
 			return nil, err
 		}
 	}
@@ -52,8 +53,8 @@ func (s *Service) Erase(ctx context.Context, c *Principal, in EraseInput) (*Eras
 }
 
 // eraseNamed resolves the request's tenant, and erases its events.
-func (s *Service) eraseNamed(ctx context.Context, c *Principal, req engine.EraseRequest) (engine.EraseReceipt, error) {
-	id, err := c.tenantID(req.Tenant)
+func (s *Service) eraseNamed(ctx context.Context, c *access.Principal, req engine.EraseRequest) (engine.EraseReceipt, error) {
+	id, err := c.TenantID(req.Tenant)
 	if err != nil {
 		return engine.EraseReceipt{}, err
 	}
@@ -72,7 +73,7 @@ func (s *Service) eraseNamed(ctx context.Context, c *Principal, req engine.Erase
 
 // eraseByUID erases an application's events. Events that were stored under its uid,
 // for example through the outbox, belong to the same customer, so they are erased too.
-func (s *Service) eraseByUID(ctx context.Context, c *Principal, underUID engine.EraseRequest, appID string) (engine.EraseReceipt, error) {
+func (s *Service) eraseByUID(ctx context.Context, c *access.Principal, underUID engine.EraseRequest, appID string) (engine.EraseReceipt, error) {
 	underID := underUID
 	underID.Tenant = appID
 	got, err := s.e.Erase(ctx, underID, c.Actor())

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -53,31 +54,31 @@ func (r eventEndpointRow) key() int64 {
 
 // ListEventEndpoints lists the endpoints in an event's scope and all others that have a delivery
 // of it, oldest first.
-func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in EventPage) (*paging.List[EventEndpoint], error) {
-	p, err := s.beginList(c, operation.ListEventEndpoints, &in, "event-endpoints")
+func (s *Service) ListEventEndpoints(ctx context.Context, c *access.Principal, in EventPage) (*paging.List[EventEndpoint], error) {
+	p, err := s.gate.BeginList(c, operation.ListEventEndpoints, &in, "event-endpoints")
 	if err != nil {
 		return nil, err
 	}
-	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	ev, err := s.policy.Event(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.refuseAmbiguous(ctx, c, in.ByEvent, ev); err != nil {
 		return nil, err
 	}
-	hidden, err := s.dataForbidden(ctx, c, ev.Type, ev.Partner)
+	hidden, err := s.policy.DataForbidden(ctx, c, ev.Type, ev.Partner)
 	if err != nil {
 		return nil, err
 	}
 	filterCtx, cancel := context.WithTimeout(ctx, filterCheckTime)
 	defer cancel()
-	visible := s.visibleEndpoints(ctx, c)
+	visible := s.policy.VisibleEndpoints(ctx, c)
 	read := func(p surehook.Page) ([]eventEndpointRow, error) { return s.readEventEndpoints(ctx, c, ev, p) }
 	return paging.Sift("event-endpoints", p, read, eventEndpointRow.key, func(r eventEndpointRow) (EventEndpoint, bool) {
 		switch {
 		case r.scoped == nil:
 			return s.viewDelivered(s.e.Endpoint(r.key()), r.delivery), visible(r.key(), r.delivery.EndpointID)
-		case !c.seesEndpoint(r.scoped.Endpoint):
+		case !c.SeesEndpoint(r.scoped.Endpoint):
 			return EventEndpoint{}, false
 		case r.delivery != nil:
 			v := s.viewDelivered(r.scoped.Endpoint, r.delivery)
@@ -93,11 +94,11 @@ func (s *Service) ListEventEndpoints(ctx context.Context, c *Principal, in Event
 }
 
 // readEventEndpoints merges a page of the event's scope with a page of its deliveries.
-func (s *Service) readEventEndpoints(ctx context.Context, c *Principal, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
+func (s *Service) readEventEndpoints(ctx context.Context, c *access.Principal, ev *surehook.Event, p surehook.Page) ([]eventEndpointRow, error) {
 	if ev.Type == surehook.TypeTest {
 		return s.readTestEndpoint(ctx, ev, p)
 	}
-	scope, err := s.caps.Routing.Scope(ctx, ev, c.viewer(), p)
+	scope, err := s.caps.Routing.Scope(ctx, ev, c.Viewer(), p)
 	if err != nil {
 		return nil, err
 	}
@@ -235,12 +236,12 @@ func explainDisabled(ep storage.ScopedEndpoint) string {
 func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // fates counts the deliveries of listed events, by the events' keys.
-func (s *Service) fates(ctx context.Context, c *Principal, events []*surehook.Event) (map[int64]*Fate, error) {
-	counts, err := s.store.Fates(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.viewer(), mostFates+1)
+func (s *Service) fates(ctx context.Context, c *access.Principal, events []*surehook.Event) (map[int64]*Fate, error) {
+	counts, err := s.store.Fates(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.Viewer(), mostFates+1)
 	if err != nil {
 		return nil, err
 	}
-	skipped, err := s.caps.Routing.SkippedWhileDisabled(ctx, events, c.viewer(), s.parts.Router.Subscribed)
+	skipped, err := s.caps.Routing.SkippedWhileDisabled(ctx, events, c.Viewer(), s.parts.Router.Subscribed)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -33,11 +34,11 @@ type FoundEvents struct {
 }
 
 // FindEvents returns the events that have an ID of any kind. Several tenants may use the same one.
-func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsRequest) (*FoundEvents, error) {
-	if err := s.begin(c, operation.FindEvents, &in); err != nil {
+func (s *Service) FindEvents(ctx context.Context, c *access.Principal, in FindEventsRequest) (*FoundEvents, error) {
+	if err := s.gate.Begin(c, operation.FindEvents, &in); err != nil {
 		return nil, err
 	}
-	tenant, err := c.scope(in.TenantID)
+	tenant, err := c.Scope(in.TenantID)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +66,7 @@ func (s *Service) FindEvents(ctx context.Context, c *Principal, in FindEventsReq
 // eventLookup collects the events that one ID leads to.
 type eventLookup struct {
 	s      *Service
-	caller *Principal
+	caller *access.Principal
 	id     string
 	tenant string // empty: every tenant that the caller sees
 	found  map[int64]*surehook.Event
@@ -140,7 +141,7 @@ func (l eventLookup) byDeadLetter(ctx context.Context) error {
 	if deadKey(l.id) == 0 {
 		return nil
 	}
-	letter, err := l.s.deadLetter(ctx, l.caller, l.id)
+	letter, err := l.s.policy.DeadLetter(ctx, l.caller, deadKey(l.id))
 	if err != nil {
 		return storage.IgnoreNotFound(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -67,7 +68,7 @@ func viewFate(f surehook.Fate, disabled int) *Fate {
 		Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, disabled) > mostFates}
 }
 
-func (s *Service) viewEvent(c *Principal, e *surehook.Event) EventView {
+func (s *Service) viewEvent(c *access.Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: apitypes.NullString(e.Tenant), IdentityID: apitypes.NullString(e.Identity), Owner: apitypes.NullString(e.Owner), Sequence: apitypes.NullInt(e.Sequence), Subjects: e.Subjects,
 		OccurredAt: apitypes.Timestamp(e.OccurredAt), CreatedAt: apitypes.Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
 	v.Status = string(e.ScheduleStatus(s.storeNow()))
@@ -104,24 +105,24 @@ type ListEventsRequest struct {
 }
 
 // ListEvents lists events.
-func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsRequest) (*paging.List[EventView], error) {
-	p, err := s.beginList(c, operation.ListEvents, &in, "events")
+func (s *Service) ListEvents(ctx context.Context, c *access.Principal, in ListEventsRequest) (*paging.List[EventView], error) {
+	p, err := s.gate.BeginList(c, operation.ListEvents, &in, "events")
 	if err != nil {
 		return nil, err
 	}
-	tenant, err := c.scope(in.TenantID)
+	tenant, err := c.Scope(in.TenantID)
 	if err != nil {
 		return nil, err
 	}
 	f := surehook.EventFilter{Tenant: tenant, Partner: c.Partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
-		For: c.viewer()}
+		For: c.Viewer()}
 	switch status := surehook.ScheduleStatus(in.Status); status {
 	case surehook.Scheduled, surehook.Canceled:
 		f.Schedule = status
 	default:
 		f.Status = surehook.DeliveryStatus(in.Status)
 	}
-	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +151,7 @@ func (s *Service) ListEvents(ctx context.Context, c *Principal, in ListEventsReq
 }
 
 // searchEvents reads a page of events. If it stopped early, resume is the cursor from which to continue.
-func (s *Service) searchEvents(ctx context.Context, c *Principal, f surehook.EventFilter, q textQuery, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+func (s *Service) searchEvents(ctx context.Context, c *access.Principal, f surehook.EventFilter, q textQuery, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
 	if q.text != "" {
 		return s.searchText(ctx, c, f, q, p)
 	}
@@ -188,43 +189,20 @@ func (s *Service) eventScanLimit(f surehook.EventFilter) int {
 	return 0
 }
 
-// findEvent reads an event that the caller may see. A damaged one has no data.
-func (s *Service) findEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*surehook.Event, error) {
-	tenant, err := c.scope(in.TenantID)
-	if err != nil {
-		return nil, err
-	}
-	var of *string
-	if tenant != "" {
-		of = &tenant
-	}
-	ev, err := storage.AllowDamaged(s.store.Event(ctx, of, in.ID))
-	if surehook.CodeOf(err) == surehook.NotFound && in.TenantID != "" && in.TenantID != tenant {
-		ev, err = storage.AllowDamaged(s.store.Event(ctx, &in.TenantID, in.ID)) // it may be stored under the uid
-	}
-	if err == nil {
-		storage.CheckJSON(ev)
-	}
-	if err == nil && !c.SeesEvent(ev, s.storeNow()) {
-		err = surehook.Errorf(surehook.NotFound, "no such event")
-	}
-	return ev, err
-}
-
 // GetEvent returns an event with its data exactly as published.
-func (s *Service) GetEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*EventView, error) {
-	if err := s.begin(c, operation.GetEvent, &in); err != nil {
+func (s *Service) GetEvent(ctx context.Context, c *access.Principal, in apitypes.ByEvent) (*EventView, error) {
+	if err := s.gate.Begin(c, operation.GetEvent, &in); err != nil {
 		return nil, err
 	}
-	ev, err := storage.RequireIntact(s.findEvent(ctx, c, in))
+	ev, err := storage.RequireIntact(s.policy.Event(ctx, c, in))
 	if err != nil {
 		return nil, err
 	}
-	eventType, err := s.contentType(ctx, ev)
+	eventType, err := s.policy.ContentType(ctx, ev)
 	if err != nil {
 		return nil, err
 	}
-	forbidden, err := s.dataForbidden(ctx, c, eventType, ev.Partner)
+	forbidden, err := s.policy.DataForbidden(ctx, c, eventType, ev.Partner)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +211,7 @@ func (s *Service) GetEvent(ctx context.Context, c *Principal, in apitypes.ByEven
 	}
 	v := s.viewEvent(c, ev)
 	if forbidden {
-		v.DataUnavailable = withheldForbidden
+		v.DataUnavailable = access.WithheldForbidden
 	} else if !ev.Erased {
 		v.Data = ev.Content()
 		v.Headers = ev.Headers
@@ -267,7 +245,7 @@ func (s *Service) payloads(ctx context.Context, events []int64, maxBytes int) (m
 
 // tenantsWithEvent returns up to limit of the tenants that have an event with an ID: those
 // that the caller sees, and whose event it sees too.
-func (s *Service) tenantsWithEvent(ctx context.Context, c *Principal, tenants []string, id string, limit int) ([]string, error) {
+func (s *Service) tenantsWithEvent(ctx context.Context, c *access.Principal, tenants []string, id string, limit int) ([]string, error) {
 	var visible []string
 	for _, tenant := range tenants {
 		if len(visible) == limit {
@@ -301,17 +279,17 @@ type CanceledEvent struct {
 }
 
 // CancelEvent cancels a scheduled event whose time has not come.
-func (s *Service) CancelEvent(ctx context.Context, c *Principal, in apitypes.ByEvent) (*CanceledEvent, error) {
-	if err := s.begin(c, operation.CancelEvent, &in); err != nil {
+func (s *Service) CancelEvent(ctx context.Context, c *access.Principal, in apitypes.ByEvent) (*CanceledEvent, error) {
+	if err := s.gate.Begin(c, operation.CancelEvent, &in); err != nil {
 		return nil, err
 	}
-	ev, err := s.findEvent(ctx, c, in)
+	ev, err := s.policy.Event(ctx, c, in)
 	if err != nil {
 		return nil, err
 	}
 	if ev.Tenant != "" && !c.Sees(ev.Tenant) {
 		// A former partner still reads the events of its time, but no longer acts for the tenant.
-		return nil, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
+		return nil, &access.PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
 	if err := s.refuseAmbiguous(ctx, c, in, ev); err != nil {
 		return nil, err
@@ -326,7 +304,7 @@ func (s *Service) CancelEvent(ctx context.Context, c *Principal, in apitypes.ByE
 
 // refuseAmbiguous fails if the request could mean another event than ev in the caller's
 // scope. An alias is unique, and an event without a tenant has no other name.
-func (s *Service) refuseAmbiguous(ctx context.Context, c *Principal, in apitypes.ByEvent, ev *surehook.Event) error {
+func (s *Service) refuseAmbiguous(ctx context.Context, c *access.Principal, in apitypes.ByEvent, ev *surehook.Event) error {
 	namesTenant := in.TenantID != "" || c.Tenant() != ""
 	unique := ev.ID != in.ID || ev.Tenant == ""
 	if namesTenant || unique {
@@ -358,17 +336,17 @@ type EventPage struct {
 }
 
 // ListEventDeliveries lists an event's deliveries.
-func (s *Service) ListEventDeliveries(ctx context.Context, c *Principal, in EventPage) (*paging.List[DeliveryView], error) {
-	p, err := s.beginList(c, operation.ListEventDeliveries, &in, "event-deliveries")
+func (s *Service) ListEventDeliveries(ctx context.Context, c *access.Principal, in EventPage) (*paging.List[DeliveryView], error) {
+	p, err := s.gate.BeginList(c, operation.ListEventDeliveries, &in, "event-deliveries")
 	if err != nil {
 		return nil, err
 	}
-	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	ev, err := s.policy.Event(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
 	}
 	read := func(p surehook.Page) ([]surehook.DeliveryView, error) { return s.store.EventDeliveries(ctx, ev.Key, p) }
-	visible := s.visibleEndpoints(ctx, c)
+	visible := s.policy.VisibleEndpoints(ctx, c)
 	return paging.Sift("event-deliveries", p, read, func(d surehook.DeliveryView) int64 { return d.EndpointKey },
 		func(d surehook.DeliveryView) (DeliveryView, bool) {
 			return s.viewDelivery(&d), visible(d.EndpointKey, d.EndpointID)
@@ -382,23 +360,23 @@ type ListEventAttemptsRequest struct {
 }
 
 // ListEventAttempts lists an event's attempts.
-func (s *Service) ListEventAttempts(ctx context.Context, c *Principal, in ListEventAttemptsRequest) (*paging.List[AttemptView], error) {
-	p, err := s.beginList(c, operation.ListEventAttempts, &in, "event-attempts")
+func (s *Service) ListEventAttempts(ctx context.Context, c *access.Principal, in ListEventAttemptsRequest) (*paging.List[AttemptView], error) {
+	p, err := s.gate.BeginList(c, operation.ListEventAttempts, &in, "event-attempts")
 	if err != nil {
 		return nil, err
 	}
-	ev, err := s.findEvent(ctx, c, in.ByEvent)
+	ev, err := s.policy.Event(ctx, c, in.ByEvent)
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
 	if err != nil {
 		return nil, err
 	}
 	read := func(p surehook.Page) ([]surehook.Attempt, error) {
 		return s.store.EventAttempts(ctx, ev.Key, ep.Key, p)
 	}
-	visible := s.visibleEndpoints(ctx, c)
+	visible := s.policy.VisibleEndpoints(ctx, c)
 	return paging.Sift("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
 			return s.viewAttempt(ctx, c, &a), visible(a.EndpointKey, a.EndpointID)

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // reads data that the caller may not search, so such data affects neither matches nor cursors.
 type textSearch struct {
 	s       *Service
-	caller  *Principal
+	caller  *access.Principal
 	filter  surehook.EventFilter
 	matcher textMatcher
 	limit   int
@@ -43,7 +44,7 @@ type textQuery struct {
 }
 
 // searchText is searchEvents with a text to find.
-func (s *Service) searchText(ctx context.Context, c *Principal, f surehook.EventFilter, q textQuery, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
+func (s *Service) searchText(ctx context.Context, c *access.Principal, f surehook.EventFilter, q textQuery, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
 	t := &textSearch{s: s, caller: c, filter: f, matcher: newTextMatcher(q.text), limit: p.Limit, excerpts: q.excerpts,
 		deadline: time.Now().Add(storage.ScanTimeLimit), bytesLeft: searchBytes, cursor: p.Cursor}
 	scanLimit := s.opt.LookThrough
@@ -110,7 +111,7 @@ func (t *textSearch) examine(ctx context.Context, events []*surehook.Event) (int
 func (t *textSearch) searchableData(ctx context.Context, events []*surehook.Event, maxBytes int) (map[int64][]byte, error) {
 	var keys []int64
 	for _, ev := range events {
-		searchable, err := t.s.dataSearchable(ctx, t.caller, ev)
+		searchable, err := t.s.policy.DataSearchable(ctx, t.caller, ev)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -34,7 +35,7 @@ type searcher struct {
 	endUser, mayMail bool
 }
 
-func (x searcher) principal(t *testing.T, s *servicetest.Node) *service.Principal {
+func (x searcher) principal(t *testing.T, s *servicetest.Node) *access.Principal {
 	permissions := []string{"read"}
 	if x.mayMail {
 		permissions = append(permissions, "mail:read")
@@ -140,7 +141,7 @@ func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEv
 }
 
 // searchAll follows the cursors to the end.
-func searchAll(t *testing.T, s *servicetest.Node, c *service.Principal, in service.ListEventsRequest) (ids []string, pages int) {
+func searchAll(t *testing.T, s *servicetest.Node, c *access.Principal, in service.ListEventsRequest) (ids []string, pages int) {
 	for {
 		page := must(s.ListEvents(t.Context(), c, in))
 		pages++

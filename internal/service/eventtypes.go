@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -128,8 +128,8 @@ type PutEventTypeRequest struct {
 }
 
 // PutEventType creates or replaces an event type.
-func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTypeRequest) (*EventTypeView, error) {
-	if err := s.begin(c, operation.PutEventType, &in); err != nil {
+func (s *Service) PutEventType(ctx context.Context, c *access.Principal, in PutEventTypeRequest) (*EventTypeView, error) {
+	if err := s.gate.Begin(c, operation.PutEventType, &in); err != nil {
 		return nil, err
 	}
 	unlock, err := s.types.Lock(ctx)
@@ -148,7 +148,7 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 	if err := s.types.Check(ctx, t); err != nil {
 		return nil, err
 	}
-	warnings, err := s.types.Save(ctx, t, s.auditor(c))
+	warnings, err := s.types.Save(ctx, t, c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
@@ -161,8 +161,8 @@ func (s *Service) PutEventType(ctx context.Context, c *Principal, in PutEventTyp
 }
 
 // ImportEventTypes creates and updates many event types in one transaction.
-func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportEventTypesInput) (*EventTypePlan, error) {
-	if err := s.begin(c, operation.ImportEventTypes, &in); err != nil {
+func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in ImportEventTypesInput) (*EventTypePlan, error) {
+	if err := s.gate.Begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
 	p, err := s.DefaultProfile(ctx)
@@ -173,7 +173,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *Principal, in ImportE
 	if err != nil {
 		return nil, err
 	}
-	plan, err := s.types.Import(ctx, &in, c.May(surehook.PermRead), s.auditor(c))
+	plan, err := s.types.Import(ctx, &in, c.May(surehook.PermRead), c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
@@ -203,30 +203,25 @@ func sentinelEnded(n *surehook.Sentinel, now time.Time) bool {
 	return !n.EndedAt.IsZero()
 }
 
-// auditor attributes changes of the catalog to the caller.
-func (s *Service) auditor(c *Principal) catalog.Auditor {
-	return func(action, name string) *surehook.AuditEntry { return s.audit(c, action, name, "") }
-}
-
 // EventTypeList is the event catalog.
 type EventTypeList struct {
 	Items []EventTypeView `json:"items" doc:"The results."`
 }
 
 // ListEventTypes lists event types.
-func (s *Service) ListEventTypes(ctx context.Context, c *Principal, in apitypes.NoInput) (*EventTypeList, error) {
-	if err := s.begin(c, operation.ListEventTypes, &in); err != nil {
+func (s *Service) ListEventTypes(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*EventTypeList, error) {
+	if err := s.gate.Begin(c, operation.ListEventTypes, &in); err != nil {
 		return nil, err
 	}
 	return s.listEventTypes(ctx, c)
 }
 
-func (s *Service) listEventTypes(ctx context.Context, c *Principal) (*EventTypeList, error) {
-	rows, err := s.visibleTypes(ctx, c)
+func (s *Service) listEventTypes(ctx context.Context, c *access.Principal) (*EventTypeList, error) {
+	rows, err := s.policy.VisibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return !c.listsType(t) })
+	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return !c.ListsType(t) })
 	return &EventTypeList{Items: ViewEventTypes(rows)}, nil
 }
 
@@ -243,23 +238,23 @@ func (s *Service) CatalogTypes(ctx context.Context) (types []*surehook.EventType
 
 // DescribeCatalog is ListEventTypes for a transport that writes the types as an API
 // description, which costs as much as an export.
-func (s *Service) DescribeCatalog(ctx context.Context, c *Principal, in apitypes.NoInput) (*EventTypeList, error) {
-	if err := s.begin(c, operation.DescribeCatalog, &in); err != nil {
+func (s *Service) DescribeCatalog(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*EventTypeList, error) {
+	if err := s.gate.Begin(c, operation.DescribeCatalog, &in); err != nil {
 		return nil, err
 	}
 	return s.listEventTypes(ctx, c)
 }
 
 // GetEventType returns an event type.
-func (s *Service) GetEventType(ctx context.Context, c *Principal, in apitypes.ByName) (*EventTypeView, error) {
-	if err := s.begin(c, operation.GetEventType, &in); err != nil {
+func (s *Service) GetEventType(ctx context.Context, c *access.Principal, in apitypes.ByName) (*EventTypeView, error) {
+	if err := s.gate.Begin(c, operation.GetEventType, &in); err != nil {
 		return nil, err
 	}
 	return s.eventType(ctx, c, in.Name)
 }
 
-func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*EventTypeView, error) {
-	rows, err := s.visibleTypes(ctx, c)
+func (s *Service) eventType(ctx context.Context, c *access.Principal, name string) (*EventTypeView, error) {
+	rows, err := s.policy.VisibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -274,72 +269,13 @@ func (s *Service) eventType(ctx context.Context, c *Principal, name string) (*Ev
 type DeletedEventType struct{ Warnings []string }
 
 // DeleteEventType deletes an event type, and warns if it has subscribers.
-func (s *Service) DeleteEventType(ctx context.Context, c *Principal, in apitypes.ByName) (*DeletedEventType, error) {
-	if err := s.begin(c, operation.DeleteEventType, &in); err != nil {
+func (s *Service) DeleteEventType(ctx context.Context, c *access.Principal, in apitypes.ByName) (*DeletedEventType, error) {
+	if err := s.gate.Begin(c, operation.DeleteEventType, &in); err != nil {
 		return nil, err
 	}
-	warnings, err := s.types.Delete(ctx, in.Name, s.auditor(c))
+	warnings, err := s.types.Delete(ctx, in.Name, c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
 	return &DeletedEventType{Warnings: warnings}, nil
-}
-
-// visibleTypes returns the types that the caller can read by name. Only the platform sees their private fields.
-func (s *Service) visibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
-	all, err := s.types.All(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if c.IsPlatform() {
-		return all, nil
-	}
-	current, err := s.types.Current(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return apitypes.MapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.seesType(t) }), current.Redacted), nil
-}
-
-// seesType reports whether a type exists for the caller. Tenants see a flagged type only with one of its flags.
-func (c *Principal) seesType(t *surehook.EventType) bool {
-	flags := catalog.AttributesOf(t).FeatureFlags
-	return c.Tenant() == "" || len(flags) == 0 || slices.ContainsFunc(flags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })
-}
-
-// listsType is seesType for lists, in which tenants do not see archived types.
-func (c *Principal) listsType(t *surehook.EventType) bool {
-	return c.seesType(t) && (c.Tenant() == "" || !catalog.AttributesOf(t).Archived)
-}
-
-// mayReceive reports whether the caller has the permission that a type requires of its subscribers.
-func (c *Principal) mayReceive(t *surehook.EventType) bool {
-	return t.Requires == "" || c.May(t.Requires) || c.May(surehook.PermAdmin)
-}
-
-// permitTypes fails if a pattern matches a type that requires a permission which the caller
-// lacks. An admin passes, because it could create a key with any permission.
-func (s *Service) permitTypes(ctx context.Context, c *Principal, patterns []string) error {
-	if c.May(surehook.PermAdmin) {
-		return nil
-	}
-	current, err := s.types.Current(ctx)
-	if err != nil {
-		return err
-	}
-	var refused *PermissionError
-	for _, t := range current.Restricted {
-		if c.mayReceive(t) || !accept.MatchesGlobs(patterns, t.Name) {
-			continue
-		}
-		refused = cmp.Or(refused, &PermissionError{Required: t.Requires})
-		if !c.endUser { // an end user has no API key, and is told the types instead
-			break
-		}
-		refused.Types = append(refused.Types, t.Name)
-	}
-	if refused == nil {
-		return nil
-	}
-	return refused
 }

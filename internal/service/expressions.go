@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -14,7 +15,7 @@ type UpdateExpressionsRequest struct {
 }
 
 // UpdateExpressions is UpdateWebhook for only the filter and the transforms, which need fewer rights.
-func (s *Service) UpdateExpressions(ctx context.Context, c *Principal, in UpdateExpressionsRequest) (*WebhookView, error) {
+func (s *Service) UpdateExpressions(ctx context.Context, c *access.Principal, in UpdateExpressionsRequest) (*WebhookView, error) {
 	update := UpdateWebhookRequest{ByWebhook: in.ByWebhook}
 	update.Body.DeliveryPatch = DeliveryPatch{Filter: in.Filter, Transform: in.Transform, RequestTransform: in.RequestTransform}
 	return s.updateWebhook(ctx, c, operation.UpdateExpressions, update)

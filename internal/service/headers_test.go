@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -33,7 +34,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 		attempts = must(s.Store.EventAttempts(ctx, key, 0, surehook.Page{Limit: 1}))
 		return len(attempts) > 0
 	})
-	expect := func(who string, c *service.Principal, want bool) {
+	expect := func(who string, c *access.Principal, want bool) {
 		t.Helper()
 		for _, view := range []any{must(s.GetEvent(ctx, c, by)), must(s.GetAttempt(ctx, c, service.GetAttemptRequest{ByEvent: by, AttemptID: attempts[0].ID}))} {
 			if text := string(must(json.Marshal(view))); strings.Contains(text, value) != want {

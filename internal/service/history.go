@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -22,12 +23,12 @@ type HistoryView struct {
 }
 
 // ListWebhookHistory lists an endpoint's audit log. Only platform keys see other keys' IDs.
-func (s *Service) ListWebhookHistory(ctx context.Context, c *Principal, in ListWebhookHistoryRequest) (*paging.List[HistoryView], error) {
-	p, err := s.beginList(c, operation.WebhookHistory, &in, "history")
+func (s *Service) ListWebhookHistory(ctx context.Context, c *access.Principal, in ListWebhookHistoryRequest) (*paging.List[HistoryView], error) {
+	p, err := s.gate.BeginList(c, operation.WebhookHistory, &in, "history")
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.endpoint(ctx, c, in.ID)
+	ep, err := s.policy.Endpoint(ctx, c, in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -3,10 +3,10 @@ package service
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -42,7 +42,7 @@ type KeyCreated struct {
 }
 
 func viewKey(k *surehook.APIKey) KeyView {
-	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: apitypes.NullString(k.Tenant), PartnerID: apitypes.NullString(k.Partner), Permissions: shownPermissions(k.Permissions), CreatedAt: apitypes.Timestamp(k.CreatedAt),
+	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: apitypes.NullString(k.Tenant), PartnerID: apitypes.NullString(k.Partner), Permissions: access.ShownPermissions(k.Permissions), CreatedAt: apitypes.Timestamp(k.CreatedAt),
 		RevokedAt: apitypes.Timestamp(k.RevokedAt), LastUsedAt: apitypes.Timestamp(k.LastUsedAt)}
 }
 
@@ -53,8 +53,8 @@ type CreateKeyRequest struct {
 }
 
 // CreateKey creates an API key.
-func (s *Service) CreateKey(ctx context.Context, c *Principal, in CreateKeyRequest) (*KeyCreated, error) {
-	if err := s.begin(c, operation.CreateKey, &in); err != nil {
+func (s *Service) CreateKey(ctx context.Context, c *access.Principal, in CreateKeyRequest) (*KeyCreated, error) {
+	if err := s.gate.Begin(c, operation.CreateKey, &in); err != nil {
 		return nil, err
 	}
 	b := &in.Body
@@ -64,70 +64,41 @@ func (s *Service) CreateKey(ctx context.Context, c *Principal, in CreateKeyReque
 	return once(ctx, s, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
 }
 
-var (
-	otherPermission = regexp.MustCompile(`^[a-z][a-z0-9_-]*(:[a-z0-9_.-]+)+$`)
-	ourPermission   = regexp.MustCompile(`^(events|webhooks):`) // where a name that isn't known is a slip
-)
-
-// permission tells names that a permission can have.
-func permission(name string) bool {
-	if name == operation.PermReveal {
-		return true
-	}
-	return slices.Contains(permissions, name) || len(name) <= 64 && otherPermission.MatchString(name) && !ourPermission.MatchString(name)
-}
-
-func checkPermission(path, name string) error {
-	if !permission(name) {
-		return surehook.Invalid(path, "must be events:write, events:pull, webhooks:manage, webhooks:reveal, read, admin or a custom permission with a colon, such as mail:read")
-	}
-	return nil
-}
-
 func checkKey(b *KeyInput) error {
 	bound := b.TenantID != "" || b.PartnerID != ""
-	restricted := slices.IndexFunc(b.Permissions, platformOnly)
+	restricted := slices.IndexFunc(b.Permissions, access.PlatformOnly)
 	const name = "must be at most 200 printable ASCII characters without spaces"
 	switch {
 	case b.TenantID != "" && b.PartnerID != "":
 		return surehook.Invalid("partner_id", "cannot be combined with tenant_id")
 	case bound && restricted >= 0:
 		return surehook.Invalid("permissions", "cannot include "+b.Permissions[restricted]+" for a tenant or partner key")
-	case b.TenantID != "" && !tenantName.MatchString(b.TenantID):
+	case b.TenantID != "" && !access.ValidName(b.TenantID):
 		return surehook.Invalid("tenant_id", name)
-	case b.PartnerID != "" && !tenantName.MatchString(b.PartnerID):
+	case b.PartnerID != "" && !access.ValidName(b.PartnerID):
 		return surehook.Invalid("partner_id", name)
 	}
 	for i, p := range b.Permissions {
-		if err := checkPermission(fmt.Sprintf("permissions[%d]", i), p); err != nil {
+		if err := access.CheckPermission(fmt.Sprintf("permissions[%d]", i), p); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Service) makeKey(ctx context.Context, c *Principal, b *KeyInput) (*KeyCreated, error) {
-	tenant, err := c.tenantID(b.TenantID)
+func (s *Service) makeKey(ctx context.Context, c *access.Principal, b *KeyInput) (*KeyCreated, error) {
+	k, token, err := s.issuer.IssueKey(ctx, c, access.KeyGrant{Name: b.Name, Tenant: b.TenantID, Partner: b.PartnerID, Permissions: b.Permissions})
 	if err != nil {
 		return nil, err
 	}
-	token := newKeyText()
-	k := newKey(s.e.NewID("key"), b.Name, token, storedPermissions(b.Permissions), s.now())
-	k.Tenant = tenant
-	k.Partner = b.PartnerID
-	a := s.audit(c, "key.create", k.ID, "")
-	a.Tenant = k.Tenant
-	if err := s.store.CreateKey(ctx, k, a); err != nil {
-		return nil, err
-	}
 	view := viewKey(k)
-	warnings := s.permissionWarnings(ctx, c, view.Permissions, slices.Concat(permissions, narrowPermissions))
+	warnings := s.policy.PermissionWarnings(ctx, c, view.Permissions, access.KeyPermissions())
 	return &KeyCreated{KeyView: view, Key: token, Warnings: warnings}, nil
 }
 
 // ListKeys lists API keys.
-func (s *Service) ListKeys(ctx context.Context, c *Principal, in paging.Listing) (*paging.List[KeyView], error) {
-	p, err := s.beginList(c, operation.ListKeys, &in, "keys")
+func (s *Service) ListKeys(ctx context.Context, c *access.Principal, in paging.Listing) (*paging.List[KeyView], error) {
+	p, err := s.gate.BeginList(c, operation.ListKeys, &in, "keys")
 	if err != nil {
 		return nil, err
 	}
@@ -140,12 +111,12 @@ func (s *Service) ListKeys(ctx context.Context, c *Principal, in paging.Listing)
 }
 
 // RevokeKey revokes an API key.
-func (s *Service) RevokeKey(ctx context.Context, c *Principal, in apitypes.ByID) error {
-	if err := s.begin(c, operation.RevokeKey, &in); err != nil {
+func (s *Service) RevokeKey(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
+	if err := s.gate.Begin(c, operation.RevokeKey, &in); err != nil {
 		return err
 	}
-	err := s.store.RevokeKey(ctx, in.ID, s.audit(c, "key.revoke", in.ID, ""))
-	s.keys.forget()
+	err := s.store.RevokeKey(ctx, in.ID, c.Audit(s.now(), "key.revoke", in.ID, ""))
+	s.Auth.ForgetKeys()
 	s.accessChanged(ctx, "")
 	return err
 }

@@ -2,15 +2,12 @@ package service
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // How long a session lasts: so long without a request, and so long at most.
@@ -20,8 +17,6 @@ const (
 	portalFor    = 8 * time.Hour
 	noteUseEvery = time.Minute
 )
-
-var errSession = surehook.Errorf(surehook.Unauthorized, "Your session has expired. Sign in again.")
 
 // Logins opens, checks and ends the browser sessions of the console and the portal.
 type Logins struct {
@@ -45,14 +40,14 @@ type Login struct {
 // WithKey opens a console session for an API key with the read permission. checked is
 // told the result of authentication before the session is stored.
 func (l *Logins) WithKey(ctx context.Context, apiKey string, checked func(error)) (Login, error) {
-	session := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: hashToken(apiKey)}
+	session := &surehook.Session{Kind: surehook.SessionConsole, KeyHash: access.HashToken(apiKey)}
 	key, err := l.Key(ctx, session)
 	checked(err)
 	if err != nil {
 		return Login{}, err
 	}
 	if !slices.Contains(key.Permissions, surehook.PermRead) {
-		return Login{}, &PermissionError{Required: surehook.PermRead}
+		return Login{}, &access.PermissionError{Required: surehook.PermRead}
 	}
 	return l.open(ctx, session, consoleFor, nil, &surehook.AuditEntry{Actor: key.ID, Action: "session.open", Tenant: key.Tenant})
 }
@@ -66,7 +61,7 @@ func (l *Logins) WithRule(ctx context.Context, rule *LoginRule, user string, lif
 // WithLink uses up a portal link and opens its session. It also takes an app token.
 func (l *Logins) WithLink(ctx context.Context, token string) (Login, error) {
 	link, err := l.Find(ctx, surehook.SessionLink, token)
-	if errors.Is(err, errSession) && l.AppToken != nil {
+	if errors.Is(err, access.ErrSession) && l.AppToken != nil {
 		return l.withAppToken(ctx, token)
 	}
 	if err == nil {
@@ -85,14 +80,14 @@ func (l *Logins) withAppToken(ctx context.Context, token string) (Login, error) 
 		return Login{}, err
 	}
 	session := &surehook.Session{Kind: surehook.SessionPortal, KeyHash: app.KeyHash, Tenant: app.Tenant, Permissions: app.Permissions,
-		Subject: appTokenPrefix + hex.EncodeToString(app.Hash)}
+		Subject: access.AppTokenSubject(app)}
 	return l.open(ctx, session, portalFor, nil, &surehook.AuditEntry{Actor: app.ID, Action: "portal.open", Tenant: app.Tenant})
 }
 
 // open stores a session. link is the hash of the link that it replaces, or nil.
 func (l *Logins) open(ctx context.Context, s *surehook.Session, lifetime time.Duration, link []byte, a *surehook.AuditEntry) (Login, error) {
-	token, now := NewToken(), l.Now()
-	s.ID, s.Hash, s.CreatedAt, s.UsedAt, s.ExpiresAt = l.NewID("ses"), hashToken(token), now, now, now.Add(lifetime)
+	token, now := access.NewToken(), l.Now()
+	s.ID, s.Hash, s.CreatedAt, s.UsedAt, s.ExpiresAt = l.NewID("ses"), access.HashToken(token), now, now, now.Add(lifetime)
 	a.At, a.Target = now, s.ID
 	return Login{Token: token, Lifetime: lifetime, Tenant: s.Tenant, Permissions: s.Permissions}, l.Store.OpenSession(ctx, s, link, a)
 }
@@ -100,16 +95,16 @@ func (l *Logins) open(ctx context.Context, s *surehook.Session, lifetime time.Du
 // Find returns the live session of a token. A link expires, but is never idle.
 func (l *Logins) Find(ctx context.Context, kind surehook.SessionKind, token string) (*surehook.Session, error) {
 	if token == "" || len(token) > 100 {
-		return nil, errSession
+		return nil, access.ErrSession
 	}
-	s, err := l.Store.Session(ctx, hashToken(token))
+	s, err := l.Store.Session(ctx, access.HashToken(token))
 	switch now := l.Now(); {
 	case surehook.CodeOf(err) == surehook.NotFound:
-		return nil, errSession
+		return nil, access.ErrSession
 	case err != nil:
 		return nil, err
 	case s.Kind != kind, !now.Before(s.ExpiresAt), kind != surehook.SessionLink && now.Sub(s.UsedAt) >= idleFor:
-		return nil, errSession
+		return nil, access.ErrSession
 	}
 	return s, nil
 }
@@ -125,16 +120,4 @@ func (l *Logins) Touch(ctx context.Context, s *surehook.Session) error {
 // End signs a session out.
 func (l *Logins) End(ctx context.Context, s *surehook.Session) error {
 	return l.Store.EndSession(ctx, s.Hash)
-}
-
-// NewToken returns 32 random bytes as URL-safe text.
-func NewToken() string {
-	var b [32]byte
-	rand.Read(b[:])
-	return base64.RawURLEncoding.EncodeToString(b[:])
-}
-
-func hashToken(text string) []byte {
-	sum := sha256.Sum256([]byte(text))
-	return sum[:]
 }

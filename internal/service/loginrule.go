@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // LoginRule grants the permissions and scope of a key to OIDC users whose claim has a value.
@@ -70,7 +71,7 @@ func ParseLoginRule(text string) (LoginRule, error) {
 
 // Bind derives the key's hash, so that changing the provider or the rule ends its sessions.
 func (r *LoginRule) Bind(issuer, client string) {
-	r.Key.Hash = hashToken("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text)
+	r.Key.Hash = access.HashToken("oidc\x00" + issuer + "\x00" + client + "\x00" + r.Text)
 }
 
 var errUnverified = errors.New("the identity provider has not verified this email address")

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog"
 )
 
@@ -83,23 +84,24 @@ func coversSubject(allowed, asked string) bool {
 // subscriber is the caller of an MCP Events method.
 type subscriber struct {
 	mcpevents.Subscriber
-	caller *Principal // the API key, whose rights a forwarded call never exceeds
+	caller *access.Principal // nil outside a call
+	rights access.Rights     // of the API key, which a forwarded call never exceeds
 	access MCPAccess
 }
 
-func keySubscriber(c *Principal) subscriber {
-	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: c.Tenant(), Partner: c.Partner(), Key: c.Key.ID}, caller: c}
+func keySubscriber(c *access.Principal) subscriber {
+	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: c.Tenant(), Partner: c.Partner(), Key: c.Key.ID}, caller: c, rights: c}
 }
 
-func userSubscriber(c *Principal, user MCPUser) (subscriber, error) {
+func userSubscriber(c *access.Principal, user MCPUser) (subscriber, error) {
 	if !validIdentity(user.TenantID) {
 		return subscriber{}, surehook.Invalid("tenant_id", identityRule)
 	}
 	if strings.ContainsFunc(user.User, unicode.IsControl) {
 		return subscriber{}, surehook.Invalid("user", "must not contain control characters")
 	}
-	tenant, err := c.scope(user.TenantID)
-	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: tenant, User: user.User, Key: c.Key.ID}, caller: c}, err
+	tenant, err := c.Scope(user.TenantID)
+	return subscriber{Subscriber: mcpevents.Subscriber{Tenant: tenant, User: user.User, Key: c.Key.ID}, caller: c, rights: c}, err
 }
 
 func (who subscriber) forwarded() bool { return who.User != "" }
@@ -107,9 +109,9 @@ func (who subscriber) forwarded() bool { return who.User != "" }
 func (who subscriber) actor() engineparts.Actor { return engineparts.Actor(who.caller.Actor()) }
 
 // account returns whose limits the call counts against.
-func (who subscriber) account() Account {
+func (who subscriber) account() access.Account {
 	if who.forwarded() {
-		return Account{Tenant: who.Tenant}
+		return access.Account{Tenant: who.Tenant}
 	}
 	return who.caller.Account()
 }
@@ -134,7 +136,7 @@ func (who subscriber) mayGet(types mcpCatalog, name string, provided bool) bool 
 	switch {
 	case attributes.Archived, accept.ReservedType(name):
 		return false
-	case !who.caller.seesType(t), !who.caller.mayReceive(t):
+	case !who.rights.SeesType(t), !who.rights.MayReceive(t):
 		return false
 	case t.Requires == "" && len(attributes.FeatureFlags) == 0:
 		return true

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -40,16 +41,16 @@ type MCPResponse struct {
 }
 
 // CallMCP answers a call of MCP Events with the API key as the subscriber.
-func (s *Service) CallMCP(ctx context.Context, c *Principal, in MCPCall) (*MCPResponse, error) {
-	if err := s.begin(c, operation.CallMCP, &in); err != nil {
+func (s *Service) CallMCP(ctx context.Context, c *access.Principal, in MCPCall) (*MCPResponse, error) {
+	if err := s.gate.Begin(c, operation.CallMCP, &in); err != nil {
 		return nil, err
 	}
 	return s.answerMCP(ctx, keySubscriber(c), in)
 }
 
 // ForwardMCP answers a call of MCP Events with a tenant's user as the subscriber.
-func (s *Service) ForwardMCP(ctx context.Context, c *Principal, in ForwardedMCPCall) (*MCPResponse, error) {
-	if err := s.begin(c, operation.ForwardMCP, &in); err != nil {
+func (s *Service) ForwardMCP(ctx context.Context, c *access.Principal, in ForwardedMCPCall) (*MCPResponse, error) {
+	if err := s.gate.Begin(c, operation.ForwardMCP, &in); err != nil {
 		return nil, err
 	}
 	who, err := userSubscriber(c, in.MCPUser)
@@ -61,7 +62,7 @@ func (s *Service) ForwardMCP(ctx context.Context, c *Principal, in ForwardedMCPC
 	}
 	who.access = in.MCPAccess
 	if who.account() != c.Account() { // begin has charged the key's own account
-		if err := s.limits.tenants.take(who.account(), s.now); err != nil {
+		if err := s.gate.LimitTenant(who.account()); err != nil {
 			return nil, err
 		}
 	}
@@ -112,8 +113,8 @@ type EndedSubscriptions struct {
 }
 
 // EndMCPSubscriptions ends all subscriptions of a tenant's user.
-func (s *Service) EndMCPSubscriptions(ctx context.Context, c *Principal, in MCPUser) (*EndedSubscriptions, error) {
-	if err := s.begin(c, operation.EndMCPSubscriptions, &in); err != nil {
+func (s *Service) EndMCPSubscriptions(ctx context.Context, c *access.Principal, in MCPUser) (*EndedSubscriptions, error) {
+	if err := s.gate.Begin(c, operation.EndMCPSubscriptions, &in); err != nil {
 		return nil, err
 	}
 	who, err := userSubscriber(c, in)

@@ -63,7 +63,7 @@ func (s *Service) listMCPEvents(ctx context.Context, who subscriber, p *mcpParam
 	if err != nil {
 		return nil, err
 	}
-	if err := s.takeTurnAs(who.caller, who.account(), operation.Lookup); err != nil {
+	if err := s.gate.TakeTurnAs(who.caller, who.account(), operation.Lookup); err != nil {
 		return nil, err
 	}
 	types, err := s.storedCatalog(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // This file ends the MCP subscriptions whose subscribers have lost access, or whose type has
@@ -68,20 +69,13 @@ func (s *Service) endLostSubscriptions(ctx context.Context, tenant string) error
 // storedRights is the current state of everything that a subscription's access depends on.
 type storedRights struct {
 	types     mcpCatalog
-	callers   map[string]*Principal // by the IDs of valid keys
-	revisions map[string]string     // of the types' schemas
+	keys      map[string]access.Rights // by the IDs of valid keys
+	revisions map[string]string        // of the types' schemas
 }
 
 func (s *Service) readRights(ctx context.Context, keyIDs, types []string) (rights storedRights, err error) {
-	rights.callers = map[string]*Principal{}
-	for ids := range slices.Chunk(keyIDs, 1000) {
-		keys, err := s.caps.Subscriptions.ValidKeys(ctx, ids)
-		if err != nil {
-			return rights, err
-		}
-		for _, key := range keys {
-			rights.callers[key.ID] = &Principal{Key: key, tenants: s.e}
-		}
+	if rights.keys, err = s.policy.KeyRights(ctx, keyIDs); err != nil {
+		return rights, err
 	}
 	if rights.revisions, err = s.caps.Subscriptions.SchemaRevisions(ctx, types); err != nil {
 		return rights, err
@@ -92,14 +86,14 @@ func (s *Service) readRights(ctx context.Context, keyIDs, types []string) (right
 
 // refusal returns why a subscription must end, or nil.
 func (r storedRights) refusal(sub mcpevents.Subscription) *mcpevents.Error {
-	who := subscriber{Subscriber: sub.Subscriber, caller: r.callers[sub.Subscriber.Key]}
+	who := subscriber{Subscriber: sub.Subscriber, rights: r.keys[sub.Subscriber.Key]}
 	if sub.Granted {
 		who.access.RestrictedTypes = []string{sub.Event}
 	}
 	switch {
-	case who.caller == nil:
+	case who.rights == nil:
 		return errKeyRevoked
-	case who.forwarded() && !who.caller.Sees(who.Tenant):
+	case who.forwarded() && !who.rights.Sees(who.Tenant):
 		return errKeyRevoked
 	case !who.mayGet(r.types, sub.Event, sub.Provided):
 		return errEventHidden
@@ -123,7 +117,7 @@ func (s *Service) refuseSuspended(ctx context.Context, who subscriber) error {
 	}
 	suspended, err := s.e.TenantSuspended(ctx, who.Tenant)
 	if suspended {
-		return mcpevents.Forbidden(errTenantSuspended.Error())
+		return mcpevents.Forbidden(access.ErrTenantSuspended.Error())
 	}
 	return err
 }

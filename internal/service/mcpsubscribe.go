@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -92,7 +93,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 	if err != nil {
 		return nil, err
 	}
-	if r.TTL, err = p.ttl(cmp.Or(s.opt.Limits.SubscriptionTTL, DefaultMaxSubscriptionTTL)); err != nil {
+	if r.TTL, err = p.ttl(cmp.Or(s.opt.Limits.SubscriptionTTL, access.DefaultMaxSubscriptionTTL)); err != nil {
 		return nil, err
 	}
 	provider, err := s.authorizeSubscription(ctx, who, p, &r)
@@ -211,19 +212,14 @@ func watchError(err error) error {
 	return mcpevents.Invalid("cannot watch this subject: %s", cause)
 }
 
-// limitChallenges charges the user first, so that one user cannot use up the tenant's share.
+// limitChallenges returns a rate limit's refusal in the form of MCP Events.
 func (s *Service) limitChallenges(who subscriber) error {
-	limiter := s.limits.challenges
-	err := limiter.take(Account{Key: who.ID()}, s.now)
-	if err == nil {
-		limiter = s.limits.lookups
-		err = limiter.take(who.account(), s.now)
-	}
-	limited, ok := errors.AsType[*RateLimitError](err)
+	perMinute, err := s.gate.LimitChallenge(access.Account{Key: who.ID()}, who.account())
+	limited, ok := errors.AsType[*access.RateLimitError](err)
 	if !ok {
 		return err
 	}
-	refusal := mcpevents.Exhausted("verification", limiter.count, limited.Error()) // clients retry after this limit only
+	refusal := mcpevents.Exhausted("verification", perMinute, limited.Error()) // clients retry after this limit only
 	refusal.Data["retryAfterMs"] = (time.Duration(limited.RetryAfter) * time.Second).Milliseconds()
 	return refusal
 }

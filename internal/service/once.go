@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/validation"
 )
 
@@ -18,7 +19,7 @@ type savedResult struct{ Body any }
 // once gives a repeated request with an Idempotency-Key its first answer. The
 // answer may hold a secret, so it is stored sealed. what names the request's
 // route and resource.
-func once[O any](ctx context.Context, s *Service, c *Principal, what, key string, body any, do func() (*O, error)) (*O, error) {
+func once[O any](ctx context.Context, s *Service, c *access.Principal, what, key string, body any, do func() (*O, error)) (*O, error) {
 	if key == "" {
 		return do()
 	}
@@ -64,7 +65,7 @@ func once[O any](ctx context.Context, s *Service, c *Principal, what, key string
 
 // Idempotent runs do once for each caller, URL and key, and returns its saved result to
 // repeats, whatever their input. Without a key, it always runs do.
-func Idempotent[O any](ctx context.Context, s *Service, c *Principal, url, key string, do func() (*O, error)) (*O, error) {
+func Idempotent[O any](ctx context.Context, s *Service, c *access.Principal, url, key string, do func() (*O, error)) (*O, error) {
 	if err := validation.CheckIdempotencyKey(key); err != nil {
 		return nil, err
 	}
@@ -98,7 +99,7 @@ func (s *Service) reserve(ctx context.Context, scope, key string, sum []byte) (h
 
 // remember keeps an answer. What was asked for is done by now, so a failure is
 // logged and not answered.
-func (s *Service) remember(ctx context.Context, c *Principal, scope, key, name string, hash []byte, out any) {
+func (s *Service) remember(ctx context.Context, c *access.Principal, scope, key, name string, hash []byte, out any) {
 	plain, err := json.Marshal(savedResult{out})
 	var sealed []byte
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -16,11 +17,11 @@ const (
 
 // orderingWarnings reports that recent events of an ordered endpoint have no owner, and so
 // have no order. A read that fails gives no warning.
-func (s *Service) orderingWarnings(ctx context.Context, c *Principal, ep *surehook.Endpoint) []string {
+func (s *Service) orderingWarnings(ctx context.Context, c *access.Principal, ep *surehook.Endpoint) []string {
 	if !ep.Ordered || ep.Pulled() || !c.Allowed(operation.ListEvents) {
 		return nil
 	}
-	f := surehook.EventFilter{Tenant: ep.Tenant, Partner: c.Partner(), Endpoint: ep.Key, For: c.viewer()}
+	f := surehook.EventFilter{Tenant: ep.Tenant, Partner: c.Partner(), Endpoint: ep.Key, For: c.Viewer()}
 	var err error
 	if f.Above, err = s.store.EventBelow(ctx, f, 0, orderingScan); err != nil {
 		return nil

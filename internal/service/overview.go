@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -34,11 +35,11 @@ type GetOverviewRequest struct {
 }
 
 // GetOverview returns endpoint and delivery counts.
-func (s *Service) GetOverview(ctx context.Context, c *Principal, in GetOverviewRequest) (*Overview, error) {
-	if err := s.begin(c, operation.Overview, &in); err != nil {
+func (s *Service) GetOverview(ctx context.Context, c *access.Principal, in GetOverviewRequest) (*Overview, error) {
+	if err := s.gate.Begin(c, operation.Overview, &in); err != nil {
 		return nil, err
 	}
-	st, err := s.standings.get(ctx, c.viewer(), time.Duration(in.Age)*time.Millisecond)
+	st, err := s.standings.get(ctx, c.Viewer(), time.Duration(in.Age)*time.Millisecond)
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +54,8 @@ type InUse struct {
 }
 
 // GetInUse is for menus. Unlike the lists of these resources, it counts no deliveries.
-func (s *Service) GetInUse(ctx context.Context, c *Principal, in apitypes.NoInput) (*InUse, error) {
-	if err := s.begin(c, operation.GetInUse, &in); err != nil {
+func (s *Service) GetInUse(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*InUse, error) {
+	if err := s.gate.Begin(c, operation.GetInUse, &in); err != nil {
 		return nil, err
 	}
 	first := surehook.Page{Limit: 1}
@@ -62,7 +63,7 @@ func (s *Service) GetInUse(ctx context.Context, c *Principal, in apitypes.NoInpu
 	if err != nil {
 		return nil, fmt.Errorf("looking for sentinels: %w", err)
 	}
-	sessions, err := s.store.ListPullSessions(ctx, c.viewer(), first)
+	sessions, err := s.store.ListPullSessions(ctx, c.Viewer(), first)
 	if err != nil {
 		return nil, fmt.Errorf("looking for sessions: %w", err)
 	}
@@ -104,8 +105,8 @@ type SystemStatus struct {
 }
 
 // GetSystemStatus returns system status.
-func (s *Service) GetSystemStatus(ctx context.Context, c *Principal, in apitypes.NoInput) (*SystemStatus, error) {
-	if err := s.begin(c, operation.System, &in); err != nil {
+func (s *Service) GetSystemStatus(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*SystemStatus, error) {
+	if err := s.gate.Begin(c, operation.System, &in); err != nil {
 		return nil, err
 	}
 	counts, err := s.store.Counts(ctx)
@@ -135,8 +136,8 @@ type NodeView struct {
 }
 
 // ListNodes lists nodes.
-func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[NodeView], error) {
-	if err := s.begin(c, operation.Nodes, &in); err != nil {
+func (s *Service) ListNodes(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*paging.List[NodeView], error) {
+	if err := s.gate.Begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
 	nodes, err := s.store.Nodes(ctx)
@@ -155,8 +156,8 @@ func (s *Service) ListNodes(ctx context.Context, c *Principal, in apitypes.NoInp
 const mostLanes = 20
 
 // ListQueues lists this node's busiest queues.
-func (s *Service) ListQueues(_ context.Context, c *Principal, in apitypes.NoInput) (*paging.List[LaneView], error) {
-	if err := s.begin(c, operation.Lanes, &in); err != nil {
+func (s *Service) ListQueues(_ context.Context, c *access.Principal, in apitypes.NoInput) (*paging.List[LaneView], error) {
+	if err := s.gate.Begin(c, operation.Lanes, &in); err != nil {
 		return nil, err
 	}
 	view := func(l engine.LaneStats) LaneView { return s.viewLane(l.Endpoint, l) }
@@ -191,8 +192,8 @@ type WebhookQueue struct {
 }
 
 // GetWebhookQueue returns an endpoint's queue.
-func (s *Service) GetWebhookQueue(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookQueue, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.WebhookLane, &in, in.ID)
+func (s *Service) GetWebhookQueue(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*WebhookQueue, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.WebhookLane, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -215,8 +216,8 @@ type PendingCount struct {
 }
 
 // CountPending counts an endpoint's pending deliveries.
-func (s *Service) CountPending(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*PendingCount, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.WebhookPending, &in, in.ID)
+func (s *Service) CountPending(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*PendingCount, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.WebhookPending, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

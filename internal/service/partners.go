@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -40,8 +41,8 @@ type PutPartnerRequest struct {
 }
 
 // PutPartner creates, updates or suspends a partner.
-func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerRequest) (*PartnerView, error) {
-	if err := s.begin(c, operation.PutPartner, &in); err != nil {
+func (s *Service) PutPartner(ctx context.Context, c *access.Principal, in PutPartnerRequest) (*PartnerView, error) {
+	if err := s.gate.Begin(c, operation.PutPartner, &in); err != nil {
 		return nil, err
 	}
 	if !accept.Segment(in.ID) {
@@ -66,8 +67,8 @@ func (s *Service) PutPartner(ctx context.Context, c *Principal, in PutPartnerReq
 }
 
 // ListPartners lists partners.
-func (s *Service) ListPartners(ctx context.Context, c *Principal, in paging.Listing) (*paging.List[PartnerView], error) {
-	p, err := s.beginList(c, operation.ListPartners, &in, "partners")
+func (s *Service) ListPartners(ctx context.Context, c *access.Principal, in paging.Listing) (*paging.List[PartnerView], error) {
+	p, err := s.gate.BeginList(c, operation.ListPartners, &in, "partners")
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +81,8 @@ func (s *Service) ListPartners(ctx context.Context, c *Principal, in paging.List
 }
 
 // GetPartner returns a partner.
-func (s *Service) GetPartner(ctx context.Context, c *Principal, in apitypes.ByID) (*PartnerView, error) {
-	if err := s.begin(c, operation.GetPartner, &in); err != nil {
+func (s *Service) GetPartner(ctx context.Context, c *access.Principal, in apitypes.ByID) (*PartnerView, error) {
+	if err := s.gate.Begin(c, operation.GetPartner, &in); err != nil {
 		return nil, err
 	}
 	p, err := s.store.Partner(ctx, in.ID)
@@ -92,8 +93,8 @@ func (s *Service) GetPartner(ctx context.Context, c *Principal, in apitypes.ByID
 }
 
 // DeletePartner deletes a partner's entry.
-func (s *Service) DeletePartner(ctx context.Context, c *Principal, in apitypes.ByID) error {
-	if err := s.begin(c, operation.DeletePartner, &in); err != nil {
+func (s *Service) DeletePartner(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
+	if err := s.gate.Begin(c, operation.DeletePartner, &in); err != nil {
 		return err
 	}
 	return s.e.DeletePartner(ctx, in.ID, c.Actor())

@@ -9,20 +9,21 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // allFeatures returns the features that a link can turn off, as the OpenAPI document lists them.
-func allFeatures() (all []service.Feature) {
-	for _, name := range service.Feature("").Schema(nil).Enum {
-		all = append(all, service.Feature(name.(string)))
+func allFeatures() (all []access.Feature) {
+	for _, name := range access.Feature("").Schema(nil).Enum {
+		all = append(all, access.Feature(name.(string)))
 	}
 	return all
 }
 
 // managingLink asks for a link with which acme's customer may change endpoints.
-func managingLink(disabled ...service.Feature) service.PortalLinkInput {
+func managingLink(disabled ...access.Feature) service.PortalLinkInput {
 	return service.PortalLinkInput{TenantID: "acme", Permissions: []string{"read", "webhooks:manage"}, DisabledFeatures: disabled}
 }
 
@@ -36,20 +37,20 @@ func decoded[T any](text string) (v T) {
 func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 	s := servicetest.New(t)
 	url := servicetest.FailingReceiver(t)
-	uses := map[string]service.Feature{
-		`{"filter":"true"}`:                             service.FeatureTransforms,
-		`{"transform":"event"}`:                         service.FeatureTransforms,
-		`{"request_transform":"{}"}`:                    service.FeatureTransforms,
-		`{"basic_auth":{"username":"a"}}`:               service.FeatureAuthentication,
-		`{"oauth2":{"token_url":"` + url + `"}}`:        service.FeatureAuthentication,
-		`{"tls":{"max_version":"1.2"}}`:                 service.FeatureAuthentication,
-		`{"secondary_signature":{"format":"github"}}`:   service.FeatureAuthentication,
-		`{"destination":{"type":"sqs"}}`:                service.FeatureDestinations,
-		`{"event_types":["surehook:endpoint.created"]}`: service.FeatureOperationalEvents,
+	uses := map[string]access.Feature{
+		`{"filter":"true"}`:                             access.FeatureTransforms,
+		`{"transform":"event"}`:                         access.FeatureTransforms,
+		`{"request_transform":"{}"}`:                    access.FeatureTransforms,
+		`{"basic_auth":{"username":"a"}}`:               access.FeatureAuthentication,
+		`{"oauth2":{"token_url":"` + url + `"}}`:        access.FeatureAuthentication,
+		`{"tls":{"max_version":"1.2"}}`:                 access.FeatureAuthentication,
+		`{"secondary_signature":{"format":"github"}}`:   access.FeatureAuthentication,
+		`{"destination":{"type":"sqs"}}`:                access.FeatureDestinations,
+		`{"event_types":["surehook:endpoint.created"]}`: access.FeatureOperationalEvents,
 	}
 	for _, off := range allFeatures() {
 		c := s.PortalUser(t, managingLink(off))
-		check := func(request string, used service.Feature, err error) {
+		check := func(request string, used access.Feature, err error) {
 			t.Helper()
 			refused := surehook.CodeOf(err) == surehook.Forbidden && strings.Contains(err.Error(), "turned off")
 			if refused != (used == off) {
@@ -64,13 +65,13 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 			in.URL = url
 			_, err = s.CreateWebhook(t.Context(), c, service.CreateWebhookRequest{Body: in})
 			check("create "+body, used, err)
-			if used == service.FeatureTransforms {
+			if used == access.FeatureTransforms {
 				preview := decoded[service.PreviewInput](body)
 				preview.Event = &service.ExampleEvent{Type: "order.paid", Data: []byte("{}")}
 				_, err = s.Preview(t.Context(), c, preview)
 				check("preview "+body, used, err)
 			}
-			if used == service.FeatureOperationalEvents {
+			if used == access.FeatureOperationalEvents {
 				_, err = s.TestWebhook(t.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{plain.ID}, Body: &service.TestInput{Type: surehook.TypeEndpointCreated}})
 				check("test", used, err)
 			}
@@ -79,7 +80,7 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 			}
 		}
 		_, err := s.DestinationSetup(t.Context(), c, service.DestinationSetupRequest{})
-		check("policies", service.FeatureDestinations, err)
+		check("policies", access.FeatureDestinations, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -58,11 +59,11 @@ type PreviewRequest struct {
 }
 
 // Preview evaluates a filter and a transform without storing or sending anything.
-func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*PreviewResult, error) {
-	if err := s.begin(c, operation.Preview, &in); err != nil {
+func (s *Service) Preview(ctx context.Context, c *access.Principal, in PreviewInput) (*PreviewResult, error) {
+	if err := s.gate.Begin(c, operation.Preview, &in); err != nil {
 		return nil, err
 	}
-	tenant, err := c.scope(in.TenantID)
+	tenant, err := c.Scope(in.TenantID)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +76,7 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		ep.Partner = c.Partner()
 	}
 	if in.WebhookID != "" {
-		saved, err := s.endpoint(ctx, c, in.WebhookID)
+		saved, err := s.policy.Endpoint(ctx, c, in.WebhookID)
 		if err != nil {
 			return nil, err
 		}
@@ -84,10 +85,10 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 	ep.Filter, ep.Transform = *cmp.Or(in.Filter.Patch(""), &ep.Filter), *cmp.Or(in.Transform.Patch(""), &ep.Transform)
 	if in.RequestTransform.Set {
 		ep.RequestTransform = *in.RequestTransform.Patch("")
-	} else if !c.editsTransforms() {
+	} else if !c.EditsTransforms() {
 		ep.RequestTransform = "" // its values and errors can quote it
 	}
-	if err := c.checkPreviewFeatures(&ep, &in); err != nil {
+	if err := checkPreviewFeatures(c, &ep, &in); err != nil {
 		return nil, err
 	}
 	if err := overrideContentType(&ep, in.ContentType); err != nil {
@@ -105,9 +106,9 @@ func (s *Service) Preview(ctx context.Context, c *Principal, in PreviewInput) (*
 		RequestTransformError: p.RequestTransformError}
 	body := p.Body
 	usesSavedTransform := ep.Transform != "" && !in.Transform.Set
-	if usesSavedTransform && !c.editsTransforms() {
-		body = []byte(c.forManagers(string(body)))
-		out.TransformError = c.forManagers(out.TransformError)
+	if usesSavedTransform && !c.EditsTransforms() {
+		body = []byte(c.ForManagers(string(body)))
+		out.TransformError = c.ForManagers(out.TransformError)
 	}
 	text, binary := apitypes.TextOrBytes(body)
 	out.Body = text
@@ -148,7 +149,7 @@ func qualifyExampleError(err error) error {
 	return err
 }
 
-func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInput, tenant string) (*surehook.Event, error) {
+func (s *Service) previewEvent(ctx context.Context, c *access.Principal, in *PreviewInput, tenant string) (*surehook.Event, error) {
 	switch {
 	case in.EventID == "" && in.Event == nil:
 		return nil, surehook.Invalid("event", "is required unless event_id is given")
@@ -157,18 +158,18 @@ func (s *Service) previewEvent(ctx context.Context, c *Principal, in *PreviewInp
 	case in.Event != nil:
 		return s.exampleEvent(ctx, c, in.Event, tenant)
 	}
-	ev, err := storage.RequireIntact(s.findEvent(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: tenant}))
+	ev, err := storage.RequireIntact(s.policy.Event(ctx, c, apitypes.ByEvent{ID: in.EventID, TenantID: tenant}))
 	if err != nil {
 		return nil, err
 	}
-	eventType, err := s.contentType(ctx, ev)
+	eventType, err := s.policy.ContentType(ctx, ev)
 	if err != nil {
 		return nil, err
 	}
-	return ev, s.permitTypes(ctx, c, []string{eventType})
+	return ev, s.policy.PermitTypes(ctx, c, []string{eventType})
 }
 
-func (s *Service) exampleEvent(ctx context.Context, c *Principal, in *ExampleEvent, tenant string) (*surehook.Event, error) {
+func (s *Service) exampleEvent(ctx context.Context, c *access.Principal, in *ExampleEvent, tenant string) (*surehook.Event, error) {
 	data := in.Data
 	for _, t := range surehook.OperationalEventTypes() {
 		if len(data) == 0 && t.Name == in.Type {

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/core/system/clock"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -57,8 +58,8 @@ type ServerProblem struct {
 }
 
 // ListProblems lists this node's problems, and a full disk or failing source that any node sees.
-func (s *Service) ListProblems(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[ServerProblem], error) {
-	if err := s.begin(c, operation.ListProblems, &in); err != nil {
+func (s *Service) ListProblems(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*paging.List[ServerProblem], error) {
+	if err := s.gate.Begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
 	}
 	ctx = Urgent(ctx)

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -147,7 +148,7 @@ func (plan *profilePlan) chooseDefault(old *surehook.CustomProfile, makeDefault 
 }
 
 // applyProfiles stores a planned list. Storing an unchanged profile changes nothing.
-func (s *Service) applyProfiles(ctx context.Context, c *Principal, list []NamedProfile) error {
+func (s *Service) applyProfiles(ctx context.Context, c *access.Principal, list []NamedProfile) error {
 	defer s.defaultProfile.forget()
 	for _, in := range list {
 		if _, err := s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -90,8 +91,8 @@ type RequestDifference struct {
 
 // CompareRequests rebuilds recorded requests with their endpoints' secrets, and lists the differences.
 // It sends nothing and stores nothing.
-func (s *Service) CompareRequests(ctx context.Context, c *Principal, in ComparisonInput) (*ComparisonList, error) {
-	if err := s.begin(c, operation.CompareRequests, &in); err != nil {
+func (s *Service) CompareRequests(ctx context.Context, c *access.Principal, in ComparisonInput) (*ComparisonList, error) {
+	if err := s.gate.Begin(c, operation.CompareRequests, &in); err != nil {
 		return nil, err
 	}
 	requests, err := in.check()
@@ -158,15 +159,15 @@ func (in *ComparisonInput) check() ([]*recorded.Request, error) {
 }
 
 // chosenEndpoints returns the conditions that the caller has set for the endpoints of all requests.
-func (s *Service) chosenEndpoints(ctx context.Context, c *Principal, in *ComparisonInput) (endpointQuery, error) {
+func (s *Service) chosenEndpoints(ctx context.Context, c *access.Principal, in *ComparisonInput) (endpointQuery, error) {
 	if in.WebhookID != "" {
-		_, err := s.endpoint(ctx, c, in.WebhookID)
+		_, err := s.policy.Endpoint(ctx, c, in.WebhookID)
 		return endpointQuery{id: in.WebhookID}, err
 	}
 	if in.TenantID == "" {
 		return endpointQuery{uid: in.UID}, nil
 	}
-	tenant, err := c.tenantID(in.TenantID)
+	tenant, err := c.TenantID(in.TenantID)
 	return endpointQuery{tenant: tenant, uid: in.UID}, err
 }
 

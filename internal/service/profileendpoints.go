@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -40,8 +41,8 @@ type ComparedEndpoint struct {
 
 // ComparedEndpoints lists the endpoints that a recording should cover. It is separate from
 // CompareRequests, because a recording can take any number of calls.
-func (s *Service) ComparedEndpoints(ctx context.Context, c *Principal, in ComparedEndpointsInput) (*ComparedEndpointList, error) {
-	if err := s.begin(c, operation.ComparedEndpoints, &in); err != nil {
+func (s *Service) ComparedEndpoints(ctx context.Context, c *access.Principal, in ComparedEndpointsInput) (*ComparedEndpointList, error) {
+	if err := s.gate.Begin(c, operation.ComparedEndpoints, &in); err != nil {
 		return nil, err
 	}
 	chosen, err := s.chosenEndpoints(ctx, c, &ComparisonInput{TenantID: in.TenantID})

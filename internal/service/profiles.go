@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -42,8 +43,8 @@ type PutProfileRequest struct {
 }
 
 // PutProfile creates or replaces a custom profile.
-func (s *Service) PutProfile(ctx context.Context, c *Principal, in PutProfileRequest) (*ProfileView, error) {
-	if err := s.begin(c, operation.PutProfile, &in); err != nil {
+func (s *Service) PutProfile(ctx context.Context, c *access.Principal, in PutProfileRequest) (*ProfileView, error) {
+	if err := s.gate.Begin(c, operation.PutProfile, &in); err != nil {
 		return nil, err
 	}
 	before, beforeErr := s.DefaultProfile(ctx) // this call may store a default that is missing
@@ -63,8 +64,8 @@ func (s *Service) PutProfile(ctx context.Context, c *Principal, in PutProfileReq
 }
 
 // GetProfile returns a custom profile.
-func (s *Service) GetProfile(ctx context.Context, c *Principal, in ByProfile) (*ProfileView, error) {
-	if err := s.begin(c, operation.GetProfile, &in); err != nil {
+func (s *Service) GetProfile(ctx context.Context, c *access.Principal, in ByProfile) (*ProfileView, error) {
+	if err := s.gate.Begin(c, operation.GetProfile, &in); err != nil {
 		return nil, err
 	}
 	stored, err := s.e.Profile(ctx, in.Name)
@@ -75,8 +76,8 @@ func (s *Service) GetProfile(ctx context.Context, c *Principal, in ByProfile) (*
 }
 
 // ListProfiles returns all custom profiles.
-func (s *Service) ListProfiles(ctx context.Context, c *Principal, in apitypes.NoInput) (*ProfileList, error) {
-	if err := s.begin(c, operation.ListProfiles, &in); err != nil {
+func (s *Service) ListProfiles(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*ProfileList, error) {
+	if err := s.gate.Begin(c, operation.ListProfiles, &in); err != nil {
 		return nil, err
 	}
 	all, err := s.e.Profiles(ctx)
@@ -95,8 +96,8 @@ func (s *Service) ListProfiles(ctx context.Context, c *Principal, in apitypes.No
 }
 
 // DeleteProfile deletes a custom profile that no endpoint uses.
-func (s *Service) DeleteProfile(ctx context.Context, c *Principal, in ByProfile) error {
-	if err := s.begin(c, operation.DeleteProfile, &in); err != nil {
+func (s *Service) DeleteProfile(ctx context.Context, c *access.Principal, in ByProfile) error {
+	if err := s.gate.Begin(c, operation.DeleteProfile, &in); err != nil {
 		return err
 	}
 	defer s.defaultProfile.forget()
@@ -123,36 +124,4 @@ func (s *Service) viewProfile(ctx context.Context, stored *surehook.CustomProfil
 		v.Warnings = []string{"new endpoints get the profile " + actual.Name + ", because the server's --default-profile wins"}
 	}
 	return v, nil
-}
-
-// permitProfileChoice refuses a custom profile for a new endpoint, unless the caller is the platform.
-// Naming the default is no choice.
-func (s *Service) permitProfileChoice(ctx context.Context, c *Principal, name string) error {
-	if c.IsPlatform() || !profiles.IsCustom(name) {
-		return nil
-	}
-	byDefault, err := s.DefaultProfile(ctx)
-	if err != nil || byDefault.Name == name {
-		return err
-	}
-	return s.refuseProfile(ctx, name)
-}
-
-// permitProfileChange refuses a move to or from a custom profile, unless the caller is the platform.
-func (s *Service) permitProfileChange(ctx context.Context, c *Principal, ep *surehook.Endpoint, name *string) error {
-	if c.IsPlatform() || name == nil || *name == ep.Profile {
-		return nil
-	}
-	if profiles.IsCustom(ep.Profile) || profiles.IsCustom(*name) {
-		return s.refuseProfile(ctx, *name)
-	}
-	return nil
-}
-
-// refuseProfile reports a profile that does not exist as a mistake, and any other as forbidden.
-func (s *Service) refuseProfile(ctx context.Context, name string) error {
-	if _, err := s.parts.ResolveProfile(ctx, name); err != nil {
-		return err
-	}
-	return surehook.Errorf(surehook.Forbidden, "profile: only a platform key can choose or leave a custom profile")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -17,11 +18,11 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"chosen"}, service.ProfileInput{}}))
 	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"usual"}, service.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)
-	create := func(c *service.Principal, profile string) (*service.WebhookCreated, error) {
+	create := func(c *access.Principal, profile string) (*service.WebhookCreated, error) {
 		in := service.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
 		return s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: in})
 	}
-	move := func(c *service.Principal, id, profile string) error {
+	move := func(c *access.Principal, id, profile string) error {
 		_, err := s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{apitypes.ByWebhook{id}, service.WebhookPatch{Profile: &profile}})
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
@@ -29,8 +30,8 @@ type PublishRequest struct {
 
 // Publish stores an event durably and queues its deliveries. The engine validates the
 // event's fields, so this path uses no reflection.
-func (s *Service) Publish(ctx context.Context, c *Principal, in PublishRequest) (engine.Receipt, error) {
-	if err := cmp.Or(s.Admit(c, operation.PublishEvent), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+func (s *Service) Publish(ctx context.Context, c *access.Principal, in PublishRequest) (engine.Receipt, error) {
+	if err := cmp.Or(s.gate.Admit(c, operation.PublishEvent), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return engine.Receipt{}, err
 	}
 	if err := s.prepare(ctx, c, &in.Event, in.IdempotencyKey, -1); err != nil {
@@ -57,9 +58,9 @@ type PublishBatchRequest struct {
 
 // PublishBatch accepts or rejects each event separately, and returns a receipt for each.
 // If load prevents the validation of an event, it stores none.
-func (s *Service) PublishBatch(ctx context.Context, c *Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
+func (s *Service) PublishBatch(ctx context.Context, c *access.Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
 	n := len(in.Events)
-	if err := cmp.Or(s.Admit(c, operation.PublishEvents), validation.CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
+	if err := cmp.Or(s.gate.Admit(c, operation.PublishEvents), validation.CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
 		return nil, err
 	}
 	receipts := make([]engine.Receipt, n)
@@ -98,8 +99,8 @@ func CheckBatchSize(path string, n int) error {
 
 // prepare sets an event's tenant and ID, and checks its data against the catalog.
 // index is its position in a batch, or -1.
-func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event, key string, index int) (err error) {
-	if ev.Tenant, err = c.publishScope(ev.Tenant); err != nil {
+func (s *Service) prepare(ctx context.Context, c *access.Principal, ev *surehook.Event, key string, index int) (err error) {
+	if ev.Tenant, err = c.PublishScope(ev.Tenant); err != nil {
 		return err
 	}
 	if c.Partner() != "" && ev.Tenant == "" {
@@ -110,7 +111,7 @@ func (s *Service) prepare(ctx context.Context, c *Principal, ev *surehook.Event,
 		return surehook.Invalid(path, "is required when publishing with a partner key")
 	}
 	s.identify(ev, key, index)
-	return s.types.CheckData(ctx, ev.Type, ev.Content(), &c.validation)
+	return s.types.CheckData(ctx, ev.Type, ev.Content(), c.ValidationBudget())
 }
 
 // identify gives an event without an id one: from the Idempotency-Key, so that
@@ -136,12 +137,12 @@ func unknownOutcome(err error, ids ...string) error {
 
 // counted leaves out of a receipt's deliveries those to endpoints that the caller
 // doesn't see: that others subscribe to a tenant's events isn't for it to know.
-func (s *Service) counted(c *Principal, ev *surehook.Event, r *engine.Receipt) {
+func (s *Service) counted(c *access.Principal, ev *surehook.Event, r *engine.Receipt) {
 	if ev.WebhookIDs != nil { // the caller has named every recipient
 		return
 	}
 	if r.Deliveries > 0 && !c.IsPlatform() {
-		r.Deliveries = s.e.Matching(*ev, c.seesEndpoint)
+		r.Deliveries = s.e.Matching(*ev, c.SeesEndpoint)
 	}
 }
 
@@ -253,3 +254,12 @@ func CloudEventAlias(source, id string) string {
 	sum := sha256.Sum256([]byte(source + "\x00" + id)) // an id cannot contain NUL
 	return "ce_" + hex.EncodeToString(sum[:20])
 }
+
+// UnknownOutcomeError means that events may have been stored. Publishing them again
+// with the same IDs is safe.
+type UnknownOutcomeError struct {
+	error
+	IDs []string
+}
+
+func (e *UnknownOutcomeError) Unwrap() error { return e.error }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -40,8 +41,8 @@ type PullWebhookRequest struct {
 }
 
 // PullWebhook pulls an endpoint's events.
-func (s *Service) PullWebhook(ctx context.Context, c *Principal, in PullWebhookRequest) (*PullResult, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.PullEvents, &in, in.ID)
+func (s *Service) PullWebhook(ctx context.Context, c *access.Principal, in PullWebhookRequest) (*PullResult, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.PullEvents, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +53,7 @@ func (s *Service) PullWebhook(ctx context.Context, c *Principal, in PullWebhookR
 
 // permitted refuses pages with events whose type requires a permission that the key
 // lacks. A page isn't acknowledged by being asked for, so they wait for another key.
-func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
+func (s *Service) permitted(c *access.Principal, pull pullFunc) pullFunc {
 	return func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		page, err := pull(ctx, req)
 		if err != nil {
@@ -60,7 +61,7 @@ func (s *Service) permitted(c *Principal, pull pullFunc) pullFunc {
 		}
 		for i := range page.Items {
 			if typ := page.Items[i].Type; i == 0 || typ != page.Items[i-1].Type {
-				if err := s.permitTypes(ctx, c, []string{typ}); err != nil {
+				if err := s.policy.PermitTypes(ctx, c, []string{typ}); err != nil {
 					return engine.PullPage{}, err
 				}
 			}
@@ -75,19 +76,10 @@ type inboxRef struct {
 	tenant string
 }
 
-// inboxPartner returns the partner to whose events the caller is restricted in a tenant's
-// inbox, or "". A partner's own inbox holds no other events.
-func (c *Principal) inboxPartner(tenant string) string {
-	if tenant == "" {
-		return ""
-	}
-	return c.Partner()
-}
-
 // withinPartner restricts a partner's key to the events that its partner may read. It also
 // ends a stream or a wait once the tenant has moved to another partner.
-func withinPartner(c *Principal, tenant string, pull pullFunc) pullFunc {
-	partner := c.inboxPartner(tenant)
+func withinPartner(c *access.Principal, tenant string, pull pullFunc) pullFunc {
+	partner := c.InboxPartner(tenant)
 	if partner == "" {
 		return pull
 	}
@@ -102,10 +94,10 @@ func withinPartner(c *Principal, tenant string, pull pullFunc) pullFunc {
 }
 
 // serveInbox answers with a page, or with a stream.
-func (s *Service) serveInbox(ctx context.Context, c *Principal, inbox inboxRef, in *PullOptions, pull pullFunc) (*PullResult, error) {
+func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inboxRef, in *PullOptions, pull pullFunc) (*PullResult, error) {
 	pull = s.permitted(c, s.whileActive(c, withinPartner(c, inbox.tenant, pull)))
 	if in.Stream || in.Wait > 0 {
-		release, err := s.addReader(c.Account(), inbox.key)
+		release, err := s.gate.AddReader(c.Account(), inbox.key)
 		if err != nil {
 			return nil, err
 		}
@@ -167,12 +159,12 @@ func acked(n int, err error) (*AckResult, error) {
 }
 
 // AckWebhook acknowledges an endpoint's events.
-func (s *Service) AckWebhook(ctx context.Context, c *Principal, in AckWebhookRequest) (*AckResult, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.AckEvents, &in, in.ID)
+func (s *Service) AckWebhook(ctx context.Context, c *access.Principal, in AckWebhookRequest) (*AckResult, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.AckEvents, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return acked(s.e.Acknowledge(ctx, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.inboxPartner(ep.Tenant)}))
+	return acked(s.e.Acknowledge(ctx, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.InboxPartner(ep.Tenant)}))
 }
 
 // InboxView is how full an inbox is.
@@ -201,8 +193,8 @@ func (s *Service) inboxes(ctx context.Context, keys []int64) (map[int64]InboxVie
 }
 
 // GetInbox returns an endpoint's inbox size.
-func (s *Service) GetInbox(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*InboxView, error) {
-	if _, err := s.beginWebhook(ctx, c, operation.GetInbox, &in, in.ID); err != nil {
+func (s *Service) GetInbox(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*InboxView, error) {
+	if _, err := s.gate.BeginWebhook(ctx, c, operation.GetInbox, &in, in.ID); err != nil {
 		return nil, err
 	}
 	st, err := s.e.InboxState(ctx, in.ID)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -37,25 +38,6 @@ type BySession struct {
 	PartnerID string `query:"partner_id" doc:"The partner that owns the session. For platform keys only."`
 }
 
-func sessionScope(c *Principal, in BySession) (engine.SessionScope, error) {
-	tenant, err := c.scope(in.TenantID)
-	switch {
-	case err != nil:
-		return engine.SessionScope{}, err
-	case in.PartnerID == "":
-	case in.TenantID != "":
-		return engine.SessionScope{}, surehook.Invalid("partner_id", "cannot be combined with tenant_id")
-	case c.IsPlatform():
-		return engine.SessionScope{Partner: in.PartnerID}, nil
-	case c.Partner() != in.PartnerID:
-		return engine.SessionScope{}, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
-	}
-	if tenant != "" {
-		return engine.SessionScope{Tenant: tenant}, nil
-	}
-	return engine.SessionScope{Partner: c.Partner()}, nil
-}
-
 func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*PullSessionView, error) {
 	inboxes, err := s.inboxes(ctx, []int64{p.Key})
 	if err != nil {
@@ -65,8 +47,8 @@ func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) 
 }
 
 // inboxOf finds a session's inbox.
-func (s *Service) inboxOf(ctx context.Context, c *Principal, in BySession) (int64, error) {
-	of, err := sessionScope(c, in)
+func (s *Service) inboxOf(ctx context.Context, c *access.Principal, in BySession) (int64, error) {
+	of, err := c.SessionScope(in.TenantID, in.PartnerID)
 	if err != nil {
 		return 0, err
 	}
@@ -89,7 +71,7 @@ type SessionInput struct {
 }
 
 // OpenSession opens a session or keeps it alive.
-func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionRequest) (*PullSessionView, error) {
+func (s *Service) OpenSession(ctx context.Context, c *access.Principal, in OpenSessionRequest) (*PullSessionView, error) {
 	of, err := s.beginSession(c, operation.OpenSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
@@ -102,7 +84,7 @@ func (s *Service) OpenSession(ctx context.Context, c *Principal, in OpenSessionR
 }
 
 // GetSession returns a session.
-func (s *Service) GetSession(ctx context.Context, c *Principal, in BySession) (*PullSessionView, error) {
+func (s *Service) GetSession(ctx context.Context, c *access.Principal, in BySession) (*PullSessionView, error) {
 	of, err := s.beginSession(c, operation.GetSession, &in, in)
 	if err != nil {
 		return nil, err
@@ -121,13 +103,13 @@ type ListSessionsRequest struct {
 }
 
 // ListSessions lists sessions.
-func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSessionsRequest) (*paging.List[PullSessionView], error) {
-	p, err := s.beginList(c, operation.ListSessions, &in, "sessions")
+func (s *Service) ListSessions(ctx context.Context, c *access.Principal, in ListSessionsRequest) (*paging.List[PullSessionView], error) {
+	p, err := s.gate.BeginList(c, operation.ListSessions, &in, "sessions")
 	if err != nil {
 		return nil, err
 	}
-	of := c.viewer()
-	if of.Tenant, err = c.scope(in.TenantID); err != nil {
+	of := c.Viewer()
+	if of.Tenant, err = c.Scope(in.TenantID); err != nil {
 		return nil, err
 	}
 	rows, err := s.store.ListPullSessions(ctx, of, p)
@@ -144,7 +126,7 @@ func (s *Service) ListSessions(ctx context.Context, c *Principal, in ListSession
 }
 
 // CloseSession closes a session.
-func (s *Service) CloseSession(ctx context.Context, c *Principal, in BySession) error {
+func (s *Service) CloseSession(ctx context.Context, c *access.Principal, in BySession) error {
 	of, err := s.beginSession(c, operation.CloseSession, &in, in)
 	if err != nil {
 		return err
@@ -159,7 +141,7 @@ type PullSessionRequest struct {
 }
 
 // PullSession pulls a session's events.
-func (s *Service) PullSession(ctx context.Context, c *Principal, in PullSessionRequest) (*PullResult, error) {
+func (s *Service) PullSession(ctx context.Context, c *access.Principal, in PullSessionRequest) (*PullResult, error) {
 	of, err := s.beginSession(c, operation.PullSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
@@ -182,10 +164,18 @@ type AckSessionRequest struct {
 }
 
 // AckSession acknowledges a session's events.
-func (s *Service) AckSession(ctx context.Context, c *Principal, in AckSessionRequest) (*AckResult, error) {
+func (s *Service) AckSession(ctx context.Context, c *access.Principal, in AckSessionRequest) (*AckResult, error) {
 	of, err := s.beginSession(c, operation.AckSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
 	}
-	return acked(s.e.AcknowledgeSession(ctx, of, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.inboxPartner(of.Tenant)}, c.Actor()))
+	return acked(s.e.AcknowledgeSession(ctx, of, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.InboxPartner(of.Tenant)}, c.Actor()))
+}
+
+// beginSession is begin for a use case about one pull session. It returns the session's scope.
+func (s *Service) beginSession(c *access.Principal, op *operation.Spec, in any, session BySession) (engine.SessionScope, error) {
+	if err := s.gate.Begin(c, op, in); err != nil {
+		return engine.SessionScope{}, err
+	}
+	return c.SessionScope(session.TenantID, session.PartnerID)
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -108,20 +109,12 @@ func refuseEmptyCredentials(oauth2 *OAuth2Input, basic *BasicAuthInput, tls *TLS
 	return nil
 }
 
-// forManagers hides text that may contain a receiver's token from keys without webhooks:manage.
-func (c *Principal) forManagers(text string) string {
-	if text == "" || c.EditsEndpoints() {
-		return text
-	}
-	return credential.Hidden
-}
-
-func viewCredentials(c *Principal, saved surehook.Credentials) (v CredentialsView) {
+func viewCredentials(c *access.Principal, saved surehook.Credentials) (v CredentialsView) {
 	if o := saved.OAuth2; o != nil {
-		v.OAuth2 = &OAuth2View{TokenURL: c.forManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience, Resource: o.Resource}
+		v.OAuth2 = &OAuth2View{TokenURL: c.ForManagers(o.TokenURL), ClientID: o.ClientID, Scopes: o.Scopes, Audience: o.Audience, Resource: o.Resource}
 	}
 	if b := saved.BasicAuth; b != nil {
-		v.BasicAuth = &BasicAuthView{Username: c.forManagers(b.Username)}
+		v.BasicAuth = &BasicAuthView{Username: c.ForManagers(b.Username)}
 		if b.Password == "" { // the user name is an API key
 			v.BasicAuth.Username = credential.Hidden
 		}

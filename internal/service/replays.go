@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -98,8 +99,8 @@ type ReplayRequest struct {
 }
 
 // Replay replays events.
-func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*Queued, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.Replay, &in, in.ID)
+func (s *Service) Replay(ctx context.Context, c *access.Principal, in ReplayRequest) (*Queued, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.Replay, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -108,12 +109,12 @@ func (s *Service) Replay(ctx context.Context, c *Principal, in ReplayRequest) (*
 	})
 }
 
-func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
+func (s *Service) startReplay(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
 	if in.Status == storage.ReplayUndelivered {
 		return s.replayUndelivered(ctx, c, ep, in)
 	}
 	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
-		Permit: func(typ string) error { return s.permitTypes(ctx, c, []string{typ}) }}
+		Permit: func(typ string) error { return s.policy.PermitTypes(ctx, c, []string{typ}) }}
 	apitypes.Assign(&req.Since, in.Since)
 	apitypes.Assign(&req.Until, in.Until)
 	apitypes.Assign(&req.AcceptedSince, in.AcceptedSince)
@@ -122,7 +123,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 	}
 	if in.Background {
 		// Whoever asked is gone when the job meets the events.
-		if err := s.permitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
+		if err := s.policy.PermitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 			return nil, err
 		}
 		job, err := s.e.StartReplay(ctx, ep.ID, req, c.Actor())
@@ -140,7 +141,7 @@ func (s *Service) startReplay(ctx context.Context, c *Principal, ep *surehook.En
 		q.Warning = replayWarning(ep)
 	}
 	if len(req.IDs) == 1 {
-		if ev, err := s.findEvent(ctx, c, apitypes.ByEvent{ID: req.IDs[0], TenantID: ep.Tenant}); err == nil { // the pylota profile skips unknown IDs
+		if ev, err := s.policy.Event(ctx, c, apitypes.ByEvent{ID: req.IDs[0], TenantID: ep.Tenant}); err == nil { // the pylota profile skips unknown IDs
 			singleRetry{s, c, ep, ev.Key}.prioritize(ctx, q)
 		}
 	}
@@ -154,16 +155,16 @@ type ListReplaysRequest struct {
 }
 
 // ListReplays lists background replays.
-func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysRequest) (*paging.List[ReplayView], error) {
-	p, err := s.beginList(c, operation.ListReplays, &in, "replays")
+func (s *Service) ListReplays(ctx context.Context, c *access.Principal, in ListReplaysRequest) (*paging.List[ReplayView], error) {
+	p, err := s.gate.BeginList(c, operation.ListReplays, &in, "replays")
 	if err != nil {
 		return nil, err
 	}
-	ep, err := s.endpointFilter(ctx, c, in.WebhookID)
+	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.store.ListReplays(ctx, ep.Key, c.viewer(), p)
+	rows, err := s.store.ListReplays(ctx, ep.Key, c.Viewer(), p)
 	if err != nil {
 		return nil, err
 	}
@@ -171,16 +172,8 @@ func (s *Service) ListReplays(ctx context.Context, c *Principal, in ListReplaysR
 		func(r *surehook.Replay) (ReplayView, bool) { return viewReplay(r), true }), nil
 }
 
-func (s *Service) visibleReplay(ctx context.Context, c *Principal, id string) (*surehook.Replay, error) {
-	r, err := s.store.GetReplay(ctx, id)
-	if err == nil && !s.visibleEndpoints(ctx, c)(r.EndpointKey, r.EndpointID) {
-		err = surehook.Errorf(surehook.NotFound, "no such replay")
-	}
-	return r, err
-}
-
-func (s *Service) findReplay(ctx context.Context, c *Principal, id string) (*ReplayView, error) {
-	r, err := s.visibleReplay(ctx, c, id)
+func (s *Service) findReplay(ctx context.Context, c *access.Principal, id string) (*ReplayView, error) {
+	r, err := s.policy.Replay(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
@@ -188,16 +181,16 @@ func (s *Service) findReplay(ctx context.Context, c *Principal, id string) (*Rep
 }
 
 // GetReplay returns a background replay.
-func (s *Service) GetReplay(ctx context.Context, c *Principal, in apitypes.ByID) (*ReplayView, error) {
-	if err := s.begin(c, operation.GetReplay, &in); err != nil {
+func (s *Service) GetReplay(ctx context.Context, c *access.Principal, in apitypes.ByID) (*ReplayView, error) {
+	if err := s.gate.Begin(c, operation.GetReplay, &in); err != nil {
 		return nil, err
 	}
 	return s.findReplay(ctx, c, in.ID)
 }
 
 // CancelReplay cancels a background replay.
-func (s *Service) CancelReplay(ctx context.Context, c *Principal, in apitypes.ByID) (*ReplayView, error) {
-	if err := s.begin(c, operation.CancelReplay, &in); err != nil {
+func (s *Service) CancelReplay(ctx context.Context, c *access.Principal, in apitypes.ByID) (*ReplayView, error) {
+	if err := s.gate.Begin(c, operation.CancelReplay, &in); err != nil {
 		return nil, err
 	}
 	if _, err := s.findReplay(ctx, c, in.ID); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -68,14 +69,14 @@ func (w RetryWait) Explain() string {
 // singleRetry is a request that names one delivery, which then takes the endpoint's next request.
 type singleRetry struct {
 	s        *Service
-	caller   *Principal
+	caller   *access.Principal
 	endpoint *surehook.Endpoint
 	event    int64
 }
 
 // run calls replay, which queues the delivery, unless the receiver has asked for a delay.
 func (r singleRetry) run(ctx context.Context, replay func() (*Queued, error)) (*Queued, error) {
-	audit := r.s.audit(r.caller, "webhook.replay", r.endpoint.ID, `{"events":1}`)
+	audit := r.caller.Audit(r.s.now(), "webhook.replay", r.endpoint.ID, `{"events":1}`)
 	audit.Tenant = r.endpoint.Tenant
 	deferred, err := r.s.parts.Retrier.Defer(ctx, r.endpoint, r.event, audit)
 	if err != nil {
@@ -107,7 +108,7 @@ func (r singleRetry) prioritize(ctx context.Context, q *Queued) {
 }
 
 // prioritizeLetter is singleRetry.prioritize for the replay of one dead letter.
-func (s *Service) prioritizeLetter(ctx context.Context, c *Principal, letter *surehook.DeadLetter, q *Queued) {
+func (s *Service) prioritizeLetter(ctx context.Context, c *access.Principal, letter *surehook.DeadLetter, q *Queued) {
 	if ep := s.e.Endpoint(letter.EndpointKey); ep != nil {
 		singleRetry{s, c, ep, letter.EventKey}.prioritize(ctx, q)
 	}

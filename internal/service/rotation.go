@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 const oldSecondaryWarning = "the secondary signature still uses the old signing secret, which stays valid for it until you set secondary_signature.secret"
 
 // rotateSecret replaces the secret of an endpoint that the caller may change.
-func (s *Service) rotateSecret(ctx context.Context, c *Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
+func (s *Service) rotateSecret(ctx context.Context, c *access.Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
 	before, err := s.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
@@ -50,8 +51,8 @@ func (s *Service) OfferSecondarySecret(id, secret string) (string, error) {
 }
 
 // AcceptSecondarySecret updates the secondary signature's secret, with the permissions of UpdateWebhook.
-func (s *Service) AcceptSecondarySecret(ctx context.Context, c *Principal, in AcceptOfferRequest) (*WebhookView, error) {
-	ep, err := s.endpoint(ctx, c, in.ID)
+func (s *Service) AcceptSecondarySecret(ctx context.Context, c *access.Principal, in AcceptOfferRequest) (*WebhookView, error) {
+	ep, err := s.policy.Endpoint(ctx, c, in.ID)
 	if err != nil {
 		return nil, err
 	}

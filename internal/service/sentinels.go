@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -116,8 +117,8 @@ type DeletedSentinel struct {
 }
 
 // watcher is the caller as the sentinels' service knows it.
-func (c *Principal) watcher(tenant string) sentinel.Caller {
-	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.May(surehook.PermWebhooksManage), Sees: c.seesEndpoint, Actor: c.Actor()}
+func watcher(c *access.Principal, tenant string) sentinel.Caller {
+	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.May(surehook.PermWebhooksManage), Sees: c.SeesEndpoint, Actor: c.Actor()}
 	if tenant == "" {
 		w.Partner = c.Partner()
 	}
@@ -131,12 +132,12 @@ type CreateSentinelRequest struct {
 }
 
 // CreateSentinel creates a sentinel.
-func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSentinelRequest) (*sentinel.View, error) {
-	if err := s.begin(c, operation.CreateSentinel, &in); err != nil {
+func (s *Service) CreateSentinel(ctx context.Context, c *access.Principal, in CreateSentinelRequest) (*sentinel.View, error) {
+	if err := s.gate.Begin(c, operation.CreateSentinel, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
-		tenant, err := c.scope(in.Body.TenantID)
+		tenant, err := c.Scope(in.Body.TenantID)
 		if err != nil {
 			return nil, err
 		}
@@ -147,7 +148,7 @@ func (s *Service) CreateSentinel(ctx context.Context, c *Principal, in CreateSen
 		if err := s.permitClauses(ctx, c, spec.Match); err != nil {
 			return nil, err
 		}
-		v, err := s.opt.Sentinels.Create(ctx, c.watcher(tenant), spec)
+		v, err := s.opt.Sentinels.Create(ctx, watcher(c, tenant), spec)
 		if err != nil {
 			return nil, err
 		}
@@ -166,16 +167,16 @@ type ListSentinelsRequest struct {
 }
 
 // ListSentinels lists sentinels.
-func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentinelsRequest) (*SentinelList, error) {
-	p, err := s.beginList(c, operation.ListSentinels, &in, "sentinels")
+func (s *Service) ListSentinels(ctx context.Context, c *access.Principal, in ListSentinelsRequest) (*SentinelList, error) {
+	p, err := s.gate.BeginList(c, operation.ListSentinels, &in, "sentinels")
 	if err != nil {
 		return nil, err
 	}
-	tenant, err := c.scope(in.TenantID)
+	tenant, err := c.Scope(in.TenantID)
 	if err != nil {
 		return nil, err
 	}
-	views, next, err := s.opt.Sentinels.List(ctx, c.watcher(tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
+	views, next, err := s.opt.Sentinels.List(ctx, watcher(c, tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
 		Provider: in.Provider, Status: in.Status})
 	if err != nil {
 		return nil, err
@@ -188,11 +189,11 @@ func (s *Service) ListSentinels(ctx context.Context, c *Principal, in ListSentin
 }
 
 // GetSentinel returns a sentinel.
-func (s *Service) GetSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*sentinel.View, error) {
-	if err := s.begin(c, operation.GetSentinel, &in); err != nil {
+func (s *Service) GetSentinel(ctx context.Context, c *access.Principal, in apitypes.ByID) (*sentinel.View, error) {
+	if err := s.gate.Begin(c, operation.GetSentinel, &in); err != nil {
 		return nil, err
 	}
-	v, err := s.opt.Sentinels.Get(ctx, c.watcher(c.Tenant()), in.ID)
+	v, err := s.opt.Sentinels.Get(ctx, watcher(c, c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -206,11 +207,11 @@ type UpdateSentinelRequest struct {
 }
 
 // UpdateSentinel updates a sentinel.
-func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSentinelRequest) (*sentinel.View, error) {
-	if err := s.begin(c, operation.UpdateSentinel, &in); err != nil {
+func (s *Service) UpdateSentinel(ctx context.Context, c *access.Principal, in UpdateSentinelRequest) (*sentinel.View, error) {
+	if err := s.gate.Begin(c, operation.UpdateSentinel, &in); err != nil {
 		return nil, err
 	}
-	b, who := &in.Body, c.watcher(c.Tenant())
+	b, who := &in.Body, watcher(c, c.Tenant())
 	var v sentinel.View
 	var err error
 	switch {
@@ -230,8 +231,8 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *Principal, in UpdateSen
 }
 
 // pauseSentinel pauses or resumes a sentinel. Resuming needs the same permissions as enabling an endpoint.
-func (s *Service) pauseSentinel(ctx context.Context, c *Principal, id string, paused bool) (sentinel.View, error) {
-	who := c.watcher(c.Tenant())
+func (s *Service) pauseSentinel(ctx context.Context, c *access.Principal, id string, paused bool) (sentinel.View, error) {
+	who := watcher(c, c.Tenant())
 	if !paused {
 		current, err := s.opt.Sentinels.Get(ctx, who, id)
 		if err != nil {
@@ -244,9 +245,9 @@ func (s *Service) pauseSentinel(ctx context.Context, c *Principal, id string, pa
 	return s.opt.Sentinels.Pause(ctx, who, id, paused)
 }
 
-func (s *Service) permitClauses(ctx context.Context, c *Principal, match []sentinel.MatchClause) error {
+func (s *Service) permitClauses(ctx context.Context, c *access.Principal, match []sentinel.MatchClause) error {
 	for _, m := range match {
-		if err := s.permitTypes(ctx, c, orAll(m.Types)); err != nil {
+		if err := s.policy.PermitTypes(ctx, c, orAll(m.Types)); err != nil {
 			return err
 		}
 	}
@@ -254,11 +255,11 @@ func (s *Service) permitClauses(ctx context.Context, c *Principal, match []senti
 }
 
 // DeleteSentinel deletes a sentinel.
-func (s *Service) DeleteSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*DeletedSentinel, error) {
-	if err := s.begin(c, operation.DeleteSentinel, &in); err != nil {
+func (s *Service) DeleteSentinel(ctx context.Context, c *access.Principal, in apitypes.ByID) (*DeletedSentinel, error) {
+	if err := s.gate.Begin(c, operation.DeleteSentinel, &in); err != nil {
 		return nil, err
 	}
-	if err := s.opt.Sentinels.Remove(ctx, c.watcher(c.Tenant()), in.ID); err != nil {
+	if err := s.opt.Sentinels.Remove(ctx, watcher(c, c.Tenant()), in.ID); err != nil {
 		return nil, err
 	}
 	return &DeletedSentinel{OK: true, ID: in.ID}, nil
@@ -271,11 +272,11 @@ type PollResult struct {
 }
 
 // PollSentinel polls a sentinel's provider now.
-func (s *Service) PollSentinel(ctx context.Context, c *Principal, in apitypes.ByID) (*PollResult, error) {
-	if err := s.begin(c, operation.PollSentinel, &in); err != nil {
+func (s *Service) PollSentinel(ctx context.Context, c *access.Principal, in apitypes.ByID) (*PollResult, error) {
+	if err := s.gate.Begin(c, operation.PollSentinel, &in); err != nil {
 		return nil, err
 	}
-	n, err := s.opt.Sentinels.PollNow(ctx, c.watcher(c.Tenant()), in.ID)
+	n, err := s.opt.Sentinels.PollNow(ctx, watcher(c, c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -299,8 +300,8 @@ func viewProvider(ctx context.Context, p sentinel.Provider) SentinelProviderView
 }
 
 // ListSentinelProviders lists sentinel providers.
-func (s *Service) ListSentinelProviders(ctx context.Context, c *Principal, in apitypes.NoInput) (*SentinelProviderList, error) {
-	if err := s.begin(c, operation.ListSentinelProviders, &in); err != nil {
+func (s *Service) ListSentinelProviders(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*SentinelProviderList, error) {
+	if err := s.gate.Begin(c, operation.ListSentinelProviders, &in); err != nil {
 		return nil, err
 	}
 	view := func(p sentinel.Provider) SentinelProviderView { return viewProvider(ctx, p) }
@@ -313,8 +314,8 @@ type GetSentinelProviderRequest struct {
 }
 
 // GetSentinelProvider returns a sentinel provider.
-func (s *Service) GetSentinelProvider(ctx context.Context, c *Principal, in GetSentinelProviderRequest) (*SentinelProviderView, error) {
-	if err := s.begin(c, operation.GetSentinelProvider, &in); err != nil {
+func (s *Service) GetSentinelProvider(ctx context.Context, c *access.Principal, in GetSentinelProviderRequest) (*SentinelProviderView, error) {
+	if err := s.gate.Begin(c, operation.GetSentinelProvider, &in); err != nil {
 		return nil, err
 	}
 	p, err := s.opt.Sentinels.Providers().ByName(in.Slug)

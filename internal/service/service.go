@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -41,8 +42,8 @@ type Options struct {
 	// Stopping reports whether the server has begun to shut down. It may be nil.
 	Stopping func() bool
 
-	Limits  RequestLimits
-	SvixJWT SvixJWT
+	Limits  access.RequestLimits
+	SvixJWT access.SvixJWT
 	Email   bool             // whether this node sends email
 	Sources *source.Tracker  // nil: there are none
 	Now     func() time.Time // time.Now
@@ -57,14 +58,18 @@ type Options struct {
 // Service implements the use cases. It holds caches and rate limits, so all
 // transports of a node share one.
 type Service struct {
+	Auth      *access.Authenticator
+	Admission access.Admission
+
+	gate      *access.Gate
+	policy    *access.Policy
+	issuer    *access.Issuer
 	e         *engine.Engine
 	store     surehook.Store
 	caps      *storage.Capabilities
 	parts     *engineparts.Common
 	log       *slog.Logger
 	now       func() time.Time
-	keys      *keyCache
-	scrapers  scrapers
 	types     *catalog.Catalog
 	opt       Options
 	ready     readiness
@@ -72,9 +77,6 @@ type Service struct {
 	standings *standings
 	started   time.Time
 	flights   flights
-	limits    *limiters
-	budgets   budgets
-	svixKey   *surehook.APIKey // nil without a JWT secret
 
 	defaultProfile recentProfile
 
@@ -106,15 +108,16 @@ func New(opt Options) *Service {
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.caps = s.parts.Capabilities
-	s.keys = newKeyCache(s.store, s.now, s.log)
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
-		EachEndpoint: s.eachSubscriber, CheckPermission: checkPermission, Now: s.now, Logger: s.log,
+		EachEndpoint: s.eachSubscriber, CheckPermission: access.CheckPermission, Now: s.now, Logger: s.log,
 		Changed: func(ctx context.Context) { s.accessChanged(ctx, "") }})
+	s.Auth = access.NewAuthenticator(s.e, access.Credentials{Operator: opt.Operator, Rules: opt.Rules, SvixJWT: opt.SvixJWT}, s.now, s.log)
+	s.policy = access.NewPolicy(s.e, s.types, s.now)
+	s.gate = access.NewGate(s.policy, opt.Limits, s.now)
+	s.Admission = s.gate
+	s.issuer = access.NewIssuer(s.e, opt.Portal, s.now)
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
-	s.limits = newLimiters(opt.Limits)
-	s.budgets = newBudgets(opt.Limits)
-	s.svixKey = opt.SvixJWT.key()
 	s.started = s.now()
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
@@ -126,11 +129,8 @@ func (s *Service) EndWaits() { s.close() }
 // Close saves what is kept in memory. Call it after the last request.
 func (s *Service) Close(ctx context.Context) {
 	s.EndWaits()
-	s.keys.uses.close(ctx)
+	s.Auth.Close(ctx)
 }
-
-// NewRequestID returns an ID for a request that came without one.
-func (s *Service) NewRequestID() string { return s.e.NewID("req") }
 
 // readiness remembers for a moment whether the store could be written.
 type readiness struct {
@@ -155,9 +155,7 @@ func (s *Service) Ready(ctx context.Context) error {
 	return s.ready.err
 }
 
-// audit makes an entry for a change that doesn't pass through the engine.
-func (s *Service) audit(c *Principal, action, target, details string) *surehook.AuditEntry {
-	return &surehook.AuditEntry{At: s.now(), Actor: c.Key.ID, Action: action, Target: target, Tenant: c.Tenant(), RequestID: c.RequestID, Details: details}
-}
-
 func (s *Service) stopping() bool { return s.opt.Stopping != nil && s.opt.Stopping() }
+
+// storeNow returns the time by the clock that decides whether a scheduled event is due.
+func (s *Service) storeNow() time.Time { return s.caps.Now(s.now) }

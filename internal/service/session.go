@@ -1,70 +1,24 @@
 package service
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
-
-// AuthenticateSession returns the principal of a live session: its key, or one tenant's
-// portal. It fails with Unauthorized once the API key that opened the session is
-// revoked, or its login rule is gone, and with Forbidden while its tenant is suspended.
-func (s *Service) AuthenticateSession(ctx context.Context, session *surehook.Session) (*Principal, error) {
-	if len(session.KeyHash) != sha256.Size {
-		return nil, errKey
-	}
-	key, err := s.stands(ctx, session)
-	if err != nil {
-		return nil, err
-	}
-	var disabled []Feature
-	switch session.Kind {
-	case surehook.SessionConsole:
-	case surehook.SessionPortal, surehook.SessionLink:
-		if session.Tenant == "" {
-			return nil, errKey
-		}
-		if err := s.checkParentToken(ctx, session); err != nil {
-			return nil, err
-		}
-		key = &surehook.APIKey{ID: session.ID, Name: "portal", Tenant: session.Tenant}
-		key.Permissions, disabled, err = decodePortalRights(session.Permissions)
-		if err != nil {
-			return nil, err
-		}
-	default:
-		return nil, errKey
-	}
-	return s.unlessSuspended(ctx, &Principal{Key: key, tenants: s.e, counted: new(atomic.Bool), disabled: disabled, endUser: session.Kind != surehook.SessionConsole})
-}
-
-// stands gives what a session stands on: an API key, or a rule of who may sign in.
-func (s *Service) stands(ctx context.Context, session *surehook.Session) (*surehook.APIKey, error) {
-	if s.svixKey != nil && bytes.Equal(s.svixKey.Hash, session.KeyHash) {
-		return s.svixKey, nil
-	}
-	for _, rule := range s.opt.Rules {
-		if bytes.Equal(rule.Hash, session.KeyHash) {
-			key := *rule
-			key.ID, key.Name = session.Subject, strings.TrimPrefix(session.Subject, "oidc:")
-			return &key, nil
-		}
-	}
-	return s.keys.findHash(ctx, [sha256.Size]byte(session.KeyHash))
-}
 
 // PortalLinkInput asks for a link.
 type PortalLinkInput struct {
@@ -76,7 +30,7 @@ type PortalLinkInput struct {
 	ReturnURL   string   `json:"return_url,omitempty" maxLength:"1000" doc:"An http or https URL of your application. The standalone layout links to it, as does the page of an expired session or a used link."`
 	Page        string   `json:"page,omitempty" maxLength:"2000" doc:"The page that the link opens, such as /endpoints/ID or /events/ID. Default: the overview."`
 
-	DisabledFeatures []Feature `json:"disabled_features,omitempty" maxItems:"20"` // TransformSchema describes it
+	DisabledFeatures []access.Feature `json:"disabled_features,omitempty" maxItems:"20"` // TransformSchema describes it
 }
 
 // PortalLink is a single-use link. Its URL is relative if Options.Portal is.
@@ -99,69 +53,46 @@ func (l *PortalLink) MakeAbsolute(host string, tls bool) {
 	l.URL = origin.String() + l.URL
 }
 
-// portalPermissions are those that a portal can have beside those that event types
-// require.
-var portalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsPull}
-
-// checkPortalPermissions refuses permissions that a link cannot have. Without admin, the
-// caller can pass on webhooks:reveal and custom permissions only if it has them, because it
-// could open the link itself.
-func checkPortalPermissions(c *Principal, names []string) error {
-	for i, name := range names {
-		if slices.Contains(portalPermissions, name) {
-			continue
-		}
-		builtIn := slices.Contains(permissions, name) || platformOnly(name)
-		if builtIn || !permission(name) {
-			return surehook.Invalid(fmt.Sprintf("permissions[%d]", i), "must be read, webhooks:manage, webhooks:reveal, events:pull or a custom permission such as mail:read")
-		}
-		if !c.May(surehook.PermAdmin) && !c.May(name) {
-			return &PermissionError{Required: name}
-		}
-	}
-	return nil
-}
-
 // CreatePortalLink creates a portal link.
-func (s *Service) CreatePortalLink(ctx context.Context, c *Principal, in PortalLinkInput) (*PortalLink, error) {
-	if err := s.begin(c, operation.CreatePortalLink, &in); err != nil {
+func (s *Service) CreatePortalLink(ctx context.Context, c *access.Principal, in PortalLinkInput) (*PortalLink, error) {
+	if err := s.gate.Begin(c, operation.CreatePortalLink, &in); err != nil {
 		return nil, err
 	}
-	if !tenantName.MatchString(in.TenantID) {
+	if !access.ValidName(in.TenantID) {
 		return nil, surehook.Invalid("tenant_id", "must be at most 200 printable ASCII characters without spaces")
 	}
 	perms := []string{surehook.PermRead}
 	if in.Permissions != nil {
 		perms = slices.Compact(slices.Sorted(slices.Values(in.Permissions)))
 	}
-	if err := checkPortalPermissions(c, in.Permissions); err != nil {
+	if err := access.CheckPortalPermissions(c, in.Permissions); err != nil {
 		return nil, err
 	}
 	if !slices.Contains(perms, surehook.PermRead) {
 		return nil, surehook.Invalid("permissions", "must include read")
 	}
-	if err := cmp.Or(checkReturnURL(in.ReturnURL), checkPortalPage(in.Page), checkFeatureNames(in.DisabledFeatures)); err != nil {
+	if err := cmp.Or(checkReturnURL(in.ReturnURL), checkPortalPage(in.Page), access.CheckFeatureNames(in.DisabledFeatures)); err != nil {
 		return nil, err
 	}
-	tenant, err := c.tenantID(in.TenantID)
+	tenant, err := c.TenantID(in.TenantID)
 	if err != nil {
 		return nil, err
 	}
 	now := s.now()
-	token := NewToken()
+	token := access.NewToken()
 	linkURL, err := s.portalLinkURL(token, in)
 	if err != nil {
 		return nil, err
 	}
-	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: hashToken(token), KeyHash: c.Key.Hash, Tenant: tenant,
-		Permissions: encodePortalRights(perms, in.DisabledFeatures),
+	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: access.HashToken(token), KeyHash: c.Key.Hash, Tenant: tenant,
+		Permissions: access.EncodePortalRights(perms, in.DisabledFeatures),
 		CreatedAt:   now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
-	a := s.audit(c, "portal_link.create", link.ID, "")
+	a := c.Audit(s.now(), "portal_link.create", link.ID, "")
 	a.Tenant = tenant
 	if err := s.store.OpenSession(ctx, link, nil, a); err != nil {
 		return nil, err
 	}
-	return &PortalLink{URL: linkURL, ExpiresAt: apitypes.Timestamp(link.ExpiresAt), Warnings: s.permissionWarnings(ctx, c, perms, portalPermissions)}, nil
+	return &PortalLink{URL: linkURL, ExpiresAt: apitypes.Timestamp(link.ExpiresAt), Warnings: s.policy.PermissionWarnings(ctx, c, perms, access.PortalPermissions)}, nil
 }
 
 // maxReturnURL keeps a sealed return URL well within the limits of cookies and proxies.
@@ -239,3 +170,13 @@ func (s *Service) OpenReturnURL(sealed, holder string) string {
 }
 
 func returnURLName(holder string) string { return "portal-return:" + holder }
+
+// TransformSchema implements huma.SchemaTransformer.
+func (PortalLinkInput) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	features := s.Properties["disabled_features"]
+	features.Description = fmt.Sprintf("Features that the customer can neither set nor change: transforms (%s), authentication (%s), "+
+		"destinations (AWS) and operational_events (surehook:* types). Endpoints keep their existing settings.",
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Transforms), ", "),
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Authentication), ", "))
+	return s
+}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog"
-	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // Shared gives the use cases in service/svix the rules and caches that they share with
@@ -26,14 +26,6 @@ func (x Shared) Now() time.Time { return x.s.now() }
 // ScanLimit returns the number of rows that one page of a search may examine.
 func (x Shared) ScanLimit() int { return x.s.opt.LookThrough }
 
-// Begin admits the caller, validates the input that in points to and applies the outbound limits.
-func (x Shared) Begin(c *Principal, op *operation.Spec, in any) error { return x.s.begin(c, op, in) }
-
-// Audit returns an audit entry for a change that does not pass through the engine.
-func (x Shared) Audit(c *Principal, action, target, details string) *surehook.AuditEntry {
-	return x.s.audit(c, action, target, details)
-}
-
 // Lock admits one request with a name at a time on this node.
 func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error) {
 	return x.s.flights.enter(ctx, name)
@@ -42,22 +34,9 @@ func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error
 // Catalog returns the event types, hidden ones included.
 func (x Shared) Catalog() *catalog.Catalog { return x.s.types }
 
-// VisibleTypes returns the event types that the caller may see.
-func (x Shared) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
-	return x.s.visibleTypes(ctx, c)
-}
-
-// Auditor attributes changes of the catalog to the caller.
-func (x Shared) Auditor(c *Principal) catalog.Auditor { return x.s.auditor(c) }
-
-// PermitTypes fails if a pattern matches an event type whose permission the caller lacks.
-func (x Shared) PermitTypes(ctx context.Context, c *Principal, patterns []string) error {
-	return x.s.permitTypes(ctx, c, patterns)
-}
-
 // CheckData validates an event's data if its type asks for that.
-func (x Shared) CheckData(ctx context.Context, c *Principal, eventType string, data []byte) error {
-	return x.s.types.CheckData(ctx, eventType, data, &c.validation)
+func (x Shared) CheckData(ctx context.Context, c *access.Principal, eventType string, data []byte) error {
+	return x.s.types.CheckData(ctx, eventType, data, c.ValidationBudget())
 }
 
 // ChargeTestData counts the data that a caller gave to a test as its tenant's usage.
@@ -71,14 +50,9 @@ func (x Shared) Payloads(ctx context.Context, events []int64, maxBytes int) (map
 	return x.s.payloads(ctx, events, maxBytes)
 }
 
-// DataForbidden reports whether the caller may not read an event's data.
-func (x Shared) DataForbidden(ctx context.Context, c *Principal, eventType, eventPartner string) (bool, error) {
-	return x.s.dataForbidden(ctx, c, eventType, eventPartner)
-}
-
 // ViewAttempt returns the parts of an event's attempt that the caller may see.
-func (x Shared) ViewAttempt(ctx context.Context, c *Principal, a *surehook.Attempt, ev *surehook.Event) AttemptView {
-	describeEvent(a, ev)
+func (x Shared) ViewAttempt(ctx context.Context, c *access.Principal, a *surehook.Attempt, ev *surehook.Event) AttemptView {
+	access.DescribeEvent(a, ev)
 	return x.s.viewAttempt(ctx, c, a)
 }
 
@@ -88,8 +62,17 @@ func (x Shared) RetireApplication(ctx context.Context, app *surehook.Tenant) err
 	if err := x.s.caps.TenantAccess.CheckApplicationDeletion(ctx, app); err != nil {
 		return err
 	}
-	if err := x.s.endJWTs(ctx, app.ID); err != nil {
+	if err := x.s.issuer.EndJWTs(ctx, app.ID); err != nil {
 		return err
 	}
 	return x.s.rememberUID(ctx, app)
 }
+
+// Gate returns the node's gate.
+func (x Shared) Gate() *access.Gate { return x.s.gate }
+
+// Policy returns the rules of visibility.
+func (x Shared) Policy() *access.Policy { return x.s.policy }
+
+// Issuer returns the issuer of app tokens.
+func (x Shared) Issuer() *access.Issuer { return x.s.issuer }

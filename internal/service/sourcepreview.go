@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
@@ -58,8 +59,8 @@ type PreviewedEvent struct {
 }
 
 // PreviewSource decodes and validates a message as a source does, and stores nothing.
-func (s *Service) PreviewSource(ctx context.Context, c *Principal, in SourcePreviewInput) (*SourcePreview, error) {
-	if err := s.begin(c, operation.PreviewSource, &in); err != nil {
+func (s *Service) PreviewSource(ctx context.Context, c *access.Principal, in SourcePreviewInput) (*SourcePreview, error) {
+	if err := s.gate.Begin(c, operation.PreviewSource, &in); err != nil {
 		return nil, err
 	}
 	config, err := s.previewedSource(&in)

@@ -236,8 +236,7 @@ func (p sourcePublisher) validate(ctx context.Context, m SourceMessage, i int) e
 
 // prepare sets an event's tenant and ID, and checks its data against the catalog.
 func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error {
-	c := &Principal{Key: &surehook.APIKey{}, tenants: p.s.e}
-	tenant, err := c.publishScope(cmp.Or(ev.Tenant, p.tenant))
+	tenant, err := p.tenantID(cmp.Or(ev.Tenant, p.tenant))
 	if err != nil {
 		return err
 	}
@@ -249,7 +248,7 @@ func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error 
 	if p.tenant == "" {
 		return nil
 	}
-	own, err := c.publishScope(p.tenant)
+	own, err := p.tenantID(p.tenant)
 	if err != nil {
 		return err
 	}
@@ -257,6 +256,15 @@ func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error 
 		return surehook.Invalid("tenant_id", "is not the source's tenant")
 	}
 	return nil
+}
+
+// tenantID resolves a tenant's ID or uid. It takes no context, so that a source that is stopping
+// does not mistake that for a fault of the message. The store limits the time of a read.
+func (p sourcePublisher) tenantID(name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	return p.s.e.CachedTenantID(context.Background(), name)
 }
 
 // checkData gives each event its own validation budget, because messages share a batch only by chance.

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -48,8 +49,8 @@ var errNoIdentity = errors.New("the message has no message_id, so a redelivery c
 //
 // It needs no lock. Each event has the ID that intake would give it, and a refusal is removed
 // only after its event is committed, so a repeat, another node or a redelivery finds a duplicate.
-func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in ReprocessRefusalsRequest) (*ReprocessResult, error) {
-	if err := s.begin(c, operation.ReprocessRefusals, &in); err != nil {
+func (s *Service) ReprocessRefusals(ctx context.Context, c *access.Principal, in ReprocessRefusalsRequest) (*ReprocessResult, error) {
+	if err := s.gate.Begin(c, operation.ReprocessRefusals, &in); err != nil {
 		return nil, err
 	}
 	config, err := s.sourceConfig(in.Name)
@@ -64,7 +65,7 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 		return nil, err
 	}
 	// The entry comes first, so that an interrupted call has one too.
-	if err := s.caps.Applications.Audit(ctx, s.audit(c, "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
+	if err := s.caps.Applications.Audit(ctx, c.Audit(s.now(), "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
 		return nil, err
 	}
 	r := reprocessor{s: s, actor: c.Actor(), config: &config, result: ReprocessResult{Remaining: []RemainingRefusal{}}}
@@ -77,12 +78,12 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *Principal, in Reproc
 }
 
 // retryRows hands an outbox table's refused rows back to its reader, which alone publishes them.
-func (s *Service) retryRows(ctx context.Context, c *Principal, config *source.Config, ids []string) (*ReprocessResult, error) {
+func (s *Service) retryRows(ctx context.Context, c *access.Principal, config *source.Config, ids []string) (*ReprocessResult, error) {
 	details := `{"rows":"all"}`
 	if len(ids) > 0 {
 		details = fmt.Sprintf(`{"refusals":%d}`, len(ids))
 	}
-	if err := s.caps.Applications.Audit(ctx, s.audit(c, "source.reprocess", config.Name, details)); err != nil {
+	if err := s.caps.Applications.Audit(ctx, c.Audit(s.now(), "source.reprocess", config.Name, details)); err != nil {
 		return nil, err
 	}
 	retried, err := s.opt.RefusedRows.Retry(ctx, config.Outbox, ids)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -44,8 +45,8 @@ type SourceNodeView struct {
 }
 
 // ListSources lists the sources of all nodes, by name.
-func (s *Service) ListSources(ctx context.Context, c *Principal, in apitypes.NoInput) (*paging.List[SourceView], error) {
-	if err := s.begin(c, operation.ListSources, &in); err != nil {
+func (s *Service) ListSources(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*paging.List[SourceView], error) {
+	if err := s.gate.Begin(c, operation.ListSources, &in); err != nil {
 		return nil, err
 	}
 	summaries, err := s.opt.Sources.List(ctx)
@@ -81,14 +82,14 @@ type RetireSourceRequest struct {
 }
 
 // RetireSource removes a source that no node runs from the list, which ends its problem.
-func (s *Service) RetireSource(ctx context.Context, c *Principal, in RetireSourceRequest) error {
-	if err := s.begin(c, operation.RetireSource, &in); err != nil {
+func (s *Service) RetireSource(ctx context.Context, c *access.Principal, in RetireSourceRequest) error {
+	if err := s.gate.Begin(c, operation.RetireSource, &in); err != nil {
 		return err
 	}
 	if s.opt.Sources == nil {
 		return surehook.Errorf(surehook.NotFound, "no such source")
 	}
-	return s.opt.Sources.Retire(ctx, in.Name, s.audit(c, "source.retire", in.Name, ""))
+	return s.opt.Sources.Retire(ctx, in.Name, c.Audit(s.now(), "source.retire", in.Name, ""))
 }
 
 // ListSourceRefusalsRequest is the input of ListSourceRefusals.
@@ -111,9 +112,9 @@ type SourceRefusalView struct {
 }
 
 // ListSourceRefusals lists a source's bad messages, newest first.
-func (s *Service) ListSourceRefusals(ctx context.Context, c *Principal, in ListSourceRefusalsRequest) (*paging.List[SourceRefusalView], error) {
+func (s *Service) ListSourceRefusals(ctx context.Context, c *access.Principal, in ListSourceRefusalsRequest) (*paging.List[SourceRefusalView], error) {
 	kind := "refusals " + in.Name
-	p, err := s.beginList(c, operation.ListSourceRefusals, &in, kind)
+	p, err := s.gate.BeginList(c, operation.ListSourceRefusals, &in, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -150,10 +151,10 @@ func (s *Service) refusals(ctx context.Context, id storage.SourceID, p surehook.
 	return s.opt.RefusedRows.List(ctx, config.Outbox, p)
 }
 
-func refusalView(c *Principal, r *storage.SourceRefusal) SourceRefusalView {
+func refusalView(c *access.Principal, r *storage.SourceRefusal) SourceRefusalView {
 	v := SourceRefusalView{ID: r.Digest, Position: r.Position, Reason: r.Reason, Truncated: r.Size > int64(len(r.Body)),
 		Whole: r.Whole, Size: r.Size, CreatedAt: apitypes.Timestamp(r.CreatedAt)}
-	if !c.seesRefusedBodies() {
+	if !c.SeesRefusedBodies() {
 		return v
 	}
 	text := string(r.Body)

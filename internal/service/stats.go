@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -44,8 +45,8 @@ type Stats struct {
 const maxBuckets = 1000
 
 // GetWebhookStats returns an endpoint's statistics.
-func (s *Service) GetWebhookStats(ctx context.Context, c *Principal, in GetWebhookStatsRequest) (*Stats, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.WebhookStats, &in, in.ID)
+func (s *Service) GetWebhookStats(ctx context.Context, c *access.Principal, in GetWebhookStatsRequest) (*Stats, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.WebhookStats, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -53,11 +54,11 @@ func (s *Service) GetWebhookStats(ctx context.Context, c *Principal, in GetWebho
 }
 
 // GetStats sums over all endpoints that the caller sees.
-func (s *Service) GetStats(ctx context.Context, c *Principal, in StatsWindow) (*Stats, error) {
-	if err := s.begin(c, operation.Stats, &in); err != nil {
+func (s *Service) GetStats(ctx context.Context, c *access.Principal, in StatsWindow) (*Stats, error) {
+	if err := s.gate.Begin(c, operation.Stats, &in); err != nil {
 		return nil, err
 	}
-	return s.sum(ctx, surehook.StatsFilter{For: c.viewer()}, in)
+	return s.sum(ctx, surehook.StatsFilter{For: c.Viewer()}, in)
 }
 
 func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindow) (*Stats, error) {

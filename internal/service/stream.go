@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 const streamBeat = 15 * time.Second // the interval between heartbeats
@@ -14,7 +15,7 @@ const streamBeat = 15 * time.Second // the interval between heartbeats
 // Stream reads an inbox page by page. It counts as a reader until it is closed.
 type Stream struct {
 	s       *Service
-	caller  *Principal
+	caller  *access.Principal
 	req     engine.PullRequest
 	pull    pullFunc
 	release func()
@@ -44,8 +45,8 @@ func (t *Stream) Next(ctx context.Context) (engine.PullPage, error) {
 		t.req.From = gap.Next
 	case err != nil && t.ended:
 		err = io.EOF
-	case err == nil && t.caller.token != "": // the key may have been revoked
-		if _, err = t.s.Authenticate(ctx, t.caller.token, t.caller.RequestID); err != nil {
+	case err == nil:
+		if err = t.s.Auth.Reauthenticate(ctx, t.caller); err != nil {
 			return engine.PullPage{}, err
 		}
 	}

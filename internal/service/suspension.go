@@ -3,8 +3,8 @@ package service
 import (
 	"context"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // The statuses of a tenant.
@@ -12,8 +12,6 @@ const (
 	statusActive    = "active"
 	statusSuspended = "suspended"
 )
-
-var errTenantSuspended = surehook.Errorf(surehook.Forbidden, "this tenant is suspended")
 
 // patchSuspended returns the value to save for a status, or nil if none is given.
 func patchSuspended(status string) *bool {
@@ -23,23 +21,8 @@ func patchSuspended(status string) *bool {
 	return new(status == statusSuspended)
 }
 
-// unlessSuspended is the last step in authenticating any credential that can be a tenant's.
-func (s *Service) unlessSuspended(ctx context.Context, c *Principal) (*Principal, error) {
-	if c.Tenant() == "" {
-		return c, nil
-	}
-	suspended, err := s.e.TenantSuspended(ctx, c.Tenant())
-	if err != nil {
-		return nil, err
-	}
-	if suspended {
-		return nil, errTenantSuspended
-	}
-	return c, nil
-}
-
 // whileActive ends a long poll or a stream as soon as the caller's tenant is suspended.
-func (s *Service) whileActive(c *Principal, pull pullFunc) pullFunc {
+func (s *Service) whileActive(c *access.Principal, pull pullFunc) pullFunc {
 	if c.Tenant() == "" {
 		return pull
 	}
@@ -48,7 +31,7 @@ func (s *Service) whileActive(c *Principal, pull pullFunc) pullFunc {
 		defer cancel()
 		page, err := pull(active, req)
 		if active.Err() != nil && ctx.Err() == nil {
-			return engine.PullPage{}, errTenantSuspended
+			return engine.PullPage{}, access.ErrTenantSuspended
 		}
 		return page, err
 	}

@@ -2,15 +2,13 @@ package service
 
 import (
 	"context"
-	"fmt"
-	"regexp"
-	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -86,11 +84,9 @@ type PutTenantRequest struct {
 	Body TenantInput
 }
 
-var tenantName = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
-
 // PutTenant creates or replaces a tenant.
-func (s *Service) PutTenant(ctx context.Context, c *Principal, in PutTenantRequest) (*TenantView, error) {
-	id, err := s.beginTenant(c, operation.PutTenant, &in, in.ID)
+func (s *Service) PutTenant(ctx context.Context, c *access.Principal, in PutTenantRequest) (*TenantView, error) {
+	id, err := s.gate.BeginTenant(c, operation.PutTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -130,8 +126,8 @@ type UpdateTenantRequest struct {
 }
 
 // UpdateTenant updates a tenant.
-func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenantRequest) (*TenantView, error) {
-	id, err := s.beginTenant(c, operation.UpdateTenant, &in, in.ID)
+func (s *Service) UpdateTenant(ctx context.Context, c *access.Principal, in UpdateTenantRequest) (*TenantView, error) {
+	id, err := s.gate.BeginTenant(c, operation.UpdateTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -147,18 +143,18 @@ func (s *Service) UpdateTenant(ctx context.Context, c *Principal, in UpdateTenan
 }
 
 // GetTenant returns a tenant.
-func (s *Service) GetTenant(ctx context.Context, c *Principal, in apitypes.ByID) (*TenantView, error) {
-	if err := s.begin(c, operation.GetTenant, &in); err != nil {
+func (s *Service) GetTenant(ctx context.Context, c *access.Principal, in apitypes.ByID) (*TenantView, error) {
+	if err := s.gate.Begin(c, operation.GetTenant, &in); err != nil {
 		return nil, err
 	}
-	id, err := c.tenantID(parse.TenantSegment(in.ID))
+	id, err := c.TenantID(parse.TenantSegment(in.ID))
 	if err != nil {
 		return nil, err
 	}
 	return s.tenant(ctx, c, id)
 }
 
-func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantView, error) {
+func (s *Service) tenant(ctx context.Context, c *access.Principal, id string) (*TenantView, error) {
 	t, err := s.store.Tenant(ctx, id)
 	if err == nil && c.Partner() != "" && t.Partner != c.Partner() {
 		err = surehook.Errorf(surehook.NotFound, "no such tenant")
@@ -171,8 +167,8 @@ func (s *Service) tenant(ctx context.Context, c *Principal, id string) (*TenantV
 
 // DeleteTenant deletes a tenant's entry, and ends its portal sessions and tokens. An application
 // of the Svix API needs its entry, so only its partner, retention, text limit and quota are cleared.
-func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in apitypes.ByID) error {
-	if err := s.begin(c, operation.DeleteTenant, &in); err != nil {
+func (s *Service) DeleteTenant(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
+	if err := s.gate.Begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
 	}
 	in.ID = parse.TenantSegment(in.ID)
@@ -187,15 +183,15 @@ func (s *Service) DeleteTenant(ctx context.Context, c *Principal, in apitypes.By
 	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
 		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
 	}
-	if err := s.endPortalAccess(ctx, c, t.ID); err != nil {
+	if err := s.issuer.EndPortalAccess(ctx, c, t.ID); err != nil {
 		return err
 	}
 	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0), TextBytes: new(0), Quota: &surehook.Quota{}}, c.Actor())
 	return err
 }
 
-func (s *Service) tenantByUID(ctx context.Context, c *Principal, uid string) (*surehook.Tenant, error) {
-	id, err := c.tenantID(uid)
+func (s *Service) tenantByUID(ctx context.Context, c *access.Principal, uid string) (*surehook.Tenant, error) {
+	id, err := c.TenantID(uid)
 	if err != nil {
 		return nil, err
 	}
@@ -211,8 +207,8 @@ type OffboardedTenant struct {
 }
 
 // OffboardTenant suspends a tenant, and ends all of its credentials and endpoints.
-func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in apitypes.ByID) (*OffboardedTenant, error) {
-	id, err := s.beginTenant(c, operation.OffboardTenant, &in, in.ID)
+func (s *Service) OffboardTenant(ctx context.Context, c *access.Principal, in apitypes.ByID) (*OffboardedTenant, error) {
+	id, err := s.gate.BeginTenant(c, operation.OffboardTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -224,40 +220,12 @@ func (s *Service) OffboardTenant(ctx context.Context, c *Principal, in apitypes.
 		return nil, err
 	}
 	ended, err := s.e.OffboardTenant(ctx, id, c.Actor())
-	s.keys.forget()
+	s.Auth.ForgetKeys()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.endJWTs(ctx, id); err != nil {
+	if err := s.issuer.EndJWTs(ctx, id); err != nil {
 		return nil, err
 	}
 	return &OffboardedTenant{TenantID: id, KeysRevoked: ended.Keys, SessionsEnded: ended.Sessions, EndpointsDeleted: ended.Endpoints}, nil
-}
-
-// endPortalAccess ends the portal links, portal sessions, app tokens and JWTs of the tenant
-// with an ID or uid. Its API keys remain valid.
-func (s *Service) endPortalAccess(ctx context.Context, c *Principal, name string) error {
-	id, err := c.tenantID(name)
-	if err != nil {
-		return err
-	}
-	// First, or a JWT whose session was just deleted could be adopted again.
-	if err := s.endJWTs(ctx, id); err != nil {
-		return err
-	}
-	for _, tenant := range slices.Compact([]string{name, id}) {
-		if err := s.caps.TenantAccess.EndSessions(ctx, tenant); err != nil {
-			return fmt.Errorf("ending the tenant's portal sessions: %w", err)
-		}
-	}
-	return nil
-}
-
-// endJWTs ends the JWTs that Svix has issued for a tenant, including those never used here.
-func (s *Service) endJWTs(ctx context.Context, tenant string) error {
-	if !svixid.Valid(svixid.App, tenant) {
-		return nil // no JWT can name it
-	}
-	now := s.now()
-	return s.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: now, At: now})
 }

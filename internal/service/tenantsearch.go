@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -44,8 +45,8 @@ type ListTenantsRequest struct {
 }
 
 // ListTenants lists registered tenants, newest first.
-func (s *Service) ListTenants(ctx context.Context, c *Principal, in ListTenantsRequest) (*paging.List[TenantView], error) {
-	p, err := s.beginList(c, operation.ListTenants, &in, "tenants")
+func (s *Service) ListTenants(ctx context.Context, c *access.Principal, in ListTenantsRequest) (*paging.List[TenantView], error) {
+	p, err := s.gate.BeginList(c, operation.ListTenants, &in, "tenants")
 	if err != nil {
 		return nil, err
 	}
@@ -100,8 +101,8 @@ type UnregisteredTenantsRequest struct {
 
 // ListUnregisteredTenants lists the IDs of tenants that have an endpoint but no record, in
 // ascending order. A short or empty page can have a next one.
-func (s *Service) ListUnregisteredTenants(ctx context.Context, c *Principal, in UnregisteredTenantsRequest) (*paging.List[string], error) {
-	if err := s.begin(c, operation.ListUnregisteredTenants, &in); err != nil {
+func (s *Service) ListUnregisteredTenants(ctx context.Context, c *access.Principal, in UnregisteredTenantsRequest) (*paging.List[string], error) {
+	if err := s.gate.Begin(c, operation.ListUnregisteredTenants, &in); err != nil {
 		return nil, err
 	}
 	out := &paging.List[string]{}
@@ -144,8 +145,8 @@ type TenantLabel struct {
 
 // GetTenantLabels reads the labels of some tenants at once. It leaves out tenants that
 // have none, and tenants that the caller may not see.
-func (s *Service) GetTenantLabels(ctx context.Context, c *Principal, in TenantLabelsRequest) (*paging.List[TenantLabel], error) {
-	if err := s.begin(c, operation.GetTenantLabels, &in); err != nil {
+func (s *Service) GetTenantLabels(ctx context.Context, c *access.Principal, in TenantLabelsRequest) (*paging.List[TenantLabel], error) {
+	if err := s.gate.Begin(c, operation.GetTenantLabels, &in); err != nil {
 		return nil, err
 	}
 	out := &paging.List[TenantLabel]{}

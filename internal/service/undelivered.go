@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -29,8 +30,8 @@ type CountUndeliveredRequest struct {
 
 // CountUndelivered counts the events that SendUndelivered would send. The count of a pull
 // endpoint is zero.
-func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUndeliveredRequest) (*Undelivered, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.CountUndelivered, &in, in.ID)
+func (s *Service) CountUndelivered(ctx context.Context, c *access.Principal, in CountUndeliveredRequest) (*Undelivered, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.CountUndelivered, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (s *Service) CountUndelivered(ctx context.Context, c *Principal, in CountUn
 	if count == (engine.Undelivered{}) {
 		return out, nil
 	}
-	out.Restricted, err = s.typeForbidden(ctx, c, accept.SubscribedTypes(ep)...)
+	out.Restricted, err = s.policy.TypeForbidden(ctx, c, accept.SubscribedTypes(ep)...)
 	return out, err
 }
 
@@ -55,13 +56,13 @@ type SendUndeliveredRequest struct {
 
 // SendUndelivered starts a background replay of an endpoint's pending retries, dead letters
 // and skipped events.
-func (s *Service) SendUndelivered(ctx context.Context, c *Principal, in SendUndeliveredRequest) (*Queued, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.SendUndelivered, &in, in.ID)
+func (s *Service) SendUndelivered(ctx context.Context, c *access.Principal, in SendUndeliveredRequest) (*Queued, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.SendUndelivered, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	if in.Enable {
-		if err := c.authorize(operation.UpdateWebhook.Access); err != nil {
+		if err := c.Authorize(operation.UpdateWebhook.Access); err != nil {
 			return nil, err
 		}
 	}
@@ -70,8 +71,8 @@ func (s *Service) SendUndelivered(ctx context.Context, c *Principal, in SendUnde
 	})
 }
 
-func (s *Service) sendUndelivered(ctx context.Context, c *Principal, ep *surehook.Endpoint, enable bool) (*Queued, error) {
-	if err := s.permitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
+func (s *Service) sendUndelivered(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, enable bool) (*Queued, error) {
+	if err := s.policy.PermitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 		return nil, err
 	}
 	job, err := s.e.SendUndelivered(ctx, ep.ID, engine.SendUndeliveredRequest{Partner: c.Partner(), Enable: enable}, c.Actor())
@@ -82,7 +83,7 @@ func (s *Service) sendUndelivered(ctx context.Context, c *Principal, ep *surehoo
 }
 
 // replayUndelivered is the replay with the status undelivered, which takes no other selection.
-func (s *Service) replayUndelivered(ctx context.Context, c *Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
+func (s *Service) replayUndelivered(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
 	if len(in.IDs) > 0 || in.Since != nil || in.Until != nil || in.AcceptedSince != nil {
 		return nil, surehook.Invalid("status", "undelivered cannot be combined with ids or a time range")
 	}
@@ -96,11 +97,11 @@ type UndeliveredProgress struct {
 }
 
 // GetUndeliveredProgress reports the progress of a job that SendUndelivered started.
-func (s *Service) GetUndeliveredProgress(ctx context.Context, c *Principal, in apitypes.ByID) (*UndeliveredProgress, error) {
-	if err := s.begin(c, operation.UndeliveredProgress, &in); err != nil {
+func (s *Service) GetUndeliveredProgress(ctx context.Context, c *access.Principal, in apitypes.ByID) (*UndeliveredProgress, error) {
+	if err := s.gate.Begin(c, operation.UndeliveredProgress, &in); err != nil {
 		return nil, err
 	}
-	job, err := s.visibleReplay(ctx, c, in.ID)
+	job, err := s.policy.Replay(ctx, c, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -119,8 +120,8 @@ type SkippedView struct {
 }
 
 // CountSkipped counts events skipped while disabled.
-func (s *Service) CountSkipped(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*SkippedView, error) {
-	if _, err := s.beginWebhook(ctx, c, operation.WebhookSkipped, &in, in.ID); err != nil {
+func (s *Service) CountSkipped(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*SkippedView, error) {
+	if _, err := s.gate.BeginWebhook(ctx, c, operation.WebhookSkipped, &in, in.ID); err != nil {
 		return nil, err
 	}
 	view, err := s.skipped(ctx, in.ID)
@@ -150,8 +151,8 @@ func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
 
 // reportSkipped returns the events that a newly enabled endpoint missed, or nil.
 // The endpoint is already enabled, so a failure to count does not fail the request.
-func (s *Service) reportSkipped(ctx context.Context, c *Principal, id string) *SkippedView {
-	if s.takeTurn(c, operation.WebhookSkipped.Cost) != nil {
+func (s *Service) reportSkipped(ctx context.Context, c *access.Principal, id string) *SkippedView {
+	if s.gate.TakeTurn(c, operation.WebhookSkipped.Cost) != nil {
 		return nil // the caller has gone
 	}
 	view, err := s.skipped(ctx, id)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/sentinel"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -35,11 +36,11 @@ type UnknownType struct {
 
 // ListUnknownTypes lists the types of the caller's newest events that are not in the catalog, or
 // none if the catalog is empty. A type that is hidden from the caller counts as missing.
-func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in apitypes.NoInput) (*UnknownTypes, error) {
-	if err := s.begin(c, operation.ListUnknownTypes, &in); err != nil {
+func (s *Service) ListUnknownTypes(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*UnknownTypes, error) {
+	if err := s.gate.Begin(c, operation.ListUnknownTypes, &in); err != nil {
 		return nil, err
 	}
-	known, err := s.visibleTypes(ctx, c)
+	known, err := s.policy.VisibleTypes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +48,7 @@ func (s *Service) ListUnknownTypes(ctx context.Context, c *Principal, in apitype
 	if len(known) == 0 {
 		return out, nil
 	}
-	uses, err := s.caps.RecentTypes(ctx, c.viewer(), unknownTypeSample)
+	uses, err := s.caps.RecentTypes(ctx, c.Viewer(), unknownTypeSample)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -37,24 +38,24 @@ type UsageView struct {
 }
 
 // ListUsage returns daily usage by day and tenant, or ranks tenants over a period.
-func (s *Service) ListUsage(ctx context.Context, c *Principal, in ListUsageRequest) (*paging.List[UsageView], error) {
-	if err := s.begin(c, operation.ListUsage, &in); err != nil {
+func (s *Service) ListUsage(ctx context.Context, c *access.Principal, in ListUsageRequest) (*paging.List[UsageView], error) {
+	if err := s.gate.Begin(c, operation.ListUsage, &in); err != nil {
 		return nil, err
 	}
 	q, err := in.query()
 	if err != nil {
 		return nil, err
 	}
-	resolve := c.scope
+	resolve := c.Scope
 	if c.Partner() != "" {
-		resolve = c.tenantID // a partner keeps the usage of its former tenants
+		resolve = c.TenantID // a partner keeps the usage of its former tenants
 	}
 	if q.Tenant, err = resolve(in.TenantID); err != nil {
 		return nil, err
 	}
 	q.Partner = cmp.Or(in.PartnerID, c.Partner())
 	if c.Partner() != "" && q.Partner != c.Partner() {
-		return nil, &PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
+		return nil, &access.PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
 	rows, err := s.caps.Usage.List(ctx, q)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -21,39 +22,9 @@ import (
 // maxSuggestedPatterns limits how many unknown patterns are compared with the whole catalog.
 const maxSuggestedPatterns = 5
 
-// permissionWarnings reports the permissions that are not built in and that no event type requires.
-func (s *Service) permissionWarnings(ctx context.Context, c *Principal, given, builtIn []string) []string {
-	builtIn = append(slices.Clone(builtIn), operation.PermReveal) // both keys and links can have it
-	custom := slices.DeleteFunc(slices.Clone(given), func(name string) bool { return slices.Contains(builtIn, name) })
-	if len(custom) == 0 {
-		return nil
-	}
-	current, err := s.types.Current(ctx)
-	if err != nil {
-		return nil
-	}
-	required := apitypes.MapSlice(current.Restricted, func(t *surehook.EventType) string { return t.Requires })
-	candidates := builtIn
-	if c.Allowed(operation.ListEventTypes) {
-		candidates = slices.Concat(builtIn, required)
-	}
-	var warnings []string
-	for _, name := range custom {
-		if slices.Contains(required, name) {
-			continue
-		}
-		warning := "The permission " + name + " has no effect: it is not built in, and no event type requires it."
-		if nearest := parse.Closest(name, candidates); nearest != "" {
-			warning += didYouMean(nearest)
-		}
-		warnings = append(warnings, warning)
-	}
-	return warnings
-}
-
 // SubscriptionWarnings reports the patterns that match no event type in the caller's view of the
 // catalog. A type that is hidden from the caller is treated exactly like one that does not exist.
-func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patterns []string) []string {
+func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal, patterns []string) []string {
 	patterns = slices.DeleteFunc(slices.Clone(patterns), needsNoCatalog)
 	if len(patterns) == 0 || !c.Allowed(operation.ListEventTypes) {
 		return nil
@@ -62,7 +33,7 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patter
 	if err != nil {
 		return nil
 	}
-	listed := slices.DeleteFunc(slices.Clone(current.Types), func(t *surehook.EventType) bool { return !c.listsType(t) })
+	listed := slices.DeleteFunc(slices.Clone(current.Types), func(t *surehook.EventType) bool { return !c.ListsType(t) })
 	if len(listed) == 0 {
 		return nil
 	}
@@ -72,7 +43,7 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *Principal, patter
 	}
 	warning := "The catalog has no event type that matches " + strings.Join(unknown, ", ") + ". Check the spelling."
 	if nearest := nearestPatterns(c, unknown, listed); len(nearest) > 0 {
-		warning += didYouMean(nearest...)
+		warning += apitypes.DidYouMean(nearest...)
 	}
 	return []string{warning}
 }
@@ -122,11 +93,10 @@ func needsNoCatalog(pattern string) bool {
 }
 
 // nearestPatterns suggests names and prefixes of the types that the caller can subscribe to.
-func nearestPatterns(c *Principal, unknown []string, types []*surehook.EventType) []string {
+func nearestPatterns(c *access.Principal, unknown []string, types []*surehook.EventType) []string {
 	known := map[string]bool{}
 	for _, t := range types {
-		permitted := t.Requires == "" || c.May(t.Requires) || c.May(surehook.PermAdmin)
-		if !permitted || catalog.AttributesOf(t).Archived {
+		if !c.MayReceive(t) || catalog.AttributesOf(t).Archived {
 			continue
 		}
 		known[t.Name] = true
@@ -145,5 +115,3 @@ func nearestPatterns(c *Principal, unknown []string, types []*surehook.EventType
 	}
 	return nearest
 }
-
-func didYouMean(names ...string) string { return " Did you mean " + strings.Join(names, ", ") + "?" }

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // newCatalog returns a service with one type of each visibility, and its admin.
-func newCatalog(t *testing.T) (*servicetest.Node, *service.Principal) {
+func newCatalog(t *testing.T) (*servicetest.Node, *access.Principal) {
 	s := servicetest.New(t)
 	admin := s.Caller(t, servicetest.Keys[0])
 	for name, in := range map[string]service.EventTypeInput{
@@ -32,7 +33,7 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 	blind := s.Caller(t, service.KeyInput{Permissions: []string{"webhooks:manage"}})
 	const silent, noSuggestion = "", "Check the spelling."
 	for _, test := range []struct {
-		caller          *service.Principal
+		caller          *access.Principal
 		pattern, ending string
 	}{
 		{tenant, "order.paid", silent},

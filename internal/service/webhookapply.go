@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -87,8 +88,8 @@ type endpointChange struct {
 
 // ApplyWebhooks makes the endpoints match a list. It validates the whole list, and then
 // changes one endpoint at a time. Repeating it completes an interrupted call.
-func (s *Service) ApplyWebhooks(ctx context.Context, c *Principal, in ApplyWebhooksInput) (*WebhookPlan, error) {
-	if err := s.begin(c, operation.ApplyWebhooks, &in); err != nil {
+func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in ApplyWebhooksInput) (*WebhookPlan, error) {
+	if err := s.gate.Begin(c, operation.ApplyWebhooks, &in); err != nil {
 		return nil, err
 	}
 	unlock, err := s.flights.enter(ctx, "apply endpoints")
@@ -142,14 +143,14 @@ func (in *ApplyWebhooksInput) refuseOldSecrets(changes []*endpointChange) error 
 // endpointPlanner compares a list with the stored endpoints.
 type endpointPlanner struct {
 	*Service
-	caller *Principal
+	caller *access.Principal
 	stored map[endpointName]*surehook.Endpoint
 	own    []*surehook.Endpoint  // the operator's, newest first
 	counts map[endpointScope]int // including the planned endpoints
 	listed map[endpointName]bool
 }
 
-func (s *Service) planEndpoints(ctx context.Context, c *Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
+func (s *Service) planEndpoints(ctx context.Context, c *access.Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
 	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
 	if err := paging.EachEndpoint(ctx, s.store, surehook.Webhooks, p.index); err != nil {
 		return nil, nil, err
@@ -208,7 +209,7 @@ func (p *endpointPlanner) plan(ctx context.Context, in *WebhookInput) (*endpoint
 	if in.SessionID != "" {
 		return nil, surehook.Invalid("session_id", "cannot be applied, because the endpoint would end with its session")
 	}
-	owner, err := p.caller.endpointOwner(in.TenantID, in.PartnerID)
+	owner, err := p.caller.EndpointOwner(in.TenantID, in.PartnerID)
 	if err != nil {
 		return nil, err
 	}
@@ -339,7 +340,7 @@ func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret string, chang
 	return nil
 }
 
-func (s *Service) applyEndpoint(ctx context.Context, c *Principal, change *endpointChange) error {
+func (s *Service) applyEndpoint(ctx context.Context, c *access.Principal, change *endpointChange) error {
 	switch change.Action {
 	case actionCreate:
 		ep, _, err := s.e.CreateWebhook(ctx, *change.create, c.Actor())

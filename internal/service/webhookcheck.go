@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -28,8 +29,8 @@ type AddressCheck struct {
 }
 
 // CheckWebhook connects to each of an endpoint's addresses. It sends no request and stores nothing.
-func (s *Service) CheckWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookCheck, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.CheckWebhook, &in, in.ID)
+func (s *Service) CheckWebhook(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*WebhookCheck, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.CheckWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}

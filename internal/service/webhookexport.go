@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -39,8 +40,8 @@ type WebhookExport struct {
 }
 
 // ExportWebhooks returns the operator's endpoints without their secrets.
-func (s *Service) ExportWebhooks(ctx context.Context, c *Principal, in apitypes.NoInput) (*WebhookExport, error) {
-	if err := s.begin(c, operation.ExportWebhooks, &in); err != nil {
+func (s *Service) ExportWebhooks(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*WebhookExport, error) {
+	if err := s.gate.Begin(c, operation.ExportWebhooks, &in); err != nil {
 		return nil, err
 	}
 	out := &WebhookExport{Endpoints: []ExportedWebhook{}}
@@ -69,7 +70,7 @@ func isExported(ep *surehook.Endpoint) bool {
 }
 
 // exportWebhook leaves out the defaults that no server setting changes.
-func exportWebhook(c *Principal, ep *surehook.Endpoint) ExportedWebhook {
+func exportWebhook(c *access.Principal, ep *surehook.Endpoint) ExportedWebhook {
 	w := WebhookInput{
 		UID:         nameOf(ep).uid,
 		TenantID:    ep.Tenant,
@@ -81,7 +82,7 @@ func exportWebhook(c *Principal, ep *surehook.Endpoint) ExportedWebhook {
 		Signature:   unlessDefault(ep.Signature, "v1"),
 		Ordering:    unlessDefault(ordering(ep.Ordered), ordering(false)),
 	}
-	endpointsettings.Copy(&w, c.readable(ep), "uid", "envelope", "signature", "enabled")
+	endpointsettings.Copy(&w, c.Readable(ep), "uid", "envelope", "signature", "enabled")
 	w.Batch = viewBatch(ep.Batch)
 	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
 	limits := viewLimits(ep.Limits)

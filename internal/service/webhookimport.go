@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
@@ -106,8 +107,8 @@ type importRow struct {
 
 // ImportWebhooks creates the endpoints that do not exist, and may update the others. An
 // invalid endpoint does not stop the rest.
-func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWebhooksInput) (*WebhookImportReport, error) {
-	if err := s.begin(c, operation.ImportWebhooks, &apitypes.NoInput{}); err != nil {
+func (s *Service) ImportWebhooks(ctx context.Context, c *access.Principal, in ImportWebhooksInput) (*WebhookImportReport, error) {
+	if err := s.gate.Begin(c, operation.ImportWebhooks, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	switch {
@@ -126,7 +127,7 @@ func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWeb
 	}
 	defer unlock()
 	batch := importBatch{s: s, engine: engineparts.Of(s.e).NewImporter(), in: &in, warnings: map[string][]string{}}
-	rows, err := batch.plan(ctx, c.withCachedTenants())
+	rows, err := batch.plan(ctx, c.WithCachedTenants())
 	if err != nil {
 		return nil, err
 	}
@@ -136,20 +137,7 @@ func (s *Service) ImportWebhooks(ctx context.Context, c *Principal, in ImportWeb
 	return &WebhookImportReport{Items: apitypes.MapSlice(rows, func(r *importRow) WebhookImportResult { return batch.result(ctx, c, r) })}, nil
 }
 
-// cachedTenants resolves names as publishing does, without a read of the store for each.
-type cachedTenants struct{ tenantDirectory }
-
-func (t cachedTenants) TenantID(ctx context.Context, name string) (string, error) {
-	return t.CachedTenantID(ctx, name)
-}
-
-func (c *Principal) withCachedTenants() *Principal {
-	cached := *c
-	cached.tenants = cachedTenants{c.tenants}
-	return &cached
-}
-
-func (im *importBatch) plan(ctx context.Context, c *Principal) ([]*importRow, error) {
+func (im *importBatch) plan(ctx context.Context, c *access.Principal) ([]*importRow, error) {
 	var rows, named []*importRow
 	for _, in := range im.in.Endpoints {
 		r := &importRow{in: &in}
@@ -183,7 +171,7 @@ func (im *importBatch) plan(ctx context.Context, c *Principal) ([]*importRow, er
 }
 
 // identify validates the fields as begin would, and returns the endpoint's name.
-func (b *ImportedWebhook) identify(c *Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
+func (b *ImportedWebhook) identify(c *access.Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
 	if err := cmp.Or(validation.Check(operation.ImportWebhooks, b, ""), b.refusePlaceholders(), b.checkEmpty(in.EmptyEventTypes)); err != nil {
 		return storage.EndpointName{}, err
 	}
@@ -199,14 +187,14 @@ func (b *ImportedWebhook) identify(c *Principal, in *ImportWebhooksInput) (stora
 	if b.TenantID == "" && b.PartnerID == "" && !in.AllowPlatform {
 		return storage.EndpointName{}, surehook.Invalid("tenant_id", "is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform (allow_platform in the API)")
 	}
-	owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
+	owner, err := c.EndpointOwner(b.TenantID, b.PartnerID)
 	if err != nil {
 		return storage.EndpointName{}, err
 	}
 	return storage.EndpointName{Tenant: owner.Tenant, Partner: owner.Partner, UID: b.UID}, nil
 }
 
-func (im *importBatch) planRow(ctx context.Context, c *Principal, r *importRow) error {
+func (im *importBatch) planRow(ctx context.Context, c *access.Principal, r *importRow) error {
 	previous, err := r.in.previous()
 	if err != nil {
 		return err
@@ -220,7 +208,7 @@ func (im *importBatch) planRow(ctx context.Context, c *Principal, r *importRow) 
 	return im.planUpdate(ctx, c, r, previous)
 }
 
-func (im *importBatch) planCreation(ctx context.Context, c *Principal, r *importRow, previous engineparts.PreviousSecret) error {
+func (im *importBatch) planCreation(ctx context.Context, c *access.Principal, r *importRow, previous engineparts.PreviousSecret) error {
 	w, err := im.s.newWebhook(ctx, c, &r.in.WebhookInput)
 	if err != nil {
 		return err
@@ -230,7 +218,7 @@ func (im *importBatch) planCreation(ctx context.Context, c *Principal, r *import
 	return err
 }
 
-func (im *importBatch) planUpdate(ctx context.Context, c *Principal, r *importRow, previous engineparts.PreviousSecret) error {
+func (im *importBatch) planUpdate(ctx context.Context, c *access.Principal, r *importRow, previous engineparts.PreviousSecret) error {
 	patch, err := im.patch(ctx, c, r.stored, r.in)
 	if err != nil {
 		return err
@@ -257,7 +245,7 @@ func (im *importBatch) planUpdate(ctx context.Context, c *Principal, r *importRo
 }
 
 // patch returns a patch of the settings that b gives, if the caller may have such an endpoint.
-func (im *importBatch) patch(ctx context.Context, c *Principal, ep *surehook.Endpoint, b *ImportedWebhook) (engine.Patch, error) {
+func (im *importBatch) patch(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, b *ImportedWebhook) (engine.Patch, error) {
 	const fixed = "cannot be changed; create a new endpoint"
 	switch {
 	case b.Target != "" && (b.Target == toPull) != ep.Pulled():
@@ -324,7 +312,7 @@ func (r *importRow) outcome() (*surehook.Endpoint, error) {
 	return r.stored, r.err
 }
 
-func (im *importBatch) result(ctx context.Context, c *Principal, r *importRow) WebhookImportResult {
+func (im *importBatch) result(ctx context.Context, c *access.Principal, r *importRow) WebhookImportResult {
 	ep, err := r.outcome()
 	if err != nil {
 		refusal, _ := refusalOf(err)
@@ -353,7 +341,7 @@ func (im *importBatch) result(ctx context.Context, c *Principal, r *importRow) W
 // refusalOf returns the result of an endpoint that failed, and whether the endpoint itself is
 // the cause. Otherwise the server is, and the error's text is not for the caller.
 func refusalOf(err error) (result WebhookImportResult, refused bool) {
-	if denied, ok := errors.AsType[*PermissionError](err); ok {
+	if denied, ok := errors.AsType[*access.PermissionError](err); ok {
 		return WebhookImportResult{Action: actionRefuse, Code: string(surehook.Forbidden), Reason: denied.Error()}, true
 	}
 	e, ok := errors.AsType[*surehook.Error](err)

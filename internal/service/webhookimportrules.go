@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/text/parse"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -100,7 +101,7 @@ func (im *importBatch) permitUpdate(r *importRow) error {
 }
 
 // subscriptionWarnings compares each distinct list of patterns with the catalog once.
-func (im *importBatch) subscriptionWarnings(ctx context.Context, c *Principal, patterns []string) []string {
+func (im *importBatch) subscriptionWarnings(ctx context.Context, c *access.Principal, patterns []string) []string {
 	key := strings.Join(patterns, ",")
 	warnings, known := im.warnings[key]
 	if !known {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -22,14 +23,14 @@ type ListWebhooksRequest struct {
 }
 
 // ListWebhooks lists endpoints.
-func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhooksRequest) (*paging.List[WebhookView], error) {
-	p, err := s.beginList(c, operation.ListWebhooks, &in, "webhooks")
+func (s *Service) ListWebhooks(ctx context.Context, c *access.Principal, in ListWebhooksRequest) (*paging.List[WebhookView], error) {
+	p, err := s.gate.BeginList(c, operation.ListWebhooks, &in, "webhooks")
 	if err != nil {
 		return nil, err
 	}
 	f := surehook.EndpointFilter{Partner: in.PartnerID, Of: c.Partner(), Kind: surehook.Webhooks, Platform: in.Scope == "platform",
 		State: surehook.EndpointState(in.State), Search: in.Search}
-	if f.Tenant, err = c.scope(in.TenantID); err != nil {
+	if f.Tenant, err = c.Scope(in.TenantID); err != nil {
 		return nil, err
 	}
 	if in.Enabled != "" {
@@ -49,12 +50,12 @@ func (s *Service) ListWebhooks(ctx context.Context, c *Principal, in ListWebhook
 		return nil, err
 	}
 	return paging.NewList("webhooks", p, rows, func(e *surehook.Endpoint) int64 { return e.Key },
-		func(e *surehook.Endpoint) (WebhookView, bool) { return views[e.Key], c.seesEndpoint(e) }), nil
+		func(e *surehook.Endpoint) (WebhookView, bool) { return views[e.Key], c.SeesEndpoint(e) }), nil
 }
 
 // fullViews shows the endpoints of a list, by key, with how full their inboxes are
 // and why they fail.
-func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.Endpoint) (map[int64]WebhookView, error) {
+func (s *Service) fullViews(ctx context.Context, c *access.Principal, rows []*surehook.Endpoint) (map[int64]WebhookView, error) {
 	shown, err := s.views(ctx, c, rows...)
 	if err != nil {
 		return nil, err
@@ -90,7 +91,7 @@ func (s *Service) fullViews(ctx context.Context, c *Principal, rows []*surehook.
 }
 
 // views shows endpoints, and whose session's inbox they feed.
-func (s *Service) views(ctx context.Context, c *Principal, eps ...*surehook.Endpoint) ([]WebhookView, error) {
+func (s *Service) views(ctx context.Context, c *access.Principal, eps ...*surehook.Endpoint) ([]WebhookView, error) {
 	out, sessions := make([]WebhookView, len(eps)), map[int64]apitypes.NullString{}
 	for i, e := range eps {
 		out[i] = s.viewWebhook(c, e)
@@ -109,7 +110,7 @@ func (s *Service) views(ctx context.Context, c *Principal, eps ...*surehook.Endp
 	return out, nil
 }
 
-func (s *Service) oneWebhook(ctx context.Context, c *Principal, e *surehook.Endpoint) (*WebhookView, error) {
+func (s *Service) oneWebhook(ctx context.Context, c *access.Principal, e *surehook.Endpoint) (*WebhookView, error) {
 	v, err := s.views(ctx, c, e)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -175,14 +176,14 @@ func ordering(ordered bool) string {
 
 // viewWebhook shows an endpoint. A URL and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
-func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
+func (s *Service) viewWebhook(c *access.Principal, e *surehook.Endpoint) WebhookView {
 	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: apitypes.NullString(e.Tenant), PartnerID: apitypes.NullString(e.Partner), Target: target(e),
 		IdentityIDs: e.Identities, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Paused: e.Limits.Paused,
 		ExpressionFailures: e.Health.ExpressionFailures,
 		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: apitypes.Timestamp(e.Health.LastExpiredAt),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: apitypes.Timestamp(e.Health.FirstFailureAt), LastFailureAt: apitypes.Timestamp(e.Health.LastFailureAt), LastSuccessAt: apitypes.Timestamp(e.Health.LastSuccessAt),
 		PreviousSecretUntil: apitypes.Timestamp(e.Secrets.PreviousUntil), CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
-	endpointsettings.Copy(&v, c.readable(e))
+	endpointsettings.Copy(&v, c.Readable(e))
 	v.Envelope = string(engine.Envelope(e))
 	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
 	if v.Legacy {
@@ -198,24 +199,6 @@ func (s *Service) viewWebhook(c *Principal, e *surehook.Endpoint) WebhookView {
 	return v
 }
 
-// endpoint reads an endpoint that the caller may see.
-func (s *Service) endpoint(ctx context.Context, c *Principal, id string) (*surehook.Endpoint, error) {
-	ep, err := s.store.Endpoint(ctx, id)
-	if surehook.CodeOf(err) == surehook.NotFound || err == nil && !c.seesEndpoint(ep) {
-		err = surehook.Errorf(surehook.NotFound, "no such endpoint")
-	}
-	return ep, err
-}
-
-// endpointFilter is endpoint for an optional webhook_id. Without an ID, it returns an
-// endpoint whose key and tenant are zero, which select everything.
-func (s *Service) endpointFilter(ctx context.Context, c *Principal, id string) (*surehook.Endpoint, error) {
-	if id == "" {
-		return &surehook.Endpoint{}, nil
-	}
-	return s.endpoint(ctx, c, id)
-}
-
 // CreateWebhookRequest is the input of CreateWebhook.
 type CreateWebhookRequest struct {
 	apitypes.Idempotency
@@ -223,8 +206,8 @@ type CreateWebhookRequest struct {
 }
 
 // CreateWebhook creates an endpoint.
-func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebhookRequest) (*WebhookCreated, error) {
-	if err := s.begin(c, operation.CreateWebhook, &in); err != nil {
+func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in CreateWebhookRequest) (*WebhookCreated, error) {
+	if err := s.gate.Begin(c, operation.CreateWebhook, &in); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
@@ -246,8 +229,8 @@ func (s *Service) CreateWebhook(ctx context.Context, c *Principal, in CreateWebh
 }
 
 // newWebhook converts an input, and checks that the caller may create such an endpoint.
-func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput) (*engine.Webhook, error) {
-	owner, err := c.endpointOwner(b.TenantID, b.PartnerID)
+func (s *Service) newWebhook(ctx context.Context, c *access.Principal, b *WebhookInput) (*engine.Webhook, error) {
+	owner, err := c.EndpointOwner(b.TenantID, b.PartnerID)
 	if err != nil {
 		return nil, err
 	}
@@ -255,16 +238,16 @@ func (s *Service) newWebhook(ctx context.Context, c *Principal, b *WebhookInput)
 		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
 		Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials()}
 	endpointsettings.Copy(w, b, "event_types")
-	if err := cmp.Or(c.checkFeatures(b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
+	if err := cmp.Or(checkFeatures(c, b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
 		return nil, err
 	}
-	if err := s.permitProfileChoice(ctx, c, b.Profile); err != nil {
+	if err := s.policy.PermitProfileChoice(ctx, c, b.Profile); err != nil {
 		return nil, err
 	}
 	if b.EventTypes.Set && !b.EventTypes.Null {
 		w.EventTypes = append([]string{}, b.EventTypes.Value...)
 	}
-	if err := s.permitTypes(ctx, c, orAll(w.EventTypes)); err != nil {
+	if err := s.policy.PermitTypes(ctx, c, orAll(w.EventTypes)); err != nil {
 		return nil, err
 	}
 	return w, nil
@@ -279,8 +262,8 @@ func orAll(patterns []string) []string {
 }
 
 // GetWebhook returns an endpoint.
-func (s *Service) GetWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*WebhookView, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.GetWebhook, &in, in.ID)
+func (s *Service) GetWebhook(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*WebhookView, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.GetWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -299,25 +282,25 @@ type UpdateWebhookRequest struct {
 }
 
 // UpdateWebhook updates an endpoint.
-func (s *Service) UpdateWebhook(ctx context.Context, c *Principal, in UpdateWebhookRequest) (*WebhookView, error) {
+func (s *Service) UpdateWebhook(ctx context.Context, c *access.Principal, in UpdateWebhookRequest) (*WebhookView, error) {
 	return s.updateWebhook(ctx, c, operation.UpdateWebhook, in)
 }
 
-func (s *Service) updateWebhook(ctx context.Context, c *Principal, op *operation.Spec, in UpdateWebhookRequest) (*WebhookView, error) {
-	ep, err := s.beginWebhook(ctx, c, op, &in, in.ID)
+func (s *Service) updateWebhook(ctx context.Context, c *access.Principal, op *operation.Spec, in UpdateWebhookRequest) (*WebhookView, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, op, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	b := &in.Body
-	if err := c.restrictPatch(ep, b); err != nil {
+	if err := restrictPatch(c, ep, b); err != nil {
 		return nil, err
 	}
-	if err := s.permitProfileChange(ctx, c, ep, b.Profile); err != nil {
+	if err := s.policy.PermitProfileChange(ctx, c, ep, b.Profile); err != nil {
 		return nil, err
 	}
 	p := b.domain()
 	if enables := p.Enabled != nil && *p.Enabled && !ep.Enabled; enables || endpointsettings.Redirects(&p) {
-		if err := s.permitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
+		if err := s.policy.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
 			return nil, err
 		}
 	}
@@ -327,7 +310,7 @@ func (s *Service) updateWebhook(ctx context.Context, c *Principal, op *operation
 	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
 		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
 	}
-	p.RequireSecrets = c.endUser
+	p.RequireSecrets = c.IsEndUser()
 	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.Actor())
 	if err != nil {
 		return nil, err
@@ -360,8 +343,8 @@ func (b *WebhookPatch) domain() engine.Patch {
 }
 
 // DeleteWebhook deletes an endpoint.
-func (s *Service) DeleteWebhook(ctx context.Context, c *Principal, in apitypes.ByWebhook) error {
-	if _, err := s.beginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
+func (s *Service) DeleteWebhook(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) error {
+	if _, err := s.gate.BeginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
 		return err
 	}
 	return s.e.DeleteWebhook(ctx, in.ID, c.Actor())
@@ -388,8 +371,8 @@ type RotatedSecret struct {
 }
 
 // RotateSecret rotates the signing secret.
-func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecretRequest) (*RotatedSecret, error) {
-	if _, err := s.beginWebhook(ctx, c, operation.RotateSecret, &in, in.ID); err != nil {
+func (s *Service) RotateSecret(ctx context.Context, c *access.Principal, in RotateSecretRequest) (*RotatedSecret, error) {
+	if _, err := s.gate.BeginWebhook(ctx, c, operation.RotateSecret, &in, in.ID); err != nil {
 		return nil, err
 	}
 	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
@@ -398,8 +381,8 @@ func (s *Service) RotateSecret(ctx context.Context, c *Principal, in RotateSecre
 }
 
 // RevokePreviousSecret revokes the previous signing secret.
-func (s *Service) RevokePreviousSecret(ctx context.Context, c *Principal, in apitypes.ByWebhook) error {
-	if _, err := s.beginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
+func (s *Service) RevokePreviousSecret(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) error {
+	if _, err := s.gate.BeginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
 		return err
 	}
 	_, err := s.e.RevokePrevious(ctx, in.ID, c.Actor())
@@ -411,12 +394,12 @@ type RevealedSecret struct{ Secret string }
 
 // RevealSecret reads back a signing secret, and records that in the audit log.
 // Unlike the Svix API, it also finds endpoints whose tenant is not an application.
-func (s *Service) RevealSecret(ctx context.Context, c *Principal, in apitypes.ByWebhook) (*RevealedSecret, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
+func (s *Service) RevealSecret(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*RevealedSecret, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := SharedOf(s).ReadSecret(ctx, c, ep)
+	secret, err := s.policy.ReadSecret(ctx, c, ep)
 	if err != nil {
 		return nil, err
 	}
@@ -436,8 +419,8 @@ type URLCheck struct {
 }
 
 // CheckURL checks an endpoint URL.
-func (s *Service) CheckURL(ctx context.Context, c *Principal, in CheckURLInput) (*URLCheck, error) {
-	if err := s.begin(c, operation.CheckURL, &in); err != nil {
+func (s *Service) CheckURL(ctx context.Context, c *access.Principal, in CheckURLInput) (*URLCheck, error) {
+	if err := s.gate.Begin(c, operation.CheckURL, &in); err != nil {
 		return nil, err
 	}
 	out := &URLCheck{}

@@ -3,14 +3,13 @@ package service
 import (
 	"context"
 	"encoding/json"
-	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
-	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -39,8 +38,8 @@ type TestWebhookRequest struct {
 }
 
 // TestWebhook sends a test event.
-func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookRequest) (*TestResult, error) {
-	ep, err := s.beginWebhook(ctx, c, operation.TestWebhook, &in, in.ID)
+func (s *Service) TestWebhook(ctx context.Context, c *access.Principal, in TestWebhookRequest) (*TestResult, error) {
+	ep, err := s.gate.BeginWebhook(ctx, c, operation.TestWebhook, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -49,13 +48,13 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if b := in.Body; b != nil && !b.isEmpty() {
 		event, request = engine.TestEvent{Type: b.Type, Data: b.Data, Headers: b.Headers}, b
 	}
-	if err := c.requireIf(surehook.IsOperational(event.Type), FeatureOperationalEvents); err != nil {
+	if err := c.RequireIf(surehook.IsOperational(event.Type), access.FeatureOperationalEvents); err != nil {
 		return nil, err
 	}
-	if err := s.permitTest(ctx, c, ep, event); err != nil {
+	if err := s.policy.PermitTest(ctx, c, ep, event); err != nil {
 		return nil, err
 	}
-	hidden, err := s.hidesType(ctx, c, event.Type)
+	hidden, err := s.policy.HidesType(ctx, c, event.Type)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +66,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	if untested { // a passing test enables it
 		types = append(types, ep.EventTypes...)
 	}
-	if err := s.permitTypes(ctx, c, types); err != nil {
+	if err := s.policy.PermitTypes(ctx, c, types); err != nil {
 		return nil, err
 	}
 	var first *TestResult
@@ -99,19 +98,9 @@ func (s *Service) TestWebhook(ctx context.Context, c *Principal, in TestWebhookR
 	return s.repeatTest(ctx, c, ep, saved)
 }
 
-// hidesType reports whether the catalog has a type that the caller may not see.
-func (s *Service) hidesType(ctx context.Context, c *Principal, name string) (bool, error) {
-	all, err := s.types.All(ctx)
-	if err != nil {
-		return false, err
-	}
-	t := catalog.Find(all, name)
-	return t != nil && !c.seesType(t), nil
-}
-
 // completeTest sets the content that the engine would otherwise take from the stored type, which
 // has more than the caller may see. A hidden type gets the content of an unknown one.
-func (s *Service) completeTest(ctx context.Context, c *Principal, event *engine.TestEvent, hidden bool) (err error) {
+func (s *Service) completeTest(ctx context.Context, c *access.Principal, event *engine.TestEvent, hidden bool) (err error) {
 	if hidden {
 		if event.Data == nil {
 			event.Data = []byte(accept.DefaultTestData)
@@ -126,34 +115,6 @@ func (s *Service) completeTest(ctx context.Context, c *Principal, event *engine.
 	return err
 }
 
-// permitTest limits a caller who cannot edit endpoints to the catalog's examples. Without the
-// secret, that caller must not get its own content signed, nor enable an endpoint by a test.
-func (s *Service) permitTest(ctx context.Context, c *Principal, ep *surehook.Endpoint, event engine.TestEvent) error {
-	switch {
-	case c.EditsEndpoints():
-		return nil
-	case event.Data != nil:
-		return surehook.Errorf(surehook.Forbidden, "a test with your own data requires the capability ManageEndpoint")
-	case event.Headers != nil:
-		return surehook.Errorf(surehook.Forbidden, "a test with your own headers requires the capability ManageEndpoint")
-	case endpointstate.Of(ep).Has(endpointstate.Untested):
-		return surehook.Errorf(surehook.Forbidden, "a test would enable this endpoint, which requires the capability ManageEndpoint")
-	case event.Type == "":
-		return nil
-	}
-	types, err := s.visibleTypes(ctx, c)
-	if err != nil {
-		return err
-	}
-	for _, t := range surehook.OperationalEventTypes() {
-		types = append(types, &t)
-	}
-	if !slices.ContainsFunc(types, func(t *surehook.EventType) bool { return t.Name == event.Type }) {
-		return surehook.Invalid("type", "must be an event type in the catalog")
-	}
-	return nil
-}
-
 // withoutResponse returns the part of a result that is saved for an idempotency key. An
 // erasure cannot reach a saved result, so it has no text from the receiver.
 func (r TestResult) withoutResponse() *TestResult {
@@ -166,7 +127,7 @@ func (r TestResult) withoutResponse() *TestResult {
 }
 
 // repeatTest completes a saved result with the response, if that is still stored.
-func (s *Service) repeatTest(ctx context.Context, c *Principal, ep *surehook.Endpoint, saved *TestResult) (*TestResult, error) {
+func (s *Service) repeatTest(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, saved *TestResult) (*TestResult, error) {
 	out := saved.withoutResponse() // an earlier release may have saved it
 	a, err := s.storedTest(ctx, c, ep, saved)
 	if surehook.CodeOf(err) == surehook.NotFound {
@@ -182,10 +143,10 @@ func (s *Service) repeatTest(ctx context.Context, c *Principal, ep *surehook.End
 	return out, nil
 }
 
-func (s *Service) storedTest(ctx context.Context, c *Principal, ep *surehook.Endpoint, saved *TestResult) (*surehook.Attempt, error) {
+func (s *Service) storedTest(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, saved *TestResult) (*surehook.Attempt, error) {
 	ev, err := s.store.Event(ctx, &ep.Tenant, saved.EventID)
 	if err != nil {
 		return nil, err
 	}
-	return s.findAttempt(ctx, c, ev.Key, ep.Key, saved.ID)
+	return s.policy.Attempt(ctx, c, ev.Key, ep.Key, saved.ID)
 }

@@ -9,11 +9,12 @@ import (
 
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // EnsureAdminKey creates the first admin key if the store has no keys.
-var EnsureAdminKey = service.EnsureAdminKey
+var EnsureAdminKey = access.EnsureAdminKey
 
 // bearer reads the token of a request.
 func bearer(r *http.Request) string {
@@ -24,13 +25,13 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-func (s *server) authenticate(r *http.Request, requestID string) (*service.Principal, error) {
-	return s.svc.Authenticate(r.Context(), bearer(r), requestID)
+func (s *server) authenticate(r *http.Request, requestID string) (*access.Principal, error) {
+	return s.svc.Auth.Authenticate(r.Context(), bearer(r), requestID)
 }
 
 // exchange is an authenticated request, in the context under exchangeKey.
 type exchange struct {
-	caller *service.Principal
+	caller *access.Principal
 	w      http.ResponseWriter
 	r      *http.Request
 }

@@ -10,21 +10,21 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 const bodyTimeout = 30 * time.Second // except for publishing
 
 // admit applies the access rule and the request limits, and prepares the request for huma.
-func (s *server) admit(w http.ResponseWriter, r *http.Request, c *service.Principal, op *huma.Operation) error {
-	if err := s.svc.Admit(c, routeOf(op).spec); err != nil {
+func (s *server) admit(w http.ResponseWriter, r *http.Request, c *access.Principal, op *huma.Operation) error {
+	if err := s.svc.Admission.Admit(c, routeOf(op).spec); err != nil {
 		return err
 	}
 	fields, err := s.readRequest(w, r, c, op)
 	if err != nil {
 		return err
 	}
-	return s.svc.ReserveOutbound(c, routeOf(op).spec, func(path string) bool {
+	return s.svc.Admission.ReserveOutbound(c, routeOf(op).spec, func(path string) bool {
 		var value any = fields
 		for name := range strings.SplitSeq(path, ".") {
 			object, _ := value.(map[string]any)
@@ -36,7 +36,7 @@ func (s *server) admit(w http.ResponseWriter, r *http.Request, c *service.Princi
 
 // readRequest replaces the query and body of r with their normalized forms, and
 // returns the body's top-level fields.
-func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *service.Principal, op *huma.Operation) (map[string]any, error) {
+func (s *server) readRequest(w http.ResponseWriter, r *http.Request, c *access.Principal, op *huma.Operation) (map[string]any, error) {
 	d := requestDecoder{op: op, schemas: s.api.OpenAPI().Components.Schemas}
 	u := *r.URL
 	u.RawQuery = d.query(u.RawQuery)

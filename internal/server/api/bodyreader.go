@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 const (
@@ -34,12 +34,12 @@ func newBodyReader(limit, budget int) bodyReader {
 }
 
 // ReadBody lets another API read a body of up to limit bytes within the budget for events.
-func (h *Handler) ReadBody(w http.ResponseWriter, r *http.Request, c *service.Principal, limit int) (body []byte, done func(), err error) {
+func (h *Handler) ReadBody(w http.ResponseWriter, r *http.Request, c *access.Principal, limit int) (body []byte, done func(), err error) {
 	return bodyReader{limit: limit, budget: h.eventBodies.budget}.read(w, r, c, true)
 }
 
 // read returns the request's body when the caller may process it. done returns its memory to the budget.
-func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
+func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *access.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	body, release, err := b.receive(w, r, c, mayBeEmpty)
 	if err != nil || len(body) < bigBody {
 		return body, release, err
@@ -60,7 +60,7 @@ func (b bodyReader) read(w http.ResponseWriter, r *http.Request, c *service.Prin
 }
 
 // receive reads the request's body, within the budget's shares for bodies that are still arriving.
-func (b bodyReader) receive(w http.ResponseWriter, r *http.Request, c *service.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
+func (b bodyReader) receive(w http.ResponseWriter, r *http.Request, c *access.Principal, mayBeEmpty bool) (body []byte, done func(), err error) {
 	size, source := r.ContentLength, io.Reader(r.Body)
 	if size > int64(b.limit) {
 		return nil, nil, tooLarge(b.limit)

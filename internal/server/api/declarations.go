@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -37,7 +38,7 @@ func (s *server) declarations() {
 }
 
 // importEventTypes bypasses huma, which would decode every schema into maps.
-func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *access.Principal) ([]byte, error) {
 	if err := checkImportRequest(r); err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *ser
 }
 
 // importWebhooks bypasses huma, which would refuse the whole list for one invalid endpoint.
-func (s *server) importWebhooks(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+func (s *server) importWebhooks(w http.ResponseWriter, r *http.Request, c *access.Principal) ([]byte, error) {
 	if err := checkImportRequest(r); err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -76,7 +76,7 @@ type rawOut struct {
 }
 
 // getEvent writes its answer by hand: encoding/json would compact the data.
-func (s *server) getEvent(ctx context.Context, c *service.Principal, in apitypes.ByEvent) (*rawOut, error) {
+func (s *server) getEvent(ctx context.Context, c *access.Principal, in apitypes.ByEvent) (*rawOut, error) {
 	ev, err := s.svc.GetEvent(ctx, c, in)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -33,7 +34,7 @@ func DecodeEvent(body []byte) (*surehook.Event, error) {
 var RequestCodes, DeliveryCodes = requestCodes, deliveryCodes
 
 const (
-	LookupsPerTest    = service.LookupsPerTest
+	LookupsPerTest    = access.LookupsPerTest
 	UploadTimeout     = uploadTimeout
 	BodyTimeout       = bodyTimeout
 	MaxBatch          = service.MaxBatch
@@ -48,7 +49,7 @@ const (
 // session, as one page of the console does.
 func AsSession(ctx context.Context, api http.Handler, session *surehook.Session) (http.Handler, error) {
 	h := api.(*Handler)
-	page, err := h.svc.AuthenticateSession(ctx, session)
+	page, err := h.svc.Auth.AuthenticateSession(ctx, session)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 		"GET /v1/nodes":     withoutInput(h.svc.ListNodes),
 		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
 		"GET /v1/tenants":   withoutInput(h.svc.ListTenants),
-		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *service.Principal) (any, error) {
+		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *access.Principal) (any, error) {
 			return h.svc.TestWebhook(r.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})
 		},
 	} {
@@ -81,10 +82,10 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 	return mux, nil
 }
 
-type sessionCall func(*http.Request, *service.Principal) (any, error)
+type sessionCall func(*http.Request, *access.Principal) (any, error)
 
 func withoutInput[I, O any](useCase handler[I, O]) sessionCall {
-	return func(r *http.Request, c *service.Principal) (any, error) { return useCase(r.Context(), c, *new(I)) }
+	return func(r *http.Request, c *access.Principal) (any, error) { return useCase(r.Context(), c, *new(I)) }
 }
 
 // PackageVersion derives the version of the OpenAPI document.

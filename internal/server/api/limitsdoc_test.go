@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/api"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -54,8 +54,8 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Long polls and streams, per inbox", count(c.InboxReaders), "`inbox-readers`", "429 `inbox_readers`"},
 		{"Long polls and streams, per account", count(c.KeyReaders), "`key-readers`", "429 `key_readers`"},
 		{"Concurrent [expensive requests](#expensive-requests)", f("%d, and half of them per account", c.ExpensiveRequests), "`expensive-requests`",
-			f("429 `expensive_requests` after %.0f s", service.ExpensiveWait.Seconds())},
-		{"Concurrent other reads", "see [Expensive requests](#expensive-requests)", "", f("429 `reads` after %.0f s", service.LookupWait.Seconds())},
+			f("429 `expensive_requests` after %.0f s", access.ExpensiveWait.Seconds())},
+		{"Concurrent other reads", "see [Expensive requests](#expensive-requests)", "", f("429 `reads` after %.0f s", access.LookupWait.Seconds())},
 		{"Stalled uploads", "see [Uploads](#uploads)", "", "429 `uploads`"},
 		{"Time to send a body", f("%.0f s for events, otherwise %.0f s", api.UploadTimeout.Seconds(), api.BodyTimeout.Seconds()), "", "408"},
 		{"Event data", f("%d MiB", c.MaxEventBytes>>20), "`max-event-bytes`", "400 or 413"},
@@ -64,7 +64,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"Body of other operations", f("%d KiB", api.MaxBody>>10), "", "413"},
 		{"Events in a batch", count(api.MaxBatch), "", "400"},
 		{"Items in a page", fromSpec(`paths./v1/events.get.parameters.#(name=="limit").schema.maximum`), "", "400"},
-		{"Event data in a page of dead letters or Svix messages", f("%d MiB", service.MaxPageData>>20), "", "a shorter page"},
+		{"Event data in a page of dead letters or Svix messages", f("%d MiB", access.MaxPageData>>20), "", "a shorter page"},
 		{"Nesting of event data", f("%d levels", rawjson.MaxDepth), "", "400"},
 		{"Event type", f("%d characters", accept.MaxTypeLength), "", "400"},
 		{"Event ID", f("%d characters", idLength), "", "400"},

@@ -102,7 +102,7 @@ func (s *server) openAPI() http.HandlerFunc {
 func (s *server) metrics(w http.ResponseWriter, r *http.Request) {
 	if !s.opt.OpenMetrics {
 		id := requestID(r.Context())
-		if err := s.svc.AuthorizeScrape(r.Context(), bearer(r), id); err != nil {
+		if err := s.svc.Auth.AuthorizeScrape(r.Context(), bearer(r), id); err != nil {
 			s.fail(w, id, err)
 			return
 		}

@@ -16,11 +16,12 @@ import (
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/validation"
 )
 
 // publishOne answers POST /v1/events.
-func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *access.Principal) ([]byte, error) {
 	name := r.Header.Get("Idempotency-Key")
 	if err := validation.CheckIdempotencyKey(name); err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ var fieldPrefixes = sync.OnceValue(func() []string {
 })
 
 // publishMany answers POST /v1/events/batch.
-func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error) {
+func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *access.Principal) ([]byte, error) {
 	name := r.Header.Get("Idempotency-Key")
 	if err := validation.CheckIdempotencyKey(name); err != nil {
 		return nil, err
@@ -132,7 +133,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *service.
 	return s.results(receipts, c), nil
 }
 
-func (s *server) results(receipts []engine.Receipt, c *service.Principal) []byte {
+func (s *server) results(receipts []engine.Receipt, c *access.Principal) []byte {
 	b := append(make([]byte, 0, 80*len(receipts)+16), `{"results":[`...)
 	for i := range receipts {
 		if i > 0 {
@@ -148,7 +149,7 @@ func (s *server) results(receipts []engine.Receipt, c *service.Principal) []byte
 }
 
 // refusal is one event's error, with its paths as they stand in the batch.
-func (s *server) refusal(i int, err error, c *service.Principal) []byte {
+func (s *server) refusal(i int, err error, c *access.Principal) []byte {
 	p := s.problem(c.RequestID, err)
 	prefix := fmt.Sprintf("events[%d]", i)
 	out := BatchResult{Error: &BatchError{Code: p.Code, Message: p.Detail, Details: p.Details, Errors: make([]surehook.FieldError, len(p.Errors))}}

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -81,7 +82,7 @@ type pullWebhookIn struct {
 	StreamHeaders
 }
 
-func (s *server) pullWebhook(ctx context.Context, c *service.Principal, in pullWebhookIn) (*huma.StreamResponse, error) {
+func (s *server) pullWebhook(ctx context.Context, c *access.Principal, in pullWebhookIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
 	result, err := s.svc.PullWebhook(ctx, c, in.PullWebhookRequest)
 	return s.pullResponse(result, in.LastEventID), err
@@ -92,7 +93,7 @@ type pullSessionIn struct {
 	StreamHeaders
 }
 
-func (s *server) pullSession(ctx context.Context, c *service.Principal, in pullSessionIn) (*huma.StreamResponse, error) {
+func (s *server) pullSession(ctx context.Context, c *access.Principal, in pullSessionIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
 	result, err := s.svc.PullSession(ctx, c, in.PullSessionRequest)
 	return s.pullResponse(result, in.LastEventID), err

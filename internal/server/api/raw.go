@@ -10,13 +10,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
 // rawHandler answers a request whose body it reads itself: the body of the
 // answer, or an error.
-type rawHandler func(w http.ResponseWriter, r *http.Request, c *service.Principal) ([]byte, error)
+type rawHandler func(w http.ResponseWriter, r *http.Request, c *access.Principal) ([]byte, error)
 
 // rawRoute is a route that doesn't pass through huma.
 type rawRoute struct {
@@ -57,7 +57,7 @@ func raw(s *server, o op, in, out any, h rawHandler) {
 func (s *server) serveRaw(w http.ResponseWriter, r *http.Request, route rawRoute, id string) {
 	c, err := s.authenticate(r, id)
 	if err == nil {
-		err = s.svc.Admit(c, route.spec)
+		err = s.svc.Admission.Admit(c, route.spec)
 	}
 	var body []byte
 	if err == nil {

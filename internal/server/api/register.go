@@ -8,7 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -60,13 +60,13 @@ func (o op) operation() huma.Operation {
 	return documented
 }
 
-type handler[I, O any] = func(context.Context, *service.Principal, I) (*O, error)
+type handler[I, O any] = func(context.Context, *access.Principal, I) (*O, error)
 
 type jsonBody[T any] struct{ Body T }
 
 // route registers a use case whose result is the response body.
 func route[I, O any](s *server, o op, h handler[I, O]) {
-	register(s, o, func(ctx context.Context, c *service.Principal, in I) (*jsonBody[*O], error) {
+	register(s, o, func(ctx context.Context, c *access.Principal, in I) (*jsonBody[*O], error) {
 		out, err := h(ctx, c, in)
 		return &jsonBody[*O]{out}, err
 	})
@@ -74,13 +74,13 @@ func route[I, O any](s *server, o op, h handler[I, O]) {
 
 // routeBody is route for a use case whose whole input is the request body.
 func routeBody[I, O any](s *server, o op, h handler[I, O]) {
-	route(s, o, func(ctx context.Context, c *service.Principal, in jsonBody[I]) (*O, error) { return h(ctx, c, in.Body) })
+	route(s, o, func(ctx context.Context, c *access.Principal, in jsonBody[I]) (*O, error) { return h(ctx, c, in.Body) })
 }
 
 // routeNoContent registers a use case without a result.
-func routeNoContent[I any](s *server, o op, h func(context.Context, *service.Principal, I) error) {
+func routeNoContent[I any](s *server, o op, h func(context.Context, *access.Principal, I) error) {
 	o.status = http.StatusNoContent
-	register(s, o, func(ctx context.Context, c *service.Principal, in I) (*struct{}, error) { return nil, h(ctx, c, in) })
+	register(s, o, func(ctx context.Context, c *access.Principal, in I) (*struct{}, error) { return nil, h(ctx, c, in) })
 }
 
 // register adds a handler that returns a huma response. Its errors become problems here.

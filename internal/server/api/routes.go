@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -270,7 +271,7 @@ func (s *server) sessions() {
 }
 
 // createPortalLink makes a relative link absolute.
-func (s *server) createPortalLink(ctx context.Context, c *service.Principal, in service.PortalLinkInput) (*service.PortalLink, error) {
+func (s *server) createPortalLink(ctx context.Context, c *access.Principal, in service.PortalLinkInput) (*service.PortalLink, error) {
 	link, err := s.svc.CreatePortalLink(ctx, c, in)
 	if err != nil {
 		return nil, err

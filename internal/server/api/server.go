@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -41,7 +42,7 @@ type Options struct {
 	LookThrough   int
 	Rules         []*surehook.APIKey
 	Limits        RequestLimits
-	SvixJWT       service.SvixJWT
+	SvixJWT       access.SvixJWT
 	Email         bool // whether this node sends email
 	EmailFailure  func() string
 	Stopping      func() bool
@@ -61,7 +62,7 @@ const (
 )
 
 // RequestLimits bounds each caller on one node.
-type RequestLimits = service.RequestLimits
+type RequestLimits = access.RequestLimits
 
 // server holds what the handlers share.
 type server struct {
@@ -174,7 +175,7 @@ func requestID(ctx context.Context) string {
 func (s *server) begin(w http.ResponseWriter, r *http.Request) (id string) {
 	id = r.Header.Get("X-Request-Id")
 	if id == "" || len(id) > 100 || strings.ContainsFunc(id, func(c rune) bool { return c <= ' ' || c > '~' }) {
-		id = s.svc.NewRequestID()
+		id = s.svc.Auth.NewRequestID()
 	}
 	h := w.Header()
 	values := []string{id, "no-store", "nosniff"} // one allocation for all three

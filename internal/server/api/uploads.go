@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/surehook/surehook/internal/core/system/budget"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 const (
@@ -40,12 +40,12 @@ type uploadBudget struct {
 	gate budget.Gate
 
 	mu        sync.Mutex
-	shares    map[service.Account]*share
+	shares    map[access.Account]*share
 	receiving map[*upload]struct{}
 }
 
 type share struct {
-	owner service.Account
+	owner access.Account
 	size  int64
 	room  *semaphore.Weighted
 	users int // uploads that hold room or wait for it
@@ -77,13 +77,13 @@ func (u *upload) stalled() bool { return int64(time.Since(u.started)) > u.due.Lo
 func newUploadBudget(size int64) *uploadBudget {
 	return &uploadBudget{size: size, memory: semaphore.NewWeighted(size), gate: budget.NewGate(bodiesPerCore),
 		complete: budget.NewQueue(budget.Limits{Turns: math.MaxInt, AccountTurns: math.MaxInt, Bytes: size, AccountBytes: size / 4}),
-		shares:   map[service.Account]*share{}, receiving: map[*upload]struct{}{}}
+		shares:   map[access.Account]*share{}, receiving: map[*upload]struct{}{}}
 }
 
 // reserve waits for room. After a success, the caller must call received when it stops
 // reading, and release when it no longer needs the body.
-func (b *uploadBudget) reserve(ctx context.Context, c *service.Principal, u *upload) error {
-	err := b.enter(ctx, u, service.Account{Key: c.Key.ID}, b.size/2)
+func (b *uploadBudget) reserve(ctx context.Context, c *access.Principal, u *upload) error {
+	err := b.enter(ctx, u, access.Account{Key: c.Key.ID}, b.size/2)
 	if err == nil && !c.IsPlatform() {
 		err = b.enter(ctx, u, c.Account(), b.size-b.size/4)
 	}
@@ -103,7 +103,7 @@ func (b *uploadBudget) reserve(ctx context.Context, c *service.Principal, u *upl
 }
 
 // enter takes room in the owner's share.
-func (b *uploadBudget) enter(ctx context.Context, u *upload, owner service.Account, size int64) error {
+func (b *uploadBudget) enter(ctx context.Context, u *upload, owner access.Account, size int64) error {
 	b.mu.Lock()
 	s := b.shares[owner]
 	if s == nil {
@@ -114,7 +114,7 @@ func (b *uploadBudget) enter(ctx context.Context, u *upload, owner service.Accou
 	b.mu.Unlock()
 	err := b.wait(ctx, s.room, u.size, func() error {
 		if b.stalledBytes(s)+u.size > s.size {
-			return service.NewRateLimitError(service.LimitUploads, stallAfter, "too many uploads from this API key or its tenant are stalled or slow")
+			return access.NewRateLimitError(access.LimitUploads, stallAfter, "too many uploads from this API key or its tenant are stalled or slow")
 		}
 		return nil
 	})

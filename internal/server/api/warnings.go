@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -14,7 +15,7 @@ type warned struct {
 }
 
 func deleteEventType(svc *service.Service) handler[apitypes.ByName, warned] {
-	return func(ctx context.Context, c *service.Principal, in apitypes.ByName) (*warned, error) {
+	return func(ctx context.Context, c *access.Principal, in apitypes.ByName) (*warned, error) {
 		deleted, err := svc.DeleteEventType(ctx, c, in)
 		if err != nil {
 			return nil, err

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -54,7 +55,7 @@ type site struct {
 	engine  *engine.Engine
 	store   *countingStore
 	svc     *service.Service
-	admin   *service.Principal
+	admin   *access.Principal
 	catalog *catalog.Catalog
 	elapsed atomic.Int64 // nanoseconds on the service's clock
 }
@@ -65,12 +66,12 @@ func newSite(t *testing.T, engineOptions engine.Options, opt catalog.Options) *s
 	engineOptions.Store = s.store
 	engineOptions.AllowNetworks = enginetest.Loopback()
 	s.engine = enginetest.New(t, engineOptions)
-	_, _, err := service.EnsureAdminKey(t.Context(), s.engine, adminKey)
+	_, _, err := access.EnsureAdminKey(t.Context(), s.engine, adminKey)
 	s.check(err)
 	start := time.Now()
 	s.svc = service.New(service.Options{Engine: s.engine, Now: func() time.Time { return start.Add(time.Duration(s.elapsed.Load())) }})
 	t.Cleanup(func() { s.svc.Close(context.Background()) })
-	s.admin, err = s.svc.Authenticate(t.Context(), adminKey, "test")
+	s.admin, err = s.svc.Auth.Authenticate(t.Context(), adminKey, "test")
 	s.check(err)
 	opt.Service = s.svc
 	s.catalog, err = catalog.New(opt)

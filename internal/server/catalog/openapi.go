@@ -59,7 +59,7 @@ func publicDocument(_ *http.Request, s *snapshot) (*response, error) { return s.
 func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
 	w, r, request := budget.Serve(w, r)
 	defer request.Release()
-	id := c.opt.Service.NewRequestID()
+	id := c.opt.Service.Auth.NewRequestID()
 	w.Header().Set("X-Request-Id", id)
 	res, err := c.documentForKey(r, id)
 	if err != nil {
@@ -79,7 +79,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	if !strings.EqualFold(scheme, "Bearer") {
 		token = ""
 	}
-	caller, err := c.opt.Service.Authenticate(r.Context(), strings.TrimSpace(token), requestID)
+	caller, err := c.opt.Service.Auth.Authenticate(r.Context(), strings.TrimSpace(token), requestID)
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/server/console"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -16,18 +16,18 @@ import (
 
 func liteWithAppTokens(t *testing.T) *site {
 	s := lite(t)
-	s.serve(func(o *console.Options) { o.AppToken = s.api.Service().AuthenticateAppToken })
+	s.serve(func(o *console.Options) { o.AppToken = s.api.Service().Auth.AuthenticateAppToken })
 	return s
 }
 
 // portalWithCapability opens acme's portal with an app token that has ViewBase and one more capability.
 func (s *site) portalWithCapability(name operation.Capability) *browser {
 	s.t.Helper()
-	admin, err := s.api.Service().Authenticate(s.t.Context(), s.key("", "admin"), "")
+	admin, err := s.api.Service().Auth.Authenticate(s.t.Context(), s.key("", "admin"), "")
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	in := svix.AppTokenInput{App: "acme", Capabilities: service.Capabilities{operation.ViewBase, name}}
+	in := svix.AppTokenInput{App: "acme", Capabilities: access.Capabilities{operation.ViewBase, name}}
 	token, err := svix.New(s.api.Service()).CreateAppToken(s.t.Context(), admin, in)
 	if err != nil {
 		s.t.Fatal(err)
@@ -37,7 +37,7 @@ func (s *site) portalWithCapability(name operation.Capability) *browser {
 	return b
 }
 
-var everyCapability = service.Capabilities{operation.ViewBase, operation.ViewEndpointSecret, operation.ManageEndpointSecret,
+var everyCapability = access.Capabilities{operation.ViewBase, operation.ViewEndpointSecret, operation.ManageEndpointSecret,
 	operation.ManageTransformations, operation.CreateAttempts, operation.ManageEndpoint}
 
 func TestPortalOffersAndAcceptsOnlyATokensCapabilities(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -13,7 +13,7 @@ import (
 func TestPortalExplainsWhyAGoneEndpointCannotBeEnabled(t *testing.T) {
 	s := &site{t: t, store: enginetest.SQLite(t)}
 	s.e = enginetest.Start(t, engine.Options{Store: s.store, MaxWebhooks: 1, AllowNetworks: enginetest.Loopback()})
-	if _, _, err := service.EnsureAdminKey(t.Context(), s.e, adminKey); err != nil {
+	if _, _, err := access.EnsureAdminKey(t.Context(), s.e, adminKey); err != nil {
 		t.Fatal(err)
 	}
 	s.serve()

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // Codes that only HTTP has.
@@ -107,7 +108,7 @@ func (r Reporter) Report(requestID string, err error) *Problem {
 		r.Refused(p.Details.Limit)
 	}
 	if p.Code == surehook.TenantQuota && r.Refused != nil {
-		r.Refused(service.LimitTenantQuota)
+		r.Refused(access.LimitTenantQuota)
 	}
 	p.RequestID, p.Type = requestID, TypeLink(r.Prefix, p.Code)
 	return p
@@ -117,7 +118,7 @@ func (r Reporter) describe(requestID string, err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
-	if l, ok := errors.AsType[*service.RateLimitError](err); ok {
+	if l, ok := errors.AsType[*access.RateLimitError](err); ok {
 		p := New(CodeRateLimited, l.Error(), nil)
 		p.Details, p.retryAfter = &ProblemDetails{Limit: l.Limit}, l.RetryAfter
 		return p
@@ -133,7 +134,7 @@ func (r Reporter) describe(requestID string, err error) *Problem {
 		p.Details = &ProblemDetails{NextCursor: gap.Next, Dropped: gap.Dropped}
 		return p
 	}
-	if d, ok := errors.AsType[*service.PermissionError](err); ok {
+	if d, ok := errors.AsType[*access.PermissionError](err); ok {
 		p := New(surehook.Forbidden, d.Error(), nil)
 		p.Details = &ProblemDetails{Required: d.Required, Scope: d.Scope}
 		return p

@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // apiError is an error in Svix's format.
@@ -50,13 +50,13 @@ var fieldNames = map[string]string{
 
 func (s *server) fail(w http.ResponseWriter, err error) {
 	e := describe(err)
-	if limited, ok := errors.AsType[*service.RateLimitError](err); ok {
+	if limited, ok := errors.AsType[*access.RateLimitError](err); ok {
 		s.opt.Refused(limited.Limit)
 		w.Header().Set("Retry-After", strconv.Itoa(limited.RetryAfter))
 		e = &apiError{http.StatusTooManyRequests, "rate_limited", limited.Error()}
 	}
 	if quota, ok := errors.AsType[*surehook.QuotaError](err); ok {
-		s.opt.Refused(service.LimitTenantQuota)
+		s.opt.Refused(access.LimitTenantQuota)
 		w.Header().Set("Retry-After", strconv.Itoa(quota.RetryAfter))
 		e = &apiError{http.StatusTooManyRequests, string(surehook.TenantQuota), quota.Error()}
 	}
@@ -75,7 +75,7 @@ func describe(err error) *apiError {
 	if e, ok := errors.AsType[*apiError](err); ok {
 		return e
 	}
-	if denied, ok := errors.AsType[*service.PermissionError](err); ok {
+	if denied, ok := errors.AsType[*access.PermissionError](err); ok {
 		err = surehook.Errorf(surehook.Forbidden, "%s", denied.Error())
 	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		err = surehook.Errorf(surehook.Unavailable, "the request was canceled or timed out; try again")

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -21,12 +22,12 @@ type agingApp struct {
 	*usecase.Service
 	t      *testing.T
 	store  surehook.Store
-	caller *service.Principal
+	caller *access.Principal
 	hours  atomic.Int64 // ahead of the real time
 }
 
 func newAgingApp(t *testing.T, dsn string) *agingApp {
-	a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &service.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
+	a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &access.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
 	if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -15,13 +15,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // request is an authenticated request.
 type request struct {
 	*http.Request
-	caller *service.Principal
+	caller *access.Principal
 	query  url.Values
 	body   []byte
 	status int // of a successful response; a handler may change it

@@ -17,7 +17,7 @@ func (s *server) routes() {
 	s.importRoutes()
 
 	s.mux.HandleFunc(basePath+"/", func(w http.ResponseWriter, r *http.Request) {
-		if _, err := s.svc.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
+		if _, err := s.svc.Auth.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
 			s.fail(w, err)
 			return
 		}

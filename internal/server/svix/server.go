@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -33,7 +34,7 @@ type Options struct {
 	Service *service.Service
 	Logger  *slog.Logger
 	// ReadBody reads up to limit bytes within the server's memory budget, and done releases them.
-	ReadBody func(w http.ResponseWriter, r *http.Request, c *service.Principal, limit int) (body []byte, done func(), err error)
+	ReadBody func(w http.ResponseWriter, r *http.Request, c *access.Principal, limit int) (body []byte, done func(), err error)
 	Refused  func(limit string) // counts a 429
 	Next     http.Handler       // serves all other paths
 }
@@ -66,7 +67,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	r = withoutOuterSlashes(r)
 	// Any origin may call: this API ignores cookies, so a page needs a token.
-	h, values := w.Header(), []string{s.svc.NewRequestID(), "no-store", "nosniff", "*"}
+	h, values := w.Header(), []string{s.svc.Auth.NewRequestID(), "no-store", "nosniff", "*"}
 	for i, name := range []string{"X-Request-Id", "Cache-Control", "X-Content-Type-Options", "Access-Control-Allow-Origin"} {
 		h[name] = values[i : i+1 : i+1]
 	}
@@ -150,7 +151,7 @@ func (s *server) routeDirect(method, pattern string, op *operation.Spec, status 
 }
 
 func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h handler) (_ *response, err error) {
-	if r.caller, err = s.svc.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
+	if r.caller, err = s.svc.Auth.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
 		return nil, err
 	}
 	r.caller.Attach(r.Context())
@@ -187,11 +188,11 @@ func (s *server) warn(w http.ResponseWriter, r *request) {
 
 // admit applies the permission, scope and rate limits, none of which depend on the body.
 func (s *server) admit(r *request, op *operation.Spec) error {
-	if err := s.svc.Admit(r.caller, op); err != nil {
+	if err := s.svc.Admission.Admit(r.caller, op); err != nil {
 		return err
 	}
 	if strings.HasPrefix(r.URL.Path, basePath+operationalPath) && !r.caller.IsPlatform() {
-		return &service.PermissionError{Scope: "platform"}
+		return &access.PermissionError{Scope: "platform"}
 	}
 	return nil
 }

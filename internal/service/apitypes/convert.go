@@ -2,6 +2,7 @@ package apitypes
 
 import (
 	"errors"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -44,3 +45,6 @@ func PublicMessage(err error) string {
 	}
 	return "the store failed"
 }
+
+// DidYouMean returns the sentence with which a warning suggests names.
+func DidYouMean(names ...string) string { return " Did you mean " + strings.Join(names, ", ") + "?" }

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
@@ -36,14 +36,14 @@ type ImportedResource struct {
 }
 
 // identity returns the identity of a new resource. in is nil unless it is imported.
-func (in *ImportedResource) identity(c *service.Principal, prefix string) (ImportedResource, error) {
+func (in *ImportedResource) identity(c *access.Principal, prefix string) (ImportedResource, error) {
 	switch {
 	case in == nil:
 		return ImportedResource{ID: svixid.NewOrdered(prefix)}, nil
 	case !c.IsPlatform():
-		return *in, &service.PermissionError{Scope: "platform"}
+		return *in, &access.PermissionError{Scope: "platform"}
 	case !c.May(surehook.PermAdmin):
-		return *in, &service.PermissionError{Required: surehook.PermAdmin}
+		return *in, &access.PermissionError{Required: surehook.PermAdmin}
 	case !svixid.Valid(prefix, in.ID):
 		return *in, surehook.Invalid("surehookImport.id", "must be "+prefix+" followed by 27 letters and digits")
 	case in.CreatedAt != nil && (in.CreatedAt.Unix() <= 0 || time.Until(*in.CreatedAt) > 24*time.Hour):
@@ -62,7 +62,7 @@ func (in *ApplicationInput) patch(replace bool) (engine.ApplicationPatch, error)
 }
 
 // application finds a tenant that the caller may see. The result is cached and shared.
-func (s *Service) application(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
+func (s *Service) application(ctx context.Context, c *access.Principal, idOrUID string) (*surehook.Tenant, error) {
 	app, err := s.e.Application(ctx, idOrUID)
 	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
@@ -72,13 +72,13 @@ func (s *Service) application(ctx context.Context, c *service.Principal, idOrUID
 
 // ensureApplication is application, but creates a missing one from in unless that is
 // nil. A platform key that publishes may do so, as it may publish for an unregistered tenant.
-func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
+func (s *Service) ensureApplication(ctx context.Context, c *access.Principal, idOrUID string, in *ApplicationInput) (*surehook.Tenant, error) {
 	app, err := s.application(ctx, c, idOrUID)
 	if in == nil || surehook.CodeOf(err) != surehook.NotFound || !c.IsPlatform() {
 		return app, err
 	}
 	if !c.May(surehook.PermAdmin) && !c.May(surehook.PermEventsWrite) {
-		return nil, &service.PermissionError{Required: surehook.PermAdmin}
+		return nil, &access.PermissionError{Required: surehook.PermAdmin}
 	}
 	if in.UID.Value != idOrUID {
 		return nil, surehook.Invalid("application.uid", "must equal the application in the path")
@@ -91,14 +91,14 @@ func (s *Service) ensureApplication(ctx context.Context, c *service.Principal, i
 }
 
 // appEndpoint finds an endpoint of an application that the caller may see.
-func (s *Service) appEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
+func (s *Service) appEndpoint(ctx context.Context, c *access.Principal, app *surehook.Tenant, idOrUID string) (*surehook.Endpoint, error) {
 	if !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
 	return s.caps.Applications.Endpoint(ctx, app.ID, idOrUID)
 }
 
-func (s *Service) createApplication(ctx context.Context, c *service.Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
+func (s *Service) createApplication(ctx context.Context, c *access.Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
 	identity, denied := in.Import.identity(c, svixid.App)
 	p, invalid := in.patch(true)
 	if err := cmp.Or(denied, invalid); err != nil {
@@ -118,7 +118,7 @@ func (s *Service) createApplication(ctx context.Context, c *service.Principal, i
 }
 
 // currentApplication is application without the cache.
-func (s *Service) currentApplication(ctx context.Context, c *service.Principal, idOrUID string) (*surehook.Tenant, error) {
+func (s *Service) currentApplication(ctx context.Context, c *access.Principal, idOrUID string) (*surehook.Tenant, error) {
 	app, err := s.caps.Applications.Find(ctx, idOrUID)
 	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
@@ -130,16 +130,16 @@ func (s *Service) currentApplication(ctx context.Context, c *service.Principal, 
 type IDRange = storage.IDRange
 
 // ListApplications lists the registered tenants that the caller may see.
-func (s *Service) ListApplications(ctx context.Context, c *service.Principal, in IDRange) ([]*surehook.Tenant, error) {
-	if err := s.shared.Begin(c, operation.ListApplications, &in); err != nil {
+func (s *Service) ListApplications(ctx context.Context, c *access.Principal, in IDRange) ([]*surehook.Tenant, error) {
+	if err := s.gate.Begin(c, operation.ListApplications, &in); err != nil {
 		return nil, err
 	}
 	return s.caps.Applications.List(ctx, c.Partner(), in)
 }
 
 // GetApplication finds a tenant by ID or uid.
-func (s *Service) GetApplication(ctx context.Context, c *service.Principal, in apitypes.ByID) (*surehook.Tenant, error) {
-	if err := s.shared.Begin(c, operation.GetApplication, &apitypes.NoInput{}); err != nil {
+func (s *Service) GetApplication(ctx context.Context, c *access.Principal, in apitypes.ByID) (*surehook.Tenant, error) {
+	if err := s.gate.Begin(c, operation.GetApplication, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	return s.currentApplication(ctx, c, in.ID)
@@ -154,17 +154,17 @@ type SaveApplicationRequest struct {
 }
 
 // CreateApplication registers a tenant under a new ID.
-func (s *Service) CreateApplication(ctx context.Context, c *service.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
-	if err := s.shared.Begin(c, operation.CreateApplication, &in); err != nil {
+func (s *Service) CreateApplication(ctx context.Context, c *access.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+	if err := s.gate.Begin(c, operation.CreateApplication, &in); err != nil {
 		return nil, false, err
 	}
 	return s.createApplication(ctx, c, &in.Body, in.GetIfExists)
 }
 
 // UpdateApplication changes a tenant, and keeps its partner and retention.
-func (s *Service) UpdateApplication(ctx context.Context, c *service.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
+func (s *Service) UpdateApplication(ctx context.Context, c *access.Principal, in SaveApplicationRequest) (_ *surehook.Tenant, created bool, _ error) {
 	p, invalid := in.Body.patch(in.Replace)
-	if err := cmp.Or(s.shared.Begin(c, operation.UpdateApplication, &in), invalid); err != nil {
+	if err := cmp.Or(s.gate.Begin(c, operation.UpdateApplication, &in), invalid); err != nil {
 		return nil, false, err
 	}
 	app, err := s.currentApplication(ctx, c, in.App)
@@ -178,8 +178,8 @@ func (s *Service) UpdateApplication(ctx context.Context, c *service.Principal, i
 }
 
 // DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
-func (s *Service) DeleteApplication(ctx context.Context, c *service.Principal, in apitypes.ByID) error {
-	if err := s.shared.Begin(c, operation.DeleteApplication, &apitypes.NoInput{}); err != nil {
+func (s *Service) DeleteApplication(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
+	if err := s.gate.Begin(c, operation.DeleteApplication, &apitypes.NoInput{}); err != nil {
 		return err
 	}
 	app, err := s.currentApplication(ctx, c, in.ID)

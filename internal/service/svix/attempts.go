@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -29,7 +30,7 @@ type MessageAttempt struct {
 
 func messageAttemptID(a *messagelog.Attempt) string { return svixid.FromNative(svixid.Attempt, a.ID) }
 
-func (s *Service) viewMessageAttempt(ctx context.Context, c *service.Principal, a *messagelog.Attempt) MessageAttempt {
+func (s *Service) viewMessageAttempt(ctx context.Context, c *access.Principal, a *messagelog.Attempt) MessageAttempt {
 	v := MessageAttempt{ID: messageAttemptID(a), EndpointID: a.EndpointID, URL: engine.SentURL(&a.Attempt), HTTPStatus: a.HTTPStatus,
 		Succeeded: a.Status == surehook.AttemptSucceeded, Manual: engine.Manual(&a.Attempt), CreatedAt: a.CreatedAt, Duration: a.Duration, Event: a.Event}
 	if ep := s.e.Endpoint(a.EndpointKey); ep != nil {
@@ -58,7 +59,7 @@ func (s *Service) attemptKey(ctx context.Context, q messagelog.Search, id string
 }
 
 // ListMessageAttempts lists the attempts of a message, of an endpoint, or of both.
-func (s *Service) ListMessageAttempts(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[MessageAttempt], error) {
+func (s *Service) ListMessageAttempts(ctx context.Context, c *access.Principal, in MessageQuery) (*MessagePage[MessageAttempt], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListMessageAttempts, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -83,7 +84,7 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *service.Principal,
 	}), nil
 }
 
-func (s *Service) beginAttempt(ctx context.Context, c *service.Principal, op *operation.Spec, in MessagePath) (messageScope, *messagelog.Attempt, error) {
+func (s *Service) beginAttempt(ctx context.Context, c *access.Principal, op *operation.Spec, in MessagePath) (messageScope, *messagelog.Attempt, error) {
 	at, err := s.beginMessages(ctx, c, op, &in, in)
 	if err != nil {
 		return at, nil, err
@@ -102,7 +103,7 @@ func (s *Service) beginAttempt(ctx context.Context, c *service.Principal, op *op
 }
 
 // GetMessageAttempt returns one attempt of a message.
-func (s *Service) GetMessageAttempt(ctx context.Context, c *service.Principal, in MessagePath) (MessageAttempt, error) {
+func (s *Service) GetMessageAttempt(ctx context.Context, c *access.Principal, in MessagePath) (MessageAttempt, error) {
 	_, a, err := s.beginAttempt(ctx, c, operation.GetMessageAttempt, in)
 	if err != nil {
 		return MessageAttempt{}, err
@@ -111,12 +112,12 @@ func (s *Service) GetMessageAttempt(ctx context.Context, c *service.Principal, i
 }
 
 // ExpungeResponse erases the response to one attempt.
-func (s *Service) ExpungeResponse(ctx context.Context, c *service.Principal, in MessagePath) error {
+func (s *Service) ExpungeResponse(ctx context.Context, c *access.Principal, in MessagePath) error {
 	at, a, err := s.beginAttempt(ctx, c, operation.ExpungeResponse, in)
 	if err != nil {
 		return err
 	}
-	entry := s.shared.Audit(c, "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
+	entry := c.Audit(s.now(), "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
 	entry.Tenant = at.app.ID
 	if err := s.caps.MessageLog.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
 		return err
@@ -131,7 +132,7 @@ type AttemptCounts struct {
 }
 
 // CountAttempts sums an endpoint's attempts between After and Before, for up to 28 days.
-func (s *Service) CountAttempts(ctx context.Context, c *service.Principal, in MessageQuery) (sum AttemptCounts, err error) {
+func (s *Service) CountAttempts(ctx context.Context, c *access.Principal, in MessageQuery) (sum AttemptCounts, err error) {
 	const longest = 28 * 24 * time.Hour
 	at, err := s.beginMessages(ctx, c, operation.CountAttempts, &in, in.MessagePath)
 	if err != nil {

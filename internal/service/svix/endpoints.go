@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/secret/credential"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/profile"
@@ -46,7 +46,7 @@ type AppEndpointView struct {
 	Paused       bool                `json:"surehookPaused,omitempty"`      // its messages are queued and not sent
 }
 
-func viewAppEndpoint(c *service.Principal, ep *surehook.Endpoint) *AppEndpointView {
+func viewAppEndpoint(c *access.Principal, ep *surehook.Endpoint) *AppEndpointView {
 	v := &AppEndpointView{ID: ep.ID, UID: apitypes.NullString(ep.UID), Description: ep.Description, Disabled: !ep.Enabled,
 		Channels: append([]string(nil), ep.Subjects...), ThrottleRate: apitypes.NullInt(throttleRate(ep)), Metadata: ep.Metadata, Version: 1,
 		CreatedAt: apitypes.Timestamp(ep.CreatedAt), UpdatedAt: apitypes.Timestamp(ep.UpdatedAt), Credentials: ep.Credentials != surehook.Credentials{}}
@@ -70,19 +70,19 @@ func throttleRate(ep *surehook.Endpoint) int {
 }
 
 // beginOwner is begin for the endpoints of an application, or of the platform if app is empty.
-func (s *Service) beginOwner(ctx context.Context, c *service.Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
-	switch err := s.shared.Begin(c, op, in); {
+func (s *Service) beginOwner(ctx context.Context, c *access.Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
+	switch err := s.gate.Begin(c, op, in); {
 	case err != nil:
 		return nil, err
 	case app != "":
 		return s.currentApplication(ctx, c, app)
 	case !c.IsPlatform():
-		return nil, &service.PermissionError{Scope: "platform"}
+		return nil, &access.PermissionError{Scope: "platform"}
 	}
 	return &surehook.Tenant{}, nil
 }
 
-func (s *Service) beginEndpointRef(ctx context.Context, c *service.Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
+func (s *Service) beginEndpointRef(ctx context.Context, c *access.Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
 	app, err := s.beginOwner(ctx, c, op, in, ref.App)
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ type ListAppEndpointsRequest struct {
 }
 
 // ListAppEndpoints lists an application's endpoints.
-func (s *Service) ListAppEndpoints(ctx context.Context, c *service.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
+func (s *Service) ListAppEndpoints(ctx context.Context, c *access.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
 	app, err := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (s *Service) ListAppEndpoints(ctx context.Context, c *service.Principal, in
 }
 
 // GetAppEndpoint returns an application's endpoint.
-func (s *Service) GetAppEndpoint(ctx context.Context, c *service.Principal, in EndpointRef) (*AppEndpointView, error) {
+func (s *Service) GetAppEndpoint(ctx context.Context, c *access.Principal, in EndpointRef) (*AppEndpointView, error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppEndpoint, &in, in)
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func (s *Service) GetAppEndpoint(ctx context.Context, c *service.Principal, in E
 }
 
 // DeleteAppEndpoint deletes an application's endpoint.
-func (s *Service) DeleteAppEndpoint(ctx context.Context, c *service.Principal, in EndpointRef) error {
+func (s *Service) DeleteAppEndpoint(ctx context.Context, c *access.Principal, in EndpointRef) error {
 	ep, err := s.beginEndpointRef(ctx, c, operation.DeleteAppEndpoint, &in, in)
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (in *SaveAppEndpointRequest) resumes() bool {
 }
 
 // CreateAppEndpoint creates an endpoint with the svix profile.
-func (s *Service) CreateAppEndpoint(ctx context.Context, c *service.Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
+func (s *Service) CreateAppEndpoint(ctx context.Context, c *access.Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
 	app, err := s.beginOwner(ctx, c, operation.CreateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (s *Service) CreateAppEndpoint(ctx context.Context, c *service.Principal, i
 }
 
 // newSvixWebhook validates and translates a new endpoint.
-func (s *Service) newSvixWebhook(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *AppEndpointInput) (*engine.SvixWebhook, error) {
+func (s *Service) newSvixWebhook(ctx context.Context, c *access.Principal, app *surehook.Tenant, in *AppEndpointInput) (*engine.SvixWebhook, error) {
 	identity, err := in.Import.identity(c, svixid.Endpoint)
 	if err := cmp.Or(err, checkSvixHeaders(in.Headers, nil)); err != nil {
 		return nil, err
@@ -159,7 +159,7 @@ func (s *Service) newSvixWebhook(ctx context.Context, c *service.Principal, app 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.shared.PermitTypes(ctx, c, *p.EventTypes); err != nil {
+	if err := s.policy.PermitTypes(ctx, c, *p.EventTypes); err != nil {
 		return nil, err
 	}
 	w := engine.Webhook{Tenant: app.ID, URL: *p.URL, Description: *p.Description, EventTypes: *p.EventTypes, Subjects: *p.Subjects,
@@ -171,7 +171,7 @@ func (s *Service) newSvixWebhook(ctx context.Context, c *service.Principal, app 
 	return &engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, nil
 }
 
-func (s *Service) createAppEndpoint(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
+func (s *Service) createAppEndpoint(ctx context.Context, c *access.Principal, app *surehook.Tenant, in *AppEndpointInput) (*AppEndpointView, error) {
 	w, err := s.newSvixWebhook(ctx, c, app, in)
 	if err != nil {
 		return nil, err
@@ -184,7 +184,7 @@ func (s *Service) createAppEndpoint(ctx context.Context, c *service.Principal, a
 }
 
 // UpdateAppEndpoint changes the settings that the Svix API shows, and keeps all others.
-func (s *Service) UpdateAppEndpoint(ctx context.Context, c *service.Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
+func (s *Service) UpdateAppEndpoint(ctx context.Context, c *access.Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
 	app, err := s.beginOwner(ctx, c, operation.UpdateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, false, err
@@ -225,7 +225,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *service.Principal, i
 		p.Paused = new(false)
 	}
 	if endpointsettings.Redirects(&p) || enabled && !ep.Enabled {
-		if err := s.shared.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
+		if err := s.policy.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
 			return nil, false, err
 		}
 	}
@@ -242,10 +242,10 @@ type AppSecret struct {
 }
 
 // GetAppSecret reads back a signing secret, and records that in the audit log.
-func (s *Service) GetAppSecret(ctx context.Context, c *service.Principal, in EndpointRef) (out AppSecret, err error) {
+func (s *Service) GetAppSecret(ctx context.Context, c *access.Principal, in EndpointRef) (out AppSecret, err error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppSecret, &in, in)
 	if err == nil {
-		out.Key, err = s.shared.ReadSecret(ctx, c, ep)
+		out.Key, err = s.policy.ReadSecret(ctx, c, ep)
 	}
 	return out, err
 }
@@ -261,7 +261,7 @@ type RotateAppSecretRequest struct {
 }
 
 // RotateAppSecret replaces a secret by the rules of the endpoint's profile.
-func (s *Service) RotateAppSecret(ctx context.Context, c *service.Principal, in RotateAppSecretRequest) (out AppSecret, err error) {
+func (s *Service) RotateAppSecret(ctx context.Context, c *access.Principal, in RotateAppSecretRequest) (out AppSecret, err error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.RotateAppSecret, &in, in.EndpointRef)
 	if err != nil {
 		return out, err
@@ -309,7 +309,7 @@ type HeadersView struct {
 }
 
 // GetAppHeaders returns an endpoint's headers. All are sensitive for a caller who may only read.
-func (s *Service) GetAppHeaders(ctx context.Context, c *service.Principal, in EndpointRef) (*HeadersView, error) {
+func (s *Service) GetAppHeaders(ctx context.Context, c *access.Principal, in EndpointRef) (*HeadersView, error) {
 	ep, err := s.beginEndpointRef(ctx, c, operation.GetAppHeaders, &in, in)
 	if err != nil {
 		return nil, err
@@ -340,7 +340,7 @@ type SetAppHeadersRequest struct {
 }
 
 // SetAppHeaders replaces or merges an endpoint's headers atomically.
-func (s *Service) SetAppHeaders(ctx context.Context, c *service.Principal, in SetAppHeadersRequest) error {
+func (s *Service) SetAppHeaders(ctx context.Context, c *access.Principal, in SetAppHeadersRequest) error {
 	ep, err := s.beginEndpointRef(ctx, c, operation.SetAppHeaders, &in.EndpointRef, in.EndpointRef) // empty values are valid in the body
 	if err != nil {
 		return err

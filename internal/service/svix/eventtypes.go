@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -37,11 +37,11 @@ func viewVersioned(t *surehook.EventType) VersionedEventType {
 }
 
 // ListVersionedEventTypes lists event types by name, including archived ones.
-func (s *Service) ListVersionedEventTypes(ctx context.Context, c *service.Principal, in apitypes.NoInput) ([]VersionedEventType, error) {
-	if err := s.shared.Begin(c, operation.ListVersionedEventTypes, &in); err != nil {
+func (s *Service) ListVersionedEventTypes(ctx context.Context, c *access.Principal, in apitypes.NoInput) ([]VersionedEventType, error) {
+	if err := s.gate.Begin(c, operation.ListVersionedEventTypes, &in); err != nil {
 		return nil, err
 	}
-	all, err := s.shared.VisibleTypes(ctx, c)
+	all, err := s.policy.VisibleTypes(ctx, c)
 	views := make([]VersionedEventType, len(all))
 	for i, t := range all {
 		views[i] = viewVersioned(t)
@@ -71,8 +71,8 @@ type ChangedEventType struct {
 }
 
 // ChangeEventType creates, updates or archives an event type. It keeps validate and requires.
-func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in EventTypeChange) (*ChangedEventType, error) {
-	if err := s.shared.Begin(c, operation.ChangeEventType, &in); err != nil {
+func (s *Service) ChangeEventType(ctx context.Context, c *access.Principal, in EventTypeChange) (*ChangedEventType, error) {
+	if err := s.gate.Begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
 	leave, err := s.shared.Catalog().Lock(ctx)
@@ -84,7 +84,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *service.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	warnings, err := s.shared.Catalog().Save(ctx, t, s.shared.Auditor(c))
+	warnings, err := s.shared.Catalog().Save(ctx, t, c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
@@ -178,11 +178,11 @@ func (s *Service) checkRegistered(ctx context.Context, field string, names []str
 }
 
 // exampleOf returns one of an event type's example payloads.
-func (s *Service) exampleOf(ctx context.Context, c *service.Principal, name string, index int) ([]byte, error) {
+func (s *Service) exampleOf(ctx context.Context, c *access.Principal, name string, index int) ([]byte, error) {
 	if name == pingType {
 		return []byte(`{"success":true}`), nil
 	}
-	all, err := s.shared.VisibleTypes(ctx, c)
+	all, err := s.policy.VisibleTypes(ctx, c)
 	t := catalog.Find(all, name)
 	switch {
 	case err != nil:

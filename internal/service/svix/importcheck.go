@@ -6,7 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/svixid"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -26,8 +26,8 @@ type ImportVerdict struct {
 
 // CheckImport returns the error that saving an item's fields would return, and changes nothing.
 // Conflicts between applications or endpoints are left to the caller, which may be about to resolve them.
-func (s *Service) CheckImport(ctx context.Context, c *service.Principal, in ImportCheck) (*ImportVerdict, error) {
-	if err := s.shared.Begin(c, operation.CheckImport, &in); err != nil {
+func (s *Service) CheckImport(ctx context.Context, c *access.Principal, in ImportCheck) (*ImportVerdict, error) {
+	if err := s.gate.Begin(c, operation.CheckImport, &in); err != nil {
 		return nil, err
 	}
 	switch {
@@ -43,7 +43,7 @@ func (s *Service) CheckImport(ctx context.Context, c *service.Principal, in Impo
 	return nil, surehook.Invalid("body", "is required")
 }
 
-func (s *Service) checkApplication(ctx context.Context, c *service.Principal, in *ApplicationInput) error {
+func (s *Service) checkApplication(ctx context.Context, c *access.Principal, in *ApplicationInput) error {
 	if _, err := in.Import.identity(c, svixid.App); err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (s *Service) checkUnregisteredHolder(ctx context.Context, uid string) error
 	return nil
 }
 
-func (s *Service) checkAppEndpoint(ctx context.Context, c *service.Principal, app string, in *AppEndpointInput) (*ImportVerdict, error) {
+func (s *Service) checkAppEndpoint(ctx context.Context, c *access.Principal, app string, in *AppEndpointInput) (*ImportVerdict, error) {
 	w, err := s.newSvixWebhook(ctx, c, &surehook.Tenant{ID: app}, in)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -36,8 +36,8 @@ type messageScope struct {
 }
 
 // beginMessages is begin for a use case about an application's messages.
-func (s *Service) beginMessages(ctx context.Context, c *service.Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
-	if err = s.shared.Begin(c, op, in); err != nil {
+func (s *Service) beginMessages(ctx context.Context, c *access.Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
+	if err = s.gate.Begin(c, op, in); err != nil {
 		return at, err
 	}
 	at.app, err = s.application(ctx, c, path.App)
@@ -84,7 +84,7 @@ type MessagePage[T any] struct {
 	Resume   string // the ID to continue from, if it is not that of an item
 }
 
-func (s *Service) messageSearch(c *service.Principal, at messageScope, in *MessageQuery) messagelog.Search {
+func (s *Service) messageSearch(c *access.Principal, at messageScope, in *MessageQuery) messagelog.Search {
 	q := messagelog.Search{MessageFilter: at.filter(c, in.Filter), After: in.After, Before: in.Before, Limit: in.Limit + 1,
 		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.shared.ScanLimit(),
 		HideScheduled: !c.SeesScheduled()}
@@ -98,7 +98,7 @@ func (s *Service) messageSearch(c *service.Principal, at messageScope, in *Messa
 }
 
 // filter restricts f to the application and the caller.
-func (at messageScope) filter(c *service.Principal, f surehook.MessageFilter) surehook.MessageFilter {
+func (at messageScope) filter(c *access.Principal, f surehook.MessageFilter) surehook.MessageFilter {
 	f.Tenant, f.Partner, f.Types = at.app.ID, c.Partner(), slices.Clone(f.Types)
 	for i, name := range f.Types {
 		f.Types[i] = svixid.StoredType(name)
@@ -110,7 +110,7 @@ func (at messageScope) filter(c *service.Principal, f surehook.MessageFilter) su
 // the size of an item's payload.
 func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id func(*R) string, view func(*R) (T, int)) *MessagePage[T] {
 	page, total := &MessagePage[T]{Backward: q.Ascending}, 0
-	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < service.MaxPageData; i++ {
+	for i := 0; i < min(len(found.Rows), q.Limit-1) && total < access.MaxPageData; i++ {
 		item, size := view(found.Rows[i])
 		page.Items, total = append(page.Items, item), total+size
 	}
@@ -124,7 +124,7 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 }
 
 // loadPayloads reads the data of a page's events that the caller may read, up to service.MaxPageData.
-func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, rows []*R, event func(*R) *surehook.Event) error {
+func loadPayloads[R any](ctx context.Context, s *Service, c *access.Principal, rows []*R, event func(*R) *surehook.Event) error {
 	var keys []int64
 	for _, r := range rows {
 		visible, err := s.payloadVisible(ctx, c, event(r))
@@ -135,7 +135,7 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, 
 			keys = append(keys, event(r).Key)
 		}
 	}
-	data, err := s.shared.Payloads(ctx, keys, service.MaxPageData)
+	data, err := s.shared.Payloads(ctx, keys, access.MaxPageData)
 	for _, r := range rows {
 		ev := event(r)
 		ev.Data = data[ev.Key]
@@ -144,16 +144,16 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *service.Principal, 
 }
 
 // payloadVisible reports whether a message's payload has not expired, and the caller may read it.
-func (s *Service) payloadVisible(ctx context.Context, c *service.Principal, ev *surehook.Event) (bool, error) {
+func (s *Service) payloadVisible(ctx context.Context, c *access.Principal, ev *surehook.Event) (bool, error) {
 	if messagelog.Expired(ev, s.now()) {
 		return false, nil
 	}
-	forbidden, err := s.shared.DataForbidden(ctx, c, ev.Type, ev.Partner)
+	forbidden, err := s.policy.DataForbidden(ctx, c, ev.Type, ev.Partner)
 	return !forbidden, err
 }
 
 // GetMessage returns a message. It has no data if the payload has expired or is hidden from the caller.
-func (s *Service) GetMessage(ctx context.Context, c *service.Principal, in MessagePath) (*surehook.Event, error) {
+func (s *Service) GetMessage(ctx context.Context, c *access.Principal, in MessagePath) (*surehook.Event, error) {
 	at, err := s.beginMessages(ctx, c, operation.GetMessage, &in, in)
 	if err != nil {
 		return nil, err
@@ -169,7 +169,7 @@ func (s *Service) GetMessage(ctx context.Context, c *service.Principal, in Messa
 }
 
 // ListMessages lists an application's messages, or those with a delivery to an endpoint.
-func (s *Service) ListMessages(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
+func (s *Service) ListMessages(ctx context.Context, c *access.Principal, in MessageQuery) (*MessagePage[*messagelog.Message], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListMessages, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -212,7 +212,7 @@ type Destination struct {
 }
 
 // ListDestinations lists the application's endpoints that a message was queued for, oldest first.
-func (s *Service) ListDestinations(ctx context.Context, c *service.Principal, in MessageQuery) (*MessagePage[Destination], error) {
+func (s *Service) ListDestinations(ctx context.Context, c *access.Principal, in MessageQuery) (*MessagePage[Destination], error) {
 	at, err := s.beginMessages(ctx, c, operation.ListDestinations, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -245,7 +245,7 @@ func (s *Service) ListDestinations(ctx context.Context, c *service.Principal, in
 }
 
 // destinations pairs deliveries with their endpoints, and leaves out those that are not the application's.
-func (s *Service) destinations(ctx context.Context, c *service.Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
+func (s *Service) destinations(ctx context.Context, c *access.Principal, app *surehook.Tenant, deliveries []surehook.DeliveryView) ([]*Destination, error) {
 	keys := make([]int64, len(deliveries))
 	for i, d := range deliveries {
 		keys[i] = d.EndpointKey
@@ -268,7 +268,7 @@ func (s *Service) destinations(ctx context.Context, c *service.Principal, app *s
 }
 
 // ExpungeMessage erases a message's payload and the responses to it.
-func (s *Service) ExpungeMessage(ctx context.Context, c *service.Principal, in MessagePath) error {
+func (s *Service) ExpungeMessage(ctx context.Context, c *access.Principal, in MessagePath) error {
 	at, err := s.beginMessages(ctx, c, operation.ExpungeMessage, &in, in)
 	if err == nil {
 		_, err = s.e.Erase(ctx, engine.EraseRequest{IDs: []string{at.event.ID}, Tenant: at.app.ID}, c.Actor())
@@ -277,12 +277,12 @@ func (s *Service) ExpungeMessage(ctx context.Context, c *service.Principal, in M
 }
 
 // ResendMessage makes one more attempt to deliver a message to an endpoint.
-func (s *Service) ResendMessage(ctx context.Context, c *service.Principal, in MessagePath) error {
+func (s *Service) ResendMessage(ctx context.Context, c *access.Principal, in MessagePath) error {
 	at, err := s.beginMessages(ctx, c, operation.ResendMessage, &in, in)
 	if err != nil {
 		return err
 	}
-	if err := s.shared.PermitTypes(ctx, c, []string{at.event.Type}); err != nil || messagelog.Expired(at.event, s.now()) {
+	if err := s.policy.PermitTypes(ctx, c, []string{at.event.Type}); err != nil || messagelog.Expired(at.event, s.now()) {
 		return cmp.Or(err, ErrMissingPayload)
 	}
 	return s.e.Resend(ctx, at.endpoint, at.event, c.Actor())

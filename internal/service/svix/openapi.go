@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -44,8 +45,8 @@ type ImportedOpenAPI struct {
 
 // ImportOpenAPI creates, updates and unarchives the event types of a document, and returns
 // them. Svix's clients cannot confirm a breaking change, so it only causes a warning.
-func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in OpenAPIImport) (*ImportedOpenAPI, error) {
-	if err := s.shared.Begin(c, operation.ImportOpenAPI, &apitypes.NoInput{}); err != nil {
+func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in OpenAPIImport) (*ImportedOpenAPI, error) {
+	if err := s.gate.Begin(c, operation.ImportOpenAPI, &apitypes.NoInput{}); err != nil {
 		return nil, err
 	}
 	text, field, err := in.document()
@@ -73,7 +74,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *service.Principal, in Op
 	if err := validation.Check(operation.ImportEventTypes, &request, ""); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
-	plan, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), s.shared.Auditor(c))
+	plan, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), c.Auditor(s.now))
 	if err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
 )
@@ -95,8 +96,8 @@ type CreateMessageRequest struct {
 
 // CreateMessage publishes a message. A repeated idempotency key returns the first message,
 // whatever the body. The key is stored with the event, and looked up only after a failure.
-func (s *Service) CreateMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (*surehook.Event, error) {
-	if err := cmp.Or(s.core.Admit(c, operation.CreateMessage), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
+func (s *Service) CreateMessage(ctx context.Context, c *access.Principal, in CreateMessageRequest) (*surehook.Event, error) {
+	if err := cmp.Or(s.gate.Admit(c, operation.CreateMessage), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return nil, err
 	}
 	key := ""
@@ -175,7 +176,7 @@ func (s *Service) blankMessage(eventType string, payload []byte) *surehook.Event
 		OccurredAt: s.now().UTC().Truncate(time.Millisecond), Message: &surehook.Message{}}
 }
 
-func (s *Service) newMessage(ctx context.Context, c *service.Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
+func (s *Service) newMessage(ctx context.Context, c *access.Principal, req *CreateMessageRequest, key string) (*surehook.Event, error) {
 	in := &req.Body
 	if in.Payload == nil {
 		in.Payload = in.Data
@@ -285,7 +286,7 @@ func (in *MessageInput) setRetention(m *surehook.Message) error {
 }
 
 // importMessage keeps the original time only for display: retention and retries count from now.
-func (s *Service) importMessage(ctx context.Context, c *service.Principal, app *surehook.Tenant, in *MessageInput, ev *surehook.Event) error {
+func (s *Service) importMessage(ctx context.Context, c *access.Principal, app *surehook.Tenant, in *MessageInput, ev *surehook.Event) error {
 	identity, err := in.Import.identity(c, svixid.Message)
 	if err != nil {
 		return err
@@ -319,7 +320,7 @@ type ExampleRequest struct {
 }
 
 // SendExample publishes an event type's example to one endpoint.
-func (s *Service) SendExample(ctx context.Context, c *service.Principal, in ExampleRequest) (*surehook.Event, error) {
+func (s *Service) SendExample(ctx context.Context, c *access.Principal, in ExampleRequest) (*surehook.Event, error) {
 	at, err := s.beginMessages(ctx, c, operation.SendExample, &in, in.MessagePath)
 	if err != nil {
 		return nil, err
@@ -341,7 +342,7 @@ func (s *Service) SendExample(ctx context.Context, c *service.Principal, in Exam
 	return s.findMessage(ctx, at.app.ID, *id)
 }
 
-func (s *Service) publishExample(ctx context.Context, c *service.Principal, at messageScope, in *ExampleRequest) (_ *surehook.Event, err error) {
+func (s *Service) publishExample(ctx context.Context, c *access.Principal, at messageScope, in *ExampleRequest) (_ *surehook.Event, err error) {
 	if err := svixid.CheckName("eventType", in.EventType); err != nil {
 		return nil, err
 	}
@@ -370,18 +371,18 @@ func (s *Service) publishExample(ctx context.Context, c *service.Principal, at m
 }
 
 // permitExample limits a caller who cannot publish to the catalog's examples of the types that it may receive.
-func (s *Service) permitExample(ctx context.Context, c *service.Principal, in *ExampleRequest) error {
+func (s *Service) permitExample(ctx context.Context, c *access.Principal, in *ExampleRequest) error {
 	if c.Allowed(operation.CreateMessage) {
 		return nil
 	}
 	if in.Payload != nil {
 		return surehook.Errorf(surehook.Forbidden, "an app token can send only an event type's own example; omit payload")
 	}
-	return s.shared.PermitTypes(ctx, c, []string{svixid.StoredType(in.EventType)})
+	return s.policy.PermitTypes(ctx, c, []string{svixid.StoredType(in.EventType)})
 }
 
 // PrecheckMessage reports whether an endpoint of the application would get a message.
-func (s *Service) PrecheckMessage(ctx context.Context, c *service.Principal, in CreateMessageRequest) (bool, error) {
+func (s *Service) PrecheckMessage(ctx context.Context, c *access.Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
 	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
 	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev, s.storeNow())); err != nil {

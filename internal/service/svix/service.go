@@ -11,12 +11,16 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // Service implements the Svix use cases. It has no state of its own.
 type Service struct {
 	core   *service.Service
 	shared service.Shared
+	gate   *access.Gate
+	policy *access.Policy
+	issuer *access.Issuer
 	e      *engine.Engine
 	store  surehook.Store
 	caps   *storage.Capabilities
@@ -27,5 +31,5 @@ type Service struct {
 func New(core *service.Service) *Service {
 	shared := service.SharedOf(core)
 	e := shared.Engine()
-	return &Service{core: core, shared: shared, e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, now: shared.Now}
+	return &Service{core: core, shared: shared, gate: shared.Gate(), policy: shared.Policy(), issuer: shared.Issuer(), e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, now: shared.Now}
 }

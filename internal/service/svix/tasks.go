@@ -6,7 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -22,7 +22,7 @@ type ReplayTaskRequest struct {
 }
 
 // StartReplayTask resends messages to an endpoint in the background.
-func (s *Service) StartReplayTask(ctx context.Context, c *service.Principal, in ReplayTaskRequest) (*surehook.Replay, error) {
+func (s *Service) StartReplayTask(ctx context.Context, c *access.Principal, in ReplayTaskRequest) (*surehook.Replay, error) {
 	at, err := s.beginMessages(ctx, c, operation.StartReplayTask, &in, in.MessagePath)
 	switch {
 	case err != nil:
@@ -34,18 +34,18 @@ func (s *Service) StartReplayTask(ctx context.Context, c *service.Principal, in 
 	case in.Kind == surehook.TaskRecover && s.now().Sub(in.Since) > maxRecoverAge+time.Minute:
 		return nil, surehook.Invalid("since", "must be at most 14 days ago")
 	}
-	if err := s.shared.PermitTypes(ctx, c, at.endpoint.EventTypes); err != nil {
+	if err := s.policy.PermitTypes(ctx, c, at.endpoint.EventTypes); err != nil {
 		return nil, err
 	}
 	filter := at.filter(c, in.Filter)
 	// An earlier subscription may have included types that this caller may not replay.
-	filter.SubscribedOnly = s.shared.PermitTypes(ctx, c, []string{"*"}) != nil
+	filter.SubscribedOnly = s.policy.PermitTypes(ctx, c, []string{"*"}) != nil
 	return s.e.StartTask(ctx, surehook.Replay{EndpointKey: at.endpoint.Key, EndpointID: at.endpoint.ID,
 		Since: in.Since, Until: in.Until, Status: in.Kind, Task: &filter}, c.Actor())
 }
 
 // ExpungeAllMessages erases an application's payloads in the background.
-func (s *Service) ExpungeAllMessages(ctx context.Context, c *service.Principal, in MessagePath) (*surehook.Replay, error) {
+func (s *Service) ExpungeAllMessages(ctx context.Context, c *access.Principal, in MessagePath) (*surehook.Replay, error) {
 	at, err := s.beginMessages(ctx, c, operation.ExpungeAllMessages, &in, in)
 	if err != nil {
 		return nil, err
@@ -54,8 +54,8 @@ func (s *Service) ExpungeAllMessages(ctx context.Context, c *service.Principal, 
 }
 
 // GetTask returns a background task.
-func (s *Service) GetTask(ctx context.Context, c *service.Principal, in apitypes.ByID) (*surehook.Replay, error) {
-	if err := s.shared.Begin(c, operation.GetTask, &in); err != nil {
+func (s *Service) GetTask(ctx context.Context, c *access.Principal, in apitypes.ByID) (*surehook.Replay, error) {
+	if err := s.gate.Begin(c, operation.GetTask, &in); err != nil {
 		return nil, err
 	}
 	task, err := s.store.GetReplay(ctx, in.ID)
@@ -75,8 +75,8 @@ type TaskQuery struct {
 }
 
 // ListTasks lists background tasks, newest first.
-func (s *Service) ListTasks(ctx context.Context, c *service.Principal, in TaskQuery) (*MessagePage[*surehook.Replay], error) {
-	if err := s.shared.Begin(c, operation.ListTasks, &in); err != nil {
+func (s *Service) ListTasks(ctx context.Context, c *access.Principal, in TaskQuery) (*MessagePage[*surehook.Replay], error) {
+	if err := s.gate.Begin(c, operation.ListTasks, &in); err != nil {
 		return nil, err
 	}
 	q := messagelog.Search{Limit: in.Limit + 1, Ascending: in.Ascending}

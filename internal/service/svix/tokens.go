@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -18,29 +18,29 @@ type AppTokenInput struct {
 	Expiry       *int              `json:"expiry" minimum:"1" maximum:"2419200"` // seconds
 	SessionID    string            `json:"sessionId" maxLength:"256"`
 
-	Capabilities service.Capabilities `json:"capabilities" maxItems:"100"` // ReadOnly overrides them
+	Capabilities access.Capabilities `json:"capabilities" maxItems:"100"` // ReadOnly overrides them
 }
 
 // CreateAppToken creates a token for one application.
-func (s *Service) CreateAppToken(ctx context.Context, c *service.Principal, in AppTokenInput) (*service.AppToken, error) {
-	if err := s.shared.Begin(c, operation.CreateAppToken, &in); err != nil {
+func (s *Service) CreateAppToken(ctx context.Context, c *access.Principal, in AppTokenInput) (*access.AppToken, error) {
+	if err := s.gate.Begin(c, operation.CreateAppToken, &in); err != nil {
 		return nil, err
 	}
 	if err := in.Capabilities.Check(); err != nil {
 		return nil, err
 	}
 	if in.ReadOnly {
-		in.Capabilities = service.Capabilities{operation.ViewBase}
+		in.Capabilities = access.Capabilities{operation.ViewBase}
 	}
 	tenant, err := s.ensureApplication(ctx, c, in.App, in.Application)
 	if err != nil {
 		return nil, err
 	}
-	grant := service.AppTokenGrant{Tenant: tenant.ID, SessionID: in.SessionID, Capabilities: in.Capabilities, FeatureFlags: in.FeatureFlags}
+	grant := access.AppTokenGrant{Tenant: tenant.ID, SessionID: in.SessionID, Capabilities: in.Capabilities, FeatureFlags: in.FeatureFlags}
 	if in.Expiry != nil {
 		grant.Lifetime = time.Duration(*in.Expiry) * time.Second
 	}
-	return s.shared.IssueAppToken(ctx, c, grant)
+	return s.issuer.IssueAppToken(ctx, c, grant)
 }
 
 // ExpireAppTokensInput is the input of ExpireAppTokens.
@@ -51,8 +51,8 @@ type ExpireAppTokensInput struct {
 }
 
 // ExpireAppTokens ends an application's current tokens and their portal sessions.
-func (s *Service) ExpireAppTokens(ctx context.Context, c *service.Principal, in ExpireAppTokensInput) error {
-	if err := s.shared.Begin(c, operation.ExpireAppTokens, &in); err != nil {
+func (s *Service) ExpireAppTokens(ctx context.Context, c *access.Principal, in ExpireAppTokensInput) error {
+	if err := s.gate.Begin(c, operation.ExpireAppTokens, &in); err != nil {
 		return err
 	}
 	tenant, err := s.application(ctx, c, in.App)
@@ -60,13 +60,13 @@ func (s *Service) ExpireAppTokens(ctx context.Context, c *service.Principal, in 
 		return err
 	}
 	at := s.now().Add(time.Duration(in.Expiry) * time.Second)
-	return s.shared.ExpireAppTokens(ctx, c, tenant.ID, in.SessionIDs, at)
+	return s.issuer.ExpireAppTokens(ctx, c, tenant.ID, in.SessionIDs, at)
 }
 
 // Logout revokes the caller's app token.
-func (s *Service) Logout(ctx context.Context, c *service.Principal, in apitypes.NoInput) error {
-	if err := s.shared.Begin(c, operation.Logout, &in); err != nil {
+func (s *Service) Logout(ctx context.Context, c *access.Principal, in apitypes.NoInput) error {
+	if err := s.gate.Begin(c, operation.Logout, &in); err != nil {
 		return err
 	}
-	return s.shared.RevokeAppToken(ctx, c)
+	return s.issuer.RevokeAppToken(ctx, c)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -78,13 +79,13 @@ func startEngine(t *testing.T) *engine.Engine {
 
 // Token stores an API key, and returns its bearer token.
 func (n *Node) Token(t *testing.T, in service.KeyInput) string {
-	admin := &service.Principal{Key: &surehook.APIKey{ID: "test", Permissions: []string{"admin"}}}
+	admin := &access.Principal{Key: &surehook.APIKey{ID: "test", Permissions: []string{"admin"}}}
 	return Must(n.CreateKey(t.Context(), admin, service.CreateKeyRequest{Body: in})).Key
 }
 
 // Caller stores an API key, and authenticates with it.
-func (n *Node) Caller(t *testing.T, in service.KeyInput) *service.Principal {
-	return Must(n.Authenticate(t.Context(), n.Token(t, in), "req_1"))
+func (n *Node) Caller(t *testing.T, in service.KeyInput) *access.Principal {
+	return Must(n.Auth.Authenticate(t.Context(), n.Token(t, in), "req_1"))
 }
 
 // PortalLink creates a link, and returns its stored session.
@@ -96,8 +97,8 @@ func (n *Node) PortalLink(t *testing.T, in service.PortalLinkInput) *surehook.Se
 }
 
 // PortalUser returns the caller that a new link admits.
-func (n *Node) PortalUser(t *testing.T, in service.PortalLinkInput) *service.Principal {
-	return Must(n.AuthenticateSession(t.Context(), n.PortalLink(t, in)))
+func (n *Node) PortalUser(t *testing.T, in service.PortalLinkInput) *access.Principal {
+	return Must(n.Auth.AuthenticateSession(t.Context(), n.PortalLink(t, in)))
 }
 
 // FailingReceiver returns the URL of a server that responds with 500.

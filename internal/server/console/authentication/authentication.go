@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // credentialField is an input of a credentialForm, named as in the API.
@@ -177,7 +178,7 @@ func load(v *session.Visit) (page, error) {
 }
 
 func edit(v *session.Visit) error {
-	if !v.Allows(service.FeatureAuthentication) {
+	if !v.Allows(access.FeatureAuthentication) {
 		return session.ErrNoPage
 	}
 	p, err := load(v)
@@ -188,7 +189,7 @@ func edit(v *session.Visit) error {
 }
 
 func save(v *session.Visit) error {
-	if !v.Allows(service.FeatureAuthentication) {
+	if !v.Allows(access.FeatureAuthentication) {
 		return session.ErrNoPage // the service would ignore a removal, and the page would report it as saved
 	}
 	p, err := load(v)

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -53,7 +54,7 @@ func (t EventType) ExampleData() []byte {
 // UsableBy reports whether a session has the permission that the type requires.
 func (t EventType) UsableBy(v *session.Visit) bool {
 	if surehook.IsOperational(t.Name) {
-		return v.Allows(service.FeatureOperationalEvents)
+		return v.Allows(access.FeatureOperationalEvents)
 	}
 	return t.Requires == "" || v.May(t.Requires) || v.May(surehook.PermAdmin)
 }

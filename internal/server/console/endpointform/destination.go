@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // destinationFields are the endpoint form's settings for an AWS service. Type is empty for
@@ -114,7 +115,7 @@ func addDestination(v *session.Visit, p *formPage) error {
 	}
 	f := p.Form.Destination
 	p.Kind = display.KindOf(f.Type)
-	if f.Type == "" || !v.Allows(service.FeatureDestinations) {
+	if f.Type == "" || !v.Allows(access.FeatureDestinations) {
 		return nil
 	}
 	var owner service.DestinationSetupRequest
@@ -143,7 +144,7 @@ func offerDestinations(v *session.Visit, p *formPage) {
 	f := &p.Form
 	owner := surehook.Endpoint{Tenant: cmp.Or(v.Key.Tenant, f.Tenant), Partner: cmp.Or(v.Key.Partner, f.Partner)}
 	var allowed []surehook.DestinationType
-	if v.Allows(service.FeatureDestinations) && p.OffersBuiltInSettings() {
+	if v.Allows(access.FeatureDestinations) && p.OffersBuiltInSettings() {
 		allowed = v.Service.DestinationTypes(owner.Scope())
 	}
 	if !v.Platform() && !slices.Contains(allowed, f.Destination.Type) {

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -27,7 +28,7 @@ var settingsOnOtherPages = endpointsettings.NamesIn(endpointsettings.Transforms,
 // render shows the form, new or again.
 func render(v *session.Visit, id string, f endpointForm, err error) error {
 	if f.Once == "" {
-		f.Once = service.NewToken()
+		f.Once = access.NewToken()
 	}
 	p := formPage{ID: id, Form: f, Problems: map[string]string{}}
 	if err := addProfile(v, &p); err != nil {
@@ -160,7 +161,7 @@ func save(v *session.Visit) error {
 	if len(problems) > 0 {
 		return render(v, id, f, forms.Refused(problems))
 	}
-	if !v.Allows(service.FeatureDestinations) {
+	if !v.Allows(access.FeatureDestinations) {
 		f.Destination = savedDestinationFields(e) // the form has no credentials
 	}
 	f.applyDestination(e, &in)

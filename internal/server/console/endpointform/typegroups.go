@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // typeGroup is the event types that share a prefix.
@@ -58,14 +58,14 @@ func (p *formPage) offerTypes(v *session.Visit, catalog []display.EventType) {
 	}
 	p.Restricted = len(refused) > 0
 	p.Groups = groupTypes(p.Types, refused...)
-	if v.Allows(service.FeatureOperationalEvents) {
+	if v.Allows(access.FeatureOperationalEvents) {
 		p.Operational = display.OperationalTypes()
 	}
 }
 
 // hiddenType reports a subscription that the form leaves out. The service keeps it.
 func hiddenType(v *session.Visit, name string) bool {
-	return surehook.IsOperational(name) && !v.Allows(service.FeatureOperationalEvents)
+	return surehook.IsOperational(name) && !v.Allows(access.FeatureOperationalEvents)
 }
 
 // withoutCovered removes the selected types that a selected pattern includes.

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -50,7 +51,7 @@ func savedPolicies(v *session.Visit, e display.Endpoint) *Policies {
 	if !destination.Known(d.Type) || !v.Allowed(operation.UpdateWebhook) {
 		return nil
 	}
-	if !v.Allows(service.FeatureDestinations) {
+	if !v.Allows(access.FeatureDestinations) {
 		return nil
 	}
 	p := &Policies{Permission: destination.PermissionPolicy(d, e.URL)}

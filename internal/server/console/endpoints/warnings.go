@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -23,7 +24,7 @@ func spellingWarnings(v *session.Visit, e display.Endpoint) []string {
 }
 
 func unknownTypes(v *session.Visit, subscribed []string) []string {
-	warnings, _ := session.Call(v, func(ctx context.Context, c *service.Principal, patterns []string) (*[]string, error) {
+	warnings, _ := session.Call(v, func(ctx context.Context, c *access.Principal, patterns []string) (*[]string, error) {
 		return new(v.Service.SubscriptionWarnings(ctx, c, patterns)), nil
 	}, subscribed)
 	return warnings

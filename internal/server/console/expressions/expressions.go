@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -48,7 +49,7 @@ func edit(v *session.Visit) error {
 }
 
 func render(v *session.Visit, status int, p page) error {
-	if !v.Allows(service.FeatureTransforms) {
+	if !v.Allows(access.FeatureTransforms) {
 		return session.ErrNoPage
 	}
 	events, err := display.ListEvents(v, service.ListEventsRequest{Listing: paging.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // loginPage is what the page to sign in shows.
@@ -106,7 +107,7 @@ func (s *signIn) login(w http.ResponseWriter, r *http.Request) {
 	case err != nil && surehook.CodeOf(err) == surehook.Unauthorized:
 		again(http.StatusUnauthorized, "This API key is invalid or revoked. Check that you pasted the whole key.")
 		return
-	case errors.As(err, new(*service.PermissionError)):
+	case errors.As(err, new(*access.PermissionError)):
 		again(http.StatusForbidden, "This API key lacks the read permission, which the console requires.")
 		return
 	case err != nil:

@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 )
 
 // OIDC is the provider that operators may sign in at, beside by key.
@@ -136,7 +137,7 @@ func (s *signIn) leave(w http.ResponseWriter, r *http.Request) {
 		s.turnDown(w, r, next, discoveryDenial(err))
 		return
 	}
-	seed := service.NewToken()
+	seed := access.NewToken()
 	s.setLogin(w, seed+"."+base64.RawURLEncoding.EncodeToString([]byte(next)), int(loginFor.Seconds()))
 	http.Redirect(w, r, s.oidc.config(found).AuthCodeURL(derive(seed, "state"), oidc.Nonce(derive(seed, "nonce")), oauth2.S256ChallengeOption(derive(seed, "verifier"))), http.StatusSeeOther)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/usage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -88,7 +89,7 @@ func portalLink(v *session.Visit) error {
 		in.Permissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
 	}
 	for _, name := range v.R.PostForm["disabled_features"] {
-		in.DisabledFeatures = append(in.DisabledFeatures, service.Feature(name))
+		in.DisabledFeatures = append(in.DisabledFeatures, access.Feature(name))
 	}
 	link, err := session.Call(v, v.Service.CreatePortalLink, in)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/text/usertext"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
@@ -50,7 +50,7 @@ var Funcs = template.FuncMap{
 	"isPortalUser": func(actor any) bool { return strings.HasPrefix(fmt.Sprint(actor), "ses_") },
 	"delay":        Delay,
 	"tick":         tick,
-	"once":         service.NewToken,
+	"once":         access.NewToken,
 	"typed":        typed,
 	"typedAt":      whenTyped,
 	"after":        after,

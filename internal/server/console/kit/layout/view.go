@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/theme"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -19,7 +19,7 @@ func (v View) Shows(section string) bool {
 }
 
 // Allows reports whether the session may use a feature that a portal link can turn off.
-func (v View) Allows(f service.Feature) bool { return v.Caller != nil && v.Caller.Allows(f) }
+func (v View) Allows(f access.Feature) bool { return v.Caller != nil && v.Caller.Allows(f) }
 
 // DeadLetters is the title of the list of dead deliveries.
 func (v View) DeadLetters() string {
@@ -74,7 +74,7 @@ type View struct {
 	Done    string
 	Data    any
 
-	Caller *service.Principal // nil without a session
+	Caller *access.Principal // nil without a session
 
 	Root string          // Prefix, then "/console" or "/portal"
 	Used map[string]bool // the optional sections that the menu links to
@@ -134,7 +134,7 @@ func (v View) Tests(untested bool) bool {
 }
 
 func (v View) allowed(op *operation.Spec) bool {
-	return v.Key != nil && (&service.Principal{Key: v.Key}).Allowed(op)
+	return v.Key != nil && (&access.Principal{Key: v.Key}).Allowed(op)
 }
 
 // Manage reports whether the session has all of webhooks:manage. An app token can have only parts of it.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -17,13 +17,13 @@ func (v *Visit) admitForm(op *operation.Spec) error {
 	if op == nil {
 		return nil
 	}
-	return v.run(func(caller *service.Principal) error { return v.Service.Admit(caller, op) })
+	return v.run(func(caller *access.Principal) error { return v.Service.Admission.Admit(caller, op) })
 }
 
 // Call runs a use case for the visit's session. Its error is a *problem.
-func Call[I, O any](v *Visit, useCase func(context.Context, *service.Principal, I) (*O, error), in I) (O, error) {
+func Call[I, O any](v *Visit, useCase func(context.Context, *access.Principal, I) (*O, error), in I) (O, error) {
 	var out *O
-	err := v.run(func(caller *service.Principal) (err error) {
+	err := v.run(func(caller *access.Principal) (err error) {
 		out, err = useCase(v.R.Context(), caller, in)
 		return err
 	})
@@ -34,15 +34,15 @@ func Call[I, O any](v *Visit, useCase func(context.Context, *service.Principal, 
 }
 
 // CallNoResult is call for a use case that returns only an error.
-func CallNoResult[I any](v *Visit, useCase func(context.Context, *service.Principal, I) error, in I) error {
-	return v.run(func(caller *service.Principal) error { return useCase(v.R.Context(), caller, in) })
+func CallNoResult[I any](v *Visit, useCase func(context.Context, *access.Principal, I) error, in I) error {
+	return v.run(func(caller *access.Principal) error { return useCase(v.R.Context(), caller, in) })
 }
 
 // run gives one call its own request ID. The copies of a principal share one count
 // against the rate limits, so a page counts once.
-func (v *Visit) run(do func(*service.Principal) error) (err error) {
+func (v *Visit) run(do func(*access.Principal) error) (err error) {
 	caller := *v.caller
-	caller.RequestID = v.Service.NewRequestID()
+	caller.RequestID = v.Service.Auth.NewRequestID()
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = v.toProblem(caller.RequestID, fmt.Errorf("panic: %v\n%s", cause, debug.Stack()))

@@ -96,7 +96,7 @@ func (s *Site) openVisit(w http.ResponseWriter, r *http.Request) (*Visit, error)
 // authenticate finds the session's current permissions, and starts a new count against
 // the rate limits.
 func (v *Visit) authenticate() error {
-	caller, err := v.Service.AuthenticateSession(v.R.Context(), v.Session)
+	caller, err := v.Service.Auth.AuthenticateSession(v.R.Context(), v.Session)
 	if err != nil {
 		return err
 	}

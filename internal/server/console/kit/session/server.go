@@ -94,7 +94,7 @@ func NewServer(opt Options) (*Server, error) {
 	c := &Server{Settings: opt.Settings, Service: opt.Service, Log: opt.Logger, Now: opt.Logins.Now, Logins: &opt.Logins,
 		Origin: http.NewCrossOriginProtection(), reporter: httperror.Reporter{Log: opt.Logger, Refused: opt.Refused}}
 	c.Logins.Key = func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
-		caller, err := c.Service.AuthenticateSession(ctx, s)
+		caller, err := c.Service.Auth.AuthenticateSession(ctx, s)
 		if err != nil {
 			return nil, err
 		}

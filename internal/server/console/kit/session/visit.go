@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -42,7 +42,7 @@ type Visit struct {
 	form     string // the token that its forms must have
 	tagged   bool   // the request's path named the session's tenant
 	Key      *surehook.APIKey
-	caller   *service.Principal
+	caller   *access.Principal
 	Repeated bool // what was asked for was done before: the page was reloaded
 }
 
@@ -53,7 +53,7 @@ func (v *Visit) May(perm string) bool { return slices.Contains(v.Key.Permissions
 func (v *Visit) Allowed(op *operation.Spec) bool { return v.caller.Allowed(op) }
 
 // Allows reports whether the session may use a feature that a portal link can turn off.
-func (v *Visit) Allows(f service.Feature) bool { return v.caller.Allows(f) }
+func (v *Visit) Allows(f access.Feature) bool { return v.caller.Allows(f) }
 
 // Platform tells a session that sees everybody's.
 func (v *Visit) Platform() bool { return v.Key.Tenant == "" && v.Key.Partner == "" }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -17,7 +17,7 @@ import (
 type ShowFunc func(v *session.Visit, status int, form forms.State) error
 
 // Remove deletes the object in the path if the form confirms it.
-func Remove(v *session.Visit, useCase func(context.Context, *service.Principal, apitypes.ByID) error, show ShowFunc, then string) error {
+func Remove(v *session.Visit, useCase func(context.Context, *access.Principal, apitypes.ByID) error, show ShowFunc, then string) error {
 	if !v.Confirmed() {
 		return show(v, http.StatusBadRequest, forms.State{Unsure: true})
 	}
@@ -36,9 +36,9 @@ type Page[T any] struct {
 }
 
 // Load reads the requested page of a list.
-func Load[T any](v *session.Visit, list func(context.Context, *service.Principal, paging.Listing) (*paging.List[T], error), form forms.State) (Page[T], error) {
+func Load[T any](v *session.Visit, list func(context.Context, *access.Principal, paging.Listing) (*paging.List[T], error), form forms.State) (Page[T], error) {
 	if form.Form == nil {
-		form.Form = url.Values{"once": {service.NewToken()}}
+		form.Form = url.Values{"once": {access.NewToken()}}
 	}
 	l, err := session.Call(v, list, v.Listing(Rows))
 	return Page[T]{List: l, State: form, More: More(nil, l.Next)}, err

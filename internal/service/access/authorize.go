@@ -1,0 +1,58 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/surehook/surehook/internal/service/operation"
+)
+
+func (c *Principal) Authorize(access operation.Access) error {
+	if !c.permitted(access) {
+		return c.missingPermission(access)
+	}
+	if c.narrowestScope() < access.Scope {
+		return &PermissionError{Scope: "platform"}
+	}
+	return nil
+}
+
+// permitted is the part of authorize that does not depend on the caller's scope.
+func (c *Principal) permitted(access operation.Access) bool {
+	return slices.ContainsFunc(access.AnyOf, c.granted) || c.hasCapability(access.Capability)
+}
+
+// narrowestScope returns the most restrictive scope that admits the caller.
+func (c *Principal) narrowestScope() operation.Scope {
+	switch {
+	case c.Tenant() != "":
+		return operation.AnyScope
+	case c.Partner() != "":
+		return operation.PartnerScope
+	}
+	return operation.PlatformScope
+}
+
+// granted is May for the permissions that operations require. May compares names literally,
+// which is right for the custom permissions that event types require.
+func (c *Principal) granted(name string) bool { return c.May(storedPermission(name)) }
+
+// Allowed reports whether the caller's permissions and scope allow an operation.
+func (c *Principal) Allowed(op *operation.Spec) bool { return c.Authorize(op.Access) == nil }
+
+// missingPermission refuses a caller that has none of an operation's permissions.
+func (c *Principal) missingPermission(access operation.Access) error {
+	refused := &PermissionError{Required: access.AnyOf[0]}
+	if c.usesCapabilities() {
+		refused.capability = string(access.Capability)
+	}
+	if !c.IsPlatform() {
+		return refused
+	}
+	for _, name := range narrowPermissions {
+		if slices.Contains(access.AnyOf, name) {
+			refused.alternative = name
+			refused.hasCustom = c.May(name)
+		}
+	}
+	return refused
+}

@@ -1,0 +1,69 @@
+package access_test
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/system/budget"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
+)
+
+func TestEveryUseCaseTakesTheTurnThatItDeclares(t *testing.T) {
+	s := servicetest.New(t)
+	c := s.Caller(t, servicetest.Keys[0])
+	for _, u := range useCases(newFixture(t, s)) {
+		ctx, request := budget.NewRequest(t.Context())
+		c.Attach(ctx)
+		_, _ = invoke(t, s, c, u.method, u.in) // only the turn matters here
+		all := operation.All()
+		op := all[slices.IndexFunc(all, func(op *operation.Spec) bool { return op.ID == access.AdmittedOperation(c) })]
+		stats := s.Admission.BudgetStats()
+		if got := stats["expensive_requests"].Running == 1; !got && op.Cost >= operation.Expensive {
+			t.Errorf("%s is expensive, but holds %+v", u.method, stats)
+		}
+		if got := stats["reads"].Running+stats["expensive_requests"].Running == 1; got != (op.Cost >= operation.Lookup) {
+			t.Errorf("%s has cost %d, but holds %+v", u.method, op.Cost, stats)
+		}
+		request.Release()
+		fields := reflect.VisibleFields(reflect.TypeOf(u.in))
+		for input := range op.CostWith {
+			if !slices.ContainsFunc(fields, func(f reflect.StructField) bool { return f.Tag.Get("query") == input }) {
+				t.Errorf("%s has no parameter %s", op.ID, input)
+			}
+		}
+	}
+}
+
+func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
+	const endpoints, eventBytes = 20, 1 << 20
+	s := servicetest.New(t)
+	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
+	for range endpoints {
+		failing := service.WebhookInput{URL: servicetest.FailingReceiver(t), Limits: &service.Limits{Attempts: 1}}
+		must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: failing}))
+	}
+	data := `"` + strings.Repeat("x", eventBytes-2) + `"`
+	must(s.Publish(ctx, c, service.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
+	testkit.WaitFor(t, time.Minute, "the deliveries fail", func() bool {
+		return len(must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) == endpoints
+	})
+	in := service.ListDeadLettersRequest{Data: true}
+	for _, want := range []int{access.MaxPageData / eventBytes, endpoints - access.MaxPageData/eventBytes} {
+		page := must(s.ListDeadLetters(ctx, c, in))
+		if len(page.Items) != want || string(page.Items[want-1].Data) != data {
+			t.Fatalf("got %d dead letters, want %d with their data", len(page.Items), want)
+		}
+		in.Cursor = page.Next
+	}
+	if in.Cursor != "" {
+		t.Error("the last page has a cursor")
+	}
+}

@@ -1,0 +1,91 @@
+package access_test
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
+)
+
+func TestDirectCallsAreValidated(t *testing.T) {
+	s := servicetest.New(t)
+	c, long := s.Caller(t, servicetest.Keys[0]), strings.Repeat("x", 256)
+	for _, u := range []struct {
+		method, path string
+		in           any
+	}{
+		{"ListKeys", "limit", paging.Listing{Limit: 1001}},
+		{"ListEvents", "status", service.ListEventsRequest{Status: "lost"}},
+		{"ListDeliveries", "webhook_id", service.ListDeliveriesRequest{}},
+		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
+		{"CreateKey", "permissions", service.CreateKeyRequest{}},
+		{"CreateKey", "Idempotency-Key", service.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
+		{"CreateWebhook", "limits.attempts", service.CreateWebhookRequest{Body: service.WebhookInput{Limits: &service.Limits{Attempts: 101}}}},
+		{"UpdateWebhook", "concurrency", service.UpdateWebhookRequest{Body: service.WebhookPatch{Concurrency: new(-1)}}},
+		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
+		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
+		{"Erase", "ids", service.EraseInput{TenantID: "acme", IDs: []string{}}},
+		{"Erase", "ids[0]", service.EraseInput{IDs: []string{""}}},
+		{"Publish", "Idempotency-Key", service.PublishRequest{IdempotencyKey: long}},
+		{"PublishBatch", "events", service.PublishBatchRequest{Events: make([]surehook.Event, service.MaxBatch+1)}},
+	} {
+		_, err := invoke(t, s, c, u.method, u.in)
+		if e, _ := errors.AsType[*surehook.Error](err); e == nil || len(e.Fields) != 1 || e.Fields[0].Path != u.path || strings.Contains(e.Message, long) {
+			t.Errorf("%s: got %v, want an error about %s", u.method, err, u.path)
+		}
+	}
+}
+
+func TestDirectCallsAreRateLimited(t *testing.T) {
+	now := time.Now()
+	s := servicetest.Start(t, service.Options{Limits: access.RequestLimits{TestRate: 1, KeyRate: 1}, Now: func() time.Time { return now }})
+	token := s.Token(t, servicetest.Keys[2])
+	ctx := t.Context()
+	c := must(s.Auth.Authenticate(ctx, token, "req_1"))
+	limited := func(limit, method string, in any) {
+		t.Helper()
+		_, err := invoke(t, s, c, method, in)
+		if e, _ := errors.AsType[*access.RateLimitError](err); e == nil || e.Limit != limit {
+			t.Errorf("%s: got %v, want the limit %s", method, err, limit)
+		}
+	}
+	create := service.CreateWebhookRequest{Body: service.WebhookInput{URL: servicetest.FailingReceiver(t)}}
+	var test service.TestWebhookRequest
+	for range access.LookupsPerTest {
+		test.ID = must(s.CreateWebhook(ctx, c, create)).ID
+	}
+	limited("lookups", "CreateWebhook", create)
+	must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
+	if err := s.Admission.ReserveOutbound(c, operation.TestWebhook, nil); err != nil {
+		t.Fatal(err)
+	}
+	must(s.TestWebhook(ctx, c, test))
+	limited("tests", "TestWebhook", test)
+	c = must(s.Auth.Authenticate(ctx, token, "req_2"))
+	limited("key_rate", "Publish", service.PublishRequest{Event: servicetest.AcmeEvent})
+}
+
+func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
+	s := servicetest.New(t)
+	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
+	scope, hash := c.Key.ID+" createKey", sha256.Sum256([]byte(`{"permissions":["read"]}`))
+	name := sha256.Sum256([]byte(scope + "\x00k"))
+	sealed := must(s.Engine.SealAnswer(hex.EncodeToString(name[:]), []byte(`{"Body":{"id":"key_1"}}`)))
+	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
+		t.Fatal(err)
+	}
+	got := must(s.CreateKey(ctx, c, service.CreateKeyRequest{apitypes.Idempotency{"k"}, service.KeyInput{Permissions: []string{"read"}}}))
+	if got.ID != "key_1" || !c.Replayed {
+		t.Errorf("got %s, replayed: %v", got.ID, c.Replayed)
+	}
+}

@@ -1,0 +1,359 @@
+package access_test
+
+import (
+	"encoding/json"
+	"errors"
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/svix"
+	"github.com/surehook/surehook/internal/testkit/servicetest"
+)
+
+// outcomes has the expected result for each of servicetest.Keys.
+type outcomes [len(servicetest.Keys)]surehook.ErrorCode
+
+const (
+	ok      = "ok"
+	empty   = "empty" // succeeds, but shows none of acme's data
+	denied  = surehook.Forbidden
+	hidden  = surehook.NotFound
+	invalid = surehook.InvalidRequest
+)
+
+var (
+	everyone     = outcomes{ok, ok, ok, ok, ok}
+	list         = outcomes{ok, ok, ok, empty, ok}
+	read         = outcomes{ok, ok, ok, hidden, ok}
+	write        = outcomes{ok, ok, ok, hidden, denied}
+	writeNamed   = outcomes{ok, ok, ok, denied, denied} // the input names the tenant
+	writeByIDs   = outcomes{ok, ok, ok, invalid, denied}
+	readPartner  = outcomes{ok, ok, denied, denied, ok}
+	readPlatform = outcomes{ok, denied, denied, denied, ok}
+	admin        = outcomes{ok, denied, denied, denied, denied}
+)
+
+type useCase struct {
+	method string
+	in     any
+	want   outcomes
+}
+
+// useCases lists every use case. They run in order, so deletions follow other uses.
+func useCases(f fixture) []useCase {
+	return slices.Concat(applicationUseCases(f), setupUseCases(f), messageUseCases(f), tenantUseCases(f), webhookChangeUseCases(f), adminUseCases(f))
+}
+
+func setupUseCases(f fixture) []useCase {
+	return []useCase{
+		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
+		{"CallMCP", service.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
+		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/unsubscribe"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
+		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
+		{"ListUsage", service.ListUsageRequest{}, everyone},
+		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
+		{"CountUndelivered", service.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
+		{"SendUndelivered", service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
+		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
+	}
+}
+
+func messageUseCases(f fixture) []useCase {
+	path := svix.MessagePath{App: "acme", Endpoint: f.hook, Message: f.dead[0].EventID, Attempt: svixid.FromNative(svixid.Attempt, f.attempt)}
+	query, message := svix.MessageQuery{MessagePath: path}, svix.CreateMessageRequest{App: "acme", Body: svix.MessageInput{EventType: "order.paid", Payload: []byte("{}")}}
+	spare := svix.MessagePath{App: "acme", Endpoint: f.idle, Message: f.dead[1].EventID}
+	return []useCase{
+		{"GetMessage", path, read},
+		{"ListMessages", query, read},
+		{"ListDestinations", query, read},
+		{"ListMessageAttempts", query, read},
+		{"GetMessageAttempt", path, read},
+		{"CountAttempts", query, read},
+		{"GetTask", apitypes.ByID{ID: f.task}, read},
+		{"ListTasks", svix.TaskQuery{}, readPlatform},
+		{"CreateMessage", message, write},
+		{"PrecheckMessage", message, write},
+		{"SendExample", svix.ExampleRequest{MessagePath: path, EventType: "svix.ping"}, write},
+		{"ResendMessage", spare, write},
+		{"StartReplayTask", svix.ReplayTaskRequest{MessagePath: spare, Since: time.Now()}, write},
+		{"ExpungeResponse", path, admin},
+	}
+}
+
+func tenantUseCases(f fixture) []useCase {
+	hook, inbox, event, session := apitypes.ByWebhook{ID: f.hook}, apitypes.ByWebhook{ID: f.inbox}, apitypes.ByEvent{ID: f.dead[0].EventID}, acmeSession
+	delivery := service.ByDelivery{ByWebhook: hook, EventID: event.ID}
+	ackWebhook, ackSession := service.AckWebhookRequest{ByWebhook: inbox}, service.AckSessionRequest{BySession: session}
+	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
+	var discard, replay service.DeadLettersRequest
+	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
+	return []useCase{
+		{"GetWebhook", hook, read},
+		{"ListWebhooks", service.ListWebhooksRequest{}, list},
+		{"CountSkipped", hook, read},
+		{"CountPending", hook, read},
+		{"GetWebhookQueue", hook, read},
+		{"GetWebhookStats", service.GetWebhookStatsRequest{ByWebhook: hook}, read},
+		{"ListWebhookAttempts", service.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
+		{"ListWebhookHistory", service.ListWebhookHistoryRequest{ByWebhook: hook}, read},
+		{"ListEvents", service.ListEventsRequest{}, list},
+		{"FindEvents", service.FindEventsRequest{ID: event.ID}, list},
+		{"GetEvent", event, read},
+		{"Preview", service.PreviewInput{EventID: event.ID}, read},
+		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},
+		{"ListEventEndpoints", service.EventPage{ByEvent: event}, read},
+		{"ListEventAttempts", service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: event}}, read},
+		{"GetAttempt", service.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
+		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
+		{"GetDelivery", delivery, read},
+		{"ListDeadLetters", service.ListDeadLettersRequest{}, list},
+		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
+		{"ListReplays", service.ListReplaysRequest{}, list},
+		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
+		{"GetOverview", service.GetOverviewRequest{}, list},
+		{"GetStats", service.StatsWindow{}, list},
+		{"GetSystemStatus", apitypes.NoInput{}, readPlatform},
+		{"ListProblems", apitypes.NoInput{}, readPlatform},
+		{"ListNodes", apitypes.NoInput{}, readPlatform},
+		{"ListQueues", apitypes.NoInput{}, readPlatform},
+		{"GetInbox", inbox, read},
+		{"PullWebhook", service.PullWebhookRequest{ByWebhook: inbox}, write},
+		{"AckWebhook", ackWebhook, write},
+		{"GetInUse", apitypes.NoInput{}, list},
+		{"ListSessions", service.ListSessionsRequest{}, list},
+		{"GetSession", session, outcomes{ok, ok, ok, denied, ok}},
+		{"OpenSession", service.OpenSessionRequest{BySession: session}, writeNamed},
+		{"PullSession", service.PullSessionRequest{BySession: session}, writeNamed},
+		{"AckSession", ackSession, writeNamed},
+		{"ListSentinels", service.ListSentinelsRequest{}, list},
+		{"GetSentinel", apitypes.ByID{ID: f.sentinel}, read},
+		{"ListSentinelProviders", apitypes.NoInput{}, everyone},
+		{"GetSentinelProvider", service.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
+		{"CreateSentinel", service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
+		{"PollSentinel", apitypes.ByID{ID: f.sentinel}, write},
+		{"UpdateSentinel", service.UpdateSentinelRequest{apitypes.ByID{ID: f.sentinel}, service.SentinelPatch{Status: new("paused")}}, write},
+		{"DeleteSentinel", apitypes.ByID{ID: f.sentinel}, write},
+		{"CloseSession", session, writeNamed},
+		{"DiscardDeadLetters", discard, writeByIDs},
+		{"ReplayDeadLetters", replay, writeByIDs},
+		{"BulkReplayDeadLetters", service.BulkReplayRequest{Body: service.BulkReplayInput{WebhookID: &f.idle}}, write},
+		{"ReplayDelivery", service.ReplayDeliveryRequest{ByDelivery: delivery}, write},
+		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
+		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
+		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
+		{"Publish", service.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
+		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
+	}
+}
+
+// webhookChangeUseCases end by deleting the endpoint that the other cases use.
+func webhookChangeUseCases(f fixture) []useCase {
+	hook := apitypes.ByWebhook{ID: f.hook}
+	return []useCase{
+		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
+		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
+		{"UpdateExpressions", service.UpdateExpressionsRequest{ByWebhook: hook}, write},
+		{"CheckWebhook", hook, write},
+		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
+		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
+		{"RevealSecret", apitypes.ByWebhook{ID: f.idle}, write},
+		{"RevokePreviousSecret", hook, write},
+		{"DeleteWebhook", hook, write},
+	}
+}
+
+func adminUseCases(f fixture) []useCase {
+	return []useCase{
+		{"PutEventType", service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.sent"}}, admin},
+		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
+		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
+		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
+		{"ExportWebhooks", apitypes.NoInput{}, admin},
+		{"ListUnknownTypes", apitypes.NoInput{}, everyone},
+		{"ListEventTypes", apitypes.NoInput{}, everyone},
+		{"DescribeCatalog", apitypes.NoInput{}, everyone},
+		{"ListVersionedEventTypes", apitypes.NoInput{}, everyone},
+		{"ChangeEventType", svix.EventTypeChange{Name: "order.paid"}, admin},
+		{"ImportOpenAPI", svix.OpenAPIImport{SpecRaw: new(`{"openapi":"3.1.0","webhooks":{"a":{"post":{"requestBody":{"content":{"application/json":{"schema":{}}}}}}}}`)}, admin},
+		{"GetEventType", apitypes.ByName{Name: "order.paid"}, everyone},
+		{"DeleteEventType", apitypes.ByName{Name: "order.paid"}, admin},
+		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},
+		{"ListKeys", paging.Listing{}, admin},
+		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
+		{"ListAudit", service.ListAuditRequest{}, admin},
+		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
+		{"ExpireAppTokens", svix.ExpireAppTokensInput{App: "acme"}, admin},
+		{"Logout", apitypes.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
+		{"CreatePortalLink", service.PortalLinkInput{TenantID: "acme"}, admin},
+		{"ExpungeMessage", svix.MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
+		{"ExpungeAllMessages", svix.MessagePath{App: "acme"}, admin},
+		{"Erase", service.EraseInput{TenantID: "acme"}, admin},
+		{"ListTenants", service.ListTenantsRequest{}, readPartner},
+		{"ListUnregisteredTenants", service.UnregisteredTenantsRequest{}, readPlatform},
+		{"GetTenantLabels", service.TenantLabelsRequest{IDs: []string{"acme"}}, list},
+		{"GetTenant", apitypes.ByID{ID: "acme"}, readPartner},
+		{"PutTenant", service.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"UpdateTenant", service.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"DeleteTenant", apitypes.ByID{ID: "acme"}, admin},
+		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
+		{"PutPartner", service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
+		{"PutProfile", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
+		{"GetProfile", service.ByProfile{Name: "legacy"}, readPlatform},
+		{"ListProfiles", apitypes.NoInput{}, readPlatform},
+		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
+		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
+		{"DeleteProfile", service.ByProfile{Name: "legacy"}, admin},
+		{"ListSources", apitypes.NoInput{}, readPlatform},
+		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
+		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
+		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
+		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
+		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
+		{"ListPartners", paging.Listing{}, readPlatform},
+		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},
+		{"DeletePartner", apitypes.ByID{ID: "north"}, admin},
+	}
+}
+
+var acmeSession = service.BySession{ID: "agent", TenantID: "acme"}
+
+type fixture struct {
+	url, hook, inbox, attempt, replay, task, idle, sentinel, key, scheduled, inboxCursor, sessionCursor string
+	dead                                                                                                [2]service.DeadLetterView
+
+	quiet, recovery string // an endpoint without events, and a job that sends its undelivered ones
+}
+
+func newFixture(t *testing.T, s *servicetest.Node) fixture {
+	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
+	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
+	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
+	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
+	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
+	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
+	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
+	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
+	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
+	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
+	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
+	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
+	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
+	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
+	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
+		if time.Now().After(end) {
+			t.Fatal("the deliveries did not fail")
+		}
+	}
+	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
+	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
+	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
+	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
+	later := servicetest.AcmeEvent
+	later.DeliverAt = time.Now().Add(time.Hour)
+	f.scheduled = must(s.Publish(ctx, c, service.PublishRequest{Event: later})).ID
+	return f
+}
+
+// invoke calls a use case by name.
+func invoke(t *testing.T, s *servicetest.Node, c *access.Principal, method string, in any) (any, error) {
+	var call reflect.Value
+	for _, part := range parts(s) {
+		if found := part.MethodByName(method); found.IsValid() {
+			call = found
+		}
+	}
+	out := call.Call([]reflect.Value{reflect.ValueOf(t.Context()), reflect.ValueOf(c), reflect.ValueOf(in)})
+	err, _ := out[len(out)-1].Interface().(error)
+	if receipts, _ := out[0].Interface().([]engine.Receipt); len(receipts) > 0 {
+		err = receipts[0].Err
+	}
+	return out[0].Interface(), err
+}
+
+// parts returns every value whose methods an interface can call.
+func parts(s *servicetest.Node) []reflect.Value {
+	all := []reflect.Value{reflect.ValueOf(svix.New(s.Service)), reflect.ValueOf(s.Service)}
+	for field, part := range reflect.ValueOf(s.Service).Elem().Fields() {
+		if field.IsExported() {
+			all = append(all, part)
+		}
+	}
+	return all
+}
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }
+
+// hasData matches JSON that holds an object's ID, a count above zero or a resource in use.
+var hasData = regexp.MustCompile(`"id":|":[1-9]|"(Sentinels|Sessions)":true`)
+
+func TestAccessToEveryUseCase(t *testing.T) {
+	for i, key := range servicetest.Keys {
+		t.Run(key.Name, func(t *testing.T) {
+			s := servicetest.New(t)
+			c := s.Caller(t, key)
+			for _, u := range useCases(newFixture(t, s)) {
+				result, err := invoke(t, s, c, u.method, u.in)
+				got := surehook.CodeOf(err)
+				switch {
+				case errors.As(err, new(*access.PermissionError)):
+					got = denied
+				case err != nil:
+				case u.want == list && !hasData.Match(must(json.Marshal(result))):
+					got = empty
+				default:
+					got = ok
+				}
+				if got != u.want[i] {
+					t.Errorf("%s: got %s (%v), want %s", u.method, got, err, u.want[i])
+				}
+			}
+		})
+	}
+}
+
+func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
+	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewBypass", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "StoreIncarnation", "SubscriptionWarnings"}
+	for _, u := range useCases(fixture{}) {
+		known = append(known, u.method)
+	}
+	for _, part := range parts(servicetest.New(t)) {
+		for m := range part.Type().Methods() {
+			if !slices.Contains(known, m.Name) {
+				t.Errorf("add %s to useCases", m.Name)
+			}
+		}
+	}
+}
+
+func TestEveryUseCaseEnforcesItsOwnRule(t *testing.T) {
+	s := servicetest.New(t)
+	nobody, root := s.Caller(t, service.KeyInput{Permissions: []string{"mail:read"}}), s.Caller(t, servicetest.Keys[0])
+	var used, stated []string
+	for _, u := range useCases(newFixture(t, s)) {
+		if _, err := invoke(t, s, nobody, u.method, u.in); !errors.As(err, new(*access.PermissionError)) {
+			t.Errorf("%s without a permission: %v", u.method, err)
+		}
+		_, _ = invoke(t, s, root, u.method, u.in) // only the rule matters here
+		used = append(used, access.AdmittedOperation(root))
+	}
+	for _, op := range operation.All() {
+		stated = append(stated, op.ID)
+	}
+	slices.Sort(used)
+	slices.Sort(stated)
+	if !slices.Equal(used, stated) {
+		t.Errorf("rules used:\n%v\nstated:\n%v", used, stated)
+	}
+}
