@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -77,7 +78,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *access.Principal
 	if err := s.gate.Begin(c, operation.BulkReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {
+	return idempotency.Do(ctx, s.Saved, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {
 		selection := s.lettersByFilter
 		if in.Body.IDs != nil {
 			selection = s.lettersByID

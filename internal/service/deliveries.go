@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -169,7 +170,7 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *access.Principal, in Re
 		}
 		return queued(r), nil
 	}
-	return once(ctx, s, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.Saved, c, fmt.Sprintf("replayDelivery:%s:%d", ep.ID, ev.Key), in.IdempotencyKey, nil, func() (*Queued, error) {
 		return singleRetry{s, c, ep, ev.Key}.run(ctx, replay)
 	})
 }
@@ -337,7 +338,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in
 	if err := s.gate.Begin(c, operation.ReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "replayDead", in.IdempotencyKey, in.Body, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.Saved, c, "replayDead", in.IdempotencyKey, in.Body, func() (*Queued, error) {
 		letters, err := s.letters(ctx, c, in.Body.IDs)
 		if err != nil {
 			return nil, err
@@ -385,7 +386,7 @@ func (s *Service) DiscardDeadLetters(ctx context.Context, c *access.Principal, i
 	if err := s.gate.Begin(c, operation.DiscardDeadLetters, &in); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "discardDead", in.IdempotencyKey, in.Body, func() (*DiscardResult, error) {
+	return idempotency.Do(ctx, s.Saved, c, "discardDead", in.IdempotencyKey, in.Body, func() (*DiscardResult, error) {
 		letters, err := s.letters(ctx, c, in.Body.IDs)
 		if err != nil {
 			return nil, err

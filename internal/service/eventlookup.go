@@ -78,7 +78,7 @@ func (l eventLookup) add(ev *surehook.Event, err error) error {
 		return storage.IgnoreNotFound(err)
 	}
 	inTenant := l.tenant == "" || l.tenant == ev.Tenant
-	if inTenant && l.caller.SeesEvent(ev, l.s.storeNow()) {
+	if inTenant && l.caller.SeesEvent(ev, l.s.policy.StoreNow()) {
 		ev.Data = nil
 		ev.Headers = nil
 		l.found[ev.Key] = ev

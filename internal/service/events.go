@@ -71,7 +71,7 @@ func viewFate(f surehook.Fate, disabled int) *Fate {
 func (s *Service) viewEvent(c *access.Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: apitypes.NullString(e.Tenant), IdentityID: apitypes.NullString(e.Identity), Owner: apitypes.NullString(e.Owner), Sequence: apitypes.NullInt(e.Sequence), Subjects: e.Subjects,
 		OccurredAt: apitypes.Timestamp(e.OccurredAt), CreatedAt: apitypes.Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
-	v.Status = string(e.ScheduleStatus(s.storeNow()))
+	v.Status = string(e.ScheduleStatus(s.policy.StoreNow()))
 	if !e.DeliverAt.IsZero() {
 		v.DeliverAt = new(apitypes.Timestamp(e.DeliverAt))
 	}
@@ -145,7 +145,7 @@ func (s *Service) ListEvents(ctx context.Context, c *access.Principal, in ListEv
 		v := s.viewEvent(c, e)
 		v.Deliveries = fates[e.Key]
 		v.Match = excerpts[e.Key]
-		return v, c.SeesEvent(e, s.storeNow())
+		return v, c.SeesEvent(e, s.policy.StoreNow())
 	})
 	return out.ResumeAt("events", resume), nil
 }
@@ -259,7 +259,7 @@ func (s *Service) tenantsWithEvent(ctx context.Context, c *access.Principal, ten
 			if storage.IgnoreNotFound(err) != nil {
 				return nil, err
 			}
-			if ev == nil || !c.SeesEvent(ev, s.storeNow()) {
+			if ev == nil || !c.SeesEvent(ev, s.policy.StoreNow()) {
 				continue
 			}
 		}

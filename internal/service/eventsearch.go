@@ -134,7 +134,7 @@ func (t *textSearch) add(ev *surehook.Event, data []byte) {
 }
 
 func (t *textSearch) match(ev surehook.Event, data []byte) bool {
-	if !t.caller.SeesEvent(&ev, t.s.storeNow()) {
+	if !t.caller.SeesEvent(&ev, t.s.policy.StoreNow()) {
 		return false
 	}
 	if t.matcher.inText([]byte(ev.Owner)) || t.matcher.inText([]byte(ev.Identity)) {

@@ -187,7 +187,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in 
 
 // eachSubscriber visits the endpoints, and the sentinels and MCP subscriptions that have not ended.
 func (s *Service) eachSubscriber(ctx context.Context, visit func(*surehook.Endpoint)) error {
-	now := s.storeNow()
+	now := s.policy.StoreNow()
 	return paging.EachEndpoint(ctx, s.store, surehook.AnyKind, func(ep *surehook.Endpoint) {
 		if ep.Sentinel == nil || !sentinelEnded(ep.Sentinel, now) {
 			visit(ep)

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -61,7 +62,7 @@ func (s *Service) CreateKey(ctx context.Context, c *access.Principal, in CreateK
 	if err := checkKey(b); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
+	return idempotency.Do(ctx, s.Saved, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
 }
 
 func checkKey(b *KeyInput) error {

@@ -33,7 +33,7 @@ func (s *Service) orderingWarnings(ctx context.Context, c *access.Principal, ep 
 	var published, ownerless int
 	for _, e := range events {
 		// Tests and operational events are about an endpoint, and an erasure may remove the owner.
-		if e.About != "" || e.Erased || !c.SeesEvent(e, s.storeNow()) {
+		if e.About != "" || e.Erased || !c.SeesEvent(e, s.policy.StoreNow()) {
 			continue
 		}
 		published++

@@ -210,7 +210,7 @@ func (s *Service) ShareDiskFull(ctx context.Context, duration time.Duration) err
 	if s.caps.Cluster == nil {
 		return nil
 	}
-	_, err := s.store.PutSetting(ctx, diskFullSetting, []byte(s.storeNow().Add(duration).Format(time.RFC3339)), true)
+	_, err := s.store.PutSetting(ctx, diskFullSetting, []byte(s.policy.StoreNow().Add(duration).Format(time.RFC3339)), true)
 	return err
 }
 
@@ -220,7 +220,7 @@ func (s *Service) diskFullElsewhere(ctx context.Context) bool {
 		return false
 	}
 	until, err := time.Parse(time.RFC3339, string(text))
-	return err == nil && s.storeNow().Before(until)
+	return err == nil && s.policy.StoreNow().Before(until)
 }
 
 // nobodyDelivers reports whether every delivering node has stopped or gone silent.

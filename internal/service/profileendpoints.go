@@ -63,7 +63,7 @@ func (s *Service) ComparedEndpoints(ctx context.Context, c *access.Principal, in
 	for _, e := range page {
 		item := ComparedEndpoint{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, EventTypes: e.EventTypes,
 			UnknownTypes: slices.DeleteFunc(slices.Clone(e.EventTypes), known)}
-		if until := e.Secrets.PreviousUntil; until.After(s.storeNow()) {
+		if until := e.Secrets.PreviousUntil; until.After(s.policy.StoreNow()) {
 			item.PreviousSecretExpiresAt = new(apitypes.Timestamp(until))
 		}
 		var ignored endpointstate.Reason

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -104,7 +105,7 @@ func (s *Service) Replay(ctx context.Context, c *access.Principal, in ReplayRequ
 	if err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "replay:"+in.ID, in.IdempotencyKey, in.Body, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.Saved, c, "replay:"+in.ID, in.IdempotencyKey, in.Body, func() (*Queued, error) {
 		return s.startReplay(ctx, c, ep, &in.Body)
 	})
 }

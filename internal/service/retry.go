@@ -121,7 +121,7 @@ func (r singleRetry) view(ctx context.Context, wait engineparts.RetryWait) *Retr
 	v := &RetryWait{Reason: wait.Reason, Until: apitypes.Timestamp(wait.Until)}
 	if wait.Predecessor != 0 {
 		ev, err := storage.AllowDamaged(r.s.store.EventByKey(ctx, wait.Predecessor))
-		if err == nil && r.caller.SeesEvent(ev, r.s.storeNow()) { // the message is still true without the ID
+		if err == nil && r.caller.SeesEvent(ev, r.s.policy.StoreNow()) { // the message is still true without the ID
 			v.AfterEventID = ev.ID
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -136,7 +137,7 @@ func (s *Service) CreateSentinel(ctx context.Context, c *access.Principal, in Cr
 	if err := s.gate.Begin(c, operation.CreateSentinel, &in); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
+	return idempotency.Do(ctx, s.Saved, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
 		tenant, err := c.Scope(in.Body.TenantID)
 		if err != nil {
 			return nil, err

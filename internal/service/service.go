@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
@@ -15,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -60,23 +63,24 @@ type Options struct {
 type Service struct {
 	Auth      *access.Authenticator
 	Admission access.Admission
+	Saved     *idempotency.Results
 
-	gate      *access.Gate
-	policy    *access.Policy
-	issuer    *access.Issuer
-	e         *engine.Engine
-	store     surehook.Store
-	caps      *storage.Capabilities
-	parts     *engineparts.Common
-	log       *slog.Logger
-	now       func() time.Time
-	types     *catalog.Catalog
-	opt       Options
-	ready     readiness
-	sums      *sums
-	standings *standings
-	started   time.Time
-	flights   flights
+	gate                         *access.Gate
+	policy                       *access.Policy
+	issuer                       *access.Issuer
+	e                            *engine.Engine
+	store                        surehook.Store
+	caps                         *storage.Capabilities
+	parts                        *engineparts.Common
+	log                          *slog.Logger
+	now                          func() time.Time
+	types                        *catalog.Catalog
+	opt                          Options
+	ready                        readiness
+	sums                         *sums
+	standings                    *standings
+	started                      time.Time
+	applying, importing, reading *semaphore.Weighted
 
 	defaultProfile recentProfile
 
@@ -116,6 +120,10 @@ func New(opt Options) *Service {
 	s.gate = access.NewGate(s.policy, opt.Limits, s.now)
 	s.Admission = s.gate
 	s.issuer = access.NewIssuer(s.e, opt.Portal, s.now)
+	s.Saved = idempotency.New(s.e, s.log)
+	s.applying = semaphore.NewWeighted(1)
+	s.importing = semaphore.NewWeighted(1)
+	s.reading = semaphore.NewWeighted(1)
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.started = s.now()
@@ -156,6 +164,3 @@ func (s *Service) Ready(ctx context.Context) error {
 }
 
 func (s *Service) stopping() bool { return s.opt.Stopping != nil && s.opt.Stopping() }
-
-// storeNow returns the time by the clock that decides whether a scheduled event is due.
-func (s *Service) storeNow() time.Time { return s.caps.Now(s.now) }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/access"
@@ -25,11 +27,6 @@ func (x Shared) Now() time.Time { return x.s.now() }
 
 // ScanLimit returns the number of rows that one page of a search may examine.
 func (x Shared) ScanLimit() int { return x.s.opt.LookThrough }
-
-// Lock admits one request with a name at a time on this node.
-func (x Shared) Lock(ctx context.Context, name string) (unlock func(), err error) {
-	return x.s.flights.enter(ctx, name)
-}
 
 // Catalog returns the event types, hidden ones included.
 func (x Shared) Catalog() *catalog.Catalog { return x.s.types }
@@ -76,3 +73,6 @@ func (x Shared) Policy() *access.Policy { return x.s.policy }
 
 // Issuer returns the issuer of app tokens.
 func (x Shared) Issuer() *access.Issuer { return x.s.issuer }
+
+// Reading admits one import of an OpenAPI document at a time.
+func (x Shared) Reading() *semaphore.Weighted { return x.s.reading }

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -66,7 +67,7 @@ func (s *Service) SendUndelivered(ctx context.Context, c *access.Principal, in S
 			return nil, err
 		}
 	}
-	return once(ctx, s, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.Saved, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
 		return s.sendUndelivered(ctx, c, ep, in.Enable)
 	})
 }

@@ -92,11 +92,10 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 	if err := s.gate.Begin(c, operation.ApplyWebhooks, &in); err != nil {
 		return nil, err
 	}
-	unlock, err := s.flights.enter(ctx, "apply endpoints")
-	if err != nil {
+	if err := s.applying.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer unlock()
+	defer s.applying.Release(1)
 	planned, err := s.planProfiles(ctx, in.Profiles)
 	if err != nil {
 		return nil, err

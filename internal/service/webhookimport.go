@@ -121,11 +121,10 @@ func (s *Service) ImportWebhooks(ctx context.Context, c *access.Principal, in Im
 	}
 	in.Update = in.Update || in.Sync
 	// A resumed import waits for the last request of the interrupted one.
-	unlock, err := s.flights.enter(ctx, "import endpoints")
-	if err != nil {
+	if err := s.importing.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer unlock()
+	defer s.importing.Release(1)
 	batch := importBatch{s: s, engine: engineparts.Of(s.e).NewImporter(), in: &in, warnings: map[string][]string{}}
 	rows, err := batch.plan(ctx, c.WithCachedTenants())
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -210,7 +211,7 @@ func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in Cre
 	if err := s.gate.Begin(c, operation.CreateWebhook, &in); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
+	return idempotency.Do(ctx, s.Saved, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
 		w, err := s.newWebhook(ctx, c, &in.Body)
 		if err != nil {
 			return nil, err
@@ -375,7 +376,7 @@ func (s *Service) RotateSecret(ctx context.Context, c *access.Principal, in Rota
 	if _, err := s.gate.BeginWebhook(ctx, c, operation.RotateSecret, &in, in.ID); err != nil {
 		return nil, err
 	}
-	return once(ctx, s, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
+	return idempotency.Do(ctx, s.Saved, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
 		return s.rotateSecret(ctx, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -70,7 +71,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *access.Principal, in TestW
 		return nil, err
 	}
 	var first *TestResult
-	saved, err := once(ctx, s, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
+	saved, err := idempotency.Do(ctx, s.Saved, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
 		if err := s.completeTest(ctx, c, &event, hidden); err != nil {
 			return nil, err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 )
@@ -124,7 +125,7 @@ func (s *server) route(method, pattern string, op *operation.Spec, status int, h
 		if method != http.MethodPost {
 			return h(r)
 		}
-		saved, err := service.Idempotent(r.Context(), s.svc, r.caller, r.URL.RequestURI(), r.idempotencyKey(), func() (*response, error) { return h.run(r) })
+		saved, err := idempotency.DoByURL(r.Context(), s.svc.Saved, r.caller, r.URL.RequestURI(), r.idempotencyKey(), func() (*response, error) { return h.run(r) })
 		if err != nil {
 			return nil, err
 		}

@@ -86,7 +86,7 @@ func (p *Policy) Event(ctx context.Context, c *Principal, in apitypes.ByEvent) (
 	if err == nil {
 		storage.CheckJSON(ev)
 	}
-	if err == nil && !c.SeesEvent(ev, p.storeNow()) {
+	if err == nil && !c.SeesEvent(ev, p.StoreNow()) {
 		err = surehook.Errorf(surehook.NotFound, "no such event")
 	}
 	return ev, err

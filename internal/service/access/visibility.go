@@ -21,8 +21,8 @@ const (
 	WithheldForbidden = "forbidden"
 )
 
-// storeNow returns the time by the clock that decides whether a scheduled event is due.
-func (p *Policy) storeNow() time.Time { return p.caps.Now(p.now) }
+// StoreNow returns the time by the clock that decides whether a scheduled event is due.
+func (p *Policy) StoreNow() time.Time { return p.caps.Now(p.now) }
 
 // SeesEvent reports whether an event exists for this caller at a time. An event keeps the
 // partner that it was accepted under.
@@ -81,7 +81,7 @@ func (p *Policy) DataForbidden(ctx context.Context, c *Principal, eventType, eve
 // DataSearchable reports whether a search may match an event's data. A match reveals the
 // data to a caller who tries enough texts, so it needs the same rights as a read.
 func (p *Policy) DataSearchable(ctx context.Context, c *Principal, ev *surehook.Event) (bool, error) {
-	if !c.SeesEvent(ev, p.storeNow()) || messagelog.Expired(ev, p.now()) {
+	if !c.SeesEvent(ev, p.StoreNow()) || messagelog.Expired(ev, p.now()) {
 		return false, nil
 	}
 	eventType, err := p.ContentType(ctx, ev)

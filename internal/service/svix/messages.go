@@ -45,7 +45,7 @@ func (s *Service) beginMessages(ctx context.Context, c *access.Principal, op *op
 		at.endpoint, err = s.appEndpoint(ctx, c, at.app, path.Endpoint)
 	}
 	if err == nil && path.Message != "" {
-		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event, s.storeNow()) {
+		if at.event, err = s.findMessage(ctx, at.app.ID, path.Message); err == nil && !c.SeesEvent(at.event, s.policy.StoreNow()) {
 			err = errNoMessage
 		}
 	}
@@ -180,7 +180,7 @@ func (s *Service) ListMessages(ctx context.Context, c *access.Principal, in Mess
 		if err != nil {
 			return nil, iteratorError(err)
 		}
-		if !c.SeesStatus(ev.ScheduleStatus(s.storeNow())) {
+		if !c.SeesStatus(ev.ScheduleStatus(s.policy.StoreNow())) {
 			return nil, errMessageIterator
 		}
 		q.Cursor = ev.Key

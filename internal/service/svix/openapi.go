@@ -53,11 +53,10 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 	if err != nil {
 		return nil, err
 	}
-	unlock, err := s.shared.Lock(ctx, "read OpenAPI") // a large document takes hundreds of megabytes
-	if err != nil {
+	if err := s.reading.Acquire(ctx, 1); err != nil { // a large document takes hundreds of megabytes
 		return nil, err
 	}
-	defer unlock()
+	defer s.reading.Release(1)
 	document, err := apidoc.Read(text, apidoc.Options{NameFrom: "key"})
 	if err != nil {
 		return nil, surehook.Invalid(field, err.Error())

@@ -20,8 +20,8 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
 )
@@ -119,7 +119,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *access.Principal, in Cre
 		if lookupErr != nil {
 			return nil, lookupErr
 		}
-		if first != nil && c.SeesEvent(first, s.storeNow()) {
+		if first != nil && c.SeesEvent(first, s.policy.StoreNow()) {
 			return first, nil
 		}
 		if surehook.CodeOf(err) == surehook.TenantQuota {
@@ -184,7 +184,7 @@ func (s *Service) newMessage(ctx context.Context, c *access.Principal, req *Crea
 	ev := s.blankMessage(in.EventType, in.Payload)
 	ev.Trace = req.Trace
 	ev.TraceState = req.TraceState
-	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev, s.storeNow())); err != nil {
+	if err := cmp.Or(req.Malformed, in.setLabels(ev), in.setPayload(ev), in.setRetention(ev.Message), in.setDeliverAt(ev, s.policy.StoreNow())); err != nil {
 		return nil, err
 	}
 	content := ev.Data
@@ -225,9 +225,6 @@ func (in *MessageInput) setLabels(ev *surehook.Event) error {
 	ev.Subjects, ev.Message.Tags = in.Channels, in.Tags
 	return svixid.CheckName("eventType", in.EventType)
 }
-
-// storeNow returns the time by the clock that decides whether a scheduled message is due.
-func (s *Service) storeNow() time.Time { return s.caps.Now(s.now) }
 
 func (in *MessageInput) setDeliverAt(ev *surehook.Event, now time.Time) error {
 	if in.DeliverAt == nil {
@@ -327,7 +324,7 @@ func (s *Service) SendExample(ctx context.Context, c *access.Principal, in Examp
 	}
 	// Only the ID is saved, so a repeat cannot show a payload that was erased since.
 	var sent *surehook.Event
-	id, err := service.Idempotent(ctx, s.core, c, "example:"+at.endpoint.ID, in.IdempotencyKey, func() (_ *string, err error) {
+	id, err := idempotency.DoByURL(ctx, s.saved, c, "example:"+at.endpoint.ID, in.IdempotencyKey, func() (_ *string, err error) {
 		if sent, err = s.publishExample(ctx, c, at, &in); err != nil {
 			return nil, err
 		}
@@ -385,7 +382,7 @@ func (s *Service) permitExample(ctx context.Context, c *access.Principal, in *Ex
 func (s *Service) PrecheckMessage(ctx context.Context, c *access.Principal, in CreateMessageRequest) (bool, error) {
 	ev := s.blankMessage(svixid.StoredType(in.Body.EventType), nil)
 	at, err := s.beginMessages(ctx, c, operation.PrecheckMessage, nil, MessagePath{App: in.App})
-	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev, s.storeNow())); err != nil {
+	if err := cmp.Or(err, in.Malformed, in.Body.setLabels(ev), in.Body.setDeliverAt(ev, s.policy.StoreNow())); err != nil {
 		return false, err
 	}
 	ev.Tenant = at.app.ID

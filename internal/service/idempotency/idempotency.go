@@ -1,25 +1,41 @@
-package service
+// Package idempotency gives a repeated request with an Idempotency-Key the result of the first one.
+package idempotency
 
 import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/validation"
 )
 
+// Results saves the results of requests in the store.
+type Results struct {
+	e       *engine.Engine
+	store   surehook.Store
+	log     *slog.Logger
+	flights flights
+}
+
+// New returns the Results of a node.
+func New(e *engine.Engine, log *slog.Logger) *Results {
+	return &Results{e: e, store: e.Store(), log: log}
+}
+
 // savedResult is the stored form of a result, which other releases read too.
 type savedResult struct{ Body any }
 
-// once gives a repeated request with an Idempotency-Key its first answer. The
-// answer may hold a secret, so it is stored sealed. what names the request's
-// route and resource.
-func once[O any](ctx context.Context, s *Service, c *access.Principal, what, key string, body any, do func() (*O, error)) (*O, error) {
+// Do runs do once for each caller, operation and key, and returns its saved result to repeats.
+// A repeat with another body is refused. what names the operation and its resource. The result
+// can hold a secret, so it is stored encrypted. Without a key, Do always runs do.
+func Do[O any](ctx context.Context, r *Results, c *access.Principal, what, key string, body any, do func() (*O, error)) (*O, error) {
 	if key == "" {
 		return do()
 	}
@@ -30,12 +46,12 @@ func once[O any](ctx context.Context, s *Service, c *access.Principal, what, key
 	}
 	sum := sha256.Sum256(raw)
 	name := rowName(scope, key)
-	leave, err := s.flights.enter(ctx, name) // two at once with one key must not both be the first
+	leave, err := r.flights.enter(ctx, name) // of two concurrent requests with one key, only one may be the first
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	hash, sealed, err := s.reserve(ctx, scope, key, sum[:])
+	hash, sealed, err := r.reserve(ctx, scope, key, sum[:])
 	switch {
 	case err != nil:
 		return nil, err
@@ -44,7 +60,7 @@ func once[O any](ctx context.Context, s *Service, c *access.Principal, what, key
 	case hash != nil && len(sealed) == 0:
 		return nil, surehook.Errorf(surehook.Conflict, "a request with this Idempotency-Key is in progress; try again shortly, or in two minutes if the server restarted")
 	case hash != nil:
-		plain, err := s.e.OpenAnswer(name, sealed)
+		plain, err := r.e.OpenAnswer(name, sealed)
 		if err != nil { // the master key was rotated since
 			return nil, surehook.Errorf(surehook.Conflict, "the request with this Idempotency-Key succeeded, but its saved response can no longer be decrypted; use a new key to run it again")
 		}
@@ -54,42 +70,41 @@ func once[O any](ctx context.Context, s *Service, c *access.Principal, what, key
 	}
 	out, err := do()
 	if err != nil {
-		if gave := s.store.Unreserve(context.WithoutCancel(ctx), scope, key); gave != nil {
-			s.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", c.RequestID, "error", gave)
+		if releaseErr := r.store.Unreserve(context.WithoutCancel(ctx), scope, key); releaseErr != nil {
+			r.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", c.RequestID, "error", releaseErr)
 		}
 		return nil, err
 	}
-	s.remember(ctx, c, scope, key, name, sum[:], out)
+	r.remember(ctx, c, scope, key, name, sum[:], out)
 	return out, nil
 }
 
-// Idempotent runs do once for each caller, URL and key, and returns its saved result to
+// DoByURL runs do once for each caller, URL and key, and returns its saved result to
 // repeats, whatever their input. Without a key, it always runs do.
-func Idempotent[O any](ctx context.Context, s *Service, c *access.Principal, url, key string, do func() (*O, error)) (*O, error) {
+func DoByURL[O any](ctx context.Context, r *Results, c *access.Principal, url, key string, do func() (*O, error)) (*O, error) {
 	if err := validation.CheckIdempotencyKey(key); err != nil {
 		return nil, err
 	}
 	if key != "" {
 		key = rowName(url, key)
 	}
-	return once(ctx, s, c, "url", key, nil, do)
+	return Do(ctx, r, c, "url", key, nil, do)
 }
 
-// underWay is how long a repeat waits for the request before it, which another
-// node may be at.
-const underWay = 5 * time.Second
+// inProgressWait is how long a repeat waits for the first request, which may be running on another node.
+const inProgressWait = 5 * time.Second
 
-// reserve takes a key for this request, or gives what became of the one before.
-func (s *Service) reserve(ctx context.Context, scope, key string, sum []byte) (hash, sealed []byte, err error) {
-	give := time.After(underWay)
+// reserve reserves a key for this request, or returns the hash and the result of the earlier one.
+func (r *Results) reserve(ctx context.Context, scope, key string, sum []byte) (hash, sealed []byte, err error) {
+	timeout := time.After(inProgressWait)
 	for {
-		hash, sealed, err = s.store.Reserve(ctx, scope, key, sum)
+		hash, sealed, err = r.store.Reserve(ctx, scope, key, sum)
 		if err != nil || hash == nil || len(sealed) > 0 || string(hash) != string(sum) {
 			return hash, sealed, err
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
-		case <-give:
+		case <-timeout:
 			return hash, sealed, nil
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
@@ -97,30 +112,29 @@ func (s *Service) reserve(ctx context.Context, scope, key string, sum []byte) (h
 	}
 }
 
-// remember keeps an answer. What was asked for is done by now, so a failure is
-// logged and not answered.
-func (s *Service) remember(ctx context.Context, c *access.Principal, scope, key, name string, hash []byte, out any) {
+// remember saves a result. The operation has succeeded by now, so a failure is only logged.
+func (r *Results) remember(ctx context.Context, c *access.Principal, scope, key, name string, hash []byte, out any) {
 	plain, err := json.Marshal(savedResult{out})
 	var sealed []byte
 	if err == nil {
-		sealed, err = s.e.SealAnswer(name, plain)
+		sealed, err = r.e.SealAnswer(name, plain)
 	}
 	if err == nil {
-		err = s.store.Remember(context.WithoutCancel(ctx), scope, key, hash, sealed)
+		err = r.store.Remember(context.WithoutCancel(ctx), scope, key, hash, sealed)
 	}
 	if err != nil {
-		s.log.Warn("cannot save the response for an Idempotency-Key", "request_id", c.RequestID, "error", err)
+		r.log.Warn("cannot save the response for an Idempotency-Key", "request_id", c.RequestID, "error", err)
 	}
 }
 
-// rowName binds the sealed answer to its key, whatever characters that has.
+// rowName binds an encrypted result to its key, whatever characters the key has.
 func rowName(scope, key string) string {
 	sum := sha256.Sum256([]byte(scope + "\x00" + key))
 	return hex.EncodeToString(sum[:])
 }
 
-// flights lets one request of a name through at a time, and none wait for those
-// of other names: a test delivery may take a minute.
+// flights admits one request with a name at a time. Requests with other names do not wait,
+// because a test delivery can take a minute.
 type flights struct {
 	mu sync.Mutex
 	in map[string]chan struct{}
