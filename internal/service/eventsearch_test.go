@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -43,7 +44,7 @@ func (x searcher) principal(t *testing.T, s *servicetest.Node) *access.Principal
 	if x.endUser {
 		return s.PortalUser(t, service.PortalLinkInput{TenantID: x.tenant, Permissions: permissions})
 	}
-	return s.Caller(t, service.KeyInput{TenantID: x.tenant, PartnerID: x.partner, Permissions: permissions})
+	return s.Caller(t, apikeys.KeyInput{TenantID: x.tenant, PartnerID: x.partner, Permissions: permissions})
 }
 
 func setPartner(t *testing.T, s *servicetest.Node, tenant, partner string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -43,7 +44,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 		}
 	}
 
-	permitted := s.Caller(t, service.KeyInput{TenantID: "acme", Permissions: []string{"read", "orders:read"}})
+	permitted := s.Caller(t, apikeys.KeyInput{TenantID: "acme", Permissions: []string{"read", "orders:read"}})
 	expect("a permitted key", permitted, true)
 	portal := s.PortalUser(t, service.PortalLinkInput{TenantID: "acme"})
 	expect("a session without the type's permission", portal, false)

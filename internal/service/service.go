@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/source"
@@ -64,6 +65,7 @@ type Service struct {
 	Auth      *access.Authenticator
 	Admission access.Admission
 	Saved     *idempotency.Results
+	Keys      *apikeys.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -127,6 +129,7 @@ func New(opt Options) *Service {
 	s.sums = &sums{store: s.store, now: s.now}
 	s.standings = &standings{store: s.store, now: s.now}
 	s.started = s.now()
+	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

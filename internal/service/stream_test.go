@@ -15,7 +15,7 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
 	must(s.Publish(ctx, owner, service.PublishRequest{Event: servicetest.AcmeEvent}))
-	if err := s.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
+	if err := s.Keys.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := stream.Next(ctx); err == nil || len(page.Items) > 0 {

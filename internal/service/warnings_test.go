@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -29,8 +30,8 @@ func newCatalog(t *testing.T) (*servicetest.Node, *access.Principal) {
 
 func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 	s, admin := newCatalog(t)
-	tenant := s.Caller(t, service.KeyInput{TenantID: "acme", Permissions: servicetest.AllButAdmin})
-	blind := s.Caller(t, service.KeyInput{Permissions: []string{"webhooks:manage"}})
+	tenant := s.Caller(t, apikeys.KeyInput{TenantID: "acme", Permissions: servicetest.AllButAdmin})
+	blind := s.Caller(t, apikeys.KeyInput{Permissions: []string{"webhooks:manage"}})
 	const silent, noSuggestion = "", "Check the spelling."
 	for _, test := range []struct {
 		caller          *access.Principal
@@ -62,7 +63,7 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 func TestPermissionWarningsAcceptRequiredPermissions(t *testing.T) {
 	s, admin := newCatalog(t)
 	warnings := func(names ...string) []string {
-		return must(s.CreateKey(t.Context(), admin, service.CreateKeyRequest{Body: service.KeyInput{Permissions: names}})).Warnings
+		return must(s.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Permissions: names}})).Warnings
 	}
 	if got := warnings("read", "mail:read", "portal:create"); got != nil {
 		t.Errorf("valid permissions: %q", got)

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -210,7 +210,7 @@ func (s *site) admin(method, path, body string, header ...string) answer {
 // key makes an API key.
 func (s *site) key(tenant string, perms ...string) string {
 	s.t.Helper()
-	b, err := json.Marshal(service.KeyInput{TenantID: tenant, Permissions: perms, Name: "test"})
+	b, err := json.Marshal(apikeys.KeyInput{TenantID: tenant, Permissions: perms, Name: "test"})
 	if err != nil {
 		s.t.Fatal(err)
 	}

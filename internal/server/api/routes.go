@@ -143,9 +143,9 @@ func (s *server) admin() {
 			"Its entry, events and usage are kept. This operation is safe to repeat."}, s.svc.OffboardTenant)
 	route(s, op{method: "POST", path: "/v1/keys", spec: operation.CreateKey, tag: keys, status: http.StatusCreated, summary: "Create an API key",
 		about:   "Save the returned key. It will not be shown again.",
-		example: `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`}, s.svc.CreateKey)
-	route(s, op{method: "GET", path: "/v1/keys", spec: operation.ListKeys, tag: keys, summary: "List API keys"}, s.svc.ListKeys)
-	routeNoContent(s, op{method: "DELETE", path: "/v1/keys/{id}", spec: operation.RevokeKey, tag: keys, summary: "Revoke an API key"}, s.svc.RevokeKey)
+		example: `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`}, s.svc.Keys.CreateKey)
+	route(s, op{method: "GET", path: "/v1/keys", spec: operation.ListKeys, tag: keys, summary: "List API keys"}, s.svc.Keys.ListKeys)
+	routeNoContent(s, op{method: "DELETE", path: "/v1/keys/{id}", spec: operation.RevokeKey, tag: keys, summary: "Revoke an API key"}, s.svc.Keys.RevokeKey)
 	route(s, op{method: "GET", path: "/v1/audit-log", spec: operation.ListAudit, tag: "Audit log", summary: "List audit log entries",
 		about: "Returns the newest first."}, s.svc.ListAudit)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/server/theme"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apikeys"
 )
 
 func TestHiddenTypesAppearNowhere(t *testing.T) {
@@ -165,8 +165,8 @@ func TestAPrivateCatalogHasOnlyTheDocument(t *testing.T) {
 			t.Errorf("%s: %d", path, w.Code)
 		}
 	}
-	key := func(in service.KeyInput) string {
-		created, err := s.svc.CreateKey(t.Context(), s.admin, service.CreateKeyRequest{Body: in})
+	key := func(in apikeys.KeyInput) string {
+		created, err := s.svc.Keys.CreateKey(t.Context(), s.admin, apikeys.CreateKeyRequest{Body: in})
 		s.check(err)
 		return created.Key
 	}
@@ -174,8 +174,8 @@ func TestAPrivateCatalogHasOnlyTheDocument(t *testing.T) {
 		"":       "401",
 		"wrong":  "401",
 		adminKey: "200 order.paid order.flagged order.archived",
-		key(service.KeyInput{Permissions: []string{"events:write"}}):           "403",
-		key(service.KeyInput{Permissions: []string{"read"}, TenantID: "acme"}): "200 order.paid",
+		key(apikeys.KeyInput{Permissions: []string{"events:write"}}):           "403",
+		key(apikeys.KeyInput{Permissions: []string{"read"}, TenantID: "acme"}): "200 order.paid",
 	} {
 		w := s.get("/catalog/openapi.json", "Authorization", "Bearer "+token)
 		got := []string{fmt.Sprint(w.Code)}

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -165,7 +165,7 @@ func (s *site) publish(body string) string {
 
 func (s *site) key(tenant string, perms ...string) string {
 	s.t.Helper()
-	b, err := json.Marshal(service.KeyInput{TenantID: tenant, Permissions: perms, Name: "made for " + tenant})
+	b, err := json.Marshal(apikeys.KeyInput{TenantID: tenant, Permissions: perms, Name: "made for " + tenant})
 	if err != nil {
 		s.t.Fatal(err)
 	}

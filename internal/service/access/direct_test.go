@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -28,8 +29,8 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"ListEvents", "status", service.ListEventsRequest{Status: "lost"}},
 		{"ListDeliveries", "webhook_id", service.ListDeliveriesRequest{}},
 		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
-		{"CreateKey", "permissions", service.CreateKeyRequest{}},
-		{"CreateKey", "Idempotency-Key", service.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
+		{"CreateKey", "permissions", apikeys.CreateKeyRequest{}},
+		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
 		{"CreateWebhook", "limits.attempts", service.CreateWebhookRequest{Body: service.WebhookInput{Limits: &service.Limits{Attempts: 101}}}},
 		{"UpdateWebhook", "concurrency", service.UpdateWebhookRequest{Body: service.WebhookPatch{Concurrency: new(-1)}}},
 		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
@@ -84,7 +85,7 @@ func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
 	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
 		t.Fatal(err)
 	}
-	got := must(s.CreateKey(ctx, c, service.CreateKeyRequest{apitypes.Idempotency{"k"}, service.KeyInput{Permissions: []string{"read"}}}))
+	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{apitypes.Idempotency{"k"}, apikeys.KeyInput{Permissions: []string{"read"}}}))
 	if got.ID != "key_1" || !c.Replayed {
 		t.Errorf("got %s, replayed: %v", got.ID, c.Replayed)
 	}

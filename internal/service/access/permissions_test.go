@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -15,7 +15,7 @@ func TestANarrowPermissionAllowsOnlyItsOperations(t *testing.T) {
 		"portal:create": {"createAppToken", "createPortalLink"},
 		"catalog:write": {"changeEventType", "deleteEventType", "describeCatalog", "getEventType", "importEventTypes", "importOpenAPI", "listEventTypes", "listVersionedEventTypes", "putEventType"},
 	} {
-		c := s.Caller(t, service.KeyInput{Permissions: []string{name}})
+		c := s.Caller(t, apikeys.KeyInput{Permissions: []string{name}})
 		var allowed []string
 		for _, op := range operation.All() {
 			if c.Allowed(op) {

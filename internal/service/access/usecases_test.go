@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -189,7 +190,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ImportOpenAPI", svix.OpenAPIImport{SpecRaw: new(`{"openapi":"3.1.0","webhooks":{"a":{"post":{"requestBody":{"content":{"application/json":{"schema":{}}}}}}}}`)}, admin},
 		{"GetEventType", apitypes.ByName{Name: "order.paid"}, everyone},
 		{"DeleteEventType", apitypes.ByName{Name: "order.paid"}, admin},
-		{"CreateKey", service.CreateKeyRequest{Body: service.KeyInput{Permissions: []string{"read"}}}, admin},
+		{"CreateKey", apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Permissions: []string{"read"}}}, admin},
 		{"ListKeys", paging.Listing{}, admin},
 		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
 		{"ListAudit", service.ListAuditRequest{}, admin},
@@ -339,7 +340,7 @@ func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
 
 func TestEveryUseCaseEnforcesItsOwnRule(t *testing.T) {
 	s := servicetest.New(t)
-	nobody, root := s.Caller(t, service.KeyInput{Permissions: []string{"mail:read"}}), s.Caller(t, servicetest.Keys[0])
+	nobody, root := s.Caller(t, apikeys.KeyInput{Permissions: []string{"mail:read"}}), s.Caller(t, servicetest.Keys[0])
 	var used, stated []string
 	for _, u := range useCases(newFixture(t, s)) {
 		if _, err := invoke(t, s, nobody, u.method, u.in); !errors.As(err, new(*access.PermissionError)) {

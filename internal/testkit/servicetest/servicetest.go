@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -25,7 +26,7 @@ import (
 var AllButAdmin = []string{"events:write", "events:pull", "webhooks:manage", "read"}
 
 // Keys has a key of each scope. Fixtures give their data to the tenant acme, whose partner is north.
-var Keys = [...]service.KeyInput{
+var Keys = [...]apikeys.KeyInput{
 	{Name: "platform", Permissions: append([]string{"admin"}, AllButAdmin...)},
 	{Name: "partner", PartnerID: "north", Permissions: AllButAdmin},
 	{Name: "tenant", TenantID: "acme", Permissions: AllButAdmin},
@@ -78,13 +79,13 @@ func startEngine(t *testing.T) *engine.Engine {
 }
 
 // Token stores an API key, and returns its bearer token.
-func (n *Node) Token(t *testing.T, in service.KeyInput) string {
+func (n *Node) Token(t *testing.T, in apikeys.KeyInput) string {
 	admin := &access.Principal{Key: &surehook.APIKey{ID: "test", Permissions: []string{"admin"}}}
-	return Must(n.CreateKey(t.Context(), admin, service.CreateKeyRequest{Body: in})).Key
+	return Must(n.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: in})).Key
 }
 
 // Caller stores an API key, and authenticates with it.
-func (n *Node) Caller(t *testing.T, in service.KeyInput) *access.Principal {
+func (n *Node) Caller(t *testing.T, in apikeys.KeyInput) *access.Principal {
 	return Must(n.Auth.Authenticate(t.Context(), n.Token(t, in), "req_1"))
 }
 

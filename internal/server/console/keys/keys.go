@@ -7,14 +7,14 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
-type page struct{ tables.Page[service.KeyView] }
+type page struct{ tables.Page[apikeys.KeyView] }
 
 func render(v *session.Visit, status int, form forms.State) error {
-	p, err := tables.Load(v, v.Service.ListKeys, form)
+	p, err := tables.Load(v, v.Service.Keys.ListKeys, form)
 	if err != nil {
 		return err
 	}
@@ -37,9 +37,9 @@ func create(v *session.Visit) error {
 			return tables.ShowRefused(v, render, forms.InvalidField(scope, "must not be empty"))
 		}
 	}
-	in := service.KeyInput{Permissions: perms, Name: strings.TrimSpace(f.Get("name")),
+	in := apikeys.KeyInput{Permissions: perms, Name: strings.TrimSpace(f.Get("name")),
 		TenantID: strings.TrimSpace(f.Get("tenant_id")), PartnerID: strings.TrimSpace(f.Get("partner_id"))}
-	made, err := session.Call(v, v.Service.CreateKey, service.CreateKeyRequest{Idempotency: v.Once(), Body: in})
+	made, err := session.Call(v, v.Service.Keys.CreateKey, apikeys.CreateKeyRequest{Idempotency: v.Once(), Body: in})
 	if err != nil {
 		return tables.ShowRefused(v, render, err)
 	}
@@ -48,5 +48,5 @@ func create(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p page) TenantIDs() []string {
-	return tables.TenantIDs(p.Items, func(k service.KeyView) apitypes.NullString { return k.TenantID })
+	return tables.TenantIDs(p.Items, func(k apikeys.KeyView) apitypes.NullString { return k.TenantID })
 }

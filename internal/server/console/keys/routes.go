@@ -18,6 +18,6 @@ func Register(s *session.Site) {
 	s.Get("/keys", list)
 	s.Post("/keys", operation.PutTenant, create)
 	s.Post("/keys/{id}/revoke", operation.PutTenant, func(v *session.Visit) error {
-		return tables.Remove(v, v.Service.RevokeKey, render, "/keys?done=key")
+		return tables.Remove(v, v.Service.Keys.RevokeKey, render, "/keys?done=key")
 	})
 }

@@ -1,4 +1,4 @@
-package service
+package apikeys
 
 import (
 	"context"
@@ -62,7 +62,7 @@ func (s *Service) CreateKey(ctx context.Context, c *access.Principal, in CreateK
 	if err := checkKey(b); err != nil {
 		return nil, err
 	}
-	return idempotency.Do(ctx, s.Saved, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
+	return idempotency.Do(ctx, s.saved, c, "createKey", in.IdempotencyKey, in.Body, func() (*KeyCreated, error) { return s.makeKey(ctx, c, b) })
 }
 
 func checkKey(b *KeyInput) error {
@@ -117,7 +117,7 @@ func (s *Service) RevokeKey(ctx context.Context, c *access.Principal, in apitype
 		return err
 	}
 	err := s.store.RevokeKey(ctx, in.ID, c.Audit(s.now(), "key.revoke", in.ID, ""))
-	s.Auth.ForgetKeys()
+	s.auth.ForgetKeys()
 	s.accessChanged(ctx, "")
 	return err
 }
