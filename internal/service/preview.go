@@ -177,7 +177,7 @@ func (s *Service) exampleEvent(ctx context.Context, c *access.Principal, in *Exa
 		}
 	}
 	if len(data) == 0 {
-		t, err := s.eventType(ctx, c, in.Type)
+		t, err := s.policy.EventType(ctx, c, in.Type)
 		if surehook.CodeOf(err) == surehook.NotFound || err == nil && len(t.Example) == 0 {
 			err = surehook.Invalid("event.data", "is required, because the catalog has no example of this type")
 		}

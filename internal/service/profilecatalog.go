@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
+	"github.com/surehook/surehook/internal/service/catalog"
 )
 
 // defaultChangeWarnings reports that the default profile in ctx gives the catalog's types other
@@ -31,7 +32,7 @@ func (s *Service) defaultChangeWarnings(ctx context.Context, before *profiles.Pr
 	var names []string
 	for _, t := range current.Types {
 		switch {
-		case len(t.Schema)+len(t.Example) == 0, isBuiltInType(t.Name):
+		case len(t.Schema)+len(t.Example) == 0, catalog.IsBuiltIn(t.Name):
 		case now == surehook.EnvelopePayload && describesEnvelope(t):
 		default:
 			names = append(names, t.Name)

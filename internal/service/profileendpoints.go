@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -59,7 +60,7 @@ func (s *Service) ComparedEndpoints(ctx context.Context, c *access.Principal, in
 	}
 	page, next := comparedPage(all, chosen.tenant, in.Cursor)
 	list := &ComparedEndpointList{Items: []ComparedEndpoint{}, NextCursor: next}
-	known := matchesCatalog(current.Types)
+	known := catalog.PatternMatcher(current.Types)
 	for _, e := range page {
 		item := ComparedEndpoint{WebhookID: e.ID, TenantID: e.Tenant, UID: e.UID, EventTypes: e.EventTypes,
 			UnknownTypes: slices.DeleteFunc(slices.Clone(e.EventTypes), known)}
@@ -94,6 +95,6 @@ func comparedPage(all map[int64]*surehook.Endpoint, tenant, after string) (page 
 
 // wantsOnlyServerEvents is true of an endpoint that no other sender can have served.
 func wantsOnlyServerEvents(e *surehook.Endpoint) bool {
-	published := func(pattern string) bool { return pattern == "*" || !needsNoCatalog(pattern) }
+	published := func(pattern string) bool { return pattern == "*" || !catalog.NeedsNoEntry(pattern) }
 	return len(e.EventTypes) > 0 && !slices.ContainsFunc(e.EventTypes, published)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -62,10 +63,11 @@ type Options struct {
 // Service implements the use cases. It holds caches and rate limits, so all
 // transports of a node share one.
 type Service struct {
-	Auth      *access.Authenticator
-	Admission access.Admission
-	Saved     *idempotency.Results
-	Keys      *apikeys.Service
+	Auth       *access.Authenticator
+	Admission  access.Admission
+	Saved      *idempotency.Results
+	Keys       *apikeys.Service
+	EventTypes *eventtypes.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -115,7 +117,10 @@ func New(opt Options) *Service {
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.caps = s.parts.Capabilities
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
-		EachEndpoint: s.eachSubscriber, CheckPermission: access.CheckPermission, Now: s.now, Logger: s.log,
+		EachEndpoint: func(ctx context.Context, visit func(*surehook.Endpoint)) error {
+			return eachSubscriber(ctx, s.store, s.caps.Now(s.now), visit)
+		},
+		CheckPermission: access.CheckPermission, Now: s.now, Logger: s.log,
 		Changed: func(ctx context.Context) { s.accessChanged(ctx, "") }})
 	s.Auth = access.NewAuthenticator(s.e, access.Credentials{Operator: opt.Operator, Rules: opt.Rules, SvixJWT: opt.SvixJWT}, s.now, s.log)
 	s.policy = access.NewPolicy(s.e, s.types, s.now)
@@ -130,6 +135,7 @@ func New(opt Options) *Service {
 	s.standings = &standings{store: s.store, now: s.now}
 	s.started = s.now()
 	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
+	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

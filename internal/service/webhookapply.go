@@ -122,7 +122,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 				change.Warnings = append(change.Warnings, scopeWarnings(&in.Endpoints[i], change.created)...)
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
-				change.Warnings = append(change.Warnings, s.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
+				change.Warnings = append(change.Warnings, s.EventTypes.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
 			}
 		}
 		plan.Items[i] = change.PlannedWebhook

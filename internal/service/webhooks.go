@@ -224,7 +224,7 @@ func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in Cre
 		if err != nil {
 			return nil, err
 		}
-		v[0].Warnings = slices.Concat(s.SubscriptionWarnings(ctx, c, w.EventTypes), scopeWarnings(&in.Body, ep), envelopeWarnings(in.Body.Envelope, ep))
+		v[0].Warnings = slices.Concat(s.EventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), scopeWarnings(&in.Body, ep), envelopeWarnings(in.Body.Envelope, ep))
 		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
 	})
 }
@@ -323,7 +323,7 @@ func (s *Service) updateWebhook(ctx context.Context, c *access.Principal, op *op
 	if updated.Enabled && !ep.Enabled {
 		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
-	out.Warnings = append(s.SubscriptionWarnings(ctx, c, b.EventTypes.Value), s.orderingWarnings(ctx, c, updated)...)
+	out.Warnings = append(s.EventTypes.SubscriptionWarnings(ctx, c, b.EventTypes.Value), s.orderingWarnings(ctx, c, updated)...)
 	if b.Envelope != nil {
 		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)
 	}

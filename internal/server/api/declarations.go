@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -25,7 +26,7 @@ func (s *server) declarations() {
 	raw(s, op{method: "POST", path: "/v1/event-types/import", spec: operation.ImportEventTypes, tag: "Event types", status: http.StatusOK, summary: "Import event types",
 		about:   "Creates and updates up to 5,000 event types in one transaction, and reports the effect on receivers and publishers. The body may have 64 MiB.",
 		example: `{"event_types":[{"name":"order.paid","schema":{"type":"object","required":["order_id"]}}],"dry_run":true}`},
-		service.ImportEventTypesInput{}, service.EventTypePlan{}, s.importEventTypes)
+		eventtypes.ImportEventTypesInput{}, eventtypes.EventTypePlan{}, s.importEventTypes)
 	routeBody(s, op{method: "POST", path: "/v1/webhooks/apply", spec: operation.ApplyWebhooks, tag: "Webhooks", summary: "Make endpoints match a list",
 		about:   "Validates the whole list, and then creates and updates the endpoints by uid. It is safe to repeat. It never changes a tenant's or partner's endpoint that it did not create, and returns no secrets.",
 		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.ApplyWebhooks)
@@ -47,14 +48,14 @@ func (s *server) importEventTypes(w http.ResponseWriter, r *http.Request, c *acc
 		return nil, err
 	}
 	defer done()
-	var in service.ImportEventTypesInput
+	var in eventtypes.ImportEventTypesInput
 	if err := decodeStrictly(s.api.OpenAPI().Components.Schemas, body, maxImportValues, &in); err != nil {
 		return nil, err
 	}
 	if in.EventTypes == nil {
 		return nil, surehook.Invalid("event_types", "is required")
 	}
-	plan, err := s.svc.ImportEventTypes(r.Context(), c, in)
+	plan, err := s.svc.EventTypes.ImportEventTypes(r.Context(), c, in)
 	if err != nil {
 		return nil, err
 	}

@@ -122,9 +122,9 @@ func (s *server) admin() {
 	route(s, op{method: "PUT", path: "/v1/event-types/{name}", spec: operation.PutEventType, tag: types, summary: "Create or replace an event type",
 		about:     "Replaces the catalog entry and clears omitted fields, except those that say otherwise. If `validate` is true, events that do not match the schema are rejected.",
 		example:   `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`,
-		largeBody: true}, s.svc.PutEventType)
-	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.ListEventTypes)
-	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.GetEventType)
+		largeBody: true}, s.svc.EventTypes.PutEventType)
+	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.EventTypes.ListEventTypes)
+	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.EventTypes.GetEventType)
 	register(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,
 		summary: "Delete an event type", status: http.StatusNoContent}, deleteEventType(s.svc))
 	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or replace a tenant",

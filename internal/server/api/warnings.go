@@ -16,7 +16,7 @@ type warned struct {
 
 func deleteEventType(svc *service.Service) handler[apitypes.ByName, warned] {
 	return func(ctx context.Context, c *access.Principal, in apitypes.ByName) (*warned, error) {
-		deleted, err := svc.DeleteEventType(ctx, c, in)
+		deleted, err := svc.EventTypes.DeleteEventType(ctx, c, in)
 		if err != nil {
 			return nil, err
 		}

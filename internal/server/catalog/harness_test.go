@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -93,9 +94,9 @@ func (s *site) check(err error) {
 
 func (s *site) put(name, body string) {
 	s.Helper()
-	in := service.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}}
+	in := eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}}
 	s.check(json.Unmarshal([]byte(body), &in.Body))
-	_, err := s.svc.PutEventType(s.Context(), s.admin, in)
+	_, err := s.svc.EventTypes.PutEventType(s.Context(), s.admin, in)
 	s.check(err)
 }
 

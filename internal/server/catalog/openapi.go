@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 // documents writes one OpenAPI document at a time, apart from the pages, because a large
@@ -25,7 +25,7 @@ type documents struct {
 
 // document returns the description of a set of types. Keys that see the same types share it,
 // but only the platform sees their private fields.
-func (c *Catalog) document(types []service.EventTypeView, sender typepage.Sender, forPlatform bool) (*response, error) {
+func (c *Catalog) document(types []eventtypes.EventTypeView, sender typepage.Sender, forPlatform bool) (*response, error) {
 	key := fmt.Sprintln(revisions(types), forPlatform, profileVersion(sender.Profile))
 	if res := c.documents.recent.get(key); res != nil {
 		return res, nil
@@ -45,7 +45,7 @@ func (c *Catalog) document(types []service.EventTypeView, sender typepage.Sender
 }
 
 // revisions identifies a set of types. Every save of a type changes its UpdatedAt.
-func revisions(types []service.EventTypeView) string {
+func revisions(types []eventtypes.EventTypeView) string {
 	var list []byte
 	for _, t := range types {
 		list = fmt.Appendln(list, t.Name, t.UpdatedAt.Time().UnixNano())
@@ -84,7 +84,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 		return nil, err
 	}
 	caller.Attach(r.Context())
-	types, err := c.opt.Service.DescribeCatalog(r.Context(), caller, apitypes.NoInput{})
+	types, err := c.opt.Service.EventTypes.DescribeCatalog(r.Context(), caller, apitypes.NoInput{})
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	return c.document(types.Items, c.senderOf(p), caller.IsPlatform())
 }
 
-func (c *Catalog) writeDocument(views []service.EventTypeView, sender typepage.Sender) ([]byte, error) {
+func (c *Catalog) writeDocument(views []eventtypes.EventTypeView, sender typepage.Sender) ([]byte, error) {
 	types := make([]apidoc.EventType, len(views))
 	for i, view := range views {
 		t := typepage.TypeOf(view)

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 // failurePause is how long a failed read of the types is not repeated. The service caches
@@ -31,7 +31,7 @@ type version struct {
 }
 
 func (c *Catalog) load(ctx context.Context) (contents, error) {
-	public, typesVersion, err := c.opt.Service.CatalogTypes(ctx)
+	public, typesVersion, err := c.opt.Service.EventTypes.CatalogTypes(ctx)
 	if err != nil {
 		return contents{}, err
 	}
@@ -55,7 +55,7 @@ func (c *Catalog) senderOf(p profiles.Profile) typepage.Sender {
 type snapshot struct {
 	version  version
 	sender   typepage.Sender
-	types    []service.EventTypeView
+	types    []eventtypes.EventTypeView
 	byName   map[string]typepage.Type
 	list     *typepage.List
 	pages    pageCache
@@ -63,7 +63,7 @@ type snapshot struct {
 }
 
 func (c *Catalog) newSnapshot(from contents) *snapshot {
-	s := &snapshot{sender: c.senderOf(from.profile), types: service.ViewEventTypes(from.types), byName: map[string]typepage.Type{}}
+	s := &snapshot{sender: c.senderOf(from.profile), types: eventtypes.ViewEventTypes(from.types), byName: map[string]typepage.Type{}}
 	types := make([]typepage.Type, len(s.types))
 	for i, view := range s.types {
 		types[i] = typepage.TypeOf(view)

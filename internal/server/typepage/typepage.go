@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 //go:embed templates
@@ -45,7 +45,7 @@ type Type struct {
 }
 
 // TypeOf converts an entry of the catalog.
-func TypeOf(v service.EventTypeView) Type {
+func TypeOf(v eventtypes.EventTypeView) Type {
 	t := Type{Name: v.Name, Description: v.Text(), Tags: v.Tags, Schema: v.Schema, Example: v.Example, Examples: v.Examples}
 	if v.Group != nil {
 		t.Group = *v.Group

@@ -29,6 +29,19 @@ func (p *Policy) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.Ev
 	return apitypes.MapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.SeesType(t) }), current.Redacted), nil
 }
 
+// EventType returns the named one of VisibleTypes.
+func (p *Policy) EventType(ctx context.Context, c *Principal, name string) (*surehook.EventType, error) {
+	visible, err := p.VisibleTypes(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	t := catalog.Find(visible, name)
+	if t == nil {
+		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
+	}
+	return t, nil
+}
+
 // HidesType reports whether the catalog has a type that the caller may not see.
 func (p *Policy) HidesType(ctx context.Context, c *Principal, name string) (bool, error) {
 	all, err := p.types.All(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/svix"
@@ -177,8 +178,8 @@ func webhookChangeUseCases(f fixture) []useCase {
 
 func adminUseCases(f fixture) []useCase {
 	return []useCase{
-		{"PutEventType", service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.sent"}}, admin},
-		{"ImportEventTypes", service.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
+		{"PutEventType", eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.sent"}}, admin},
+		{"ImportEventTypes", eventtypes.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
 		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
 		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
 		{"ExportWebhooks", apitypes.NoInput{}, admin},
@@ -243,7 +244,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
 	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
-	must(s.PutEventType(ctx, c, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
+	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID

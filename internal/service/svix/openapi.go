@@ -9,10 +9,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
 )
@@ -61,7 +61,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 	if err != nil {
 		return nil, surehook.Invalid(field, err.Error())
 	}
-	request := service.ImportEventTypesInput{DryRun: in.DryRun, AllowBreaking: true}
+	request := eventtypes.ImportEventTypesInput{DryRun: in.DryRun, AllowBreaking: true}
 	for i := range document.Types {
 		request.EventTypes = append(request.EventTypes, importedType(&document.Types[i]))
 	}
@@ -89,7 +89,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 // importedType replaces the fields that Svix's import replaces.
 func importedType(t *apidoc.EventType) catalog.ImportedEventType {
 	out := catalog.ImportedEventType{Name: t.Name, Description: &t.Description, Schema: t.Schema, Example: t.Example, Validate: t.Validate}
-	out.EventTypeLabels = service.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples,
+	out.EventTypeLabels = eventtypes.EventTypeLabels{Group: &t.Group, Tags: t.Tags, Deprecated: &t.Deprecated, Archived: &t.Archived, FeatureFlags: t.FeatureFlags, Examples: t.Examples,
 		SchemaVersions: t.SchemaVersions, ExampleHeaders: t.ExampleHeaders}
 	if t.Requires != nil && *t.Requires != "" { // an outdated document must not lift a restriction
 		out.Requires = t.Requires
@@ -97,7 +97,7 @@ func importedType(t *apidoc.EventType) catalog.ImportedEventType {
 	return out
 }
 
-func (s *Service) archiveOthers(ctx context.Context, request *service.ImportEventTypesInput) error {
+func (s *Service) archiveOthers(ctx context.Context, request *eventtypes.ImportEventTypesInput) error {
 	stored, err := s.shared.Catalog().All(ctx)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (s *Service) archiveOthers(ctx context.Context, request *service.ImportEven
 	listed := slices.Clone(request.EventTypes)
 	for _, t := range stored {
 		if !slices.ContainsFunc(listed, func(entry catalog.ImportedEventType) bool { return entry.Name == t.Name }) {
-			request.EventTypes = append(request.EventTypes, catalog.ImportedEventType{Name: t.Name, EventTypeLabels: service.EventTypeLabels{Archived: new(true)}})
+			request.EventTypes = append(request.EventTypes, catalog.ImportedEventType{Name: t.Name, EventTypeLabels: eventtypes.EventTypeLabels{Archived: new(true)}})
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -30,11 +31,11 @@ func tenantQuery(tenant string) string {
 }
 
 // EventType is an entry of the catalogue.
-type EventType service.EventTypeView
+type EventType eventtypes.EventTypeView
 
 // EventTypes reads the catalog.
 func EventTypes(v *session.Visit) ([]EventType, error) {
-	l, err := session.Call(v, v.Service.ListEventTypes, apitypes.NoInput{})
+	l, err := session.Call(v, v.Service.EventTypes.ListEventTypes, apitypes.NoInput{})
 	types := make([]EventType, len(l.Items))
 	for i, t := range l.Items {
 		types[i] = EventType(t)
@@ -62,7 +63,7 @@ func (t EventType) UsableBy(v *session.Visit) bool {
 // OperationalTypes returns the event types that the server itself publishes.
 func OperationalTypes() (types []EventType) {
 	for _, t := range surehook.OperationalEventTypes() {
-		types = append(types, EventType{Name: t.Name, EventTypeInput: service.EventTypeInput{Description: t.Description, Example: t.Example}})
+		types = append(types, EventType{Name: t.Name, EventTypeInput: eventtypes.EventTypeInput{Description: t.Description, Example: t.Example}})
 	}
 	return types
 }

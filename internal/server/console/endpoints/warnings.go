@@ -25,7 +25,7 @@ func spellingWarnings(v *session.Visit, e display.Endpoint) []string {
 
 func unknownTypes(v *session.Visit, subscribed []string) []string {
 	warnings, _ := session.Call(v, func(ctx context.Context, c *access.Principal, patterns []string) (*[]string, error) {
-		return new(v.Service.SubscriptionWarnings(ctx, c, patterns)), nil
+		return new(v.Service.EventTypes.SubscriptionWarnings(ctx, c, patterns)), nil
 	}, subscribed)
 	return warnings
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 
 // typePageOf adds the labels that only signed-in users see.
 func typePageOf(t display.EventType) typepage.Type {
-	documented := typepage.TypeOf(service.EventTypeView(t))
+	documented := typepage.TypeOf(eventtypes.EventTypeView(t))
 	if t.Validate {
 		documented.Badges = append(documented.Badges, "validated")
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 // typeForm is an event type as somebody typed it.
@@ -27,7 +27,7 @@ type typeForm struct {
 type typesPage struct {
 	Total    int // in the catalog
 	List     template.HTML
-	Unknown  service.UnknownTypes
+	Unknown  eventtypes.UnknownTypes
 	Form     typeForm
 	Problems map[string]string
 	Problem  string
@@ -52,7 +52,7 @@ func showTypes(v *session.Visit, status int, p typesPage) error {
 	}
 	p.Total = len(types)
 	if !v.Portal() && v.May(surehook.PermRead) {
-		if p.Unknown, err = session.Call(v, v.Service.ListUnknownTypes, apitypes.NoInput{}); err != nil {
+		if p.Unknown, err = session.Call(v, v.Service.EventTypes.ListUnknownTypes, apitypes.NoInput{}); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ type typePage struct {
 func show(v *session.Visit) error { return showType(v, http.StatusOK, typePage{}) }
 
 func showType(v *session.Visit, status int, p typePage) error {
-	found, err := session.Call(v, v.Service.GetEventType, apitypes.ByName{Name: v.R.PathValue("name")})
+	found, err := session.Call(v, v.Service.EventTypes.GetEventType, apitypes.ByName{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func saveType(v *session.Visit) error {
 	q := v.R.PostForm
 	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),
 		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
-	in := service.EventTypeInput{Validate: f.Validate, Requires: f.Requires}
+	in := eventtypes.EventTypeInput{Validate: f.Validate, Requires: f.Requires}
 	in.SetText(f.Description)
 	problems := map[string]string{}
 	var err error
@@ -121,11 +121,11 @@ func saveType(v *session.Visit) error {
 	if f.Name == "" {
 		problems["name"] = "is required"
 	}
-	var saved service.EventTypeView
+	var saved eventtypes.EventTypeView
 	if len(problems) > 0 {
 		err = forms.Refused(problems)
 	} else {
-		saved, err = session.Call(v, v.Service.PutEventType, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in})
+		saved, err = session.Call(v, v.Service.EventTypes.PutEventType, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in})
 	}
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 {
 		return showTypes(v, refused.Status, typesPage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
@@ -144,7 +144,7 @@ func deleteType(v *session.Visit) error {
 	if !v.Confirmed() {
 		return showType(v, http.StatusBadRequest, typePage{Problems: map[string]string{"sure": "Select the checkbox to confirm."}})
 	}
-	deleted, err := session.Call(v, v.Service.DeleteEventType, apitypes.ByName{Name: v.R.PathValue("name")})
+	deleted, err := session.Call(v, v.Service.EventTypes.DeleteEventType, apitypes.ByName{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ func (v *Visit) usedSections() map[string]bool {
 	switch {
 	case v.Portal():
 		used["replays"] = hasItems(Call(v, v.Service.ListReplays, service.ListReplaysRequest{Listing: first}))
-		types, err := Call(v, v.Service.ListEventTypes, apitypes.NoInput{})
+		types, err := Call(v, v.Service.EventTypes.ListEventTypes, apitypes.NoInput{})
 		used["event-types"] = err != nil || len(types.Items) > 0
 	case v.Platform():
 		used["partners"] = hasItems(Call(v, v.Service.ListPartners, first))

@@ -1,4 +1,4 @@
-package service
+package eventtypes
 
 import (
 	"cmp"
@@ -6,10 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -55,16 +54,11 @@ func (s *Service) ListUnknownTypes(ctx context.Context, c *access.Principal, in 
 	for _, t := range known {
 		delete(uses, t.Name)
 	}
-	names := slices.DeleteFunc(slices.Collect(maps.Keys(uses)), isBuiltInType)
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(uses)), catalog.IsBuiltIn)
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(uses[b].LastAt.Compare(uses[a].LastAt), cmp.Compare(a, b)) })
 	for _, name := range names[:min(len(names), maxUnknownTypes)] {
 		out.Items = append(out.Items, UnknownType{Name: name, Events: uses[name].Events, LastAt: apitypes.Timestamp(uses[name].LastAt)})
 	}
 	out.More = len(names) - len(out.Items)
 	return out, nil
-}
-
-// isBuiltInType reports whether the server itself publishes a type.
-func isBuiltInType(name string) bool {
-	return needsNoCatalog(name) || name == surehook.TypeTest || sentinel.IsGitHubType(name)
 }

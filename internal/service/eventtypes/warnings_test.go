@@ -1,4 +1,4 @@
-package service_test
+package eventtypes_test
 
 import (
 	"encoding/json"
@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -17,13 +17,13 @@ import (
 func newCatalog(t *testing.T) (*servicetest.Node, *access.Principal) {
 	s := servicetest.New(t)
 	admin := s.Caller(t, servicetest.Keys[0])
-	for name, in := range map[string]service.EventTypeInput{
+	for name, in := range map[string]eventtypes.EventTypeInput{
 		"order.paid":   {},
 		"mail.arrived": {Requires: "mail:read"},
-		"beta.started": {EventTypeLabels: service.EventTypeLabels{FeatureFlags: []string{"beta"}}},
-		"old.stopped":  {EventTypeLabels: service.EventTypeLabels{Archived: new(true)}},
+		"beta.started": {EventTypeLabels: eventtypes.EventTypeLabels{FeatureFlags: []string{"beta"}}},
+		"old.stopped":  {EventTypeLabels: eventtypes.EventTypeLabels{Archived: new(true)}},
 	} {
-		must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}, Body: in}))
+		must(s.EventTypes.PutEventType(t.Context(), admin, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}, Body: in}))
 	}
 	return s, admin
 }
@@ -53,7 +53,7 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 		{admin, "mail.arived", "Did you mean mail.arrived?"},
 		{blind, "order.payed", silent},
 	} {
-		got := strings.Join(s.SubscriptionWarnings(t.Context(), test.caller, []string{test.pattern}), "\n")
+		got := strings.Join(s.EventTypes.SubscriptionWarnings(t.Context(), test.caller, []string{test.pattern}), "\n")
 		if !strings.HasSuffix(got, test.ending) || test.ending == silent && got != "" {
 			t.Errorf("%s as tenant %q: got %q, want the ending %q", test.pattern, test.caller.Tenant(), got, test.ending)
 		}
@@ -81,11 +81,13 @@ func TestPermissionWarningsAcceptRequiredPermissions(t *testing.T) {
 
 func TestExampleWarningsCoverNamedExamples(t *testing.T) {
 	s, admin := newCatalog(t)
-	in := service.EventTypeInput{Schema: json.RawMessage(`{"properties":{"n":{"type":"integer"}}}`), Example: json.RawMessage(`{"n":1}`)}
+	in := eventtypes.EventTypeInput{Schema: json.RawMessage(`{"properties":{"n":{"type":"integer"}}}`), Example: json.RawMessage(`{"n":1}`)}
 	in.Examples = map[string]json.RawMessage{"good": json.RawMessage(`{}`), "bad": json.RawMessage(`{"n":"1"}`)}
-	saved := must(s.PutEventType(t.Context(), admin, service.PutEventTypeRequest{ByName: apitypes.ByName{Name: "a.b"}, Body: in}))
+	saved := must(s.EventTypes.PutEventType(t.Context(), admin, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "a.b"}, Body: in}))
 	want := []string{`The example "bad" of a.b is invalid: data.n does not match the event type's schema (type).`}
 	if !slices.Equal(saved.Warnings, want) {
 		t.Errorf("got %q", saved.Warnings)
 	}
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

@@ -1,4 +1,4 @@
-package service
+package eventtypes
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/access"
@@ -25,7 +24,7 @@ const maxSuggestedPatterns = 5
 // SubscriptionWarnings reports the patterns that match no event type in the caller's view of the
 // catalog. A type that is hidden from the caller is treated exactly like one that does not exist.
 func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal, patterns []string) []string {
-	patterns = slices.DeleteFunc(slices.Clone(patterns), needsNoCatalog)
+	patterns = slices.DeleteFunc(slices.Clone(patterns), catalog.NeedsNoEntry)
 	if len(patterns) == 0 || !c.Allowed(operation.ListEventTypes) {
 		return nil
 	}
@@ -37,7 +36,7 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal,
 	if len(listed) == 0 {
 		return nil
 	}
-	unknown := slices.DeleteFunc(patterns, matchesCatalog(listed))
+	unknown := slices.DeleteFunc(patterns, catalog.PatternMatcher(listed))
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -46,50 +45,6 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal,
 		warning += apitypes.DidYouMean(nearest...)
 	}
 	return []string{warning}
-}
-
-// matchesCatalog returns a test for entries of event_types, which searches the types once for each.
-func matchesCatalog(types []*surehook.EventType) func(pattern string) bool {
-	known := map[string]bool{}
-	return func(pattern string) bool {
-		if _, ok := known[pattern]; !ok {
-			selected := func(t *surehook.EventType) bool { return accept.MatchesType([]string{pattern}, t.Name) }
-			known[pattern] = needsNoCatalog(pattern) || slices.ContainsFunc(types, selected)
-		}
-		return known[pattern]
-	}
-}
-
-// scopeWarnings reports a new endpoint that has no tenant, and so receives the events of several.
-// Naming a partner, or subscribing only to the server's own events, shows that this is intended.
-func scopeWarnings(in *WebhookInput, ep *surehook.Endpoint) []string {
-	wantsTenantEvents := slices.ContainsFunc(ep.EventTypes, func(pattern string) bool {
-		return pattern != surehook.TypeDisabled && !surehook.IsOperational(pattern)
-	})
-	if ep.Tenant != "" || in.PartnerID != "" || !wantsTenantEvents {
-		return nil
-	}
-	whose := "all tenants"
-	if ep.Partner != "" {
-		whose = "all of the partner's tenants"
-	}
-	return []string{"This endpoint has no tenant, so it receives the events of " + whose +
-		". If it belongs to one customer, delete it and create it with tenant_id (--tenant in the CLI)."}
-}
-
-// envelopeWarnings reports that an endpoint's profile replaces the envelope that a request chose.
-func envelopeWarnings(chosen string, ep *surehook.Endpoint) []string {
-	sent := string(engine.Envelope(ep))
-	if chosen == "" || chosen == sent {
-		return nil
-	}
-	return []string{"The profile " + ep.Profile + " replaces the " + chosen + " envelope, so this endpoint receives the " + sent +
-		" envelope. To send " + chosen + ", choose another profile."}
-}
-
-// needsNoCatalog reports whether a pattern selects all types, or a type that the server itself publishes.
-func needsNoCatalog(pattern string) bool {
-	return pattern == "*" || pattern == surehook.TypeDisabled || surehook.IsOperational(pattern)
 }
 
 // nearestPatterns suggests names and prefixes of the types that the caller can subscribe to.

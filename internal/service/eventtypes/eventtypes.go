@@ -1,11 +1,10 @@
-package service
+package eventtypes
 
 import (
 	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
-	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
@@ -13,7 +12,6 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // The catalog's inputs and results, for transports, which must not import it.
@@ -63,7 +61,7 @@ func (in *EventTypeInput) textFor(stored *surehook.EventType) string {
 	return in.Text()
 }
 
-// EventTypeView is an entry of the catalogue.
+// EventTypeView is an entry of the catalog.
 type EventTypeView struct {
 	Name string `json:"name" doc:"The event type's name."`
 	EventTypeInput
@@ -165,7 +163,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in 
 	if err := s.gate.Begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
-	p, err := s.DefaultProfile(ctx)
+	p, err := s.parts.ResolveProfile(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -183,24 +181,6 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in 
 		plan.DefaultProfile.BodyTimestamp = p.Definition.BodyTimestamp
 	}
 	return plan, nil
-}
-
-// eachSubscriber visits the endpoints, and the sentinels and MCP subscriptions that have not ended.
-func (s *Service) eachSubscriber(ctx context.Context, visit func(*surehook.Endpoint)) error {
-	now := s.policy.StoreNow()
-	return paging.EachEndpoint(ctx, s.store, surehook.AnyKind, func(ep *surehook.Endpoint) {
-		if ep.Sentinel == nil || !sentinelEnded(ep.Sentinel, now) {
-			visit(ep)
-		}
-	})
-}
-
-// sentinelEnded does not wait for the job that records a sentinel's expiry.
-func sentinelEnded(n *surehook.Sentinel, now time.Time) bool {
-	if n.Until.Kind == surehook.UntilAt && !n.Until.At.After(now) {
-		return true
-	}
-	return !n.EndedAt.IsZero()
 }
 
 // EventTypeList is the event catalog.
@@ -254,13 +234,9 @@ func (s *Service) GetEventType(ctx context.Context, c *access.Principal, in apit
 }
 
 func (s *Service) eventType(ctx context.Context, c *access.Principal, name string) (*EventTypeView, error) {
-	rows, err := s.policy.VisibleTypes(ctx, c)
+	t, err := s.policy.EventType(ctx, c, name)
 	if err != nil {
 		return nil, err
-	}
-	t := catalog.Find(rows, name)
-	if t == nil {
-		return nil, surehook.Errorf(surehook.NotFound, "no such event type")
 	}
 	return new(viewType(t)), nil
 }
