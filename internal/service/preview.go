@@ -67,7 +67,7 @@ func (s *Service) Preview(ctx context.Context, c *access.Principal, in PreviewIn
 	if err != nil {
 		return nil, err
 	}
-	byDefault, err := s.DefaultProfile(ctx)
+	byDefault, err := s.Profiles.DefaultProfile(ctx)
 	if err != nil {
 		return nil, err
 	}

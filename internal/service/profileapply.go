@@ -11,13 +11,14 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/profile"
 )
 
 // NamedProfile is a custom profile in the form that ApplyWebhooks takes.
 type NamedProfile struct {
 	Name string `json:"name" doc:"The profile's name."`
-	ProfileInput
+	customprofiles.ProfileInput
 }
 
 // PlannedProfile describes what ApplyWebhooks does to one profile.
@@ -61,7 +62,7 @@ func (s *Service) planProfiles(ctx context.Context, list []NamedProfile) (*profi
 
 // warnOfDefault adds defaultChangeWarnings to the new default profile, or else to the old one.
 func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
-	before, err := s.DefaultProfile(ctx)
+	before, err := s.Profiles.DefaultProfile(ctx)
 	if err != nil {
 		return
 	}
@@ -70,7 +71,7 @@ func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
 		name = *chosen
 	}
 	if i := slices.IndexFunc(plan.items, func(item PlannedProfile) bool { return item.Name == name }); i >= 0 {
-		plan.items[i].Warnings = s.defaultChangeWarnings(profiles.WithDrafts(ctx, plan.drafts), &before)
+		plan.items[i].Warnings = customprofiles.DefaultChangeWarnings(profiles.WithDrafts(ctx, plan.drafts), s.parts, s.types, &before)
 	}
 }
 
@@ -149,7 +150,7 @@ func (plan *profilePlan) chooseDefault(old *surehook.CustomProfile, makeDefault 
 
 // applyProfiles stores a planned list. Storing an unchanged profile changes nothing.
 func (s *Service) applyProfiles(ctx context.Context, c *access.Principal, list []NamedProfile) error {
-	defer s.defaultProfile.forget()
+	defer s.Profiles.ForgetDefault()
 	for _, in := range list {
 		if _, err := s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {
 			return err
@@ -162,7 +163,7 @@ func (s *Service) applyProfiles(ctx context.Context, c *access.Principal, list [
 func (s *Service) exportProfiles(ctx context.Context) (list []NamedProfile, err error) {
 	all, err := s.e.Profiles(ctx)
 	for _, stored := range all {
-		named := NamedProfile{Name: stored.Name, ProfileInput: ProfileInput{ProfileDefinition: stored.Definition}}
+		named := NamedProfile{Name: stored.Name, ProfileInput: customprofiles.ProfileInput{ProfileDefinition: stored.Definition}}
 		if stored.Default {
 			named.Default = new(true)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/source"
@@ -68,6 +69,7 @@ type Service struct {
 	Saved      *idempotency.Results
 	Keys       *apikeys.Service
 	EventTypes *eventtypes.Service
+	Profiles   *customprofiles.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -85,8 +87,6 @@ type Service struct {
 	standings                    *standings
 	started                      time.Time
 	applying, importing, reading *semaphore.Weighted
-
-	defaultProfile recentProfile
 
 	closing context.Context // ends when requests that wait are to be answered
 	close   context.CancelFunc
@@ -136,6 +136,7 @@ func New(opt Options) *Service {
 	s.started = s.now()
 	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
+	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

@@ -8,9 +8,9 @@ func (s *server) profiles() {
 		about: "A custom profile reproduces the requests of another sender. While endpoints use it, a change of `envelope`, `headers`, `signatures` or `body_timestamp` gets 409. " +
 			"The other settings apply to its endpoints at once.",
 		example: `{"envelope":"payload","headers":{"X-Acme-Event":"{type}","X-Acme-Delivery":"{id}"},` +
-			`"signatures":[{"header":"X-Acme-Signature","content":"{timestamp}.{body}","value":"t={timestamp},v1={signature}","separator":",v1="}]}`}, s.svc.PutProfile)
-	route(s, op{method: "GET", path: "/v1/profiles", spec: operation.ListProfiles, tag: tag, summary: "List custom profiles"}, s.svc.ListProfiles)
-	route(s, op{method: "GET", path: "/v1/profiles/{name}", spec: operation.GetProfile, tag: tag, summary: "Get a custom profile"}, s.svc.GetProfile)
+			`"signatures":[{"header":"X-Acme-Signature","content":"{timestamp}.{body}","value":"t={timestamp},v1={signature}","separator":",v1="}]}`}, s.svc.Profiles.PutProfile)
+	route(s, op{method: "GET", path: "/v1/profiles", spec: operation.ListProfiles, tag: tag, summary: "List custom profiles"}, s.svc.Profiles.ListProfiles)
+	route(s, op{method: "GET", path: "/v1/profiles/{name}", spec: operation.GetProfile, tag: tag, summary: "Get a custom profile"}, s.svc.Profiles.GetProfile)
 	routeBody(s, op{method: "POST", path: "/v1/profiles/compare", spec: operation.CompareRequests, tag: tag, largeBody: true, summary: "Compare another sender's requests with Surehook's",
 		about: "Rebuilds each recorded request with its endpoint's secret, and lists the differences. Nothing is sent or stored. " +
 			"Of a signature or a secret, the response says only whether it matches.",
@@ -20,5 +20,5 @@ func (s *server) profiles() {
 		about:   "Returns the checks of each endpoint that need no recorded request. Nothing is sent or stored.",
 		example: `{"tenant_id":"acme"}`}, s.svc.ComparedEndpoints)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/profiles/{name}", spec: operation.DeleteProfile, tag: tag, summary: "Delete a custom profile",
-		about: "A profile that endpoints use gets 409."}, s.svc.DeleteProfile)
+		about: "A profile that endpoints use gets 409."}, s.svc.Profiles.DeleteProfile)
 }

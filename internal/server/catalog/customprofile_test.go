@@ -16,16 +16,16 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/catalog"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func (s *site) putDefault(definition string) {
 	s.Helper()
-	in := service.PutProfileRequest{ByProfile: service.ByProfile{Name: "acme"}}
+	in := customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "acme"}}
 	s.check(json.Unmarshal([]byte(definition), &in.Body))
 	in.Body.Default = new(true)
-	_, err := s.svc.PutProfile(s.Context(), s.admin, in)
+	_, err := s.svc.Profiles.PutProfile(s.Context(), s.admin, in)
 	s.check(err)
 }
 

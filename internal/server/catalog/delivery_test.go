@@ -116,7 +116,7 @@ func (s *site) comparePage(eventType string, delivered receivertest.Request) {
 	if got, want := headerNames(example.Header), headerNames(delivered.Header); !slices.Equal(got, want) {
 		s.Errorf("the example has the headers %v, a delivery %v", got, want)
 	}
-	p, err := s.svc.DefaultProfile(s.Context())
+	p, err := s.svc.Profiles.DefaultProfile(s.Context())
 	s.check(err)
 	var members []string
 	for _, m := range (typepage.Sender{Profile: p}).Body().Members {

@@ -88,7 +88,7 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	if err != nil {
 		return nil, err
 	}
-	p, err := c.opt.Service.DefaultProfile(r.Context())
+	p, err := c.opt.Service.Profiles.DefaultProfile(r.Context())
 	if err != nil {
 		return nil, err
 	}

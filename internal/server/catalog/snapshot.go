@@ -35,7 +35,7 @@ func (c *Catalog) load(ctx context.Context) (contents, error) {
 	if err != nil {
 		return contents{}, err
 	}
-	p, err := c.opt.Service.RecentDefaultProfile(ctx)
+	p, err := c.opt.Service.Profiles.RecentDefaultProfile(ctx)
 	return contents{types: public, profile: p, version: version{types: typesVersion, profile: profileVersion(p)}}, err
 }
 

@@ -32,7 +32,7 @@ func (s Sender) endpoint() *surehook.Endpoint {
 
 // ExampleRequest returns the first attempt to deliver an event, and the fake secret that signed it.
 func (s Sender) ExampleRequest(eventType string, data []byte) (*surehook.SentRequest, string, error) {
-	return s.Service.ExampleRequest(s.endpoint(), eventType, data)
+	return s.Service.Profiles.ExampleRequest(s.endpoint(), eventType, data)
 }
 
 func (s Sender) layout() []wire.Header { return wire.NewBuilder(s.endpoint(), &s.Profile, "").Layout() }

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -211,12 +212,12 @@ func adminUseCases(f fixture) []useCase {
 		{"DeleteTenant", apitypes.ByID{ID: "acme"}, admin},
 		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
 		{"PutPartner", service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
-		{"PutProfile", service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}, admin},
-		{"GetProfile", service.ByProfile{Name: "legacy"}, readPlatform},
+		{"PutProfile", customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}, admin},
+		{"GetProfile", customprofiles.ByProfile{Name: "legacy"}, readPlatform},
 		{"ListProfiles", apitypes.NoInput{}, readPlatform},
 		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
 		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
-		{"DeleteProfile", service.ByProfile{Name: "legacy"}, admin},
+		{"DeleteProfile", customprofiles.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", apitypes.NoInput{}, readPlatform},
 		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
@@ -242,7 +243,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
 	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
 	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
-	must(s.PutProfile(ctx, c, service.PutProfileRequest{ByProfile: service.ByProfile{Name: "legacy"}}))
+	must(s.Profiles.PutProfile(ctx, c, customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID

@@ -9,13 +9,13 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 )
 
 // customProfile is a stored profile beside the server's default.
 type customProfile struct {
-	service.ProfileView
+	customprofiles.ProfileView
 	InEffect string // the profile that new endpoints get
 }
 
@@ -30,11 +30,11 @@ type listPage struct {
 }
 
 func list(v *session.Visit) error {
-	stored, err := session.Call(v, v.Service.ListProfiles, apitypes.NoInput{})
+	stored, err := session.Call(v, v.Service.Profiles.ListProfiles, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	byDefault, err := v.Service.DefaultProfile(v.R.Context())
+	byDefault, err := v.Service.Profiles.DefaultProfile(v.R.Context())
 	if err != nil {
 		return err
 	}
@@ -53,11 +53,11 @@ type profilePage struct {
 }
 
 func show(v *session.Visit) error {
-	view, err := session.Call(v, v.Service.GetProfile, service.ByProfile{Name: v.R.PathValue("name")})
+	view, err := session.Call(v, v.Service.Profiles.GetProfile, customprofiles.ByProfile{Name: v.R.PathValue("name")})
 	if err != nil {
 		return err
 	}
-	byDefault, err := v.Service.DefaultProfile(v.R.Context())
+	byDefault, err := v.Service.Profiles.DefaultProfile(v.R.Context())
 	if err != nil {
 		return err
 	}

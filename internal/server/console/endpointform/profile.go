@@ -34,7 +34,7 @@ func addProfile(v *session.Visit, p *formPage) (err error) {
 // loadProfiles reads the profiles that the form of a new endpoint offers, and finds the chosen
 // one. It forgets a profile that the portal's form, which has no such field, was sent with.
 func loadProfiles(v *session.Visit, f *endpointForm) (profilePart, error) {
-	byDefault, err := v.Service.DefaultProfile(v.R.Context())
+	byDefault, err := v.Service.Profiles.DefaultProfile(v.R.Context())
 	if err != nil {
 		return profilePart{}, err
 	}
@@ -63,7 +63,7 @@ func offeredProfiles(v *session.Visit) (offered []*profiles.Profile, err error) 
 	if !v.Platform() {
 		return offered, nil
 	}
-	custom, err := session.Call(v, v.Service.ListProfiles, apitypes.NoInput{})
+	custom, err := session.Call(v, v.Service.Profiles.ListProfiles, apitypes.NoInput{})
 	for _, stored := range custom.Items {
 		offered = append(offered, new(profiles.New(stored.Name, &stored.ProfileDefinition)))
 	}

@@ -87,7 +87,7 @@ func (f formats) sender(v *session.Visit) (s typepage.Sender, err error) {
 	case svixid.Valid(svixid.App, v.Key.Tenant):
 		s.Profile = profiles.New(profile.Svix.Name, nil)
 	default:
-		s.Profile, err = v.Service.DefaultProfile(v.R.Context())
+		s.Profile, err = v.Service.Profiles.DefaultProfile(v.R.Context())
 	}
 	s.Service = v.Service
 	s.Addresses = v.Settings.SourceAddresses

@@ -25,7 +25,7 @@ func (v *Visit) usedSections() map[string]bool {
 		used["partners"] = hasItems(Call(v, v.Service.ListPartners, first))
 		sources, err := Call(v, v.Service.ListSources, apitypes.NoInput{})
 		used["sources"] = err != nil || len(sources.Items) > 0
-		custom, err := Call(v, v.Service.ListProfiles, apitypes.NoInput{})
+		custom, err := Call(v, v.Service.Profiles.ListProfiles, apitypes.NoInput{})
 		used["profiles"] = err != nil || len(custom.Items) > 0
 	}
 	return used

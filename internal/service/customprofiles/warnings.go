@@ -1,4 +1,4 @@
-package service
+package customprofiles
 
 import (
 	"cmp"
@@ -8,15 +8,16 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/catalog"
 )
 
-// defaultChangeWarnings reports that the default profile in ctx gives the catalog's types other
+// DefaultChangeWarnings reports that the default profile in ctx gives the catalog's types other
 // bodies than the one before. The imported document is not stored, so it cannot say which is right.
-func (s *Service) defaultChangeWarnings(ctx context.Context, before *profiles.Profile) []string {
-	after, err := s.DefaultProfile(ctx)
+func DefaultChangeWarnings(ctx context.Context, parts *engineparts.Common, types *catalog.Catalog, before *profiles.Profile) []string {
+	after, err := parts.ResolveProfile(ctx, "")
 	if err != nil {
 		return nil
 	}
@@ -25,7 +26,7 @@ func (s *Service) defaultChangeWarnings(ctx context.Context, before *profiles.Pr
 	if was == now {
 		return nil
 	}
-	current, err := s.types.Current(ctx)
+	current, err := types.Current(ctx)
 	if err != nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package service
+package customprofiles
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func (s *Service) PutProfile(ctx context.Context, c *access.Principal, in PutPro
 		return nil, err
 	}
 	before, beforeErr := s.DefaultProfile(ctx) // this call may store a default that is missing
-	defer s.defaultProfile.forget()
+	defer s.ForgetDefault()
 	stored, err := s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (s *Service) PutProfile(ctx context.Context, c *access.Principal, in PutPro
 		return nil, err
 	}
 	if beforeErr == nil {
-		view.Warnings = append(view.Warnings, s.defaultChangeWarnings(ctx, &before)...)
+		view.Warnings = append(view.Warnings, DefaultChangeWarnings(ctx, s.parts, s.types, &before)...)
 	}
 	return view, nil
 }
@@ -100,7 +100,7 @@ func (s *Service) DeleteProfile(ctx context.Context, c *access.Principal, in ByP
 	if err := s.gate.Begin(c, operation.DeleteProfile, &in); err != nil {
 		return err
 	}
-	defer s.defaultProfile.forget()
+	defer s.ForgetDefault()
 	return s.e.DeleteProfile(ctx, in.Name, c.Actor())
 }
 

@@ -1,4 +1,4 @@
-package service_test
+package customprofiles_test
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -15,8 +16,8 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
 	must(s.PutTenant(ctx, platform, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
-	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"chosen"}, service.ProfileInput{}}))
-	must(s.PutProfile(ctx, platform, service.PutProfileRequest{service.ByProfile{"usual"}, service.ProfileInput{Default: new(true)}}))
+	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
+	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)
 	create := func(c *access.Principal, profile string) (*service.WebhookCreated, error) {
 		in := service.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
@@ -52,3 +53,5 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 		}
 	}
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

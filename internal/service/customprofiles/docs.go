@@ -1,4 +1,4 @@
-package service
+package customprofiles
 
 import (
 	"context"
@@ -19,8 +19,9 @@ type recentProfile struct {
 	readAt  time.Time // zero if nothing is cached
 }
 
-// forget follows a change of a profile on this node.
-func (r *recentProfile) forget() {
+// ForgetDefault empties the cache of RecentDefaultProfile, after a profile changed on this node.
+func (s *Service) ForgetDefault() {
+	r := &s.defaultProfile
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.readAt = time.Time{}
