@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // Obstacle is a reason why an endpoint may lose events after a switch from another sender.
@@ -120,7 +121,7 @@ func (c *comparer) eventObstacles(ctx context.Context, e *surehook.Endpoint, ev 
 
 // refusalObstacles turns a publisher's error into an obstacle, unless the server is at fault.
 func refusalObstacles(subject string, err error) ([]Obstacle, error) {
-	if !refusesContent(err) {
+	if !publish.RefusesContent(err) {
 		return nil, err
 	}
 	return []Obstacle{{Kind: "publish", Message: "publishing " + subject + " would be refused: " + apitypes.PublicMessage(err)}}, nil

@@ -21,6 +21,7 @@ import (
 	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -70,6 +71,7 @@ type Service struct {
 	Keys       *apikeys.Service
 	EventTypes *eventtypes.Service
 	Profiles   *customprofiles.Service
+	Publish    *publish.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -137,6 +139,7 @@ func New(opt Options) *Service {
 	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
 	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
+	s.Publish = publish.New(s.e, s.gate, s.types)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // validationPerTenant is how long one batch waits for the validation of one tenant's events.
@@ -90,7 +91,7 @@ func (b *Bypass) owners(ctx context.Context, m SourceMessage) ([]OwnerKey, error
 			continue
 		}
 		tenant, err := b.s.e.CachedTenantID(ctx, cmp.Or(ev.Tenant, b.tenant))
-		if refusesContent(err) {
+		if publish.RefusesContent(err) {
 			continue
 		}
 		if err != nil {

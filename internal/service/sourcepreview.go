@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -97,7 +98,7 @@ func (p sourcePublisher) preview(ctx context.Context, m SourceMessage) (*SourceP
 		if err == nil && len(m) == 1 {
 			err = p.s.e.CheckEvent(ctx, m[i].Event)
 		}
-		if refusesContent(err) {
+		if publish.RefusesContent(err) {
 			return refusedPreview(m.explain(&m[i], err)), nil
 		}
 		if err != nil {

@@ -14,10 +14,11 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // MaxSourceEvents limits the list that a source's transform returns for one message.
-const MaxSourceEvents = MaxBatch
+const MaxSourceEvents = publish.MaxBatch
 
 // SourceEvent is an event from a broker or an inbound webhook.
 type SourceEvent struct {
@@ -118,7 +119,7 @@ func firstBatch(messages []SourceMessage) []SourceMessage {
 	for i := 1; i < len(messages); i++ {
 		m := messages[i]
 		events += len(m)
-		if events > MaxBatch || m[0].CloudEvent != first[0].CloudEvent || m.needsOwnBatch() {
+		if events > publish.MaxBatch || m[0].CloudEvent != first[0].CloudEvent || m.needsOwnBatch() {
 			return messages[:i]
 		}
 	}
@@ -241,7 +242,7 @@ func (p sourcePublisher) prepare(ctx context.Context, ev *surehook.Event) error 
 		return err
 	}
 	ev.Tenant = tenant
-	p.s.identify(ev, "", -1)
+	publish.Identify(p.s.e, ev, "", -1)
 	if err := p.checkData(ctx, ev); err != nil {
 		return err
 	}
@@ -286,13 +287,13 @@ func (p sourcePublisher) postpone(ctx context.Context, cause error) (SourceResul
 // invalidResult interprets an error from validate. A redelivery of a stored event is a
 // duplicate, even if a newer schema would refuse it.
 func (p sourcePublisher) invalidResult(ctx context.Context, ev *SourceEvent, cause error) (SourceResult, error) {
-	if !refusesContent(cause) {
+	if !publish.RefusesContent(cause) {
 		return p.postpone(ctx, cause)
 	}
 	if !ev.Redelivery {
 		return SourceResult{Refusal: cause}, nil
 	}
-	holder, err := p.s.idHolder(ctx, ev.Event)
+	holder, err := publish.IDHolder(ctx, p.s.e, ev.Event)
 	if err != nil {
 		return SourceResult{}, err
 	}
@@ -305,7 +306,7 @@ func (p sourcePublisher) invalidResult(ctx context.Context, ev *SourceEvent, cau
 // checkID returns the result of an event whose ID is in use, and the zero result for a free
 // ID. Only the store can compare the contents, and it stores nothing under a used ID.
 func (p sourcePublisher) checkID(ctx context.Context, ev *SourceEvent) (SourceResult, error) {
-	holder, err := p.s.idHolder(ctx, ev.Event)
+	holder, err := publish.IDHolder(ctx, p.s.e, ev.Event)
 	if holder == nil {
 		return SourceResult{}, err
 	}
@@ -321,7 +322,7 @@ func (p sourcePublisher) store(ctx context.Context, events []*SourceEvent) ([]So
 	for i, ev := range events {
 		batch[i] = ev.Event
 	}
-	receipts, err := p.s.enqueue(engine.WithoutQuota(ctx), events[0].CloudEvent, batch...)
+	receipts, err := publish.Enqueue(engine.WithoutQuota(ctx), p.s.e, events[0].CloudEvent, batch...)
 	if p.bypass != nil && storage.IsLocked(err) { // the store has left out only the locked events
 		receipts = slices.Repeat([]engine.Receipt{{Err: err}}, len(events))
 	} else if err != nil {
@@ -344,22 +345,17 @@ func (p sourcePublisher) storeOne(ctx context.Context, ev *SourceEvent) (SourceR
 	return results[0], nil
 }
 
-func refusesContent(err error) bool {
-	code := surehook.CodeOf(err)
-	return code == surehook.InvalidRequest || code == surehook.TooLarge
-}
-
 // receiptResult interprets a receipt. It returns an error if the event may succeed later.
 func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, receipt engine.Receipt) (SourceResult, error) {
 	switch {
 	case receipt.Err == nil:
 		return SourceResult{Duplicate: receipt.Duplicate}, nil
-	case refusesContent(receipt.Err):
+	case publish.RefusesContent(receipt.Err):
 		return SourceResult{Refusal: receipt.Err}, nil
 	case surehook.CodeOf(receipt.Err) != surehook.Conflict:
 		return p.postpone(ctx, receipt.Err)
 	}
-	holder, err := p.s.idHolder(ctx, ev.Event)
+	holder, err := publish.IDHolder(ctx, p.s.e, ev.Event)
 	if holder == nil { // the conflict is not about the ID, or cannot be checked yet
 		return p.postpone(ctx, errors.Join(err, receipt.Err))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -215,7 +216,7 @@ func (r *reprocessor) eraseLate(ctx context.Context, batch []*retriedRefusal) er
 		}
 		for _, ev := range late {
 			_, err := r.s.e.Erase(ctx, engine.EraseRequest{Tenant: ev.Event.Tenant, IDs: []string{ev.Event.ID}}, r.actor)
-			if err != nil && !refusesContent(err) { // an event that was not stored is unknown
+			if err != nil && !publish.RefusesContent(err) { // an event that was not stored is unknown
 				return err
 			}
 		}

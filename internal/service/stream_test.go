@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -14,7 +15,7 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	hook := must(s.CreateWebhook(ctx, owner, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
 	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
-	must(s.Publish(ctx, owner, service.PublishRequest{Event: servicetest.AcmeEvent}))
+	must(s.Publish.Publish(ctx, owner, publish.PublishRequest{Event: servicetest.AcmeEvent}))
 	if err := s.Keys.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
 		t.Fatal(err)
 	}

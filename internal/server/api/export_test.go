@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // Patterns lists the routes that a handler answers, "METHOD /path".
@@ -37,7 +38,7 @@ const (
 	LookupsPerTest    = access.LookupsPerTest
 	UploadTimeout     = uploadTimeout
 	BodyTimeout       = bodyTimeout
-	MaxBatch          = service.MaxBatch
+	MaxBatch          = publish.MaxBatch
 	MaxBatchBody      = maxBatchBody
 	MaxImportBody     = maxImportBody
 	MaxLargeBody      = maxLargeBody

@@ -15,8 +15,8 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/validation"
 )
 
@@ -51,7 +51,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *access.Pr
 	if 2*len(ev.Data) < len(body) {
 		ev.Data = bytes.Clone(ev.Data) // not to hold what surrounds it
 	}
-	rc, err := s.svc.Publish(r.Context(), c, service.PublishRequest{Event: ev, IdempotencyKey: name, CloudEvent: as != formPlain})
+	rc, err := s.svc.Publish.Publish(r.Context(), c, publish.PublishRequest{Event: ev, IdempotencyKey: name, CloudEvent: as != formPlain})
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func decodeEvent(r *http.Request, as form, body []byte, prefix string, ev *sureh
 
 // fieldPrefixes returns the start of the field paths in errors, for each position in a batch.
 var fieldPrefixes = sync.OnceValue(func() []string {
-	prefixes := make([]string, service.MaxBatch)
+	prefixes := make([]string, publish.MaxBatch)
 	for i := range prefixes {
 		prefixes[i] = fmt.Sprintf("events[%d].", i)
 	}
@@ -104,7 +104,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *access.P
 	if err != nil {
 		return nil, err
 	}
-	in := service.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
+	in := publish.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
 	trace, traceState := eventjson.TraceContext(r.Header)
 	prefixes := fieldPrefixes()
 	for i := range raw {
@@ -120,7 +120,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *access.P
 		}
 		ev.Data = bytes.Clone(ev.Data) // one event in a lane must not hold the whole body
 	}
-	receipts, err := s.svc.PublishBatch(r.Context(), c, in)
+	receipts, err := s.svc.Publish.PublishBatch(r.Context(), c, in)
 	if err != nil {
 		return nil, err
 	}

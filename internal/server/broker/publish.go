@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -74,7 +75,7 @@ func (l *lanes) assign(batch []Message) []*writer {
 		w.undecoded = append(w.undecoded, m)
 	}
 	if len(writers) == 1 {
-		writers[0].size = service.MaxBatch
+		writers[0].size = publish.MaxBatch
 	}
 	return writers
 }

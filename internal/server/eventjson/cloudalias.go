@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // A CloudEvent's id, type and subject may be any string. A value that an event cannot
@@ -28,7 +28,7 @@ func (c *cloud) applyAliases() {
 	}
 	if !accept.EventID(c.ev.ID) {
 		c.extend("id", c.ev.ID)
-		c.ev.ID = service.CloudEventAlias(c.out.Source, c.ev.ID)
+		c.ev.ID = publish.CloudEventAlias(c.out.Source, c.ev.ID)
 	}
 	if !accept.ValidType(c.ev.Type) {
 		c.extend("type", c.ev.Type)

@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // The bodies of POST /v1/events are read here and not by encoding/json: data
@@ -388,7 +388,7 @@ func counted(out [][]byte, path string) ([][]byte, error) {
 	if len(out) == 0 {
 		return nil, surehook.Invalid(path, "must contain at least one event")
 	}
-	return out, service.CheckBatchSize(path, len(out))
+	return out, publish.CheckBatchSize(path, len(out))
 }
 
 // cut gives the values of an array, one more than a batch may have at most.
@@ -396,7 +396,7 @@ func cut(v []byte) ([][]byte, error) {
 	out := make([][]byte, 0, 64)
 	s := scanner{b: v}
 	err := s.items(func(_ int, v []byte) error {
-		if len(out) <= service.MaxBatch {
+		if len(out) <= publish.MaxBatch {
 			out = append(out, v)
 		}
 		return nil

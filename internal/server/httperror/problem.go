@@ -14,8 +14,8 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/sentinel"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/publish"
 )
 
 // Codes that only HTTP has.
@@ -101,7 +101,7 @@ type Reporter struct {
 // the request's id and never returned.
 func (r Reporter) Report(requestID string, err error) *Problem {
 	p := r.describe(requestID, err)
-	if u, ok := errors.AsType[*service.UnknownOutcomeError](err); ok && p.Code == surehook.Unavailable {
+	if u, ok := errors.AsType[*publish.UnknownOutcomeError](err); ok && p.Code == surehook.Unavailable {
 		p.Details = &ProblemDetails{IDs: u.IDs}
 	}
 	if p.Code == CodeRateLimited && r.Refused != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -51,7 +52,7 @@ func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
 		must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: failing}))
 	}
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`
-	must(s.Publish(ctx, c, service.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
+	must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
 	testkit.WaitFor(t, time.Minute, "the deliveries fail", func() bool {
 		return len(must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) == endpoints
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -37,8 +38,8 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
 		{"Erase", "ids", service.EraseInput{TenantID: "acme", IDs: []string{}}},
 		{"Erase", "ids[0]", service.EraseInput{IDs: []string{""}}},
-		{"Publish", "Idempotency-Key", service.PublishRequest{IdempotencyKey: long}},
-		{"PublishBatch", "events", service.PublishBatchRequest{Events: make([]surehook.Event, service.MaxBatch+1)}},
+		{"Publish", "Idempotency-Key", publish.PublishRequest{IdempotencyKey: long}},
+		{"PublishBatch", "events", publish.PublishBatchRequest{Events: make([]surehook.Event, publish.MaxBatch+1)}},
 	} {
 		_, err := invoke(t, s, c, u.method, u.in)
 		if e, _ := errors.AsType[*surehook.Error](err); e == nil || len(e.Fields) != 1 || e.Fields[0].Path != u.path || strings.Contains(e.Message, long) {
@@ -73,7 +74,7 @@ func TestDirectCallsAreRateLimited(t *testing.T) {
 	must(s.TestWebhook(ctx, c, test))
 	limited("tests", "TestWebhook", test)
 	c = must(s.Auth.Authenticate(ctx, token, "req_2"))
-	limited("key_rate", "Publish", service.PublishRequest{Event: servicetest.AcmeEvent})
+	limited("key_rate", "Publish", publish.PublishRequest{Event: servicetest.AcmeEvent})
 }
 
 func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {

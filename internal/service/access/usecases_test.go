@@ -21,6 +21,7 @@ import (
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -156,8 +157,8 @@ func tenantUseCases(f fixture) []useCase {
 		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
 		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
-		{"Publish", service.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
-		{"PublishBatch", service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
+		{"Publish", publish.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
+		{"PublishBatch", publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
 	}
 }
 
@@ -253,7 +254,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
-	must(s.PublishBatch(ctx, c, service.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
+	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
 	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
@@ -265,7 +266,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
-	f.scheduled = must(s.Publish(ctx, c, service.PublishRequest{Event: later})).ID
+	f.scheduled = must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: later})).ID
 	return f
 }
 
