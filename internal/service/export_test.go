@@ -1,8 +1,5 @@
 package service
 
-// SearchBytes is how much event data one page of a search reads.
-const SearchBytes = searchBytes
-
 // The steps of a creation and an update that tests check alone.
 var (
 	RestrictPatch = restrictPatch

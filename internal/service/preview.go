@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -53,9 +54,9 @@ type PreviewResult struct {
 
 // PreviewRequest is the method, URL and headers of a previewed request.
 type PreviewRequest struct {
-	Method  string   `json:"method" doc:"The HTTP method."`
-	URL     string   `json:"url,omitempty" doc:"The URL, masked as in an attempt's details. Without webhook_id, only the computed path and query. The values of a saved request transform are left out for keys without webhooks:manage."`
-	Headers []Header `json:"headers" doc:"The headers of a first attempt, masked as in an attempt's details."`
+	Method  string           `json:"method" doc:"The HTTP method."`
+	URL     string           `json:"url,omitempty" doc:"The URL, masked as in an attempt's details. Without webhook_id, only the computed path and query. The values of a saved request transform are left out for keys without webhooks:manage."`
+	Headers []history.Header `json:"headers" doc:"The headers of a first attempt, masked as in an attempt's details."`
 }
 
 // Preview evaluates a filter and a transform without storing or sending anything.
@@ -113,7 +114,7 @@ func (s *Service) Preview(ctx context.Context, c *access.Principal, in PreviewIn
 	text, binary := apitypes.TextOrBytes(body)
 	out.Body = text
 	out.BodyBase64 = base64.StdEncoding.EncodeToString(binary)
-	if request := viewRequest(p.Request, ""); request != nil {
+	if request := history.ViewRequest(p.Request, ""); request != nil {
 		out.Request = &PreviewRequest{Method: request.Method, URL: request.URL, Headers: request.Headers}
 	}
 	return out, nil

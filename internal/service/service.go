@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/eventtypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/source"
@@ -72,6 +73,7 @@ type Service struct {
 	EventTypes *eventtypes.Service
 	Profiles   *customprofiles.Service
 	Publish    *publish.Service
+	History    *history.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -140,6 +142,7 @@ func New(opt Options) *Service {
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
 	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
 	s.Publish = publish.New(s.e, s.gate, s.types)
+	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

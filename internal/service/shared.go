@@ -42,17 +42,6 @@ func (x Shared) ChargeTestData(ctx context.Context, ev *surehook.Event) error {
 	return x.s.parts.ChargeTestData(ctx, ev)
 }
 
-// Payloads reads the data of events in the given order, until it has at least maxBytes.
-func (x Shared) Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
-	return x.s.payloads(ctx, events, maxBytes)
-}
-
-// ViewAttempt returns the parts of an event's attempt that the caller may see.
-func (x Shared) ViewAttempt(ctx context.Context, c *access.Principal, a *surehook.Attempt, ev *surehook.Event) AttemptView {
-	access.DescribeEvent(a, ev)
-	return x.s.viewAttempt(ctx, c, a)
-}
-
 // RetireApplication ends an application's JWTs and remembers its uid, before it is deleted.
 // It changes nothing if the deletion would be refused.
 func (x Shared) RetireApplication(ctx context.Context, app *surehook.Tenant) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -26,7 +27,7 @@ func (in *TestInput) isEmpty() bool { return in.Type == "" && in.Data == nil && 
 
 // TestResult is the attempt that a test delivery made.
 type TestResult struct {
-	AttemptView
+	history.AttemptView
 	Skipped *SkippedView `json:"skipped,omitempty" doc:"Present if the test enabled the endpoint and its outage left events undelivered."`
 	Warning string       `json:"warning,omitempty" doc:"Present if the test succeeded, but could not confirm that events will arrive."`
 }
@@ -80,7 +81,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *access.Principal, in TestW
 			return nil, err
 		}
 		a.EventPartner = c.Partner() // the caller has just created the event
-		result := TestResult{AttemptView: s.viewAttempt(ctx, c, a)}
+		result := TestResult{AttemptView: history.ViewAttempt(ctx, s.policy, c, a)}
 		if a.Status == surehook.AttemptSucceeded {
 			result.Warning = a.Error
 		}
@@ -137,7 +138,7 @@ func (s *Service) repeatTest(ctx context.Context, c *access.Principal, ep *sureh
 	if err != nil {
 		return nil, err
 	}
-	view := s.viewAttempt(ctx, c, a)
+	view := history.ViewAttempt(ctx, s.policy, c, a)
 	out.Message = view.Message
 	out.Response = view.Response
 	out.ResponseBase64 = view.ResponseBase64

@@ -77,7 +77,7 @@ type rawOut struct {
 
 // getEvent writes its answer by hand: encoding/json would compact the data.
 func (s *server) getEvent(ctx context.Context, c *access.Principal, in apitypes.ByEvent) (*rawOut, error) {
-	ev, err := s.svc.GetEvent(ctx, c, in)
+	ev, err := s.svc.History.GetEvent(ctx, c, in)
 	if err != nil {
 		return nil, err
 	}

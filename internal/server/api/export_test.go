@@ -58,9 +58,9 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 	for pattern, useCase := range map[string]sessionCall{
 		"GET /v1/webhooks":  withoutInput(h.svc.ListWebhooks),
 		"POST /v1/webhooks": withoutInput(h.svc.CreateWebhook),
-		"GET /v1/events":    withoutInput(h.svc.ListEvents),
+		"GET /v1/events":    withoutInput(h.svc.History.ListEvents),
 		"GET /v1/keys":      withoutInput(h.svc.Keys.ListKeys),
-		"GET /v1/audit-log": withoutInput(h.svc.ListAudit),
+		"GET /v1/audit-log": withoutInput(h.svc.History.ListAudit),
 		"GET /v1/system":    withoutInput(h.svc.GetSystemStatus),
 		"GET /v1/nodes":     withoutInput(h.svc.ListNodes),
 		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),

@@ -15,7 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook/internal/core/text/rawjson"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -42,7 +42,7 @@ const pathMark = "\x00"
 // that never repeat the caller's.
 var format = huma.Format{
 	Marshal: func(w io.Writer, v any) error {
-		if page, ok := v.(*paging.List[service.DeadLetterView]); ok {
+		if page, ok := v.(*paging.List[history.DeadLetterView]); ok {
 			return writeDeadLetters(w, page)
 		}
 		enc := json.NewEncoder(w)
@@ -61,9 +61,9 @@ var format = huma.Format{
 }
 
 // writeDeadLetters encodes a page that may hold many megabytes of event data.
-func writeDeadLetters(w io.Writer, page *paging.List[service.DeadLetterView]) error {
+func writeDeadLetters(w io.Writer, page *paging.List[history.DeadLetterView]) error {
 	empty := *page
-	empty.Items = []service.DeadLetterView{}
+	empty.Items = []history.DeadLetterView{}
 	body, err := rawjson.EncodePage(empty, page.Items, false)
 	if err != nil {
 		return err

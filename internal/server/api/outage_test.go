@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -173,14 +173,14 @@ func TestThePylotaWindowStartsAtOccurrence(t *testing.T) {
 }
 
 // bulkReplay follows the cursor to the end.
-func (s *site) bulkReplay(filter string) (total service.BulkReplayResult) {
+func (s *site) bulkReplay(filter string) (total history.BulkReplayResult) {
 	s.t.Helper()
 	for cursor := ""; ; {
 		a := s.admin("POST", "/v1/dead-letters/bulk-replay", `{`+filter+cursor+`}`)
 		if a.Status != 202 {
 			s.t.Fatalf("%d %s", a.Status, a.Raw)
 		}
-		var step service.BulkReplayResult
+		var step history.BulkReplayResult
 		a.into(&step)
 		total.Queued += step.Queued
 		total.Skipped = append(total.Skipped, step.Skipped...)
@@ -226,7 +226,7 @@ func TestABulkReplayQueuesWhatItCanAndReportsTheRest(t *testing.T) {
 		s.admin("PATCH", "/v1/webhooks/"+hook, `{"enabled":true,"event_types":["kept","erased","filtered","restricted"],"filter":"event.type != 'filtered'"}`)
 		key := s.key("acme", "read", "webhooks:manage")
 
-		var got service.BulkReplayResult
+		var got history.BulkReplayResult
 		s.do(key, "POST", "/v1/dead-letters/bulk-replay", `{}`).into(&got)
 		var skipped []string
 		for _, x := range got.Skipped {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -21,25 +22,25 @@ func (s *server) events() {
 		example:         `{"events":[{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","data":{"order_id":"1042"}}]}`,
 		exampleResponse: `{"results":[{"id":"order-1042-paid","deliveries":1}]}`}, BatchInput{}, BatchOutput{}, s.publishMany)
 	route(s, op{method: "GET", path: "/v1/events", spec: operation.ListEvents, tag: "Events", summary: "List events",
-		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. With `search`, those limits apply to every status, and a page reads at most 64 MiB of data. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.ListEvents)
+		about: "Returns events without their data, newest first. Unless `status` is pending or dead, one page searches at most 50,000 events for `type` or `subject`, or 15,000 deliveries for `webhook_id`. With `search`, those limits apply to every status, and a page reads at most 64 MiB of data. Any filtered search also stops after about 5 seconds. A page can therefore be short or empty and still have `next`."}, s.svc.History.ListEvents)
 	register(s, op{method: "GET", path: "/v1/events/{id}", spec: operation.GetEvent, tag: "Events", summary: "Get an event",
-		about: "Returns the event with its data exactly as published.", out: service.EventView{},
+		about: "Returns the event with its data exactly as published.", out: history.EventView{},
 		exampleResponse: `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
 		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`}, s.getEvent)
 	route(s, op{method: "POST", path: "/v1/events/{id}/cancel", spec: operation.CancelEvent, tag: "Events", summary: "Cancel a scheduled event",
-		about: "The event is never delivered afterwards. Returns 409 if it was not scheduled or its `deliver_at` has come. Canceling it again changes nothing."}, s.svc.CancelEvent)
+		about: "The event is never delivered afterwards. Returns 409 if it was not scheduled or its `deliver_at` has come. Canceling it again changes nothing."}, s.svc.History.CancelEvent)
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", spec: operation.ListEventDeliveries, tag: "Events",
 		summary:         "List an event's deliveries",
-		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListEventDeliveries)
+		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.History.ListEventDeliveries)
 	route(s, op{method: "GET", path: "/v1/events/{id}/endpoints", spec: operation.ListEventEndpoints, tag: "Events",
 		summary: "List an event's result at each endpoint",
 		about: "Lists every endpoint in the event's scope that the API key may see, with its delivery or the reason why it has none. " +
-			"If several tenants use the event's ID, `tenant_id` is required, and the error lists them."}, s.svc.ListEventEndpoints)
+			"If several tenants use the event's ID, `tenant_id` is required, and the error lists them."}, s.svc.History.ListEventEndpoints)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts", spec: operation.ListEventAttempts, tag: "Events",
 		summary:         "List an event's attempts",
-		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListEventAttempts)
+		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.History.ListEventAttempts)
 	route(s, op{method: "GET", path: "/v1/events/{id}/attempts/{attempt_id}", spec: operation.GetAttempt, tag: "Events",
-		summary: "Get an attempt", about: "Returns the attempt with its request and response. Credentials and the signature are masked."}, s.svc.GetAttempt)
+		summary: "Get an attempt", about: "Returns the attempt with its request and response. Credentials and the signature are masked."}, s.svc.History.GetAttempt)
 }
 
 func (s *server) webhooks() {
@@ -75,7 +76,7 @@ func (s *server) webhooks() {
 		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Preview)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", spec: operation.ListAttempts, tag: tag, summary: "List an endpoint's attempts",
 		about:           "Returns the newest attempts first, without those of deleted events. With or without filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`.",
-		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.ListWebhookAttempts)
+		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.History.ListWebhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", spec: operation.WebhookHistory, tag: tag, summary: "List an endpoint's changes",
 		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.ListWebhookHistory)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", spec: operation.WebhookStats, tag: tag, summary: "Get an endpoint's statistics"}, s.svc.GetWebhookStats)
@@ -86,35 +87,35 @@ func (s *server) replays() {
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/replay", spec: operation.Replay, tag: tag, status: http.StatusAccepted, summary: "Replay events",
 		about:           "Sends past events to the endpoint again, selected by ID or time range. Each keeps its `webhook-id` and starts a new retry schedule. With the `pylota` profile, IDs that cannot be replayed are listed in `skipped` instead of failing the request.",
 		example:         `{"since":"2026-01-31T12:00:00Z","status":"missed"}`,
-		exampleResponse: `{"queued":12,"in_progress":1}`}, s.svc.Replay)
+		exampleResponse: `{"queued":12,"in_progress":1}`}, s.svc.History.Replay)
 	route(s, op{method: "GET", path: "/v1/replays", spec: operation.ListReplays, tag: tag, summary: "List background replays",
-		about: "Returns the newest first."}, s.svc.ListReplays)
-	route(s, op{method: "GET", path: "/v1/replays/{id}", spec: operation.GetReplay, tag: tag, summary: "Get a background replay"}, s.svc.GetReplay)
+		about: "Returns the newest first."}, s.svc.History.ListReplays)
+	route(s, op{method: "GET", path: "/v1/replays/{id}", spec: operation.GetReplay, tag: tag, summary: "Get a background replay"}, s.svc.History.GetReplay)
 	route(s, op{method: "POST", path: "/v1/replays/{id}/cancel", spec: operation.CancelReplay, tag: tag, summary: "Cancel a background replay",
-		about: "Deliveries that are already queued are still sent."}, s.svc.CancelReplay)
+		about: "Deliveries that are already queued are still sent."}, s.svc.History.CancelReplay)
 }
 
 func (s *server) deliveries() {
 	const tag, dead = "Deliveries", "Dead letters"
 	route(s, op{method: "GET", path: "/v1/deliveries", spec: operation.ListDeliveries, tag: tag, summary: "List an endpoint's deliveries",
 		about:           "Returns the newest first.",
-		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.ListDeliveries)
+		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.History.ListDeliveries)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/deliveries/{event_id}", spec: operation.GetDelivery, tag: tag, summary: "Get a delivery",
-		exampleResponse: exampleDelivery}, s.svc.GetDelivery)
+		exampleResponse: exampleDelivery}, s.svc.History.GetDelivery)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", spec: operation.ReplayDelivery, tag: tag, status: http.StatusAccepted,
 		summary: "Retry or replay a delivery",
-		about:   "The delivery takes the endpoint's next request, even through a backlog or an open circuit breaker. If something delays it, `waiting` says what and until when."}, s.svc.ReplayDelivery)
+		about:   "The delivery takes the endpoint's next request, even through a backlog or an open circuit breaker. If something delays it, `waiting` says what and until when."}, s.svc.History.ReplayDelivery)
 	route(s, op{method: "GET", path: "/v1/dead-letters", spec: operation.ListDeadLetters, tag: dead, summary: "List dead letters",
-		about: "Returns the newest first."}, s.svc.ListDeadLetters)
-	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", spec: operation.GetDeadLetter, tag: dead, summary: "Get a dead letter"}, s.svc.GetDeadLetter)
+		about: "Returns the newest first."}, s.svc.History.ListDeadLetters)
+	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", spec: operation.GetDeadLetter, tag: dead, summary: "Get a dead letter"}, s.svc.History.GetDeadLetter)
 	route(s, op{method: "POST", path: "/v1/dead-letters/replay", spec: operation.ReplayDeadLetters, tag: dead, status: http.StatusAccepted, summary: "Replay dead letters",
-		example: `{"ids":["ded_1042"]}`}, s.svc.ReplayDeadLetters)
+		example: `{"ids":["ded_1042"]}`}, s.svc.History.ReplayDeadLetters)
 	route(s, op{method: "POST", path: "/v1/dead-letters/bulk-replay", spec: operation.BulkReplayDeadLetters, tag: dead, status: http.StatusAccepted, summary: "Replay dead letters by filter",
 		about:   "Queues up to 500 dead letters, each endpoint's oldest events first, and reports those that cannot be replayed. Repeat the request with next_cursor until that is null.",
-		example: `{"tenant_id":"acme"}`}, s.svc.BulkReplayDeadLetters)
+		example: `{"tenant_id":"acme"}`}, s.svc.History.BulkReplayDeadLetters)
 	route(s, op{method: "POST", path: "/v1/dead-letters/discard", spec: operation.DiscardDeadLetters, tag: dead, summary: "Discard dead letters",
 		about:   "Removes the dead letters without sending them. Their attempts are kept.",
-		example: `{"ids":["ded_1042"]}`}, s.svc.DiscardDeadLetters)
+		example: `{"ids":["ded_1042"]}`}, s.svc.History.DiscardDeadLetters)
 }
 
 func (s *server) admin() {
@@ -147,7 +148,7 @@ func (s *server) admin() {
 	route(s, op{method: "GET", path: "/v1/keys", spec: operation.ListKeys, tag: keys, summary: "List API keys"}, s.svc.Keys.ListKeys)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/keys/{id}", spec: operation.RevokeKey, tag: keys, summary: "Revoke an API key"}, s.svc.Keys.RevokeKey)
 	route(s, op{method: "GET", path: "/v1/audit-log", spec: operation.ListAudit, tag: "Audit log", summary: "List audit log entries",
-		about: "Returns the newest first."}, s.svc.ListAudit)
+		about: "Returns the newest first."}, s.svc.History.ListAudit)
 }
 
 func (s *server) partners() {

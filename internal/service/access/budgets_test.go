@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/testkit"
@@ -54,11 +55,11 @@ func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`
 	must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
 	testkit.WaitFor(t, time.Minute, "the deliveries fail", func() bool {
-		return len(must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) == endpoints
+		return len(must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) == endpoints
 	})
-	in := service.ListDeadLettersRequest{Data: true}
+	in := history.ListDeadLettersRequest{Data: true}
 	for _, want := range []int{access.MaxPageData / eventBytes, endpoints - access.MaxPageData/eventBytes} {
-		page := must(s.ListDeadLetters(ctx, c, in))
+		page := must(s.History.ListDeadLetters(ctx, c, in))
 		if len(page.Items) != want || string(page.Items[want-1].Data) != data {
 			t.Fatalf("got %d dead letters, want %d with their data", len(page.Items), want)
 		}

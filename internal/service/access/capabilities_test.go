@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -120,7 +121,7 @@ func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
 	moved := apitypes.ByWebhook{ID: f.quiet}
 	must(s.UpdateWebhook(t.Context(), appToken(t, s, operation.ManageEndpoint), service.UpdateWebhookRequest{ByWebhook: moved, Body: service.WebhookPatch{URL: new(f.url + "/new")}}))
 	for _, u := range []useCase{
-		{method: "SendUndelivered", in: service.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},
+		{method: "SendUndelivered", in: history.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},
 		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: moved}},
 		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Data: []byte("{}")}}},
 		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Headers: map[string]string{"X-Shop": "a"}}}},

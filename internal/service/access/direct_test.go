@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
@@ -27,8 +28,8 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		in           any
 	}{
 		{"ListKeys", "limit", paging.Listing{Limit: 1001}},
-		{"ListEvents", "status", service.ListEventsRequest{Status: "lost"}},
-		{"ListDeliveries", "webhook_id", service.ListDeliveriesRequest{}},
+		{"ListEvents", "status", history.ListEventsRequest{Status: "lost"}},
+		{"ListDeliveries", "webhook_id", history.ListDeliveriesRequest{}},
 		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
 		{"CreateKey", "permissions", apikeys.CreateKeyRequest{}},
 		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/eventtypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
@@ -68,8 +69,8 @@ func setupUseCases(f fixture) []useCase {
 		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", service.ListUsageRequest{}, everyone},
 		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
-		{"CountUndelivered", service.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
-		{"SendUndelivered", service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
+		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
+		{"SendUndelivered", history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
 		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
 	}
 }
@@ -98,10 +99,10 @@ func messageUseCases(f fixture) []useCase {
 
 func tenantUseCases(f fixture) []useCase {
 	hook, inbox, event, session := apitypes.ByWebhook{ID: f.hook}, apitypes.ByWebhook{ID: f.inbox}, apitypes.ByEvent{ID: f.dead[0].EventID}, acmeSession
-	delivery := service.ByDelivery{ByWebhook: hook, EventID: event.ID}
+	delivery := history.ByDelivery{ByWebhook: hook, EventID: event.ID}
 	ackWebhook, ackSession := service.AckWebhookRequest{ByWebhook: inbox}, service.AckSessionRequest{BySession: session}
 	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
-	var discard, replay service.DeadLettersRequest
+	var discard, replay history.DeadLettersRequest
 	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
 	return []useCase{
 		{"GetWebhook", hook, read},
@@ -110,21 +111,21 @@ func tenantUseCases(f fixture) []useCase {
 		{"CountPending", hook, read},
 		{"GetWebhookQueue", hook, read},
 		{"GetWebhookStats", service.GetWebhookStatsRequest{ByWebhook: hook}, read},
-		{"ListWebhookAttempts", service.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
+		{"ListWebhookAttempts", history.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
 		{"ListWebhookHistory", service.ListWebhookHistoryRequest{ByWebhook: hook}, read},
-		{"ListEvents", service.ListEventsRequest{}, list},
-		{"FindEvents", service.FindEventsRequest{ID: event.ID}, list},
+		{"ListEvents", history.ListEventsRequest{}, list},
+		{"FindEvents", history.FindEventsRequest{ID: event.ID}, list},
 		{"GetEvent", event, read},
 		{"Preview", service.PreviewInput{EventID: event.ID}, read},
-		{"ListEventDeliveries", service.EventPage{ByEvent: event}, read},
-		{"ListEventEndpoints", service.EventPage{ByEvent: event}, read},
-		{"ListEventAttempts", service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: event}}, read},
-		{"GetAttempt", service.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
-		{"ListDeliveries", service.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
+		{"ListEventDeliveries", history.EventPage{ByEvent: event}, read},
+		{"ListEventEndpoints", history.EventPage{ByEvent: event}, read},
+		{"ListEventAttempts", history.ListEventAttemptsRequest{EventPage: history.EventPage{ByEvent: event}}, read},
+		{"GetAttempt", history.GetAttemptRequest{ByEvent: event, AttemptID: f.attempt}, read},
+		{"ListDeliveries", history.ListDeliveriesRequest{WebhookID: hook.ID, Status: "dead"}, read},
 		{"GetDelivery", delivery, read},
-		{"ListDeadLetters", service.ListDeadLettersRequest{}, list},
+		{"ListDeadLetters", history.ListDeadLettersRequest{}, list},
 		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
-		{"ListReplays", service.ListReplaysRequest{}, list},
+		{"ListReplays", history.ListReplaysRequest{}, list},
 		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
 		{"GetOverview", service.GetOverviewRequest{}, list},
 		{"GetStats", service.StatsWindow{}, list},
@@ -152,9 +153,9 @@ func tenantUseCases(f fixture) []useCase {
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
 		{"ReplayDeadLetters", replay, writeByIDs},
-		{"BulkReplayDeadLetters", service.BulkReplayRequest{Body: service.BulkReplayInput{WebhookID: &f.idle}}, write},
-		{"ReplayDelivery", service.ReplayDeliveryRequest{ByDelivery: delivery}, write},
-		{"Replay", service.ReplayRequest{ByWebhook: hook, Body: service.ReplayInput{IDs: []string{event.ID}}}, write},
+		{"BulkReplayDeadLetters", history.BulkReplayRequest{Body: history.BulkReplayInput{WebhookID: &f.idle}}, write},
+		{"ReplayDelivery", history.ReplayDeliveryRequest{ByDelivery: delivery}, write},
+		{"Replay", history.ReplayRequest{ByWebhook: hook, Body: history.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
 		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
 		{"Publish", publish.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
@@ -196,7 +197,7 @@ func adminUseCases(f fixture) []useCase {
 		{"CreateKey", apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Permissions: []string{"read"}}}, admin},
 		{"ListKeys", paging.Listing{}, admin},
 		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
-		{"ListAudit", service.ListAuditRequest{}, admin},
+		{"ListAudit", history.ListAuditRequest{}, admin},
 		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
 		{"ExpireAppTokens", svix.ExpireAppTokensInput{App: "acme"}, admin},
 		{"Logout", apitypes.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
@@ -235,7 +236,7 @@ var acmeSession = service.BySession{ID: "agent", TenantID: "acme"}
 
 type fixture struct {
 	url, hook, inbox, attempt, replay, task, idle, sentinel, key, scheduled, inboxCursor, sessionCursor string
-	dead                                                                                                [2]service.DeadLetterView
+	dead                                                                                                [2]history.DeadLetterView
 
 	quiet, recovery string // an endpoint without events, and a job that sends its undelivered ones
 }
@@ -249,21 +250,21 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
-	f.replay = must(s.Replay(ctx, c, service.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: service.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
+	f.replay = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: history.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
 	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
-	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.ListDeadLetters(ctx, c, service.ListDeadLettersRequest{})).Items) < 2; {
+	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
 		}
 	}
-	f.attempt = must(s.ListWebhookAttempts(ctx, c, service.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
+	f.attempt = must(s.History.ListWebhookAttempts(ctx, c, history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
 	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
-	f.recovery = must(s.SendUndelivered(ctx, c, service.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
+	f.recovery = must(s.History.SendUndelivered(ctx, c, history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
 	f.scheduled = must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: later})).ID

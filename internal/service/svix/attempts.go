@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -39,7 +40,8 @@ func (s *Service) viewMessageAttempt(ctx context.Context, c *access.Principal, a
 			v.URL, _ = credential.Display(ep.URL, nil, c.EditsEndpoints())
 		}
 	}
-	switch native := s.shared.ViewAttempt(ctx, c, &a.Attempt, a.Event); {
+	access.DescribeEvent(&a.Attempt, a.Event)
+	switch native := history.ViewAttempt(ctx, s.policy, c, &a.Attempt); {
 	case string(a.Response) == messagelog.Expunged, a.Event.Erased && a.HTTPStatus != 0:
 		v.Response = messagelog.Expunged
 	case a.HTTPStatus == 0:

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -135,7 +136,7 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *access.Principal, r
 			keys = append(keys, event(r).Key)
 		}
 	}
-	data, err := s.shared.Payloads(ctx, keys, access.MaxPageData)
+	data, err := history.Payloads(ctx, s.caps.Payloads, keys, access.MaxPageData)
 	for _, r := range rows {
 		ev := event(r)
 		ev.Data = data[ev.Key]

@@ -11,16 +11,16 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // httpMessage is the request or response of an attempt, so that one template shows both.
 // The service has masked its credentials.
 type httpMessage struct {
-	service.AttemptResponse
+	history.AttemptResponse
 	Method, URL         string // of a request
-	Batch               *service.AttemptBatch
+	Batch               *history.AttemptBatch
 	ComputedUnavailable string                   // why a request lacks the values of its request transform
 	destination         surehook.DestinationType // of a request that carried a message
 	recipe              *wire.Recipe
@@ -29,8 +29,8 @@ type httpMessage struct {
 // HeadersTitle names the values that traveled beside the body.
 func (m *httpMessage) HeadersTitle() string { return display.KindOf(m.destination).Carried }
 
-func requestMessage(r *service.AttemptRequest) *httpMessage {
-	content := service.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
+func requestMessage(r *history.AttemptRequest) *httpMessage {
+	content := history.AttemptResponse{Headers: r.Headers, Body: r.Body + string(r.BodyBase64), BodyUnavailable: r.BodyUnavailable}
 	return &httpMessage{AttemptResponse: content, Method: r.Method, URL: r.URL, Batch: r.Batch, destination: surehook.DestinationType(r.Destination),
 		ComputedUnavailable: r.ComputedUnavailable, recipe: r.Recipe}
 }
@@ -100,7 +100,7 @@ func load(v *session.Visit) (page, error) {
 		return page{}, err
 	}
 	event := apitypes.ByEvent{ID: v.R.PathValue("event"), TenantID: v.Query("tenant_id")}
-	found, err := session.Call(v, v.Service.GetAttempt, service.GetAttemptRequest{ByEvent: event, AttemptID: v.R.PathValue("attempt"), WebhookID: e.ID})
+	found, err := session.Call(v, v.Service.History.GetAttempt, history.GetAttemptRequest{ByEvent: event, AttemptID: v.R.PathValue("attempt"), WebhookID: e.ID})
 	if err != nil {
 		return page{}, err
 	}

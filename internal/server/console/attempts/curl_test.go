@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/signing"
@@ -33,13 +33,13 @@ func TestCurlCommandSendsAnyRequestVerbatim(t *testing.T) {
 	for c := range 256 {
 		everyByte = append(everyByte, byte(c), '7')
 	}
-	headers := []service.Header{{Name: "webhook-id", Value: hostile}, {Name: "X-'`$&|*", Value: "@file"}, {Name: "X-Text", Value: "é\t" + hostile}}
+	headers := []history.Header{{Name: "webhook-id", Value: hostile}, {Name: "X-'`$&|*", Value: "@file"}, {Name: "X-Text", Value: "é\t" + hostile}}
 	recipe := wire.NewBuilder(&surehook.Endpoint{}, new(profiles.New("standard", nil)), "").Recipe(&wire.Request{ID: hostile})
 	for _, shell := range []string{"sh", "bash"} {
 		for _, body := range []string{"", "@file", "-n", hostile, "a\r\n)\n}\n\n", "é\u202e😀", string(everyByte), strings.Repeat(hostile, 8000)} {
 			r := receivertest.New(t, nil)
-			command := curlCommand(requestMessage(&service.AttemptRequest{Method: "POST", URL: r.URL + path, Body: body, Recipe: recipe,
-				Headers: slices.Concat(headers, []service.Header{{Name: "X-Empty", Value: ""}, {Name: "Webhook-Timestamp", Value: "1"}, {Name: "Webhook-Signature", Value: "[hidden]"}})}), display.Endpoint{Signature: "v1"}).Text
+			command := curlCommand(requestMessage(&history.AttemptRequest{Method: "POST", URL: r.URL + path, Body: body, Recipe: recipe,
+				Headers: slices.Concat(headers, []history.Header{{Name: "X-Empty", Value: ""}, {Name: "Webhook-Timestamp", Value: "1"}, {Name: "Webhook-Signature", Value: "[hidden]"}})}), display.Endpoint{Signature: "v1"}).Text
 			for line := range strings.SplitSeq(command, "\n") {
 				if len(line) >= 1024 || strings.ContainsFunc(line, unprintable) {
 					t.Fatalf("unsafe to paste: %q", line)

@@ -11,14 +11,14 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 type page struct{ tables.Page[entry] }
 
 // entry is one change.
-type entry service.AuditView
+type entry history.AuditView
 
 // Said is what an entry adds, in words: "changed: url, paused · paused: true".
 func (a entry) Said() string {
@@ -53,11 +53,11 @@ func (a entry) Link() string {
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "tenant_id")
-	l, err := session.Call(v, v.Service.ListAudit, service.ListAuditRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id")})
+	l, err := session.Call(v, v.Service.History.ListAudit, history.ListAuditRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id")})
 	if err != nil {
 		return err
 	}
-	entries := tables.MapItems(l, func(a service.AuditView) entry { return entry(a) })
+	entries := tables.MapItems(l, func(a history.AuditView) entry { return entry(a) })
 	return v.Show("audit.html", page{tables.Page[entry]{List: entries, Query: shown, More: tables.More(shown, l.Next)}})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -102,9 +103,9 @@ var filterNames = []string{"webhook_id", "tenant_id", "since", "until"}
 func list(v *session.Visit) error { return render(v, http.StatusOK, page{}) }
 
 // listRequest selects all dead letters of a filter.
-func listRequest(filter url.Values) (service.ListDeadLettersRequest, error) {
+func listRequest(filter url.Values) (history.ListDeadLettersRequest, error) {
 	times, err := forms.ReadRange(filter)
-	return service.ListDeadLettersRequest{WebhookID: filter.Get("webhook_id"), TenantID: filter.Get("tenant_id"), Since: times.Since, Until: times.Until}, err
+	return history.ListDeadLettersRequest{WebhookID: filter.Get("webhook_id"), TenantID: filter.Get("tenant_id"), Since: times.Since, Until: times.Until}, err
 }
 
 func render(v *session.Visit, status int, p page) error {
@@ -205,19 +206,19 @@ func step(v *session.Visit, o *outcome) error {
 	if o.Action == "discard" {
 		return discardMatching(v, o, in)
 	}
-	return replay(v, o, service.BulkReplayInput{WebhookID: forms.NonEmpty(in.WebhookID), TenantID: forms.NonEmpty(in.TenantID), Since: in.Since, Until: in.Until, Cursor: in.Cursor})
+	return replay(v, o, history.BulkReplayInput{WebhookID: forms.NonEmpty(in.WebhookID), TenantID: forms.NonEmpty(in.TenantID), Since: in.Since, Until: in.Until, Cursor: in.Cursor})
 }
 
 func applyTicked(v *session.Visit, o *outcome, ids []string) error {
 	if o.Action == "discard" {
 		return discard(v, o, ids)
 	}
-	return replay(v, o, service.BulkReplayInput{IDs: ids})
+	return replay(v, o, history.BulkReplayInput{IDs: ids})
 }
 
 // replay makes one step of a bulk replay.
-func replay(v *session.Visit, o *outcome, selection service.BulkReplayInput) error {
-	result, err := session.Call(v, v.Service.BulkReplayDeadLetters, service.BulkReplayRequest{Body: selection})
+func replay(v *session.Visit, o *outcome, selection history.BulkReplayInput) error {
+	result, err := session.Call(v, v.Service.History.BulkReplayDeadLetters, history.BulkReplayRequest{Body: selection})
 	if err != nil {
 		return err
 	}
@@ -234,10 +235,10 @@ func replay(v *session.Visit, o *outcome, selection service.BulkReplayInput) err
 	return nil
 }
 
-func discardMatching(v *session.Visit, o *outcome, in service.ListDeadLettersRequest) error {
+func discardMatching(v *session.Visit, o *outcome, in history.ListDeadLettersRequest) error {
 	in.Limit = maxSelected
 	for end, n := time.Now().Add(stepTime), 0; ; {
-		l, err := session.Call(v, v.Service.ListDeadLetters, in)
+		l, err := session.Call(v, v.Service.History.ListDeadLetters, in)
 		if err != nil {
 			return err
 		}
@@ -264,9 +265,9 @@ func discardMatching(v *session.Visit, o *outcome, in service.ListDeadLettersReq
 // discard removes some dead letters. The API takes all or none, so after a refusal they
 // are sent one by one.
 func discard(v *session.Visit, o *outcome, ids []string) error {
-	var in service.DeadLettersRequest
+	var in history.DeadLettersRequest
 	in.Body.IDs = ids
-	result, err := session.Call(v, v.Service.DiscardDeadLetters, in)
+	result, err := session.Call(v, v.Service.History.DiscardDeadLetters, in)
 	o.Done += result.Discarded
 	refused, ok := errors.AsType[*forms.Problem](err)
 	if !ok || refused.Status != http.StatusBadRequest {

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -29,17 +29,17 @@ func (a Attempt) path() string {
 const AttemptRows = 25
 
 // ListAttempts reads a page of an endpoint's attempts.
-func ListAttempts(v *session.Visit, in service.ListWebhookAttemptsRequest) (paging.List[Attempt], error) {
-	l, err := session.Call(v, v.Service.ListWebhookAttempts, in)
+func ListAttempts(v *session.Visit, in history.ListWebhookAttemptsRequest) (paging.List[Attempt], error) {
+	l, err := session.Call(v, v.Service.History.ListWebhookAttempts, in)
 	return tables.MapItems(l, AsAttempt), err
 }
 
 // AsAttempt converts the service's view.
-func AsAttempt(a service.AttemptView) Attempt { return Attempt(a) }
+func AsAttempt(a history.AttemptView) Attempt { return Attempt(a) }
 
 // phases are the parts of an attempt's time, in milliseconds.
 type phases struct {
-	service.Phases
+	history.Phases
 	Mute bool // no answer came
 }
 
@@ -103,7 +103,7 @@ func (a Attempt) ReplayLink() string {
 }
 
 // Attempt is one request and its outcome.
-type Attempt service.AttemptView
+type Attempt history.AttemptView
 
 // Unsent tells that the delivery ended while it waited.
 func (a Attempt) Unsent() bool { return a.Status == "dead" && a.DurationMS == 0 }

@@ -3,13 +3,13 @@ package display
 import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // DeadLetter is a delivery that ended dead.
 type DeadLetter struct {
-	service.DeadLetterView
+	history.DeadLetterView
 	Endpoint *Endpoint // nil: it isn't there any more
 }
 
@@ -17,9 +17,9 @@ type DeadLetter struct {
 func (l DeadLetter) EventLink() string { return EventLink(l.EventID, l.TenantID) }
 
 // ListDeadLetters reads dead letters, with their endpoints.
-func ListDeadLetters(v *session.Visit, in service.ListDeadLettersRequest) (paging.List[DeadLetter], error) {
-	found, err := session.Call(v, v.Service.ListDeadLetters, in)
-	l := tables.MapItems(found, func(d service.DeadLetterView) DeadLetter { return DeadLetter{DeadLetterView: d} })
+func ListDeadLetters(v *session.Visit, in history.ListDeadLettersRequest) (paging.List[DeadLetter], error) {
+	found, err := session.Call(v, v.Service.History.ListDeadLetters, in)
+	l := tables.MapItems(found, func(d history.DeadLetterView) DeadLetter { return DeadLetter{DeadLetterView: d} })
 	ids := make([]string, len(l.Items))
 	for i, x := range l.Items {
 		ids[i] = x.WebhookID

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -52,7 +52,7 @@ func SearchElsewhere(v *session.Visit, tenant, text string) (*Elsewhere, error) 
 	if found == nil {
 		return nil, err
 	}
-	inData, err := ListEvents(v, service.ListEventsRequest{Listing: paging.Listing{Limit: elsewhereRows}, Search: text})
+	inData, err := ListEvents(v, history.ListEventsRequest{Listing: paging.Listing{Limit: elsewhereRows}, Search: text})
 	if err != nil {
 		return nil, err
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/eventtypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -69,16 +69,16 @@ func OperationalTypes() (types []EventType) {
 }
 
 // Event is an event, with the methods that pages need.
-type Event service.EventView
+type Event history.EventView
 
 // Fate counts the deliveries of a listed event by status.
-func (e Event) Fate() service.Fate { return format.ValueOrZero(e.Deliveries) }
+func (e Event) Fate() history.Fate { return format.ValueOrZero(e.Deliveries) }
 
 // ListEvents reads a page of events. In a search, the page's whole-value matches come first.
-func ListEvents(v *session.Visit, in service.ListEventsRequest) (paging.List[Event], error) {
+func ListEvents(v *session.Visit, in history.ListEventsRequest) (paging.List[Event], error) {
 	in.Excerpts = true
-	l, err := session.Call(v, v.Service.ListEvents, in)
-	var whole, partial []service.EventView
+	l, err := session.Call(v, v.Service.History.ListEvents, in)
+	var whole, partial []history.EventView
 	for _, e := range l.Items {
 		if e.Match != nil && e.Match.Whole {
 			whole = append(whole, e)
@@ -87,7 +87,7 @@ func ListEvents(v *session.Visit, in service.ListEventsRequest) (paging.List[Eve
 		}
 	}
 	l.Items = slices.Concat(whole, partial)
-	return tables.MapItems(l, func(e service.EventView) Event { return listedEvent(v, e) }), err
+	return tables.MapItems(l, func(e history.EventView) Event { return listedEvent(v, e) }), err
 }
 
 // IsTest reports whether the event was sent as a test.
@@ -95,26 +95,26 @@ func (e Event) IsTest() bool { return e.Type == surehook.TypeTest }
 
 // listedEvent prepares an event for a list. A test has no delivery, so its only attempt is
 // counted instead.
-func listedEvent(v *session.Visit, listed service.EventView) Event {
+func listedEvent(v *session.Visit, listed history.EventView) Event {
 	e := Event(listed)
 	if !e.IsTest() {
 		return e
 	}
-	by := service.EventPage{ByEvent: apitypes.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: paging.Listing{Limit: 1}}
-	attempts, _ := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: by}) // the list then omits the outcome
+	by := history.EventPage{ByEvent: apitypes.ByEvent{ID: e.ID, TenantID: string(e.TenantID)}, Listing: paging.Listing{Limit: 1}}
+	attempts, _ := session.Call(v, v.Service.History.ListEventAttempts, history.ListEventAttemptsRequest{EventPage: by}) // the list then omits the outcome
 	if len(attempts.Items) == 0 {
 		return e
 	}
-	e.Deliveries = &service.Fate{Dead: 1}
+	e.Deliveries = &history.Fate{Dead: 1}
 	if attempts.Items[0].Status == "succeeded" {
-		e.Deliveries = &service.Fate{Succeeded: 1}
+		e.Deliveries = &history.Fate{Succeeded: 1}
 	}
 	return e
 }
 
 // FindEvents returns the events that have an ID of any kind, and whether there are more.
 func FindEvents(v *session.Visit, id, tenant string) (events []Event, more bool, err error) {
-	found, err := session.Call(v, v.Service.FindEvents, service.FindEventsRequest{ID: id, TenantID: tenant})
+	found, err := session.Call(v, v.Service.History.FindEvents, history.FindEventsRequest{ID: id, TenantID: tenant})
 	for _, e := range found.Items {
 		events = append(events, listedEvent(v, e))
 	}

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // Every code of an outcome, and every reason for which an endpoint is disabled, is
@@ -39,7 +39,7 @@ func TestEveryCodeHasWords(t *testing.T) {
 // Who waited for an answer in vain isn't told of a first byte.
 func TestPhasesOfASilentReceiver(t *testing.T) {
 	for status, want := range map[int]string{0: "no response after 2.0 s", 200: "first byte 2.0 s"} {
-		each := Attempt{HTTPStatus: status, Phases: service.Phases{WaitMS: 2000}}.Spent().Each()
+		each := Attempt{HTTPStatus: status, Phases: history.Phases{WaitMS: 2000}}.Spent().Each()
 		if len(each) != 1 || each[0].Said() != want {
 			t.Errorf("%d: %+v", status, each)
 		}

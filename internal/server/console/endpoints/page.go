@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -46,7 +47,7 @@ type Page struct {
 	Format *typepage.Format // of a custom profile
 	Sample *typepage.Sample // nil if a transform builds the body
 
-	Undelivered *service.Undelivered // nil: there is nothing to send
+	Undelivered *history.Undelivered // nil: there is nothing to send
 
 	Filter        url.Values // of the attempts
 	FilterProblem string

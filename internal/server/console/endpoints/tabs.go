@@ -15,7 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -50,7 +50,7 @@ func (p *Page) filterAttempts(v *session.Visit) error {
 	if len(tenants) == 1 {
 		tenant = tenants[0]
 	}
-	p.Attempts, err = display.ListAttempts(v, service.ListWebhookAttemptsRequest{ByWebhook: p.Endpoint.Ref(), Listing: paging.Listing{Cursor: given.Get("cursor"), Limit: display.AttemptRows},
+	p.Attempts, err = display.ListAttempts(v, history.ListWebhookAttemptsRequest{ByWebhook: p.Endpoint.Ref(), Listing: paging.Listing{Cursor: given.Get("cursor"), Limit: display.AttemptRows},
 		Outcome: forms.Choice(given.Get("outcome")), HTTPStatus: status, EventType: given.Get("event_type"), EventID: given.Get("event_id"), TenantID: tenant,
 		Since: times.Since, Until: times.Until})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusBadRequest {

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // testPage is the form that sends a test event.
@@ -77,10 +78,10 @@ func testResult(v *session.Visit) (*display.Attempt, error) {
 	if v.Query("tested") == "" {
 		return nil, nil
 	}
-	in := service.ListEventAttemptsRequest{WebhookID: v.ByWebhook().ID}
+	in := history.ListEventAttemptsRequest{WebhookID: v.ByWebhook().ID}
 	in.ID = v.Query("tested")
 	in.Limit = display.AttemptRows
-	attempts, err := session.Call(v, v.Service.ListEventAttempts, in)
+	attempts, err := session.Call(v, v.Service.History.ListEventAttempts, in)
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusNotFound {
 		return nil, nil
 	}

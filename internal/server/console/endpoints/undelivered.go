@@ -6,12 +6,12 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // loadUndelivered counts the events that one button can send, if that would change anything.
 func (p *Page) loadUndelivered(v *session.Visit) error {
-	count, err := session.Call(v, v.Service.CountUndelivered, service.CountUndeliveredRequest{ByWebhook: p.Endpoint.Ref()})
+	count, err := session.Call(v, v.Service.History.CountUndelivered, history.CountUndeliveredRequest{ByWebhook: p.Endpoint.Ref()})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusTooManyRequests {
 		return nil // counting is an expensive request, and the page is useful without it
 	}
@@ -25,7 +25,7 @@ func (p *Page) loadUndelivered(v *session.Visit) error {
 }
 
 // awaitsRetry tells pending retries from first attempts, which are about to be sent anyway.
-func (p *Page) awaitsRetry(count service.Undelivered) bool {
+func (p *Page) awaitsRetry(count history.Undelivered) bool {
 	if count.Pending == 0 {
 		return false
 	}

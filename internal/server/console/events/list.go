@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -46,7 +46,7 @@ func list(v *session.Visit) error {
 		return err
 	}
 	status := http.StatusBadRequest
-	in := service.ListEventsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
+	in := history.ListEventsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id"), Type: shown.Get("type"), Subject: shown.Get("subject"),
 		WebhookID: shown.Get("webhook_id"), Status: forms.Choice(shown.Get("status")), Since: times.Since, Until: times.Until, Search: shown.Get("search")}
 	if p.Problem == "" {
 		status = http.StatusOK

@@ -6,12 +6,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // exclusion is an endpoint without a delivery of the event.
 type exclusion struct {
-	service.EventEndpoint
+	history.EventEndpoint
 	Endpoint *display.Endpoint // nil if it was deleted, or if the page has too many endpoints to look up
 }
 
@@ -32,7 +32,7 @@ func (p *page) explainNotSent(v *session.Visit) error {
 		p.NotSent = "no attempt is recorded for this test event."
 		return nil
 	}
-	l, err := session.Call(v, v.Service.ListEventEndpoints, service.EventPage{ByEvent: byEvent(v), Listing: v.Listing(scopeRows)})
+	l, err := session.Call(v, v.Service.History.ListEventEndpoints, history.EventPage{ByEvent: byEvent(v), Listing: v.Listing(scopeRows)})
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (p *page) explainNotSent(v *session.Visit) error {
 
 // noteDelivery adds an endpoint's message to its delivery. It also adds the delivery to a deleted
 // endpoint, which the list of deliveries has only for the platform.
-func (p *page) noteDelivery(e service.EventEndpoint) {
+func (p *page) noteDelivery(e history.EventEndpoint) {
 	i := slices.IndexFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.WebhookID })
 	switch {
 	case i >= 0:

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -25,7 +26,7 @@ func byEvent(v *session.Visit) apitypes.ByEvent {
 
 // delivery is an event at an endpoint.
 type delivery struct {
-	service.DeliveryView
+	history.DeliveryView
 
 	Tries    []display.Attempt    // oldest first
 	Endpoint *display.Endpoint    // nil: it isn't there any more
@@ -53,7 +54,7 @@ type page struct {
 
 func eventOf(v *session.Visit) (display.Event, string, error) {
 	q := forms.Only(v.R.URL.Query(), "tenant_id")
-	e, err := session.Call(v, v.Service.GetEvent, byEvent(v))
+	e, err := session.Call(v, v.Service.History.GetEvent, byEvent(v))
 	query := ""
 	if len(q) > 0 {
 		query = "?" + q.Encode()
@@ -74,16 +75,16 @@ func show(v *session.Visit) error {
 	}
 	p := page{Event: e, Query: query}
 	p.formatData()
-	ds, err := session.Call(v, v.Service.ListEventDeliveries, service.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: tables.Rows}})
+	ds, err := session.Call(v, v.Service.History.ListEventDeliveries, history.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: tables.Rows}})
 	if err != nil {
 		return err
 	}
-	tries, err := session.Call(v, v.Service.ListEventAttempts, service.ListEventAttemptsRequest{EventPage: service.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: 200}}})
+	tries, err := session.Call(v, v.Service.History.ListEventAttempts, history.ListEventAttemptsRequest{EventPage: history.EventPage{ByEvent: byEvent(v), Listing: paging.Listing{Limit: 200}}})
 	if err != nil {
 		return err
 	}
 	as := tables.MapItems(tries, display.AsAttempt)
-	p.Deliveries = tables.MapItems(ds, func(d service.DeliveryView) delivery { return delivery{DeliveryView: d} }).Items
+	p.Deliveries = tables.MapItems(ds, func(d history.DeliveryView) delivery { return delivery{DeliveryView: d} }).Items
 	p.More = ds.Next != ""
 	if len(ds.Items) == 0 {
 		p.Attempts = as.Items
@@ -153,7 +154,7 @@ func cancelEvent(v *session.Visit) error {
 	if v.R.PostForm.Get("sure") != "yes" {
 		return surehook.Errorf(surehook.InvalidRequest, "Canceling cannot be undone. Select the Confirm checkbox and try again.")
 	}
-	if _, err := session.Call(v, v.Service.CancelEvent, byEvent(v)); err != nil {
+	if _, err := session.Call(v, v.Service.History.CancelEvent, byEvent(v)); err != nil {
 		return err
 	}
 	q := forms.Only(v.R.URL.Query(), "tenant_id")

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // followFor is how long after a retry the event's page reloads itself to show the result.
@@ -30,15 +31,15 @@ type retryStatus struct {
 func replayEvent(v *session.Visit) error {
 	id := v.R.PathValue("id")
 	q := forms.Only(v.R.URL.Query(), "tenant_id")
-	by := service.ByDelivery{ByWebhook: apitypes.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
+	by := history.ByDelivery{ByWebhook: apitypes.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
 	if v.R.PostForm.Has("enable") {
 		enable := service.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: service.WebhookPatch{Enabled: new(true)}}
 		if _, err := session.Call(v, v.Service.UpdateWebhook, enable); err != nil {
 			return err
 		}
 	}
-	before, _ := session.Call(v, v.Service.GetDelivery, by) // there may be none, and the replay reports any other error
-	out, err := session.Call(v, v.Service.ReplayDelivery, service.ReplayDeliveryRequest{ByDelivery: by})
+	before, _ := session.Call(v, v.Service.History.GetDelivery, by) // there may be none, and the replay reports any other error
+	out, err := session.Call(v, v.Service.History.ReplayDelivery, history.ReplayDeliveryRequest{ByDelivery: by})
 	if err != nil {
 		return err
 	}
@@ -69,9 +70,9 @@ func (p *page) followRetry(v *session.Visit) {
 	if p.Retry.Done {
 		return
 	}
-	wait := service.RetryWait{Reason: v.Query("wait"), Until: apitypes.Timestamp(queryTime(v, "until"))}
+	wait := history.RetryWait{Reason: v.Query("wait"), Until: apitypes.Timestamp(queryTime(v, "until"))}
 	if id := v.Query("after"); id != "" { // looked up, so that a link cannot put its own text on the page
-		earlier, _ := session.Call(v, v.Service.GetEvent, apitypes.ByEvent{ID: id, TenantID: v.Query("tenant_id")})
+		earlier, _ := session.Call(v, v.Service.History.GetEvent, apitypes.ByEvent{ID: id, TenantID: v.Query("tenant_id")})
 		wait.AfterEventID = earlier.ID
 	}
 	p.Retry.Waiting = wait.Explain()

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -52,7 +53,7 @@ func render(v *session.Visit, status int, p page) error {
 	if !v.Allows(access.FeatureTransforms) {
 		return session.ErrNoPage
 	}
-	events, err := display.ListEvents(v, service.ListEventsRequest{Listing: paging.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
+	events, err := display.ListEvents(v, history.ListEventsRequest{Listing: paging.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (p *page) loadSelected(v *session.Visit) error {
 		return nil
 	}
 	chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
-	e, err := session.Call(v, v.Service.GetEvent, apitypes.ByEvent{ID: chosen.Get("event_id"), TenantID: chosen.Get("tenant_id")})
+	e, err := session.Call(v, v.Service.History.GetEvent, apitypes.ByEvent{ID: chosen.Get("event_id"), TenantID: chosen.Get("tenant_id")})
 	_, refused := forms.InvalidInput(err)
 	switch {
 	case refused, e.Erased:

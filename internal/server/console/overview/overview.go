@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -52,7 +53,7 @@ func show(v *session.Visit) error {
 		p.Chart = &c
 	}
 	if p.Standing.DeadLetters > 0 {
-		l, err := display.ListDeadLetters(v, service.ListDeadLettersRequest{Listing: paging.Listing{Limit: 5}})
+		l, err := display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: paging.Listing{Limit: 5}})
 		if err != nil {
 			return err
 		}

@@ -10,14 +10,14 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // replay is a background job that delivers past events again.
 type replay struct {
-	service.ReplayView
+	history.ReplayView
 	Endpoint *display.Endpoint // nil: it isn't there any more
 }
 
@@ -39,11 +39,11 @@ type replaysPage struct {
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "webhook_id")
-	found, err := session.Call(v, v.Service.ListReplays, service.ListReplaysRequest{Listing: v.Listing(tables.Rows), WebhookID: shown.Get("webhook_id")})
+	found, err := session.Call(v, v.Service.History.ListReplays, history.ListReplaysRequest{Listing: v.Listing(tables.Rows), WebhookID: shown.Get("webhook_id")})
 	if err != nil {
 		return err
 	}
-	l := tables.MapItems(found, func(r service.ReplayView) replay { return replay{ReplayView: r} })
+	l := tables.MapItems(found, func(r history.ReplayView) replay { return replay{ReplayView: r} })
 	ids := make([]string, len(l.Items))
 	for i, r := range l.Items {
 		ids[i] = r.WebhookID
@@ -56,7 +56,7 @@ func list(v *session.Visit) error {
 }
 
 func replayPart(v *session.Visit, page, part string) error {
-	found, err := session.Call(v, v.Service.GetReplay, v.ByID())
+	found, err := session.Call(v, v.Service.History.GetReplay, v.ByID())
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func replayPart(v *session.Visit, page, part string) error {
 
 func cancel(v *session.Visit) error {
 	id := v.R.PathValue("id")
-	if _, err := session.Call(v, v.Service.CancelReplay, v.ByID()); err != nil {
+	if _, err := session.Call(v, v.Service.History.CancelReplay, v.ByID()); err != nil {
 		return err
 	}
 	return v.Redirect("/replays/" + format.Segment(id) + "?done=cancelled")
@@ -77,7 +77,7 @@ func cancel(v *session.Visit) error {
 
 // start delivers an endpoint's past events again, as a background job.
 func start(v *session.Visit) error {
-	in := service.ReplayInput{Background: true, Status: v.R.PostForm.Get("status")}
+	in := history.ReplayInput{Background: true, Status: v.R.PostForm.Get("status")}
 	for _, bound := range []struct {
 		name string
 		to   **time.Time
@@ -92,7 +92,7 @@ func start(v *session.Visit) error {
 		}
 		*bound.to = &t
 	}
-	out, err := session.Call(v, v.Service.Replay, service.ReplayRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Body: in})
+	out, err := session.Call(v, v.Service.History.Replay, history.ReplayRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Body: in})
 	if err != nil {
 		return endpoints.ShowRefused(v, err)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 )
 
 // How often the progress is read again, in seconds. Retries are at least seconds apart,
@@ -22,12 +22,12 @@ const (
 type undeliveredPage struct {
 	Endpoint display.Endpoint
 	Held     bool
-	Count    service.Undelivered
+	Count    history.Undelivered
 	Progress *progress // nil before the button is pressed
 }
 
 // progress is the state of a job and its deliveries.
-type progress struct{ service.UndeliveredProgress }
+type progress struct{ history.UndeliveredProgress }
 
 // Running reports whether the job is still looking for events.
 func (p progress) Running() bool { return p.Replay.State == string(surehook.ReplayRunning) }
@@ -84,7 +84,7 @@ func showCount(v *session.Visit) (err error) {
 	if err := p.loadEndpoint(v); err != nil {
 		return err
 	}
-	p.Count, err = session.Call(v, v.Service.CountUndelivered, service.CountUndeliveredRequest{ByWebhook: v.ByWebhook(), Limit: service.MaxUndeliveredCount})
+	p.Count, err = session.Call(v, v.Service.History.CountUndelivered, history.CountUndeliveredRequest{ByWebhook: v.ByWebhook(), Limit: history.MaxUndeliveredCount})
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func undelivered(v *session.Visit) error {
 	if v.Query("replay") == "" {
 		return showCount(v)
 	}
-	found, err := session.Call(v, v.Service.GetUndeliveredProgress, apitypes.ByID{ID: v.Query("replay")})
+	found, err := session.Call(v, v.Service.History.GetUndeliveredProgress, apitypes.ByID{ID: v.Query("replay")})
 	if err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func undelivered(v *session.Visit) error {
 }
 
 func sendUndelivered(v *session.Visit) error {
-	in := service.SendUndeliveredRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Enable: v.R.PostForm.Has("enable")}
-	out, err := session.Call(v, v.Service.SendUndelivered, in)
+	in := history.SendUndeliveredRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Enable: v.R.PostForm.Has("enable")}
+	out, err := session.Call(v, v.Service.History.SendUndelivered, in)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -186,7 +187,7 @@ func (p searchPage) foundNothingFor(c tenantCandidates) bool {
 
 // addMatches runs a search, and keeps it unless it is complete and found nothing.
 func (p *searchPage) addMatches(v *session.Visit, m dataMatches) (err error) {
-	in := service.ListEventsRequest{Listing: paging.Listing{Limit: rankedMatches}, Search: m.Text, TenantID: m.query().Get("tenant_id")}
+	in := history.ListEventsRequest{Listing: paging.Listing{Limit: rankedMatches}, Search: m.Text, TenantID: m.query().Get("tenant_id")}
 	if m.List, err = display.ListEvents(v, in); err != nil {
 		return err
 	}

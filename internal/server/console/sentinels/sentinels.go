@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -47,7 +48,7 @@ func showSentinel(v *session.Visit, status int, p sentinelPage) error {
 		return err
 	}
 	p.Letters = format.ValueOrZero(p.Watch.DeliveryStatus).Dead > 0
-	if p.Attempts, err = display.ListAttempts(v, service.ListWebhookAttemptsRequest{ByWebhook: v.ByWebhook(), Listing: v.Listing(display.AttemptRows)}); err != nil {
+	if p.Attempts, err = display.ListAttempts(v, history.ListWebhookAttemptsRequest{ByWebhook: v.ByWebhook(), Listing: v.Listing(display.AttemptRows)}); err != nil {
 		return err
 	}
 	p.More = tables.More(nil, p.Attempts.Next)

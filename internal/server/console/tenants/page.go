@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -58,7 +59,7 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
 		return err
 	}
-	if p.Letters, err = display.ListDeadLetters(v, service.ListDeadLettersRequest{Listing: first, TenantID: id}); err != nil {
+	if p.Letters, err = display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: first, TenantID: id}); err != nil {
 		return err
 	}
 	if p.Usage, err = usage.OfTenant(v, id); err != nil {

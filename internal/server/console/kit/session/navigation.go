@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -18,7 +19,7 @@ func (v *Visit) usedSections() map[string]bool {
 	used["sessions"] = err != nil || inUse.Sessions
 	switch {
 	case v.Portal():
-		used["replays"] = hasItems(Call(v, v.Service.ListReplays, service.ListReplaysRequest{Listing: first}))
+		used["replays"] = hasItems(Call(v, v.Service.History.ListReplays, history.ListReplaysRequest{Listing: first}))
 		types, err := Call(v, v.Service.EventTypes.ListEventTypes, apitypes.NoInput{})
 		used["event-types"] = err != nil || len(types.Items) > 0
 	case v.Platform():

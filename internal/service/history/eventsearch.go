@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"context"
@@ -47,7 +47,7 @@ type textQuery struct {
 func (s *Service) searchText(ctx context.Context, c *access.Principal, f surehook.EventFilter, q textQuery, p surehook.Page) (rows []*surehook.Event, resume int64, err error) {
 	t := &textSearch{s: s, caller: c, filter: f, matcher: newTextMatcher(q.text), limit: p.Limit, excerpts: q.excerpts,
 		deadline: time.Now().Add(storage.ScanTimeLimit), bytesLeft: searchBytes, cursor: p.Cursor}
-	scanLimit := s.opt.LookThrough
+	scanLimit := s.scanLimit
 	if filterLimit := s.eventScanLimit(f); filterLimit > 0 {
 		scanLimit = min(scanLimit, filterLimit)
 	}
@@ -119,7 +119,7 @@ func (t *textSearch) searchableData(ctx context.Context, events []*surehook.Even
 			keys = append(keys, ev.Key)
 		}
 	}
-	return t.s.payloads(ctx, keys, maxBytes)
+	return Payloads(ctx, t.s.caps.Payloads, keys, maxBytes)
 }
 
 // add records a match. data is nil if the caller may not read it.

@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"cmp"
@@ -180,9 +180,9 @@ func (s *Service) eventScanLimit(f surehook.EventFilter) int {
 		}
 	case f.Endpoint != 0:
 		// A tenth, because each row costs more, for each of attempts, pending rows and dead letters.
-		return 3 * ((s.opt.LookThrough + 9) / 10)
+		return 3 * ((s.scanLimit + 9) / 10)
 	case byContent:
-		return s.opt.LookThrough
+		return s.scanLimit
 	case f.Status == surehook.Succeeded:
 		return math.MaxInt
 	}
@@ -228,9 +228,9 @@ func (s *Service) GetEvent(ctx context.Context, c *access.Principal, in apitypes
 	return &v, err
 }
 
-// payloads reads the data of events in the given order, until it has at least maxBytes.
+// Payloads reads the data of events in the given order, until it has at least maxBytes.
 // Events that are gone, erased or damaged have none.
-func (s *Service) payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error) {
+func Payloads(ctx context.Context, from storage.PayloadReader, events []int64, maxBytes int) (map[int64][]byte, error) {
 	var distinct []int64
 	for _, key := range events {
 		if !slices.Contains(distinct, key) {
@@ -240,7 +240,7 @@ func (s *Service) payloads(ctx context.Context, events []int64, maxBytes int) (m
 	if len(distinct) == 0 {
 		return map[int64][]byte{}, nil
 	}
-	return s.caps.Payloads.Payloads(ctx, distinct, maxBytes)
+	return from.Payloads(ctx, distinct, maxBytes)
 }
 
 // tenantsWithEvent returns up to limit of the tenants that have an event with an ID: those
@@ -379,6 +379,6 @@ func (s *Service) ListEventAttempts(ctx context.Context, c *access.Principal, in
 	visible := s.policy.VisibleEndpoints(ctx, c)
 	return paging.Sift("event-attempts", p, read, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
-			return s.viewAttempt(ctx, c, &a), visible(a.EndpointKey, a.EndpointID)
+			return ViewAttempt(ctx, s.policy, c, &a), visible(a.EndpointKey, a.EndpointID)
 		})
 }

@@ -1,4 +1,4 @@
-package service_test
+package history_test
 
 import (
 	"encoding/json"
@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/eventtypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -62,7 +63,7 @@ type seededEvent struct {
 }
 
 // matches is the oracle.
-func (e seededEvent) matches(x searcher, in service.ListEventsRequest) bool {
+func (e seededEvent) matches(x searcher, in history.ListEventsRequest) bool {
 	has := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(in.Search)) }
 	switch {
 	case x.tenant != "" && x.tenant != e.tenant, x.partner != "" && x.partner != e.partner:
@@ -143,9 +144,9 @@ func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEv
 }
 
 // searchAll follows the cursors to the end.
-func searchAll(t *testing.T, s *servicetest.Node, c *access.Principal, in service.ListEventsRequest) (ids []string, pages int) {
+func searchAll(t *testing.T, s *servicetest.Node, c *access.Principal, in history.ListEventsRequest) (ids []string, pages int) {
 	for {
-		page := must(s.ListEvents(t.Context(), c, in))
+		page := must(s.History.ListEvents(t.Context(), c, in))
 		pages++
 		for _, e := range page.Items {
 			ids = append(ids, e.ID)
@@ -165,9 +166,9 @@ func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 		events := seedEvents(t, s, r)
 		matched := 0
 		for _, x := range searchers {
-			filters := []service.ListEventsRequest{{}, {}, {Type: "mail.received"}}
+			filters := []history.ListEventsRequest{{}, {}, {Type: "mail.received"}}
 			if x.partner == "" && x.tenant != "globex" {
-				filters = append(filters, service.ListEventsRequest{Status: "pending", TenantID: "acme"})
+				filters = append(filters, history.ListEventsRequest{Status: "pending", TenantID: "acme"})
 			}
 			for _, word := range append([]string{"%", "_", "'", "nowhere"}, searchWords...) {
 				in := filters[r.IntN(len(filters))]
@@ -195,13 +196,13 @@ func TestSearchStopsAtItsLimitsAndResumes(t *testing.T) {
 	testkit.SkipUnderRace(t, "it makes one call at a time")
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSearchService(t, dsn, 2000)
-		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {service.SearchBytes/200_000 + 20, 200_000}} {
+		for tenant, c := range map[string]struct{ events, bytes int }{"many": {2500, 1}, "large": {history.SearchBytes/200_000 + 20, 200_000}} {
 			oldest := must(s.Engine.Publish(t.Context(), surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"needle"`)}))
 			filler := surehook.Event{Tenant: tenant, Type: "a.b", Data: []byte(`"` + strings.Repeat("x", c.bytes) + `"`)}
 			for batch := range slices.Chunk(slices.Repeat([]surehook.Event{filler}, c.events), 50) {
 				must(s.Engine.Enqueue(t.Context(), batch...))
 			}
-			ids, pages := searchAll(t, s, searcher{tenant: tenant}.principal(t, s), service.ListEventsRequest{Search: "needle"})
+			ids, pages := searchAll(t, s, searcher{tenant: tenant}.principal(t, s), history.ListEventsRequest{Search: "needle"})
 			if pages < 2 || !slices.Equal(ids, []string{oldest.ID}) {
 				t.Errorf("%s: found %v in %d pages", tenant, ids, pages)
 			}
@@ -236,7 +237,7 @@ func TestFindEventsByAnyID(t *testing.T) {
 			{searcher{tenant: "other"}, "shared", "", ""},
 		} {
 			var tenants []string
-			for _, e := range must(s.FindEvents(t.Context(), c.caller.principal(t, s), service.FindEventsRequest{ID: c.id, TenantID: c.tenant})).Items {
+			for _, e := range must(s.History.FindEvents(t.Context(), c.caller.principal(t, s), history.FindEventsRequest{ID: c.id, TenantID: c.tenant})).Items {
 				tenants = append(tenants, string(e.TenantID))
 			}
 			if got := strings.Join(tenants, " "); got != c.want {
@@ -245,3 +246,5 @@ func TestFindEventsByAnyID(t *testing.T) {
 		}
 	})
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

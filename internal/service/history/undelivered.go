@@ -1,9 +1,7 @@
-package service
+package history
 
 import (
 	"context"
-	"fmt"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -67,7 +65,7 @@ func (s *Service) SendUndelivered(ctx context.Context, c *access.Principal, in S
 			return nil, err
 		}
 	}
-	return idempotency.Do(ctx, s.Saved, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.saved, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
 		return s.sendUndelivered(ctx, c, ep, in.Enable)
 	})
 }
@@ -108,61 +106,4 @@ func (s *Service) GetUndeliveredProgress(ctx context.Context, c *access.Principa
 	}
 	progress, err := s.e.UndeliveredProgress(ctx, job)
 	return &UndeliveredProgress{Replay: viewReplay(job), UndeliveredProgress: progress}, err
-}
-
-// SkippedView reports the events that an endpoint's last outage left undelivered.
-type SkippedView struct {
-	Events        int                `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
-	Failed        int                `json:"failed" doc:"The number of other replayable events whose deliveries became dead letters in the outage."`
-	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
-	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped and failed events, replay from this time with status missed."`
-	AcceptedSince *time.Time         `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
-	Replay        string             `json:"replay,omitempty" doc:"The API request that replays the skipped and failed events."`
-}
-
-// CountSkipped counts events skipped while disabled.
-func (s *Service) CountSkipped(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*SkippedView, error) {
-	if _, err := s.gate.BeginWebhook(ctx, c, operation.WebhookSkipped, &in, in.ID); err != nil {
-		return nil, err
-	}
-	view, err := s.skipped(ctx, in.ID)
-	return &view, err
-}
-
-func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
-	found, err := s.e.Skipped(ctx, id)
-	if err != nil {
-		return SkippedView{}, err
-	}
-	if found.Events+found.Failed == 0 && !found.More {
-		return SkippedView{}, nil
-	}
-	view := SkippedView{Events: found.Events, Failed: found.Failed, More: found.More, Since: apitypes.Timestamp(found.Since)}
-	var bounds string
-	if !found.More {
-		bounds = fmt.Sprintf(`"since":%q,`, found.Since.UTC().Format(time.RFC3339Nano))
-	}
-	if !found.AcceptedSince.IsZero() {
-		view.AcceptedSince = new(found.AcceptedSince.UTC())
-		bounds += fmt.Sprintf(`"accepted_since":%q,`, view.AcceptedSince.Format(time.RFC3339Nano))
-	}
-	view.Replay = fmt.Sprintf(`POST /v1/webhooks/%s/replay {"status":"missed",%s"background":true}`, id, bounds)
-	return view, nil
-}
-
-// reportSkipped returns the events that a newly enabled endpoint missed, or nil.
-// The endpoint is already enabled, so a failure to count does not fail the request.
-func (s *Service) reportSkipped(ctx context.Context, c *access.Principal, id string) *SkippedView {
-	if s.gate.TakeTurn(c, operation.WebhookSkipped.Cost) != nil {
-		return nil // the caller has gone
-	}
-	view, err := s.skipped(ctx, id)
-	if err != nil {
-		s.log.Warn("cannot count the events that an endpoint skipped", "webhook_id", id, "error", err)
-	}
-	if view.Replay == "" {
-		return nil
-	}
-	s.log.Warn("events were skipped while the endpoint was disabled", "webhook_id", id, "events", view.Events, "failed", view.Failed, "more", view.More, "replay", view.Replay)
-	return &view
 }

@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"cmp"
@@ -94,7 +94,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *access.Principal, in GetAtt
 	if err != nil {
 		return nil, err
 	}
-	view := s.viewAttempt(ctx, c, a)
+	view := ViewAttempt(ctx, s.policy, c, a)
 	var sent *surehook.SentRequest
 	if withheld == "" && ev.Damaged == "" {
 		sent = s.e.SentRequest(ctx, a, ev)
@@ -103,7 +103,7 @@ func (s *Service) GetAttempt(ctx context.Context, c *access.Principal, in GetAtt
 		withoutData.Erased = true // which also leaves out its headers and the values of a request transform
 		sent = s.e.SentRequest(ctx, a, &withoutData)
 	}
-	request := viewRequest(sent, withheld)
+	request := ViewRequest(sent, withheld)
 	if request != nil {
 		request.Recipe = s.parts.RequestRecipe(ctx, a, ev, sent)
 	}
@@ -113,7 +113,9 @@ func (s *Service) GetAttempt(ctx context.Context, c *access.Principal, in GetAtt
 	return &AttemptDetail{view, request, viewResponse(new(s.policy.VisibleAttempt(ctx, c, a)), &view, withheld)}, nil
 }
 
-func viewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
+// ViewRequest returns the view of a request, or nil if there is none. Unless withheld is empty,
+// it is the reason for which the view has no body.
+func ViewRequest(sent *surehook.SentRequest, withheld string) *AttemptRequest {
 	if sent == nil {
 		return nil
 	}
@@ -179,7 +181,7 @@ func (s *Service) ListWebhookAttempts(ctx context.Context, c *access.Principal, 
 	}
 	out := paging.NewList("attempts", p, rows, func(a surehook.Attempt) int64 { return a.Key },
 		func(a surehook.Attempt) (AttemptView, bool) {
-			return s.viewAttempt(ctx, c, &a), c.SeesStatus(a.EventSchedule)
+			return ViewAttempt(ctx, s.policy, c, &a), c.SeesStatus(a.EventSchedule)
 		})
 	return out.ResumeAt("attempts", resume), nil
 }
@@ -200,7 +202,7 @@ func (s *Service) searchAttempts(ctx context.Context, c *access.Principal, ep *s
 		}
 		f.Event = ev.Key
 	}
-	return paging.SearchInSteps(p, s.opt.LookThrough, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
+	return paging.SearchInSteps(p, s.scanLimit, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
 		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
 	})
 }

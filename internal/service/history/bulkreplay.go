@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"context"
@@ -78,7 +78,7 @@ func (s *Service) BulkReplayDeadLetters(ctx context.Context, c *access.Principal
 	if err := s.gate.Begin(c, operation.BulkReplayDeadLetters, &in); err != nil {
 		return nil, err
 	}
-	return idempotency.Do(ctx, s.Saved, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {
+	return idempotency.Do(ctx, s.saved, c, "bulkReplayDead", in.IdempotencyKey, in.Body, func() (*BulkReplayResult, error) {
 		selection := s.lettersByFilter
 		if in.Body.IDs != nil {
 			selection = s.lettersByID
@@ -161,20 +161,6 @@ func (s *Service) lettersByFilter(ctx context.Context, c *access.Principal, in *
 		}
 	}
 	return out, nil
-}
-
-// deadLetterFilter limits a request's filter to what the caller may see.
-func (s *Service) deadLetterFilter(ctx context.Context, c *access.Principal, in *ListDeadLettersRequest) (f surehook.DeadLetterFilter, err error) {
-	f = surehook.DeadLetterFilter{For: c.Viewer(), Since: in.Since, Until: in.Until}
-	if f.Tenant, err = c.Scope(in.TenantID); err != nil {
-		return f, err
-	}
-	ep, err := s.policy.EndpointFilter(ctx, c, in.WebhookID)
-	if err != nil {
-		return f, err
-	}
-	f.Endpoint = ep.Key
-	return f, nil
 }
 
 const positionFormat = "replay-%x-%x"

@@ -1,4 +1,4 @@
-package service_test
+package history_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -37,7 +38,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	})
 	expect := func(who string, c *access.Principal, want bool) {
 		t.Helper()
-		for _, view := range []any{must(s.GetEvent(ctx, c, by)), must(s.GetAttempt(ctx, c, service.GetAttemptRequest{ByEvent: by, AttemptID: attempts[0].ID}))} {
+		for _, view := range []any{must(s.History.GetEvent(ctx, c, by)), must(s.History.GetAttempt(ctx, c, history.GetAttemptRequest{ByEvent: by, AttemptID: attempts[0].ID}))} {
 			if text := string(must(json.Marshal(view))); strings.Contains(text, value) != want {
 				t.Errorf("%s sees %s", who, text)
 			}

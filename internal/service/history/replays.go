@@ -1,4 +1,4 @@
-package service
+package history
 
 import (
 	"context"
@@ -105,7 +105,7 @@ func (s *Service) Replay(ctx context.Context, c *access.Principal, in ReplayRequ
 	if err != nil {
 		return nil, err
 	}
-	return idempotency.Do(ctx, s.Saved, c, "replay:"+in.ID, in.IdempotencyKey, in.Body, func() (*Queued, error) {
+	return idempotency.Do(ctx, s.saved, c, "replay:"+in.ID, in.IdempotencyKey, in.Body, func() (*Queued, error) {
 		return s.startReplay(ctx, c, ep, &in.Body)
 	})
 }

@@ -1,0 +1,4 @@
+package history
+
+// SearchBytes is how much event data one page of a search reads.
+const SearchBytes = searchBytes

@@ -1,0 +1,34 @@
+package history
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/idempotency"
+)
+
+// Service has the use cases of history and replay.
+type Service struct {
+	e         *engine.Engine
+	store     surehook.Store
+	caps      *storage.Capabilities
+	parts     *engineparts.Common
+	gate      *access.Gate
+	policy    *access.Policy
+	saved     *idempotency.Results
+	now       func() time.Time
+	log       *slog.Logger
+	scanLimit int // the rows that one page of a search may examine
+}
+
+// New returns a Service.
+func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, saved *idempotency.Results,
+	now func() time.Time, log *slog.Logger, scanLimit int) *Service {
+	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+		policy: policy, saved: saved, now: now, log: log, scanLimit: scanLimit}
+}
