@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/publish"
+	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -74,6 +75,7 @@ type Service struct {
 	Profiles   *customprofiles.Service
 	Publish    *publish.Service
 	History    *history.Service
+	Pull       *pull.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -91,9 +93,6 @@ type Service struct {
 	standings                    *standings
 	started                      time.Time
 	applying, importing, reading *semaphore.Weighted
-
-	closing context.Context // ends when requests that wait are to be answered
-	close   context.CancelFunc
 }
 
 // CheckStore returns an error for a custom store. The use cases call the capabilities that
@@ -117,7 +116,6 @@ func New(opt Options) *Service {
 		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
 	}
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
-	s.closing, s.close = context.WithCancel(context.Background())
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.caps = s.parts.Capabilities
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
@@ -143,16 +141,14 @@ func New(opt Options) *Service {
 	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
 	s.Publish = publish.New(s.e, s.gate, s.types)
 	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
+	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }
 
-// EndWaits ends long polls and streams, because the server is about to stop.
-func (s *Service) EndWaits() { s.close() }
-
 // Close saves what is kept in memory. Call it after the last request.
 func (s *Service) Close(ctx context.Context) {
-	s.EndWaits()
+	s.Pull.EndWaits()
 	s.Auth.Close(ctx)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 // ListWebhooksRequest is the input of ListWebhooks.
@@ -37,7 +38,7 @@ func (s *Service) ListWebhooks(ctx context.Context, c *access.Principal, in List
 		f.Enabled = new(in.Enabled == "true")
 	}
 	if in.SessionID != "" {
-		if f.Inbox, err = s.inboxOf(ctx, c, BySession{ID: in.SessionID, TenantID: in.TenantID, PartnerID: in.PartnerID}); err != nil {
+		if f.Inbox, err = s.inboxOf(ctx, c, pull.BySession{ID: in.SessionID, TenantID: in.TenantID, PartnerID: in.PartnerID}); err != nil {
 			return nil, err
 		}
 	}
@@ -75,10 +76,10 @@ func (s *Service) fullViews(ctx context.Context, c *access.Principal, rows []*su
 			return nil, err
 		}
 	}
-	inboxes, err := s.inboxes(ctx, keys)
+	sizes, err := pull.Inboxes(ctx, s.store, keys)
 	out := make(map[int64]WebhookView, len(rows))
 	for i, e := range rows {
-		if in, ok := inboxes[e.Key]; ok {
+		if in, ok := sizes[e.Key]; ok {
 			shown[i].Inbox = &in
 		}
 		if a, ok := latest[e.Key]; ok && a.Status != surehook.AttemptSucceeded {
@@ -116,4 +117,17 @@ func (s *Service) oneWebhook(ctx context.Context, c *access.Principal, e *sureho
 		return nil, err
 	}
 	return &v[0], nil
+}
+
+// inboxOf finds a session's inbox.
+func (s *Service) inboxOf(ctx context.Context, c *access.Principal, in pull.BySession) (int64, error) {
+	of, err := c.SessionScope(in.TenantID, in.PartnerID)
+	if err != nil {
+		return 0, err
+	}
+	p, err := s.store.PullSession(ctx, of.Tenant, of.Partner, in.ID)
+	if err != nil {
+		return 0, err
+	}
+	return p.Key, nil
 }

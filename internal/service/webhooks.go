@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 // Limits override the profile's, within bounds.
@@ -144,7 +145,7 @@ type WebhookView struct {
 	Urgency             string              `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
 	LastError           apitypes.NullString `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
 	LastStatus          int                 `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
-	Inbox               *InboxView          `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
+	Inbox               *pull.InboxView     `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Skipped             *SkippedView        `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 	Warnings            []string            `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
 
@@ -441,4 +442,27 @@ func (s *Service) CheckURL(ctx context.Context, c *access.Principal, in CheckURL
 type ListWebhookHistoryRequest struct {
 	apitypes.ByWebhook
 	paging.Listing
+}
+
+const toPull = "pull"
+
+func target(e *surehook.Endpoint) string {
+	if e.Pulled() {
+		return toPull
+	}
+	return "webhook"
+}
+
+// missing refuses what doesn't go with a webhook's target.
+func missing(b *WebhookInput) error {
+	pull := b.Target == toPull
+	switch {
+	case !pull && b.URL == "":
+		return surehook.Invalid("url", "is required")
+	case !pull && b.SessionID != "":
+		return surehook.Invalid("session_id", "requires target to be pull")
+	case !pull && b.Urgency != "":
+		return surehook.Invalid("urgency", "requires target to be pull")
+	}
+	return nil
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 const eventStream = "text/event-stream"
@@ -78,28 +78,28 @@ type StreamHeaders struct {
 func (h StreamHeaders) stream() bool { return strings.Contains(strings.ToLower(h.Accept), eventStream) }
 
 type pullWebhookIn struct {
-	service.PullWebhookRequest
+	pull.PullWebhookRequest
 	StreamHeaders
 }
 
 func (s *server) pullWebhook(ctx context.Context, c *access.Principal, in pullWebhookIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
-	result, err := s.svc.PullWebhook(ctx, c, in.PullWebhookRequest)
+	result, err := s.svc.Pull.PullWebhook(ctx, c, in.PullWebhookRequest)
 	return s.pullResponse(result, in.LastEventID), err
 }
 
 type pullSessionIn struct {
-	service.PullSessionRequest
+	pull.PullSessionRequest
 	StreamHeaders
 }
 
 func (s *server) pullSession(ctx context.Context, c *access.Principal, in pullSessionIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
-	result, err := s.svc.PullSession(ctx, c, in.PullSessionRequest)
+	result, err := s.svc.Pull.PullSession(ctx, c, in.PullSessionRequest)
 	return s.pullResponse(result, in.LastEventID), err
 }
 
-func (s *server) pullResponse(result *service.PullResult, lastEventID string) *huma.StreamResponse {
+func (s *server) pullResponse(result *pull.PullResult, lastEventID string) *huma.StreamResponse {
 	return &huma.StreamResponse{Body: func(hctx huma.Context) {
 		if result.Stream != nil {
 			s.streamInbox(hctx, result.Stream, lastEventID)

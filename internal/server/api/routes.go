@@ -208,20 +208,20 @@ func (s *server) pulls() {
 		summary: "Pull an endpoint's events", about: about}, s.pullWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/ack", spec: operation.AckEvents, tag: tag, summary: "Acknowledge an endpoint's events",
 		about:   "Marks the deliveries up to the cursor as succeeded. This operation is safe to repeat.",
-		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.AckWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", spec: operation.GetInbox, tag: tag, summary: "Get an endpoint's inbox size"}, s.svc.GetInbox)
+		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.Pull.AckWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/inbox", spec: operation.GetInbox, tag: tag, summary: "Get an endpoint's inbox size"}, s.svc.Pull.GetInbox)
 	route(s, op{method: "GET", path: "/v1/sessions", spec: operation.ListSessions, tag: tag, summary: "List sessions",
-		about: "Returns the newest first."}, s.svc.ListSessions)
+		about: "Returns the newest first."}, s.svc.Pull.ListSessions)
 	route(s, op{method: "PUT", path: "/v1/sessions/{id}", spec: operation.OpenSession, tag: tag, summary: "Open a session or keep it alive",
 		about:   "If the session has ended, this fails with `session_not_alive`. Set `anew` to start a new session with the same ID.",
-		example: `{"anew":true}`}, s.svc.OpenSession)
-	route(s, op{method: "GET", path: "/v1/sessions/{id}", spec: operation.GetSession, tag: tag, summary: "Get a session"}, s.svc.GetSession)
+		example: `{"anew":true}`}, s.svc.Pull.OpenSession)
+	route(s, op{method: "GET", path: "/v1/sessions/{id}", spec: operation.GetSession, tag: tag, summary: "Get a session"}, s.svc.Pull.GetSession)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/sessions/{id}", spec: operation.CloseSession, tag: tag, summary: "Close a session",
-		about: "Disables the session's endpoints. Events left in its inbox become dead letters."}, s.svc.CloseSession)
+		about: "Disables the session's endpoints. Events left in its inbox become dead letters."}, s.svc.Pull.CloseSession)
 	register(s, op{method: "GET", path: "/v1/sessions/{id}/events", spec: operation.PullSession, tag: tag, out: PullView{}, stream: true,
 		summary: "Pull a session's events", about: "The first pull opens the session. " + about}, s.pullSession)
 	route(s, op{method: "POST", path: "/v1/sessions/{id}/ack", spec: operation.AckSession, tag: tag, summary: "Acknowledge a session's events",
-		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.AckSession)
+		example: `{"cursor":"NEXT_CURSOR"}`}, s.svc.Pull.AckSession)
 }
 
 func (s *server) sources() {

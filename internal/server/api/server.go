@@ -83,7 +83,7 @@ type Handler struct{ *server }
 func (h *Handler) Service() *service.Service { return h.svc }
 
 // EndWaits ends long polls and streams, because the server is about to stop.
-func (h *Handler) EndWaits() { h.svc.EndWaits() }
+func (h *Handler) EndWaits() { h.svc.Pull.EndWaits() }
 
 // Close closes the service, after the last request.
 func (h *Handler) Close(ctx context.Context) { h.svc.Close(ctx) }

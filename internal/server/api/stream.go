@@ -12,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 const streamWrite = 30 * time.Second // that a reader may take for what is written to it
@@ -48,7 +48,7 @@ func lines(b, data []byte) []byte {
 }
 
 // streamInbox goes on until the reader has gone, may read no more, or the server stops.
-func (s *server) streamInbox(hctx huma.Context, inbox *service.Stream, lastEventID string) {
+func (s *server) streamInbox(hctx huma.Context, inbox *pull.Stream, lastEventID string) {
 	defer inbox.Close()
 	r, w := humago.Unwrap(hctx)
 	t := &stream{w: w, out: http.NewResponseController(w)}

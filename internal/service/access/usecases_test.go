@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
+	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -100,7 +101,7 @@ func messageUseCases(f fixture) []useCase {
 func tenantUseCases(f fixture) []useCase {
 	hook, inbox, event, session := apitypes.ByWebhook{ID: f.hook}, apitypes.ByWebhook{ID: f.inbox}, apitypes.ByEvent{ID: f.dead[0].EventID}, acmeSession
 	delivery := history.ByDelivery{ByWebhook: hook, EventID: event.ID}
-	ackWebhook, ackSession := service.AckWebhookRequest{ByWebhook: inbox}, service.AckSessionRequest{BySession: session}
+	ackWebhook, ackSession := pull.AckWebhookRequest{ByWebhook: inbox}, pull.AckSessionRequest{BySession: session}
 	ackWebhook.Body.Cursor, ackSession.Body.Cursor = f.inboxCursor, f.sessionCursor
 	var discard, replay history.DeadLettersRequest
 	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
@@ -134,13 +135,13 @@ func tenantUseCases(f fixture) []useCase {
 		{"ListNodes", apitypes.NoInput{}, readPlatform},
 		{"ListQueues", apitypes.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},
-		{"PullWebhook", service.PullWebhookRequest{ByWebhook: inbox}, write},
+		{"PullWebhook", pull.PullWebhookRequest{ByWebhook: inbox}, write},
 		{"AckWebhook", ackWebhook, write},
 		{"GetInUse", apitypes.NoInput{}, list},
-		{"ListSessions", service.ListSessionsRequest{}, list},
+		{"ListSessions", pull.ListSessionsRequest{}, list},
 		{"GetSession", session, outcomes{ok, ok, ok, denied, ok}},
-		{"OpenSession", service.OpenSessionRequest{BySession: session}, writeNamed},
-		{"PullSession", service.PullSessionRequest{BySession: session}, writeNamed},
+		{"OpenSession", pull.OpenSessionRequest{BySession: session}, writeNamed},
+		{"PullSession", pull.PullSessionRequest{BySession: session}, writeNamed},
 		{"AckSession", ackSession, writeNamed},
 		{"ListSentinels", service.ListSentinelsRequest{}, list},
 		{"GetSentinel", apitypes.ByID{ID: f.sentinel}, read},
@@ -232,7 +233,7 @@ func adminUseCases(f fixture) []useCase {
 	}
 }
 
-var acmeSession = service.BySession{ID: "agent", TenantID: "acme"}
+var acmeSession = pull.BySession{ID: "agent", TenantID: "acme"}
 
 type fixture struct {
 	url, hook, inbox, attempt, replay, task, idle, sentinel, key, scheduled, inboxCursor, sessionCursor string
@@ -253,7 +254,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.replay = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: history.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
 	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
-	f.sessionCursor = must(s.PullSession(ctx, c, service.PullSessionRequest{BySession: acmeSession})).Page.Next
+	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
 	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) < 2; {
@@ -262,7 +263,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 		}
 	}
 	f.attempt = must(s.History.ListWebhookAttempts(ctx, c, history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
-	f.inboxCursor = must(s.PullWebhook(ctx, c, service.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
+	f.inboxCursor = must(s.Pull.PullWebhook(ctx, c, pull.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
 	f.recovery = must(s.History.SendUndelivered(ctx, c, history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent

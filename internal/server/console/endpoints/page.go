@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 // Page is one endpoint with what happens there.
@@ -37,10 +38,10 @@ type Page struct {
 	Latest   *display.Attempt // while it failed
 	Lane     service.WebhookQueue
 	Pending  service.PendingCount
-	Inbox    *service.InboxView // of an endpoint that has one of its own
-	Since    string             // from when on events may be missing there
-	Pulled   format.Time        // when events were acknowledged last
-	Command  string             // to pull with
+	Inbox    *pull.InboxView // of an endpoint that has one of its own
+	Since    string          // from when on events may be missing there
+	Pulled   format.Time     // when events were acknowledged last
+	Command  string          // to pull with
 
 	SecondaryOffer string // set if a rotation left the old secret in the secondary signature
 
@@ -104,7 +105,7 @@ func (p *Page) pulled(v *session.Visit) error {
 	if !p.Endpoint.Pulled() || p.Endpoint.SessionID != "" || len(p.Filter) > 0 || v.R.URL.Query().Get("cursor") != "" {
 		return nil
 	}
-	inbox, err := session.Call(v, v.Service.GetInbox, p.Endpoint.Ref())
+	inbox, err := session.Call(v, v.Service.Pull.GetInbox, p.Endpoint.Ref())
 	p.Inbox = &inbox
 	p.Command = display.PullCommand(v, "webhooks", p.Endpoint.ID, url.Values{})
 	for _, a := range p.Attempts.Items {

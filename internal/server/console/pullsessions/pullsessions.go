@@ -12,10 +12,11 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/pull"
 )
 
 // pullSession is a session that pulls.
-type pullSession service.PullSessionView
+type pullSession pull.PullSessionView
 
 // State is how the session does, in one word.
 func (r pullSession) State() string {
@@ -39,16 +40,16 @@ type sessionsPage struct {
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "tenant_id")
-	l, err := session.Call(v, v.Service.ListSessions, service.ListSessionsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id")})
+	l, err := session.Call(v, v.Service.Pull.ListSessions, pull.ListSessionsRequest{Listing: v.Listing(tables.Rows), TenantID: shown.Get("tenant_id")})
 	if err != nil {
 		return err
 	}
-	readers := tables.MapItems(l, func(s service.PullSessionView) pullSession { return pullSession(s) })
+	readers := tables.MapItems(l, func(s pull.PullSessionView) pullSession { return pullSession(s) })
 	return v.Show("sessions.html", sessionsPage{readers, shown, tables.More(shown, l.Next)})
 }
 
-func bySession(v *session.Visit) service.BySession {
-	return service.BySession{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id"), PartnerID: v.Query("partner_id")}
+func bySession(v *session.Visit) pull.BySession {
+	return pull.BySession{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id"), PartnerID: v.Query("partner_id")}
 }
 
 // sessionPage is one session with what feeds it.
@@ -63,7 +64,7 @@ type sessionPage struct {
 
 func showSession(v *session.Visit, status int, problem string) error {
 	by := bySession(v)
-	session, err := session.Call(v, v.Service.GetSession, by)
+	session, err := session.Call(v, v.Service.Pull.GetSession, by)
 	if err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func closeSession(v *session.Visit) error {
 	if !v.Confirmed() {
 		return showSession(v, http.StatusBadRequest, "Select the checkbox to confirm.")
 	}
-	if err := session.CallNoResult(v, v.Service.CloseSession, bySession(v)); err != nil {
+	if err := session.CallNoResult(v, v.Service.Pull.CloseSession, bySession(v)); err != nil {
 		return err
 	}
 	q.Set("done", "closed")

@@ -1,4 +1,4 @@
-package service
+package pull
 
 import (
 	"context"
@@ -179,13 +179,13 @@ func viewInbox(st surehook.InboxState) InboxView {
 	return InboxView{Events: st.Events, Bytes: st.Bytes, OldestAt: apitypes.Timestamp(st.Oldest), Dropped: st.Dropped}
 }
 
-// inboxes tells how full some are, by key.
-func (s *Service) inboxes(ctx context.Context, keys []int64) (map[int64]InboxView, error) {
+// Inboxes returns the sizes of inboxes, by their keys.
+func Inboxes(ctx context.Context, store surehook.Store, keys []int64) (map[int64]InboxView, error) {
 	out := make(map[int64]InboxView, len(keys))
 	if len(keys) == 0 {
 		return out, nil // with none, the store would give all
 	}
-	states, err := s.store.InboxStates(ctx, keys...)
+	states, err := store.InboxStates(ctx, keys...)
 	for _, st := range states {
 		out[st.Inbox] = viewInbox(st)
 	}
@@ -204,25 +204,21 @@ func (s *Service) GetInbox(ctx context.Context, c *access.Principal, in apitypes
 	return new(viewInbox(st)), nil
 }
 
-const toPull = "pull"
-
-func target(e *surehook.Endpoint) string {
-	if e.Pulled() {
-		return toPull
+// whileActive ends a long poll or a stream as soon as the caller's tenant is suspended.
+func (s *Service) whileActive(c *access.Principal, pull pullFunc) pullFunc {
+	if c.Tenant() == "" {
+		return pull
 	}
-	return "webhook"
+	return func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+		active, cancel := s.e.UntilSuspended(ctx, c.Tenant())
+		defer cancel()
+		page, err := pull(active, req)
+		if active.Err() != nil && ctx.Err() == nil {
+			return engine.PullPage{}, access.ErrTenantSuspended
+		}
+		return page, err
+	}
 }
 
-// missing refuses what doesn't go with a webhook's target.
-func missing(b *WebhookInput) error {
-	pull := b.Target == toPull
-	switch {
-	case !pull && b.URL == "":
-		return surehook.Invalid("url", "is required")
-	case !pull && b.SessionID != "":
-		return surehook.Invalid("session_id", "requires target to be pull")
-	case !pull && b.Urgency != "":
-		return surehook.Invalid("urgency", "requires target to be pull")
-	}
-	return nil
-}
+// EndWaits ends long polls and streams, because the server is about to stop.
+func (s *Service) EndWaits() { s.close() }

@@ -1,4 +1,4 @@
-package service
+package pull
 
 import (
 	"context"
@@ -39,24 +39,11 @@ type BySession struct {
 }
 
 func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*PullSessionView, error) {
-	inboxes, err := s.inboxes(ctx, []int64{p.Key})
+	sizes, err := Inboxes(ctx, s.store, []int64{p.Key})
 	if err != nil {
 		return nil, err
 	}
-	return new(viewPullSession(p, inboxes[p.Key])), nil
-}
-
-// inboxOf finds a session's inbox.
-func (s *Service) inboxOf(ctx context.Context, c *access.Principal, in BySession) (int64, error) {
-	of, err := c.SessionScope(in.TenantID, in.PartnerID)
-	if err != nil {
-		return 0, err
-	}
-	p, err := s.store.PullSession(ctx, of.Tenant, of.Partner, in.ID)
-	if err != nil {
-		return 0, err
-	}
-	return p.Key, nil
+	return new(viewPullSession(p, sizes[p.Key])), nil
 }
 
 // OpenSessionRequest is the input of OpenSession.
@@ -117,12 +104,12 @@ func (s *Service) ListSessions(ctx context.Context, c *access.Principal, in List
 		return nil, err
 	}
 	key := func(x *surehook.PullSession) int64 { return x.Key }
-	inboxes, err := s.inboxes(ctx, apitypes.MapSlice(rows, key))
+	sizes, err := Inboxes(ctx, s.store, apitypes.MapSlice(rows, key))
 	if err != nil {
 		return nil, err
 	}
 	return paging.NewList("sessions", p, rows, key,
-		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, inboxes[x.Key]), true }), nil
+		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, sizes[x.Key]), true }), nil
 }
 
 // CloseSession closes a session.

@@ -1,4 +1,4 @@
-package service_test
+package pull_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/publish"
+	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -13,7 +14,7 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
 	hook := must(s.CreateWebhook(ctx, owner, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
-	stream := must(s.PullWebhook(ctx, reader, service.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, service.PullOptions{Stream: true}})).Stream
+	stream := must(s.Pull.PullWebhook(ctx, reader, pull.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, pull.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
 	must(s.Publish.Publish(ctx, owner, publish.PublishRequest{Event: servicetest.AcmeEvent}))
 	if err := s.Keys.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
@@ -23,3 +24,5 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 		t.Errorf("a revoked key read %d events, error %v", len(page.Items), err)
 	}
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

@@ -1,4 +1,4 @@
-package service
+package pull
 
 import (
 	"context"
@@ -46,7 +46,7 @@ func (t *Stream) Next(ctx context.Context) (engine.PullPage, error) {
 	case err != nil && t.ended:
 		err = io.EOF
 	case err == nil:
-		if err = t.s.Auth.Reauthenticate(ctx, t.caller); err != nil {
+		if err = t.s.auth.Reauthenticate(ctx, t.caller); err != nil {
 			return engine.PullPage{}, err
 		}
 	}
