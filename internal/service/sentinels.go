@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -248,7 +249,7 @@ func (s *Service) pauseSentinel(ctx context.Context, c *access.Principal, id str
 
 func (s *Service) permitClauses(ctx context.Context, c *access.Principal, match []sentinel.MatchClause) error {
 	for _, m := range match {
-		if err := s.policy.PermitTypes(ctx, c, orAll(m.Types)); err != nil {
+		if err := s.policy.PermitTypes(ctx, c, catalog.OrAll(m.Types)); err != nil {
 			return err
 		}
 	}

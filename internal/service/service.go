@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -76,6 +77,7 @@ type Service struct {
 	Publish    *publish.Service
 	History    *history.Service
 	Pull       *pull.Service
+	Endpoints  *endpoints.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -142,6 +144,7 @@ func New(opt Options) *Service {
 	s.Publish = publish.New(s.e, s.gate, s.types)
 	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
 	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
+	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

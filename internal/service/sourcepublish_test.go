@@ -136,3 +136,5 @@ func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
 	}
 	must(s.Store.Event(t.Context(), new("globex"), "new"))
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

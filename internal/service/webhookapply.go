@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -25,9 +26,9 @@ const appliedSecretOverlap = 24 * time.Hour
 
 // ApplyWebhooksInput is the input of ApplyWebhooks.
 type ApplyWebhooksInput struct {
-	Endpoints []WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret, profile and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
-	DryRun    bool           `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
-	Prune     bool           `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
+	Endpoints []endpoints.WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret, profile and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
+	DryRun    bool                     `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
+	Prune     bool                     `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
 
 	Profiles []NamedProfile `json:"profiles,omitempty" maxItems:"100" doc:"Custom profiles to create or replace first. Prune never deletes a profile."`
 
@@ -119,7 +120,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 				return nil, err
 			}
 			if change.Action == actionCreate {
-				change.Warnings = append(change.Warnings, scopeWarnings(&in.Endpoints[i], change.created)...)
+				change.Warnings = append(change.Warnings, endpoints.ScopeWarnings(&in.Endpoints[i], change.created)...)
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
 				change.Warnings = append(change.Warnings, s.EventTypes.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
@@ -201,7 +202,7 @@ func newEndpointChange(name endpointName, id, action string) *endpointChange {
 	return &endpointChange{PlannedWebhook: PlannedWebhook{UID: name.uid, ID: id, TenantID: name.tenant, PartnerID: name.partner, Action: action}}
 }
 
-func (p *endpointPlanner) plan(ctx context.Context, in *WebhookInput) (*endpointChange, error) {
+func (p *endpointPlanner) plan(ctx context.Context, in *endpoints.WebhookInput) (*endpointChange, error) {
 	if in.UID == "" {
 		return nil, surehook.Invalid("uid", "is required")
 	}
@@ -227,11 +228,11 @@ func (p *endpointPlanner) plan(ctx context.Context, in *WebhookInput) (*endpoint
 	return p.planUpdate(ctx, ep, in)
 }
 
-func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, in *WebhookInput) (*endpointChange, error) {
-	if err := in.refusePlaceholders(); err != nil {
+func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, in *endpoints.WebhookInput) (*endpointChange, error) {
+	if err := refusePlaceholders(in); err != nil {
 		return nil, err
 	}
-	w, err := p.newWebhook(ctx, p.caller, in)
+	w, err := endpoints.NewWebhook(ctx, p.policy, p.caller, in)
 	if err != nil {
 		return nil, err
 	}
@@ -257,9 +258,9 @@ func (p *endpointPlanner) count(scope endpointScope, limit int) error {
 	return nil
 }
 
-func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *WebhookInput) (*endpointChange, error) {
-	in.keepHidden(ep)
-	w, err := p.newWebhook(ctx, p.caller, in)
+func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *endpoints.WebhookInput) (*endpointChange, error) {
+	keepHidden(in, ep)
+	w, err := endpoints.NewWebhook(ctx, p.policy, p.caller, in)
 	if err != nil {
 		return nil, err
 	}
@@ -359,7 +360,7 @@ func (s *Service) applyEndpoint(ctx context.Context, c *access.Principal, change
 	if change.secret == "" {
 		return nil
 	}
-	rotated, err := s.rotateSecret(ctx, c, change.ID, change.secret, change.overlap)
+	rotated, err := endpoints.Rotate(ctx, s.e, c, change.ID, change.secret, change.overlap)
 	if err != nil {
 		return err
 	}

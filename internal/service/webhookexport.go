@@ -3,25 +3,24 @@ package service
 import (
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // ExportedWebhook is an endpoint in the form that ApplyWebhooks takes.
 type ExportedWebhook struct {
-	WebhookInput
+	endpoints.WebhookInput
 	EventTypes []string `json:"event_types" doc:"The event types that the endpoint receives."`
 }
 
@@ -69,65 +68,35 @@ func isExported(ep *surehook.Endpoint) bool {
 	return isOperators(ep) && ep.Envelope != surehook.EnvelopeSvixOperational
 }
 
-// exportWebhook leaves out the defaults that no server setting changes.
 func exportWebhook(c *access.Principal, ep *surehook.Endpoint) ExportedWebhook {
-	w := WebhookInput{
-		UID:         nameOf(ep).uid,
-		TenantID:    ep.Tenant,
-		PartnerID:   ep.Partner,
-		Target:      unlessDefault(target(ep), "webhook"),
-		Urgency:     ep.Urgency,
-		IdentityIDs: ep.Identities,
-		Envelope:    unlessDefault(string(ep.Envelope), string(surehook.EnvelopeStandard)),
-		Signature:   unlessDefault(ep.Signature, "v1"),
-		Ordering:    unlessDefault(ordering(ep.Ordered), ordering(false)),
-	}
-	endpointsettings.Copy(&w, c.Readable(ep), "uid", "envelope", "signature", "enabled")
-	w.Batch = viewBatch(ep.Batch)
-	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
-	limits := viewLimits(ep.Limits)
-	if ep.Limits.LegacyConcurrency {
-		limits.Concurrency = 0 // a file that names the cap would make it a chosen one
-	}
-	if !reflect.ValueOf(limits).IsZero() {
-		w.Limits = &limits
-	}
-	if ep.DisabledReason == surehook.ReasonManual {
-		w.Enabled = new(false)
-	}
+	w := endpoints.InputOf(c, ep)
+	w.UID = nameOf(ep).uid
 	exportCredentials(&w, ep.Credentials)
 	return ExportedWebhook{WebhookInput: w, EventTypes: ep.EventTypes}
 }
 
-func unlessDefault(value, defaultValue string) string {
-	if value == defaultValue {
-		return ""
-	}
-	return value
-}
-
-func exportCredentials(w *WebhookInput, stored surehook.Credentials) {
+func exportCredentials(w *endpoints.WebhookInput, stored surehook.Credentials) {
 	if stored.OAuth2 != nil {
-		w.OAuth2 = new(OAuth2Input(*stored.OAuth2))
+		w.OAuth2 = new(endpoints.OAuth2Input(*stored.OAuth2))
 		w.OAuth2.TokenURL = credential.MaskURL(w.OAuth2.TokenURL)
 	}
 	if stored.BasicAuth != nil {
-		w.BasicAuth = &BasicAuthInput{Username: credential.Hidden} // the user name is often an API key
+		w.BasicAuth = &endpoints.BasicAuthInput{Username: credential.Hidden} // the user name is often an API key
 		if stored.BasicAuth.Password != "" {
 			w.BasicAuth.Password = credential.Hidden
 		}
 	}
 	if stored.TLS != nil {
-		w.TLS = new(TLSInput(*stored.TLS))
+		w.TLS = new(endpoints.TLSInput(*stored.TLS))
 	}
 	if stored.SecondarySignature != nil {
-		w.SecondarySignature = new(SecondarySignatureInput(*stored.SecondarySignature))
+		w.SecondarySignature = new(endpoints.SecondarySignatureInput(*stored.SecondarySignature))
 	}
 	if d := stored.Destination; d != nil {
-		w.Destination = &DestinationInput{Type: string(d.Type), Region: d.Region, Auth: string(d.Auth), AccessKeyID: d.AccessKeyID,
+		w.Destination = &endpoints.DestinationInput{Type: string(d.Type), Region: d.Region, Auth: string(d.Auth), AccessKeyID: d.AccessKeyID,
 			SecretAccessKey: d.SecretAccessKey, RoleARN: d.RoleARN, EventBus: d.EventBus, Source: d.Source}
 	}
-	for _, secret := range w.credentialSecrets() {
+	for _, secret := range credentialSecrets(w) {
 		if *secret != "" {
 			*secret = credential.Hidden
 		}
@@ -136,7 +105,7 @@ func exportCredentials(w *WebhookInput, stored surehook.Credentials) {
 
 // credentialSecrets returns, by path, the secrets that an update keeps if they are empty, and
 // that are otherwise required.
-func (b *WebhookInput) credentialSecrets() map[string]*string {
+func credentialSecrets(b *endpoints.WebhookInput) map[string]*string {
 	secrets := map[string]*string{}
 	if b.OAuth2 != nil {
 		secrets[credential.ClientSecret] = &b.OAuth2.ClientSecret
@@ -155,8 +124,8 @@ func (b *WebhookInput) credentialSecrets() map[string]*string {
 }
 
 // refusePlaceholders lists the values that an export left out, for an endpoint that is new here.
-func (b *WebhookInput) refusePlaceholders() error {
-	values := b.credentialSecrets()
+func refusePlaceholders(b *endpoints.WebhookInput) error {
+	values := credentialSecrets(b)
 	values["url"] = &b.URL
 	if b.OAuth2 != nil {
 		values["oauth2.token_url"] = &b.OAuth2.TokenURL
@@ -179,7 +148,7 @@ func (b *WebhookInput) refusePlaceholders() error {
 
 // keepHidden resolves the placeholders of an export against the stored endpoint. The engine
 // refuses one that has no stored value.
-func (b *WebhookInput) keepHidden(ep *surehook.Endpoint) {
+func keepHidden(b *endpoints.WebhookInput, ep *surehook.Endpoint) {
 	b.URL = unmasked(b.URL, ep.URL)
 	for name, value := range ep.Headers {
 		if b.Headers[name] == credential.Hidden {
@@ -190,17 +159,17 @@ func (b *WebhookInput) keepHidden(ep *surehook.Endpoint) {
 		b.OAuth2.TokenURL = unmasked(b.OAuth2.TokenURL, stored.TokenURL)
 	}
 	if stored := ep.Credentials.BasicAuth; stored != nil && b.BasicAuth != nil {
-		b.BasicAuth.keepHidden(stored)
+		keepHiddenBasicAuth(b.BasicAuth, stored)
 	}
-	for _, secret := range b.credentialSecrets() {
+	for _, secret := range credentialSecrets(b) {
 		if *secret == credential.Hidden {
 			*secret = ""
 		}
 	}
 }
 
-// keepHidden is separate because an empty password is valid: it makes the user name an API key.
-func (b *BasicAuthInput) keepHidden(stored *surehook.BasicAuth) {
+// keepHiddenBasicAuth is separate because an empty password is valid: it makes the user name an API key.
+func keepHiddenBasicAuth(b *endpoints.BasicAuthInput, stored *surehook.BasicAuth) {
 	if b.Username == credential.Hidden {
 		b.Username = stored.Username
 	}

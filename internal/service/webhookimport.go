@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
 )
@@ -44,7 +45,7 @@ type ImportWebhooksInput struct {
 
 // ImportedWebhook is one endpoint of an import.
 type ImportedWebhook struct {
-	WebhookInput
+	endpoints.WebhookInput
 	Paused *bool `json:"paused,omitempty" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
 
 	PreviousSecret          string   `json:"previous_secret,omitempty" maxLength:"16384" doc:"A second secret that also signs, as after a rotation. The profile must carry two signatures."`
@@ -171,7 +172,7 @@ func (im *importBatch) plan(ctx context.Context, c *access.Principal) ([]*import
 
 // identify validates the fields as begin would, and returns the endpoint's name.
 func (b *ImportedWebhook) identify(c *access.Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
-	if err := cmp.Or(validation.Check(operation.ImportWebhooks, b, ""), b.refusePlaceholders(), b.checkEmpty(in.EmptyEventTypes)); err != nil {
+	if err := cmp.Or(validation.Check(operation.ImportWebhooks, b, ""), refusePlaceholders(&b.WebhookInput), b.checkEmpty(in.EmptyEventTypes)); err != nil {
 		return storage.EndpointName{}, err
 	}
 	if b.UID == "" {
@@ -208,7 +209,7 @@ func (im *importBatch) planRow(ctx context.Context, c *access.Principal, r *impo
 }
 
 func (im *importBatch) planCreation(ctx context.Context, c *access.Principal, r *importRow, previous engineparts.PreviousSecret) error {
-	w, err := im.s.newWebhook(ctx, c, &r.in.WebhookInput)
+	w, err := endpoints.NewWebhook(ctx, im.s.policy, c, &r.in.WebhookInput)
 	if err != nil {
 		return err
 	}
@@ -231,7 +232,7 @@ func (im *importBatch) planUpdate(ctx context.Context, c *access.Principal, r *i
 	if !im.in.Update || len(plan.Changed) == 0 {
 		return nil
 	}
-	secondary := newSecondarySecret(r.stored, plan.Update.Result, r.in.credentials())
+	secondary := newSecondarySecret(r.stored, plan.Update.Result, r.in.Credentials())
 	r.oldSecrets, err = im.s.oldSecrets(ctx, r.stored, newSecrets{current: plan.NewSecret, previous: plan.NewPrevious, secondary: secondary})
 	if err != nil {
 		return err
@@ -247,7 +248,7 @@ func (im *importBatch) planUpdate(ctx context.Context, c *access.Principal, r *i
 func (im *importBatch) patch(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, b *ImportedWebhook) (engine.Patch, error) {
 	const fixed = "cannot be changed; create a new endpoint"
 	switch {
-	case b.Target != "" && (b.Target == toPull) != ep.Pulled():
+	case b.Target != "" && (b.Target == endpoints.TargetPull) != ep.Pulled():
 		return engine.Patch{}, surehook.Invalid("target", fixed)
 	case b.Signature != "" && b.Signature != ep.Signature:
 		return engine.Patch{}, surehook.Invalid("signature", fixed)
@@ -257,12 +258,12 @@ func (im *importBatch) patch(ctx context.Context, c *access.Principal, ep *sureh
 	whole := b.WebhookInput // with the stored values that newWebhook has to see
 	whole.URL = cmp.Or(b.URL, ep.URL)
 	if ep.Pulled() {
-		whole.Target = toPull
+		whole.Target = endpoints.TargetPull
 	}
 	if b.EventTypes.Pointer() == nil {
 		whole.EventTypes = apitypes.Optional[[]string]{Set: true, Value: ep.EventTypes}
 	}
-	w, err := im.s.newWebhook(ctx, c, &whole)
+	w, err := endpoints.NewWebhook(ctx, im.s.policy, c, &whole)
 	if err != nil {
 		return engine.Patch{}, err
 	}

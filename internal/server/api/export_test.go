@@ -6,9 +6,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/publish"
 )
 
@@ -56,8 +56,8 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 	}
 	mux := http.NewServeMux()
 	for pattern, useCase := range map[string]sessionCall{
-		"GET /v1/webhooks":  withoutInput(h.svc.ListWebhooks),
-		"POST /v1/webhooks": withoutInput(h.svc.CreateWebhook),
+		"GET /v1/webhooks":  withoutInput(h.svc.Endpoints.ListWebhooks),
+		"POST /v1/webhooks": withoutInput(h.svc.Endpoints.CreateWebhook),
 		"GET /v1/events":    withoutInput(h.svc.History.ListEvents),
 		"GET /v1/keys":      withoutInput(h.svc.Keys.ListKeys),
 		"GET /v1/audit-log": withoutInput(h.svc.History.ListAudit),
@@ -66,7 +66,7 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
 		"GET /v1/tenants":   withoutInput(h.svc.ListTenants),
 		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *access.Principal) (any, error) {
-			return h.svc.TestWebhook(r.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})
+			return h.svc.Endpoints.TestWebhook(r.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})
 		},
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

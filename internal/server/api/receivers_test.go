@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -66,7 +66,7 @@ func TestDecodingErrorsNameTheSettingAsTheAPIDoes(t *testing.T) {
 
 // Nodes of different releases compare hashes of this encoding.
 func TestUnusedFieldsDoNotChangeIdempotencyHashes(t *testing.T) {
-	got, err := json.Marshal([]any{service.WebhookInput{}, service.RotateSecretRequest{}.Body})
+	got, err := json.Marshal([]any{endpoints.WebhookInput{}, endpoints.RotateSecretRequest{}.Body})
 	if err != nil || string(got) != `[{"event_types":{"Set":false,"Null":false,"Value":null}},{}]` {
 		t.Errorf("%s, %v", got, err)
 	}

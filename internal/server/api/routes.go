@@ -47,38 +47,38 @@ func (s *server) webhooks() {
 	const tag = "Webhooks"
 	route(s, op{method: "POST", path: "/v1/webhooks", spec: operation.CreateWebhook, tag: tag, status: http.StatusCreated, summary: "Create an endpoint",
 		about:   "Save the returned signing secret. It will not be shown again.",
-		example: `{"url":"https://hooks.example.com/orders","tenant_id":"acme","event_types":["order.*"]}`}, s.svc.CreateWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks", spec: operation.ListWebhooks, tag: tag, summary: "List endpoints"}, s.svc.ListWebhooks)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}", spec: operation.GetWebhook, tag: tag, summary: "Get an endpoint"}, s.svc.GetWebhook)
+		example: `{"url":"https://hooks.example.com/orders","tenant_id":"acme","event_types":["order.*"]}`}, s.svc.Endpoints.CreateWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks", spec: operation.ListWebhooks, tag: tag, summary: "List endpoints"}, s.svc.Endpoints.ListWebhooks)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}", spec: operation.GetWebhook, tag: tag, summary: "Get an endpoint"}, s.svc.Endpoints.GetWebhook)
 	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", spec: operation.UpdateWebhook, tag: tag, summary: "Update an endpoint",
 		about:   "Omitted fields keep their values, but each given field is replaced as a whole. Sending limits with only timeout_ms removes the rate limit, the concurrency cap and the retry schedule.",
-		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.UpdateWebhook)
+		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.Endpoints.UpdateWebhook)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", spec: operation.DeleteWebhook, tag: tag,
-		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.DeleteWebhook)
+		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.Endpoints.DeleteWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", spec: operation.RotateSecret, tag: tag, summary: "Rotate the signing secret",
 		about:   "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries.",
-		example: `{"overlap_hours":24}`}, s.svc.RotateSecret)
+		example: `{"overlap_hours":24}`}, s.svc.Endpoints.RotateSecret)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", spec: operation.RevokePreviousSecret, tag: tag,
-		summary: "Revoke the previous signing secret"}, s.svc.RevokePreviousSecret)
+		summary: "Revoke the previous signing secret"}, s.svc.Endpoints.RevokePreviousSecret)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/test", spec: operation.TestWebhook, tag: tag, summary: "Send a test event",
 		about:   "Sends webhook.test, or the given type and data, with the header webhook-test: true, and returns the attempt. Works on a disabled endpoint.",
-		example: `{"type":"order.paid","data":{"order_id":"1042"}}`}, s.svc.TestWebhook)
+		example: `{"type":"order.paid","data":{"order_id":"1042"}}`}, s.svc.Endpoints.TestWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/check", spec: operation.CheckWebhook, tag: tag, summary: "Check an endpoint's connections",
-		about: "Resolves the host, and connects and shakes hands with each address, as a delivery would. It sends no request and changes nothing."}, s.svc.CheckWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled"}, s.svc.CountSkipped)
+		about: "Resolves the host, and connects and shakes hands with each address, as a delivery would. It sends no request and changes nothing."}, s.svc.Endpoints.CheckWebhook)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled"}, s.svc.Endpoints.CountSkipped)
 	routeBody(s, op{method: "POST", path: "/v1/check-url", spec: operation.CheckURL, tag: tag, summary: "Check an endpoint URL",
 		about:   "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored.",
-		example: `{"url":"https://hooks.example.com/orders"}`}, s.svc.CheckURL)
+		example: `{"url":"https://hooks.example.com/orders"}`}, s.svc.Endpoints.CheckURL)
 	route(s, op{method: "GET", path: "/v1/destination-setup", spec: operation.DestinationSetup, tag: tag, summary: "Get the setup of AWS destinations",
-		about: "Returns the types of destinations that a tenant or partner may use, its external ID, and the IAM policies to create in its AWS account."}, s.svc.DestinationSetup)
+		about: "Returns the types of destinations that a tenant or partner may use, its external ID, and the IAM policies to create in its AWS account."}, s.svc.Endpoints.DestinationSetup)
 	routeBody(s, op{method: "POST", path: "/v1/preview", spec: operation.Preview, tag: tag, summary: "Preview a filter and a transform",
 		about:   "Returns the filter's verdict and the request body for a stored or example event. Nothing is sent or stored.",
-		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Preview)
+		example: `{"filter":"event.data.total > 100","transform":"slack(event)","event":{"type":"order.paid","data":{"total":4999}}}`}, s.svc.Endpoints.Preview)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/attempts", spec: operation.ListAttempts, tag: tag, summary: "List an endpoint's attempts",
 		about:           "Returns the newest attempts first, without those of deleted events. With or without filters, one page searches at most 50,000 attempts, so a page can be short or empty and still have `next`.",
 		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.History.ListWebhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", spec: operation.WebhookHistory, tag: tag, summary: "List an endpoint's changes",
-		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.ListWebhookHistory)
+		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.Endpoints.ListWebhookHistory)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", spec: operation.WebhookStats, tag: tag, summary: "Get an endpoint's statistics"}, s.svc.GetWebhookStats)
 }
 

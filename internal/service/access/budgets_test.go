@@ -9,8 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/system/budget"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/publish"
@@ -45,20 +45,20 @@ func TestEveryUseCaseTakesTheTurnThatItDeclares(t *testing.T) {
 }
 
 func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
-	const endpoints, eventBytes = 20, 1 << 20
+	const letters, eventBytes = 20, 1 << 20
 	s := servicetest.New(t)
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
-	for range endpoints {
-		failing := service.WebhookInput{URL: servicetest.FailingReceiver(t), Limits: &service.Limits{Attempts: 1}}
-		must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: failing}))
+	for range letters {
+		failing := endpoints.WebhookInput{URL: servicetest.FailingReceiver(t), Limits: &endpoints.Limits{Attempts: 1}}
+		must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: failing}))
 	}
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`
 	must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
 	testkit.WaitFor(t, time.Minute, "the deliveries fail", func() bool {
-		return len(must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) == endpoints
+		return len(must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) == letters
 	})
 	in := history.ListDeadLettersRequest{Data: true}
-	for _, want := range []int{access.MaxPageData / eventBytes, endpoints - access.MaxPageData/eventBytes} {
+	for _, want := range []int{access.MaxPageData / eventBytes, letters - access.MaxPageData/eventBytes} {
 		page := must(s.History.ListDeadLetters(ctx, c, in))
 		if len(page.Items) != want || string(page.Items[want-1].Data) != data {
 			t.Fatalf("got %d dead letters, want %d with their data", len(page.Items), want)

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/svix"
@@ -119,19 +119,19 @@ func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
 	c := appToken(t, s, operation.CreateAttempts)
 	hook := apitypes.ByWebhook{ID: f.hook}
 	moved := apitypes.ByWebhook{ID: f.quiet}
-	must(s.UpdateWebhook(t.Context(), appToken(t, s, operation.ManageEndpoint), service.UpdateWebhookRequest{ByWebhook: moved, Body: service.WebhookPatch{URL: new(f.url + "/new")}}))
+	must(s.Endpoints.UpdateWebhook(t.Context(), appToken(t, s, operation.ManageEndpoint), endpoints.UpdateWebhookRequest{ByWebhook: moved, Body: endpoints.WebhookPatch{URL: new(f.url + "/new")}}))
 	for _, u := range []useCase{
 		{method: "SendUndelivered", in: history.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},
-		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: moved}},
-		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Data: []byte("{}")}}},
-		{method: "TestWebhook", in: service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Headers: map[string]string{"X-Shop": "a"}}}},
+		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: moved}},
+		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: hook, Body: &endpoints.TestInput{Data: []byte("{}")}}},
+		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: hook, Body: &endpoints.TestInput{Headers: map[string]string{"X-Shop": "a"}}}},
 	} {
 		if _, err := invoke(t, s, c, u.method, u.in); !isForbidden(err) {
 			t.Errorf("%s(%+v): got %v, want forbidden", u.method, u.in, err)
 		}
 	}
 	for name, want := range map[string]bool{"order.paid": true, "made.up": false} {
-		if _, err := s.TestWebhook(t.Context(), c, service.TestWebhookRequest{ByWebhook: hook, Body: &service.TestInput{Type: name}}); (err == nil) != want {
+		if _, err := s.Endpoints.TestWebhook(t.Context(), c, endpoints.TestWebhookRequest{ByWebhook: hook, Body: &endpoints.TestInput{Type: name}}); (err == nil) != want {
 			t.Errorf("a test of %s: got %v, want success: %t", name, err, want)
 		}
 	}

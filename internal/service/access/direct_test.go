@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -33,8 +34,8 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
 		{"CreateKey", "permissions", apikeys.CreateKeyRequest{}},
 		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
-		{"CreateWebhook", "limits.attempts", service.CreateWebhookRequest{Body: service.WebhookInput{Limits: &service.Limits{Attempts: 101}}}},
-		{"UpdateWebhook", "concurrency", service.UpdateWebhookRequest{Body: service.WebhookPatch{Concurrency: new(-1)}}},
+		{"CreateWebhook", "limits.attempts", endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Limits: &endpoints.Limits{Attempts: 101}}}},
+		{"UpdateWebhook", "concurrency", endpoints.UpdateWebhookRequest{Body: endpoints.WebhookPatch{Concurrency: new(-1)}}},
 		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
 		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
 		{"Erase", "ids", service.EraseInput{TenantID: "acme", IDs: []string{}}},
@@ -62,17 +63,17 @@ func TestDirectCallsAreRateLimited(t *testing.T) {
 			t.Errorf("%s: got %v, want the limit %s", method, err, limit)
 		}
 	}
-	create := service.CreateWebhookRequest{Body: service.WebhookInput{URL: servicetest.FailingReceiver(t)}}
-	var test service.TestWebhookRequest
+	create := endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: servicetest.FailingReceiver(t)}}
+	var test endpoints.TestWebhookRequest
 	for range access.LookupsPerTest {
-		test.ID = must(s.CreateWebhook(ctx, c, create)).ID
+		test.ID = must(s.Endpoints.CreateWebhook(ctx, c, create)).ID
 	}
 	limited("lookups", "CreateWebhook", create)
-	must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
+	must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Target: "pull"}}))
 	if err := s.Admission.ReserveOutbound(c, operation.TestWebhook, nil); err != nil {
 		t.Fatal(err)
 	}
-	must(s.TestWebhook(ctx, c, test))
+	must(s.Endpoints.TestWebhook(ctx, c, test))
 	limited("tests", "TestWebhook", test)
 	c = must(s.Auth.Authenticate(ctx, token, "req_2"))
 	limited("key_rate", "Publish", publish.PublishRequest{Event: servicetest.AcmeEvent})

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -64,12 +65,12 @@ func useCases(f fixture) []useCase {
 
 func setupUseCases(f fixture) []useCase {
 	return []useCase{
-		{"DestinationSetup", service.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
+		{"DestinationSetup", endpoints.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
 		{"CallMCP", service.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
 		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/unsubscribe"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
 		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", service.ListUsageRequest{}, everyone},
-		{"CheckURL", service.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
+		{"CheckURL", endpoints.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
 		{"SendUndelivered", history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
 		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
@@ -107,17 +108,17 @@ func tenantUseCases(f fixture) []useCase {
 	discard.Body.IDs, replay.Body.IDs = []string{f.dead[0].ID}, []string{f.dead[1].ID}
 	return []useCase{
 		{"GetWebhook", hook, read},
-		{"ListWebhooks", service.ListWebhooksRequest{}, list},
+		{"ListWebhooks", endpoints.ListWebhooksRequest{}, list},
 		{"CountSkipped", hook, read},
 		{"CountPending", hook, read},
 		{"GetWebhookQueue", hook, read},
 		{"GetWebhookStats", service.GetWebhookStatsRequest{ByWebhook: hook}, read},
 		{"ListWebhookAttempts", history.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
-		{"ListWebhookHistory", service.ListWebhookHistoryRequest{ByWebhook: hook}, read},
+		{"ListWebhookHistory", endpoints.ListWebhookHistoryRequest{ByWebhook: hook}, read},
 		{"ListEvents", history.ListEventsRequest{}, list},
 		{"FindEvents", history.FindEventsRequest{ID: event.ID}, list},
 		{"GetEvent", event, read},
-		{"Preview", service.PreviewInput{EventID: event.ID}, read},
+		{"Preview", endpoints.PreviewInput{EventID: event.ID}, read},
 		{"ListEventDeliveries", history.EventPage{ByEvent: event}, read},
 		{"ListEventEndpoints", history.EventPage{ByEvent: event}, read},
 		{"ListEventAttempts", history.ListEventAttemptsRequest{EventPage: history.EventPage{ByEvent: event}}, read},
@@ -168,12 +169,12 @@ func tenantUseCases(f fixture) []useCase {
 func webhookChangeUseCases(f fixture) []useCase {
 	hook := apitypes.ByWebhook{ID: f.hook}
 	return []useCase{
-		{"CreateWebhook", service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
-		{"UpdateWebhook", service.UpdateWebhookRequest{hook, service.WebhookPatch{Paused: new(true)}}, write},
-		{"UpdateExpressions", service.UpdateExpressionsRequest{ByWebhook: hook}, write},
+		{"CreateWebhook", endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
+		{"UpdateWebhook", endpoints.UpdateWebhookRequest{hook, endpoints.WebhookPatch{Paused: new(true)}}, write},
+		{"UpdateExpressions", endpoints.UpdateExpressionsRequest{ByWebhook: hook}, write},
 		{"CheckWebhook", hook, write},
-		{"TestWebhook", service.TestWebhookRequest{ByWebhook: hook}, write},
-		{"RotateSecret", service.RotateSecretRequest{ByWebhook: hook}, write},
+		{"TestWebhook", endpoints.TestWebhookRequest{ByWebhook: hook}, write},
+		{"RotateSecret", endpoints.RotateSecretRequest{ByWebhook: hook}, write},
 		{"RevealSecret", apitypes.ByWebhook{ID: f.idle}, write},
 		{"RevokePreviousSecret", hook, write},
 		{"DeleteWebhook", hook, write},
@@ -249,10 +250,10 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	must(s.Profiles.PutProfile(ctx, c, customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}))
 	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
-	f.hook = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Limits: &service.Limits{Attempts: 1}}})).ID
-	f.inbox = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
+	f.hook = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Limits: &endpoints.Limits{Attempts: 1}}})).ID
+	f.inbox = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: history.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
-	f.idle = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
+	f.idle = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
@@ -264,7 +265,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	}
 	f.attempt = must(s.History.ListWebhookAttempts(ctx, c, history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
 	f.inboxCursor = must(s.Pull.PullWebhook(ctx, c, pull.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
-	f.quiet = must(s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: service.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
+	f.quiet = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
 	f.recovery = must(s.History.SendUndelivered(ctx, c, history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)

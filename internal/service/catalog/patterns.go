@@ -29,3 +29,11 @@ func NeedsNoEntry(pattern string) bool {
 func IsBuiltIn(name string) bool {
 	return NeedsNoEntry(name) || name == surehook.TypeTest || sentinel.IsGitHubType(name)
 }
+
+// OrAll returns the patterns of a subscription. Nil means all types.
+func OrAll(patterns []string) []string {
+	if patterns == nil {
+		return []string{"*"}
+	}
+	return patterns
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/customprofiles"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -19,12 +20,12 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)
-	create := func(c *access.Principal, profile string) (*service.WebhookCreated, error) {
-		in := service.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
-		return s.CreateWebhook(ctx, c, service.CreateWebhookRequest{Body: in})
+	create := func(c *access.Principal, profile string) (*endpoints.WebhookCreated, error) {
+		in := endpoints.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
+		return s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: in})
 	}
 	move := func(c *access.Principal, id, profile string) error {
-		_, err := s.UpdateWebhook(ctx, c, service.UpdateWebhookRequest{apitypes.ByWebhook{id}, service.WebhookPatch{Profile: &profile}})
+		_, err := s.Endpoints.UpdateWebhook(ctx, c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{id}, endpoints.WebhookPatch{Profile: &profile}})
 		return err
 	}
 	for _, key := range servicetest.Keys[:3] {

@@ -3,8 +3,8 @@ package pull_test
 import (
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -13,7 +13,7 @@ import (
 func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
-	hook := must(s.CreateWebhook(ctx, owner, service.CreateWebhookRequest{Body: service.WebhookInput{Target: "pull"}}))
+	hook := must(s.Endpoints.CreateWebhook(ctx, owner, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Target: "pull"}}))
 	stream := must(s.Pull.PullWebhook(ctx, reader, pull.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, pull.PullOptions{Stream: true}})).Stream
 	defer stream.Close()
 	must(s.Publish.Publish(ctx, owner, publish.PublishRequest{Event: servicetest.AcmeEvent}))

@@ -14,8 +14,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // credentialField is an input of a credentialForm, named as in the API.
@@ -41,7 +41,7 @@ type page struct {
 	Forms    []credentialForm
 }
 
-func credentialForms(c service.CredentialsView) []credentialForm {
+func credentialForms(c endpoints.CredentialsView) []credentialForm {
 	oauth2, basic, signature := format.ValueOrZero(c.OAuth2), format.ValueOrZero(c.BasicAuth), format.ValueOrZero(c.SecondarySignature)
 	if basic.Username == credential.Hidden {
 		basic.Username = ""
@@ -113,18 +113,18 @@ func (f *credentialForm) values(form url.Values) (map[string]string, error) {
 }
 
 // patch sets the form's credential to the given values, or removes it if they are nil.
-func (f *credentialForm) patch(values map[string]string) (p service.WebhookPatch) {
+func (f *credentialForm) patch(values map[string]string) (p endpoints.WebhookPatch) {
 	remove := values == nil
 	switch f.Name {
 	case "oauth2":
-		p.OAuth2 = forms.SetOrRemove(remove, service.OAuth2Input{TokenURL: values["token_url"], ClientID: values["client_id"], ClientSecret: values["client_secret"],
+		p.OAuth2 = forms.SetOrRemove(remove, endpoints.OAuth2Input{TokenURL: values["token_url"], ClientID: values["client_id"], ClientSecret: values["client_secret"],
 			Scopes: slices.Collect(strings.FieldsSeq(values["scopes"])), Audience: values["audience"], Resource: values["resource"]})
 	case "basic_auth":
-		p.BasicAuth = forms.SetOrRemove(remove, service.BasicAuthInput{Username: values["username"], Password: values["password"]})
+		p.BasicAuth = forms.SetOrRemove(remove, endpoints.BasicAuthInput{Username: values["username"], Password: values["password"]})
 	case "tls":
-		p.TLS = forms.SetOrRemove(remove, service.TLSInput{Certificate: values["certificate"], PrivateKey: values["private_key"], CA: values["ca"], MaxVersion: values["max_version"]})
+		p.TLS = forms.SetOrRemove(remove, endpoints.TLSInput{Certificate: values["certificate"], PrivateKey: values["private_key"], CA: values["ca"], MaxVersion: values["max_version"]})
 	case "secondary_signature":
-		p.SecondarySignature = forms.SetOrRemove(remove, service.SecondarySignatureInput{Format: values["format"], Header: values["header"], Secret: values["secret"],
+		p.SecondarySignature = forms.SetOrRemove(remove, endpoints.SecondarySignatureInput{Format: values["format"], Header: values["header"], Secret: values["secret"],
 			Algorithm: values["algorithm"], Encoding: values["encoding"], Prefix: values["prefix"],
 			TimestampHeader: values["timestamp_header"], Content: values["content"]})
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -121,7 +121,7 @@ func render(v *session.Visit, status int, p page) error {
 	}
 	p.More = tables.More(p.Query, p.Next)
 	if len(p.Items) == 0 && p.Outcome == nil { // just after a replay, an endpoint has had no time to recover
-		failing, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: maxFailing}, State: "failing", Search: in.WebhookID, TenantID: in.TenantID})
+		failing, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: maxFailing}, State: "failing", Search: in.WebhookID, TenantID: in.TenantID})
 		if err != nil {
 			return err
 		}

@@ -15,14 +15,14 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
 // Owner names the endpoint's tenant or partner.
-func (e Endpoint) Owner() service.DestinationSetupRequest {
-	return service.DestinationSetupRequest{TenantID: string(e.TenantID), PartnerID: string(e.PartnerID)}
+func (e Endpoint) Owner() endpoints.DestinationSetupRequest {
+	return endpoints.DestinationSetupRequest{TenantID: string(e.TenantID), PartnerID: string(e.PartnerID)}
 }
 
 // JoinStatuses lists HTTP statuses.
@@ -36,21 +36,21 @@ func JoinStatuses(statuses []int) string {
 
 // Endpoint is an endpoint, with the methods that pages need. Pages never show the values
 // of its Headers.
-type Endpoint service.WebhookView
+type Endpoint endpoints.WebhookView
 
 // Ref selects the endpoint in a call to the service.
 func (e Endpoint) Ref() apitypes.ByWebhook { return apitypes.ByWebhook{ID: e.ID} }
 
 // GetEndpoint reads an endpoint.
 func GetEndpoint(v *session.Visit, id string) (Endpoint, error) {
-	e, err := session.Call(v, v.Service.GetWebhook, apitypes.ByWebhook{ID: id})
+	e, err := session.Call(v, v.Service.Endpoints.GetWebhook, apitypes.ByWebhook{ID: id})
 	return Endpoint(e), err
 }
 
 // ListEndpoints reads a page of endpoints.
-func ListEndpoints(v *session.Visit, in service.ListWebhooksRequest) (paging.List[Endpoint], error) {
-	l, err := session.Call(v, v.Service.ListWebhooks, in)
-	return tables.MapItems(l, func(e service.WebhookView) Endpoint { return Endpoint(e) }), err
+func ListEndpoints(v *session.Visit, in endpoints.ListWebhooksRequest) (paging.List[Endpoint], error) {
+	l, err := session.Call(v, v.Service.Endpoints.ListWebhooks, in)
+	return tables.MapItems(l, func(e endpoints.WebhookView) Endpoint { return Endpoint(e) }), err
 }
 
 // Delivery returns whether the endpoint queues and sends events, and why not. The view
@@ -169,8 +169,8 @@ func EndpointInPath(v *session.Visit) (Endpoint, error) {
 }
 
 // PatchEndpoint changes the endpoint in the path, and redirects to its page with one of layout.Notes.
-func PatchEndpoint(v *session.Visit, patch service.WebhookPatch, note string) error {
-	if _, err := session.Call(v, v.Service.UpdateWebhook, service.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: patch}); err != nil {
+func PatchEndpoint(v *session.Visit, patch endpoints.WebhookPatch, note string) error {
+	if _, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: patch}); err != nil {
 		return err
 	}
 	return v.Redirect("/endpoints/" + format.Segment(v.R.PathValue("id")) + "?done=" + note)

@@ -1,8 +1,6 @@
 package display
 
-import (
-	"github.com/surehook/surehook/internal/service"
-)
+import "github.com/surehook/surehook/internal/service/endpoints"
 
 // retryStep is a row of a retry schedule: one attempt, or the final attempts that
 // repeat the last delay.
@@ -12,7 +10,7 @@ type retryStep struct {
 }
 
 // Limits are an endpoint's retry and rate settings.
-type Limits service.Limits
+type Limits endpoints.Limits
 
 // Schedule lists the retries that the endpoint's effective limits allow.
 func (e Endpoint) Schedule() []retryStep { return Limits(e.Effective).Schedule() }

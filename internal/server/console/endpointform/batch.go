@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // batchFields are the endpoint form's batch settings. A blank MaxEvents turns batching off.
@@ -17,7 +17,7 @@ func readBatchFields(form url.Values) batchFields {
 	return batchFields{MaxEvents: forms.ReadField(form, "batch_max_events"), MaxWait: forms.ReadField(form, "batch_max_wait_ms")}
 }
 
-func savedBatchFields(b *service.Batch) batchFields {
+func savedBatchFields(b *endpoints.Batch) batchFields {
 	if b == nil {
 		return batchFields{}
 	}
@@ -26,8 +26,8 @@ func savedBatchFields(b *service.Batch) batchFields {
 
 // change returns the batch setting, which is unset if neither field was changed.
 // The service checks the ranges.
-func (f batchFields) change() (apitypes.Optional[service.Batch], error) {
-	var unchanged apitypes.Optional[service.Batch]
+func (f batchFields) change() (apitypes.Optional[endpoints.Batch], error) {
+	var unchanged apitypes.Optional[endpoints.Batch]
 	if !f.MaxEvents.Change().Set && !f.MaxWait.Change().Set {
 		return unchanged, nil
 	}
@@ -43,7 +43,7 @@ func (f batchFields) change() (apitypes.Optional[service.Batch], error) {
 		}
 		return &n
 	}
-	batch := service.Batch{MaxEvents: integer("batch.max_events", f.MaxEvents), MaxWaitMS: integer("batch.max_wait_ms", f.MaxWait)}
+	batch := endpoints.Batch{MaxEvents: integer("batch.max_events", f.MaxEvents), MaxWaitMS: integer("batch.max_wait_ms", f.MaxWait)}
 	if batch.MaxEvents == nil && f.MaxWait.Change().Value != "" {
 		problems["batch.max_events"] = "is required with a wait time"
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/server/console/display"
-	"github.com/surehook/surehook/internal/server/console/endpoints"
+	endpointpages "github.com/surehook/surehook/internal/server/console/endpoints"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // destinationFields are the endpoint form's settings for an AWS service. Type is empty for
@@ -66,11 +66,11 @@ func savedDestinationFields(e display.Endpoint) destinationFields {
 func (f destinationFields) Reenter() bool { return f.accessKeyID != "" || f.secretAccessKey != "" }
 
 // input returns nil if the form has no destination.
-func (f destinationFields) input() *service.DestinationInput {
+func (f destinationFields) input() *endpoints.DestinationInput {
 	if f.Type == "" {
 		return nil
 	}
-	return &service.DestinationInput{
+	return &endpoints.DestinationInput{
 		Type:            string(f.Type),
 		Region:          f.Region,
 		Auth:            f.Auth,
@@ -84,7 +84,7 @@ func (f destinationFields) input() *service.DestinationInput {
 
 // applyDestination adds the destination to a patch if it or the URL changes. The form
 // cannot add or remove a destination, or change its type.
-func (f *endpointForm) applyDestination(e display.Endpoint, in *service.WebhookPatch) {
+func (f *endpointForm) applyDestination(e display.Endpoint, in *endpoints.WebhookPatch) {
 	saved := savedDestinationFields(e)
 	if f.Destination.Type != saved.Type {
 		f.Destination = saved
@@ -104,7 +104,7 @@ type destinationPart struct {
 	OfferRole   bool
 	OfferServer bool
 	SavedKeys   bool
-	Policies    endpoints.Policies
+	Policies    endpointpages.Policies
 }
 
 // addDestination fills in the form's destination part. It asks for the server's AWS
@@ -118,7 +118,7 @@ func addDestination(v *session.Visit, p *formPage) error {
 	if f.Type == "" || !v.Allows(access.FeatureDestinations) {
 		return nil
 	}
-	var owner service.DestinationSetupRequest
+	var owner endpoints.DestinationSetupRequest
 	p.OfferServer = v.Platform()
 	if p.ID != "" {
 		e, err := display.GetEndpoint(v, p.ID)
@@ -133,7 +133,7 @@ func addDestination(v *session.Visit, p *formPage) error {
 	p.OfferRole = p.Policies.Trust != "" || f.Auth == string(surehook.AuthRole)
 	if p.ID == "" && v.Key.Tenant == "" {
 		// The owner can still change, and without JavaScript this page would keep the old ID.
-		p.Policies = endpoints.Policies{Permission: p.Policies.Permission, Deferred: true}
+		p.Policies = endpointpages.Policies{Permission: p.Policies.Permission, Deferred: true}
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func offerDestinations(v *session.Visit, p *formPage) {
 	owner := surehook.Endpoint{Tenant: cmp.Or(v.Key.Tenant, f.Tenant), Partner: cmp.Or(v.Key.Partner, f.Partner)}
 	var allowed []surehook.DestinationType
 	if v.Allows(access.FeatureDestinations) && p.OffersBuiltInSettings() {
-		allowed = v.Service.DestinationTypes(owner.Scope())
+		allowed = v.Service.Endpoints.DestinationTypes(owner.Scope())
 	}
 	if !v.Platform() && !slices.Contains(allowed, f.Destination.Type) {
 		f.Destination = destinationFields{}
@@ -166,9 +166,9 @@ func (f endpointForm) permissionPolicy() string {
 }
 
 // formPolicies returns the policies for a form that has a destination.
-func formPolicies(v *session.Visit, f endpointForm, owner service.DestinationSetupRequest) endpoints.Policies {
-	p := endpoints.Policies{Permission: f.permissionPolicy()}
-	setup, err := session.Call(v, v.Service.DestinationSetup, owner)
+func formPolicies(v *session.Visit, f endpointForm, owner endpoints.DestinationSetupRequest) endpointpages.Policies {
+	p := endpointpages.Policies{Permission: f.permissionPolicy()}
+	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, owner)
 	if err != nil {
 		p.Problem = "The external ID is not available. " + err.Error()
 		return p
@@ -176,7 +176,7 @@ func formPolicies(v *session.Visit, f endpointForm, owner service.DestinationSet
 	if setup.Principal != "" {
 		p.ExternalID = setup.ExternalID
 		p.Trust = setup.TrustPolicy
-		p.Owner = endpoints.OwnerName(v, owner)
+		p.Owner = endpointpages.OwnerName(v, owner)
 	}
 	return p
 }
@@ -199,18 +199,18 @@ func showPolicies(v *session.Visit) error {
 	return v.Show("endpoint-policies.html", p)
 }
 
-func submittedPolicies(v *session.Visit, f endpointForm) (endpoints.Policies, error) {
+func submittedPolicies(v *session.Visit, f endpointForm) (endpointpages.Policies, error) {
 	if id := v.Query("endpoint"); id != "" {
 		e, err := display.GetEndpoint(v, id)
 		if err != nil {
-			return endpoints.Policies{}, err
+			return endpointpages.Policies{}, err
 		}
 		return formPolicies(v, f, e.Owner()), nil
 	}
 	problems := map[string]string{}
 	checkScope(v, f, problems)
 	if len(problems) > 0 {
-		return endpoints.Policies{Permission: f.permissionPolicy(), Problem: "A role’s external ID and trust policy depend on the scope. Choose one tenant, one partner or All tenants."}, nil
+		return endpointpages.Policies{Permission: f.permissionPolicy(), Problem: "A role’s external ID and trust policy depend on the scope. Choose one tenant, one partner or All tenants."}, nil
 	}
-	return formPolicies(v, f, service.DestinationSetupRequest{TenantID: f.Tenant, PartnerID: f.Partner}), nil
+	return formPolicies(v, f, endpoints.DestinationSetupRequest{TenantID: f.Tenant, PartnerID: f.Partner}), nil
 }

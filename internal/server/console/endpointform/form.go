@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 func parseStatuses(text string) (apitypes.Optional[[]int], error) {
@@ -100,8 +100,8 @@ func readEndpointForm(q url.Values) endpointForm {
 }
 
 // input returns the settings that creating and editing share, and the form's problems.
-func (f endpointForm) input() (service.WebhookPatch, map[string]string) {
-	in := service.WebhookPatch{Description: forms.Set(f.Description), EventTypes: forms.Set([]string{"*"}), Subjects: forms.Null[[]string](), Envelope: forms.NonEmpty(f.Envelope)}
+func (f endpointForm) input() (endpoints.WebhookPatch, map[string]string) {
+	in := endpoints.WebhookPatch{Description: forms.Set(f.Description), EventTypes: forms.Set([]string{"*"}), Subjects: forms.Null[[]string](), Envelope: forms.NonEmpty(f.Envelope)}
 	problems := map[string]string{}
 	for field, list := range map[string]string{"event_types": f.Others, "subjects": f.Subjects} {
 		if list != "" && len(forms.Split(list)) == 0 {
@@ -124,7 +124,7 @@ func (f endpointForm) input() (service.WebhookPatch, map[string]string) {
 }
 
 // limits reads the numeric fields, and adds their problems. The service checks the ranges.
-func (f endpointForm) limits(problems map[string]string) service.Limits {
+func (f endpointForm) limits(problems map[string]string) endpoints.Limits {
 	read := func(field, text string) float64 {
 		n, ok := forms.Number(cmp.Or(text, "0"))
 		if !ok {
@@ -142,7 +142,7 @@ func (f endpointForm) limits(problems map[string]string) service.Limits {
 	if d, err := parse.Duration(f.Timeout); err == nil { // a bare number means seconds
 		f.Timeout = strconv.FormatFloat(d.Seconds(), 'f', -1, 64)
 	}
-	return service.Limits{
+	return endpoints.Limits{
 		TimeoutMS:     int64(integer("timeout", math.Round(read("timeout", f.Timeout)*1000))),
 		RatePerSecond: read("rate", f.Rate),
 		Concurrency:   integer("concurrency", read("concurrency", f.Requests)),
@@ -153,7 +153,7 @@ func (f endpointForm) limits(problems map[string]string) service.Limits {
 }
 
 // applySettings adds the settings that are sent only if the form changes them.
-func (f endpointForm) applySettings(headers map[string]string, in *service.WebhookPatch) (err error) {
+func (f endpointForm) applySettings(headers map[string]string, in *endpoints.WebhookPatch) (err error) {
 	if in.Metadata, err = forms.ParseChange(f.Metadata.Change(), forms.ParseMetadata); err != nil {
 		return err
 	}
@@ -177,8 +177,8 @@ func (f endpointForm) applySettings(headers map[string]string, in *service.Webho
 }
 
 // creation combines the shared settings with those that only a new endpoint has.
-func (f endpointForm) creation(shared service.WebhookPatch) service.WebhookInput {
-	in := service.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
+func (f endpointForm) creation(shared endpoints.WebhookPatch) endpoints.WebhookInput {
+	in := endpoints.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
 		Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner}
 	in.Metadata = shared.Metadata.Value
 	if f.Pull {

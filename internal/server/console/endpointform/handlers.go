@@ -13,13 +13,13 @@ import (
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
-	"github.com/surehook/surehook/internal/server/console/endpoints"
+	endpointpages "github.com/surehook/surehook/internal/server/console/endpoints"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // settingsOnOtherPages can conflict with the endpoint form, which has no field for their errors.
@@ -108,19 +108,19 @@ func create(v *session.Visit) error {
 	if err := f.applySettings(nil, &in); err != nil {
 		return render(v, "", f, err)
 	}
-	made, err := session.Call(v, v.Service.CreateWebhook, service.CreateWebhookRequest{Idempotency: v.Once(), Body: f.creation(in)})
+	made, err := session.Call(v, v.Service.Endpoints.CreateWebhook, endpoints.CreateWebhookRequest{Idempotency: v.Once(), Body: f.creation(in)})
 	if err != nil {
 		return render(v, "", f, err)
 	}
 	v.R.SetPathValue("id", made.ID)
-	p := endpoints.Page{Secret: v.FirstTime(made.Secret), Again: v.Repeated}
+	p := endpointpages.Page{Secret: v.FirstTime(made.Secret), Again: v.Repeated}
 	if !display.Endpoint(made.WebhookView).UsesSecret() {
-		p = endpoints.Page{}
+		p = endpointpages.Page{}
 	}
 	if v.R.PostForm.Has("test") {
-		endpoints.TestSaved(v, &p)
+		endpointpages.TestSaved(v, &p)
 	}
-	return endpoints.Render(v, http.StatusCreated, p)
+	return endpointpages.Render(v, http.StatusCreated, p)
 }
 
 func edit(v *session.Visit) error {
@@ -201,15 +201,15 @@ func save(v *session.Visit) error {
 			in.Concurrency = new(0)
 		}
 	}
-	if _, err := session.Call(v, v.Service.UpdateWebhook, service.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in}); err != nil {
+	if _, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in}); err != nil {
 		return render(v, id, f, err)
 	}
 	if !v.R.PostForm.Has("test") {
 		return v.Redirect("/endpoints/" + format.Segment(id) + "?done=saved")
 	}
-	p := endpoints.Page{Saved: true}
-	endpoints.TestSaved(v, &p)
-	return endpoints.Render(v, http.StatusOK, p)
+	p := endpointpages.Page{Saved: true}
+	endpointpages.TestSaved(v, &p)
+	return endpointpages.Render(v, http.StatusOK, p)
 }
 
 // checkURL judges a URL as it is typed.
@@ -218,9 +218,9 @@ func checkURL(v *session.Visit) error {
 	if given == "" {
 		return v.Part("endpoint-form.html", "url-verdict", nil)
 	}
-	out, err := session.Call(v, v.Service.CheckURL, service.CheckURLInput{URL: given})
+	out, err := session.Call(v, v.Service.Endpoints.CheckURL, endpoints.CheckURLInput{URL: given})
 	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Status < 500 {
-		out, err = service.URLCheck{Reason: p.Detail}, nil
+		out, err = endpoints.URLCheck{Reason: p.Detail}, nil
 	}
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // headerRow is a custom header in the endpoint form. Its value is unexported so that
@@ -46,7 +46,7 @@ func readHeaderRows(form url.Values) (out []headerRow) {
 
 // applyHeaders adds the resulting headers to a patch if the form changes any.
 // Headers that the form does not mention are kept.
-func (f endpointForm) applyHeaders(current map[string]string, in *service.WebhookPatch) error {
+func (f endpointForm) applyHeaders(current map[string]string, in *endpoints.WebhookPatch) error {
 	headers := map[string]string{}
 	maps.Copy(headers, current)
 	for _, row := range f.Headers {

@@ -16,8 +16,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -78,7 +78,7 @@ type historyPart struct {
 
 // auditEntry is an entry of the audit log about an endpoint.
 type auditEntry struct {
-	service.HistoryView
+	endpoints.HistoryView
 	Facts struct { // decoded from Details
 		Changed []string `json:"changed"`
 		Enabled *bool    `json:"enabled"`
@@ -94,8 +94,8 @@ type auditEntry struct {
 
 // listAuditEntries reads a page of an endpoint's audit log.
 func listAuditEntries(v *session.Visit, id string, page paging.Listing) (paging.List[auditEntry], error) {
-	l, err := session.Call(v, v.Service.ListWebhookHistory, service.ListWebhookHistoryRequest{ByWebhook: apitypes.ByWebhook{ID: id}, Listing: page})
-	return tables.MapItems(l, func(entry service.HistoryView) auditEntry {
+	l, err := session.Call(v, v.Service.Endpoints.ListWebhookHistory, endpoints.ListWebhookHistoryRequest{ByWebhook: apitypes.ByWebhook{ID: id}, Listing: page})
+	return tables.MapItems(l, func(entry endpoints.HistoryView) auditEntry {
 		d := auditEntry{HistoryView: entry}
 		_ = json.Unmarshal(entry.Details, &d.Facts) // an entry without details is described by its action
 		return d

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
@@ -21,7 +21,7 @@ type listPage struct {
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "search", "state", "tenant_id", "partner_id", "scope")
-	l, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: v.Listing(tables.Rows), Search: shown.Get("search"), State: forms.Choice(shown.Get("state")),
+	l, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: v.Listing(tables.Rows), Search: shown.Get("search"), State: forms.Choice(shown.Get("state")),
 		TenantID: shown.Get("tenant_id"), PartnerID: shown.Get("partner_id"), Scope: forms.Choice(shown.Get("scope"))})
 	if err != nil {
 		return err

@@ -173,7 +173,7 @@ func remove(v *session.Visit) error {
 	if !v.Confirmed() {
 		return ShowRefused(v, forms.Refused(map[string]string{"sure": "Select the checkbox to confirm."}))
 	}
-	if err := session.CallNoResult(v, v.Service.DeleteWebhook, v.ByWebhook()); err != nil {
+	if err := session.CallNoResult(v, v.Service.Endpoints.DeleteWebhook, v.ByWebhook()); err != nil {
 		return err
 	}
 	return v.Redirect("/endpoints?done=deleted")

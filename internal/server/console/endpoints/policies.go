@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -30,7 +30,7 @@ var placeholder = regexp.MustCompile(`[:/](REGION|ACCOUNT|QUEUE|BUCKET|BUS)[:/"]
 func (p Policies) HasPlaceholders() bool { return placeholder.MatchString(p.Permission) }
 
 // OwnerName returns "" in a tenant's session, which has only one external ID.
-func OwnerName(v *session.Visit, owner service.DestinationSetupRequest) string {
+func OwnerName(v *session.Visit, owner endpoints.DestinationSetupRequest) string {
 	switch {
 	case v.Key.Tenant != "":
 		return ""
@@ -60,7 +60,7 @@ func savedPolicies(v *session.Visit, e display.Endpoint) *Policies {
 	}
 	p.ExternalID = d.ExternalID
 	p.Owner = OwnerName(v, e.Owner())
-	setup, err := session.Call(v, v.Service.DestinationSetup, e.Owner())
+	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, e.Owner())
 	switch {
 	case err != nil:
 		p.Problem = "The trust policy is not available. " + err.Error()

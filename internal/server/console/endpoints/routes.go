@@ -5,9 +5,8 @@ import (
 	"embed"
 
 	"github.com/surehook/surehook/internal/server/console/display"
-
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -28,13 +27,13 @@ func Register(s *session.Site) {
 	s.Post("/endpoints/{id}/rotate", operation.RotateSecret, rotate)
 	s.Post("/endpoints/{id}/replace-secondary", operation.UpdateWebhook, replaceSecondary)
 	s.Post("/endpoints/{id}/revoke-previous", operation.RevokePreviousSecret, revokePrevious)
-	s.Post("/endpoints/{id}/pause", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Paused: new(true)}, "paused"))
-	s.Post("/endpoints/{id}/resume", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Paused: new(false)}, "resumed"))
-	s.Post("/endpoints/{id}/enable", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Enabled: new(true)}, "enabled"))
-	s.Post("/endpoints/{id}/disable", operation.UpdateWebhook, patchHandler(service.WebhookPatch{Enabled: new(false)}, "disabled"))
+	s.Post("/endpoints/{id}/pause", operation.UpdateWebhook, patchHandler(endpoints.WebhookPatch{Paused: new(true)}, "paused"))
+	s.Post("/endpoints/{id}/resume", operation.UpdateWebhook, patchHandler(endpoints.WebhookPatch{Paused: new(false)}, "resumed"))
+	s.Post("/endpoints/{id}/enable", operation.UpdateWebhook, patchHandler(endpoints.WebhookPatch{Enabled: new(true)}, "enabled"))
+	s.Post("/endpoints/{id}/disable", operation.UpdateWebhook, patchHandler(endpoints.WebhookPatch{Enabled: new(false)}, "disabled"))
 	s.Post("/endpoints/{id}/delete", operation.UpdateWebhook, remove)
 }
 
-func patchHandler(patch service.WebhookPatch, note string) func(*session.Visit) error {
+func patchHandler(patch endpoints.WebhookPatch, note string) func(*session.Visit) error {
 	return func(v *session.Visit) error { return display.PatchEndpoint(v, patch, note) }
 }

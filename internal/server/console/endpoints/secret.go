@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
 // rotate shows the new secret in its own answer: no URL and no other page has it.
@@ -23,19 +23,19 @@ func rotate(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	in := service.RotateSecretRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once()}
+	in := endpoints.RotateSecretRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once()}
 	in.Body.OverlapHours = hours
 	in.Body.Secret = v.R.PostForm.Get("new_secret")
 	if !e.ResolvedProfile().TextSecret() { // white space cannot be a part of an encoded key
 		in.Body.Secret = strings.TrimSpace(in.Body.Secret)
 	}
-	out, err := session.Call(v, v.Service.RotateSecret, in)
+	out, err := session.Call(v, v.Service.Endpoints.RotateSecret, in)
 	if err != nil {
 		return ShowRefused(v, err)
 	}
 	page := Page{Rotated: true}
 	if out.SecondaryUsesOldSecret {
-		page.SecondaryOffer, err = v.Service.OfferSecondarySecret(in.ID, out.Secret)
+		page.SecondaryOffer, err = v.Service.Endpoints.OfferSecondarySecret(in.ID, out.Secret)
 		if err != nil {
 			return err
 		}
@@ -51,8 +51,8 @@ func rotate(v *session.Visit) error {
 
 // replaceSecondary accepts the offer that rotate made.
 func replaceSecondary(v *session.Visit) error {
-	in := service.AcceptOfferRequest{ByWebhook: v.ByWebhook(), Offer: v.R.PostForm.Get("offer")}
-	if _, err := session.Call(v, v.Service.AcceptSecondarySecret, in); err != nil {
+	in := endpoints.AcceptOfferRequest{ByWebhook: v.ByWebhook(), Offer: v.R.PostForm.Get("offer")}
+	if _, err := session.Call(v, v.Service.Endpoints.AcceptSecondarySecret, in); err != nil {
 		return ShowRefused(v, err)
 	}
 	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=secondary")
@@ -68,7 +68,7 @@ func revokePrevious(v *session.Visit) error {
 	if !v.Confirmed() {
 		return ShowRefused(v, forms.Refused(map[string]string{"old": "Select the checkbox to confirm."}))
 	}
-	if err := session.CallNoResult(v, v.Service.RevokePreviousSecret, v.ByWebhook()); err != nil {
+	if err := session.CallNoResult(v, v.Service.Endpoints.RevokePreviousSecret, v.ByWebhook()); err != nil {
 		return err
 	}
 	return v.Redirect("/endpoints/" + format.Segment(v.R.PathValue("id")) + "?done=revoked")
@@ -76,7 +76,7 @@ func revokePrevious(v *session.Visit) error {
 
 // revealSecret shows the current secret in its own response, like rotate.
 func revealSecret(v *session.Visit) error {
-	out, err := session.Call(v, v.Service.RevealSecret, v.ByWebhook())
+	out, err := session.Call(v, v.Service.Endpoints.RevealSecret, v.ByWebhook())
 	if refused, ok := forms.InvalidInput(err); ok {
 		return Render(v, refused.Status, Page{Problem: "The secret cannot be revealed: " + refused.Detail})
 	}

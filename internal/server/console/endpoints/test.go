@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 )
 
@@ -112,6 +112,6 @@ func sendTest(v *session.Visit, p testPage) (*display.Attempt, error) {
 	if err != nil {
 		return nil, forms.Refused(map[string]string{"data": "must be valid JSON: " + err.Error()})
 	}
-	result, err := session.Call(v, v.Service.TestWebhook, service.TestWebhookRequest{ByWebhook: v.ByWebhook(), Body: &service.TestInput{Type: p.Type, Data: data}})
+	result, err := session.Call(v, v.Service.Endpoints.TestWebhook, endpoints.TestWebhookRequest{ByWebhook: v.ByWebhook(), Body: &endpoints.TestInput{Type: p.Type, Data: data}})
 	return new(display.Attempt(result.AttemptView)), err
 }

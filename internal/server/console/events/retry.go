@@ -8,8 +8,8 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 )
 
@@ -33,8 +33,8 @@ func replayEvent(v *session.Visit) error {
 	q := forms.Only(v.R.URL.Query(), "tenant_id")
 	by := history.ByDelivery{ByWebhook: apitypes.ByWebhook{ID: v.R.PostForm.Get("webhook_id")}, EventID: id, TenantID: q.Get("tenant_id")}
 	if v.R.PostForm.Has("enable") {
-		enable := service.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: service.WebhookPatch{Enabled: new(true)}}
-		if _, err := session.Call(v, v.Service.UpdateWebhook, enable); err != nil {
+		enable := endpoints.UpdateWebhookRequest{ByWebhook: by.ByWebhook, Body: endpoints.WebhookPatch{Enabled: new(true)}}
+		if _, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, enable); err != nil {
 			return err
 		}
 	}

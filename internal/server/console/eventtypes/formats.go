@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/profile"
 )
@@ -35,7 +35,7 @@ func formatsOf(v *session.Visit, eventType string) (formats, error) {
 	if v.Key.Tenant == "" {
 		return f, nil
 	}
-	l, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: maxCompared}})
+	l, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: maxCompared}})
 	if err != nil {
 		return f, err
 	}

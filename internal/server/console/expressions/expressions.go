@@ -12,9 +12,9 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -30,7 +30,7 @@ type page struct {
 	Type, Data        string
 	Subjects          string
 	Selected          *selectedEvent // nil if the form itself holds the data
-	Preview           *service.PreviewResult
+	Preview           *endpoints.PreviewResult
 	Problem           string
 	Problems          map[string]string
 }
@@ -169,15 +169,15 @@ func submit(v *session.Visit) error {
 }
 
 func (p *page) save(v *session.Visit) error {
-	in := service.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
-	if _, err := session.Call(v, v.Service.UpdateExpressions, in); err != nil {
+	in := endpoints.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
+	if _, err := session.Call(v, v.Service.Endpoints.UpdateExpressions, in); err != nil {
 		return err
 	}
 	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=saved")
 }
 
 func (p *page) preview(v *session.Visit) error {
-	in := service.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
+	in := endpoints.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
 	if p.Event != "" {
 		chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
 		in.EventID = chosen.Get("event_id")
@@ -190,9 +190,9 @@ func (p *page) preview(v *session.Visit) error {
 		if p.Type == "" {
 			return forms.InvalidField("event.type", "must not be empty")
 		}
-		in.Event = &service.ExampleEvent{Type: p.Type, Data: data, Subjects: forms.Split(p.Subjects)}
+		in.Event = &endpoints.ExampleEvent{Type: p.Type, Data: data, Subjects: forms.Split(p.Subjects)}
 	}
-	result, err := session.Call(v, v.Service.Preview, in)
+	result, err := session.Call(v, v.Service.Endpoints.Preview, in)
 	if err != nil {
 		return err
 	}

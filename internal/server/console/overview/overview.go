@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -64,7 +65,7 @@ func show(v *session.Visit) error {
 		if left == 0 || p.Standing.Webhooks.Failing+p.Standing.Webhooks.Disabled == 0 {
 			break
 		}
-		l, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: left}, State: state})
+		l, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: left}, State: state})
 		if err != nil {
 			return err
 		}

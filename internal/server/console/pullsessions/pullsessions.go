@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/pull"
 )
@@ -75,7 +76,7 @@ func showSession(v *session.Visit, status int, problem string) error {
 	}
 	p.Command = display.PullCommand(v, "sessions", by.ID, q)
 	page := paging.Listing{Limit: tables.Rows}
-	hooks, err := display.ListEndpoints(v, service.ListWebhooksRequest{Listing: page, SessionID: by.ID, TenantID: by.TenantID, PartnerID: by.PartnerID})
+	hooks, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: page, SessionID: by.ID, TenantID: by.TenantID, PartnerID: by.PartnerID})
 	if err != nil {
 		return err
 	}

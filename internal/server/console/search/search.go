@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -123,7 +124,7 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 	if len(p.ByID) > 0 && utf8.RuneCountInString(p.Text) > maxSearchText {
 		return nil
 	}
-	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: paging.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
+	if p.Endpoints, err = display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
 		return err
 	}
 	if p.Tenants, err = searchTenants(v, p.Text, searchRows); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -56,7 +57,7 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 	maps.Copy(p.Form, form.Form)
 	id := p.Tenant.ID
 	first := paging.Listing{Limit: tenantRows}
-	if p.Endpoints, err = display.ListEndpoints(v, service.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
+	if p.Endpoints, err = display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
 		return err
 	}
 	if p.Letters, err = display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: first, TenantID: id}); err != nil {

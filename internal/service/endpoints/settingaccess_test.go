@@ -1,4 +1,4 @@
-package service_test
+package endpoints_test
 
 import (
 	"reflect"
@@ -9,13 +9,13 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 // patchOf returns a patch that names one field.
-func patchOf(field reflect.StructField) *service.WebhookPatch {
-	var patch service.WebhookPatch
+func patchOf(field reflect.StructField) *endpoints.WebhookPatch {
+	var patch endpoints.WebhookPatch
 	v := reflect.ValueOf(&patch).Elem().FieldByIndex(field.Index)
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.New(v.Type().Elem()))
@@ -34,8 +34,8 @@ func jsonName(field reflect.StructField) string {
 func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
 	want := []string{"url", "event_types", "subjects", "identity_ids", "profile", "envelope", "filter", "transform", "request_transform", "destination"}
 	var got []string
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[service.WebhookPatch]()) {
-		if !field.Anonymous && endpointsettings.Redirects(new(service.EnginePatch(patchOf(field)))) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[endpoints.WebhookPatch]()) {
+		if !field.Anonymous && endpointsettings.Redirects(new(endpoints.EnginePatch(patchOf(field)))) {
 			got = append(got, jsonName(field))
 		}
 	}
@@ -49,7 +49,7 @@ func TestEverySettingOfAFeatureIsInTheRequests(t *testing.T) {
 	for _, f := range allFeatures() {
 		names := endpointsettings.NamesIn(string(f))
 		for i, setting := range endpointsettings.Of(string(f)) {
-			if !setting.In(&service.WebhookInput{}).IsValid() || !setting.In(&service.WebhookPatch{}).IsValid() {
+			if !setting.In(&endpoints.WebhookInput{}).IsValid() || !setting.In(&endpoints.WebhookPatch{}).IsValid() {
 				t.Errorf("%s has another Go name in a request than in surehook.Endpoint", names[i])
 			}
 		}
@@ -61,12 +61,12 @@ func TestOnlyManagersReadTransforms(t *testing.T) {
 	ep := &surehook.Endpoint{Profile: "standard", Filter: "true", Transform: "event", RequestTransform: "{}"}
 	for _, p := range servicetest.Keys {
 		c := s.Caller(t, p)
-		want := service.DeliverySettings{Method: "POST", Filter: "true", Transform: credential.Hidden, RequestTransform: credential.Hidden}
+		want := endpoints.DeliverySettings{Method: "POST", Filter: "true", Transform: credential.Hidden, RequestTransform: credential.Hidden}
 		if c.May(surehook.PermWebhooksManage) {
 			want.Transform = ep.Transform
 			want.RequestTransform = ep.RequestTransform
 		}
-		if got := service.ViewWebhook(s.Service, c, ep).DeliverySettings; !reflect.DeepEqual(got, want) {
+		if got := endpoints.ViewWebhook(s.Endpoints, c, ep).DeliverySettings; !reflect.DeepEqual(got, want) {
 			t.Errorf("%v: got %+v", p, got)
 		}
 	}

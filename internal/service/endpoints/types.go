@@ -1,22 +1,15 @@
-package service
+package endpoints
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"slices"
+	"reflect"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
-	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
-	"github.com/surehook/surehook/internal/service/idempotency"
-	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/pull"
 )
 
@@ -107,6 +100,19 @@ type WebhookPatch struct {
 	UID                apitypes.Optional[string]                  `json:"uid,omitempty" required:"false" maxLength:"256" doc:"Your own name for the endpoint, unique within its scope. Null removes it."`
 }
 
+func (b *WebhookPatch) domain() engine.Patch {
+	p := engine.Patch{EventTypes: b.EventTypes.Patch([]string{"*"}), Identities: b.IdentityIDs.Patch(nil), Batch: patchBatch(b.Batch),
+		Destination: b.Destination.Patch(DestinationInput{}).domain()}
+	endpointsettings.Copy(&p, b, "event_types")
+	if l := b.Limits.Patch(Limits{}); l != nil {
+		p.Limits = new(l.domain())
+	}
+	if b.Ordering != nil {
+		p.Ordered = new(*b.Ordering == inSequence)
+	}
+	return p
+}
+
 // WebhookView is an endpoint as it is shown: never with a secret.
 type WebhookView struct {
 	ID                  string              `json:"id" doc:"The object's ID."`
@@ -166,6 +172,30 @@ type WebhookCreated struct {
 	Secret string `json:"secret,omitempty" doc:"The signing secret, or the public key for v1a signatures. It will not be shown again."`
 }
 
+// TargetPull is the target of a pull endpoint.
+const TargetPull = "pull"
+
+func target(e *surehook.Endpoint) string {
+	if e.Pulled() {
+		return TargetPull
+	}
+	return "webhook"
+}
+
+// checkTarget refuses fields that do not fit an endpoint's target.
+func checkTarget(b *WebhookInput) error {
+	pull := b.Target == TargetPull
+	switch {
+	case !pull && b.URL == "":
+		return surehook.Invalid("url", "is required")
+	case !pull && b.SessionID != "":
+		return surehook.Invalid("session_id", "requires target to be pull")
+	case !pull && b.Urgency != "":
+		return surehook.Invalid("urgency", "requires target to be pull")
+	}
+	return nil
+}
+
 // inSequence is the ordering that isn't the default.
 const inSequence = "sequence"
 
@@ -176,293 +206,38 @@ func ordering(ordered bool) string {
 	return "none"
 }
 
-// viewWebhook shows an endpoint. A URL and headers may hold the
-// receiver's own secrets, so only keys that manage webhooks see them.
-func (s *Service) viewWebhook(c *access.Principal, e *surehook.Endpoint) WebhookView {
-	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: apitypes.NullString(e.Tenant), PartnerID: apitypes.NullString(e.Partner), Target: target(e),
-		IdentityIDs: e.Identities, Limits: viewLimits(e.Limits), Effective: viewLimits(s.e.EffectiveLimits(e)), Ordering: ordering(e.Ordered), Paused: e.Limits.Paused,
-		ExpressionFailures: e.Health.ExpressionFailures,
-		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: apitypes.Timestamp(e.Health.LastExpiredAt),
-		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: apitypes.Timestamp(e.Health.FirstFailureAt), LastFailureAt: apitypes.Timestamp(e.Health.LastFailureAt), LastSuccessAt: apitypes.Timestamp(e.Health.LastSuccessAt),
-		PreviousSecretUntil: apitypes.Timestamp(e.Secrets.PreviousUntil), CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
-	endpointsettings.Copy(&v, c.Readable(e))
-	v.Envelope = string(engine.Envelope(e))
-	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
-	if v.Legacy {
-		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
+// InputOf returns the input that would create an endpoint, without its uid, its event types and its
+// credentials. It leaves out the defaults that no server setting changes.
+func InputOf(c *access.Principal, ep *surehook.Endpoint) WebhookInput {
+	w := WebhookInput{
+		TenantID:    ep.Tenant,
+		PartnerID:   ep.Partner,
+		Target:      unlessDefault(target(ep), "webhook"),
+		Urgency:     ep.Urgency,
+		IdentityIDs: ep.Identities,
+		Envelope:    unlessDefault(string(ep.Envelope), string(surehook.EnvelopeStandard)),
+		Signature:   unlessDefault(ep.Signature, "v1"),
+		Ordering:    unlessDefault(ordering(ep.Ordered), ordering(false)),
 	}
-	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.EditsEndpoints())
-	v.setMethod(e)
-	v.Batch = viewBatch(e.Batch)
-	v.Managed = e.Managed
-	v.ProfileDefinition = e.ProfileDefinition
-	v.MaxOverlapHours = profiles.Of(e).OverlapMax.Hours()
-	v.CredentialsView = viewCredentials(c, e.Credentials)
-	return v
+	endpointsettings.Copy(&w, c.Readable(ep), "uid", "envelope", "signature", "enabled")
+	w.Batch = viewBatch(ep.Batch)
+	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
+	limits := viewLimits(ep.Limits)
+	if ep.Limits.LegacyConcurrency {
+		limits.Concurrency = 0 // a file that names the cap would make it a chosen one
+	}
+	if !reflect.ValueOf(limits).IsZero() {
+		w.Limits = &limits
+	}
+	if ep.DisabledReason == surehook.ReasonManual {
+		w.Enabled = new(false)
+	}
+	return w
 }
 
-// CreateWebhookRequest is the input of CreateWebhook.
-type CreateWebhookRequest struct {
-	apitypes.Idempotency
-	Body WebhookInput
-}
-
-// CreateWebhook creates an endpoint.
-func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in CreateWebhookRequest) (*WebhookCreated, error) {
-	if err := s.gate.Begin(c, operation.CreateWebhook, &in); err != nil {
-		return nil, err
+func unlessDefault(value, defaultValue string) string {
+	if value == defaultValue {
+		return ""
 	}
-	return idempotency.Do(ctx, s.Saved, c, "createWebhook", in.IdempotencyKey, in.Body, func() (*WebhookCreated, error) {
-		w, err := s.newWebhook(ctx, c, &in.Body)
-		if err != nil {
-			return nil, err
-		}
-		ep, secret, err := s.e.CreateWebhook(ctx, *w, c.Actor())
-		if err != nil {
-			return nil, err
-		}
-		v, err := s.views(ctx, c, ep)
-		if err != nil {
-			return nil, err
-		}
-		v[0].Warnings = slices.Concat(s.EventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), scopeWarnings(&in.Body, ep), envelopeWarnings(in.Body.Envelope, ep))
-		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
-	})
-}
-
-// newWebhook converts an input, and checks that the caller may create such an endpoint.
-func (s *Service) newWebhook(ctx context.Context, c *access.Principal, b *WebhookInput) (*engine.Webhook, error) {
-	owner, err := c.EndpointOwner(b.TenantID, b.PartnerID)
-	if err != nil {
-		return nil, err
-	}
-	w := &engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
-		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
-		Pull: b.Target == toPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.credentials()}
-	endpointsettings.Copy(w, b, "event_types")
-	if err := cmp.Or(checkFeatures(c, b), missing(b), refuseEmptyCredentials(b.OAuth2, b.BasicAuth, b.TLS)); err != nil {
-		return nil, err
-	}
-	if err := s.policy.PermitProfileChoice(ctx, c, b.Profile); err != nil {
-		return nil, err
-	}
-	if b.EventTypes.Set && !b.EventTypes.Null {
-		w.EventTypes = append([]string{}, b.EventTypes.Value...)
-	}
-	if err := s.policy.PermitTypes(ctx, c, orAll(w.EventTypes)); err != nil {
-		return nil, err
-	}
-	return w, nil
-}
-
-// orAll gives an endpoint's patterns; none given are all types.
-func orAll(patterns []string) []string {
-	if patterns == nil {
-		return []string{"*"}
-	}
-	return patterns
-}
-
-// GetWebhook returns an endpoint.
-func (s *Service) GetWebhook(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*WebhookView, error) {
-	ep, err := s.gate.BeginWebhook(ctx, c, operation.GetWebhook, &in, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.oneWebhook(ctx, c, ep)
-	if err != nil {
-		return nil, err
-	}
-	out.Warnings = s.orderingWarnings(ctx, c, ep)
-	return out, nil
-}
-
-// UpdateWebhookRequest is the input of UpdateWebhook.
-type UpdateWebhookRequest struct {
-	apitypes.ByWebhook
-	Body WebhookPatch
-}
-
-// UpdateWebhook updates an endpoint.
-func (s *Service) UpdateWebhook(ctx context.Context, c *access.Principal, in UpdateWebhookRequest) (*WebhookView, error) {
-	return s.updateWebhook(ctx, c, operation.UpdateWebhook, in)
-}
-
-func (s *Service) updateWebhook(ctx context.Context, c *access.Principal, op *operation.Spec, in UpdateWebhookRequest) (*WebhookView, error) {
-	ep, err := s.gate.BeginWebhook(ctx, c, op, &in, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	b := &in.Body
-	if err := restrictPatch(c, ep, b); err != nil {
-		return nil, err
-	}
-	if err := s.policy.PermitProfileChange(ctx, c, ep, b.Profile); err != nil {
-		return nil, err
-	}
-	p := b.domain()
-	if enables := p.Enabled != nil && *p.Enabled && !ep.Enabled; enables || endpointsettings.Redirects(&p) {
-		if err := s.policy.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
-			return nil, err
-		}
-	}
-	if err := refuseEmptyCredentials(b.OAuth2.Pointer(), b.BasicAuth.Pointer(), b.TLS.Pointer()); err != nil {
-		return nil, err
-	}
-	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
-		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")
-	}
-	p.RequireSecrets = c.IsEndUser()
-	updated, err := s.e.UpdateWebhook(ctx, in.ID, p, c.Actor())
-	if err != nil {
-		return nil, err
-	}
-	out, err := s.oneWebhook(ctx, c, updated)
-	if err != nil {
-		return nil, err
-	}
-	if updated.Enabled && !ep.Enabled {
-		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
-	}
-	out.Warnings = append(s.EventTypes.SubscriptionWarnings(ctx, c, b.EventTypes.Value), s.orderingWarnings(ctx, c, updated)...)
-	if b.Envelope != nil {
-		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)
-	}
-	return out, nil
-}
-
-func (b *WebhookPatch) domain() engine.Patch {
-	p := engine.Patch{EventTypes: b.EventTypes.Patch([]string{"*"}), Identities: b.IdentityIDs.Patch(nil), Batch: patchBatch(b.Batch),
-		Destination: b.Destination.Patch(DestinationInput{}).domain()}
-	endpointsettings.Copy(&p, b, "event_types")
-	if l := b.Limits.Patch(Limits{}); l != nil {
-		p.Limits = new(l.domain())
-	}
-	if b.Ordering != nil {
-		p.Ordered = new(*b.Ordering == inSequence)
-	}
-	return p
-}
-
-// DeleteWebhook deletes an endpoint.
-func (s *Service) DeleteWebhook(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) error {
-	if _, err := s.gate.BeginWebhook(ctx, c, operation.DeleteWebhook, &in, in.ID); err != nil {
-		return err
-	}
-	return s.e.DeleteWebhook(ctx, in.ID, c.Actor())
-}
-
-// RotateSecretRequest is the input of RotateSecret.
-type RotateSecretRequest struct {
-	apitypes.ByWebhook
-	apitypes.Idempotency
-	Body struct {
-		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
-		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
-	} `nameHint:"RotateInBody"`
-}
-
-// RotatedSecret is an endpoint's new signing secret.
-type RotatedSecret struct {
-	Secret              string             `json:"secret" doc:"The new signing secret, or the public key for v1a signatures. It will not be shown again."`
-	PreviousSecretUntil apitypes.Timestamp `json:"previous_secret_until" doc:"When the overlap ends. Null if there is no overlap."`
-	PreviousExpiresAt   apitypes.Timestamp `json:"previous_secret_expires_at" doc:"When the old secret stops signing: the end of the overlap, or the time of this rotation."`
-
-	SecondaryUsesOldSecret bool   `json:"secondary_uses_old_secret,omitempty" doc:"Whether the secondary signature has the same secret as was rotated. A rotation does not change it; update secondary_signature to replace it."`
-	Warning                string `json:"warning,omitempty" doc:"A problem that the rotation leaves, for people to read."`
-}
-
-// RotateSecret rotates the signing secret.
-func (s *Service) RotateSecret(ctx context.Context, c *access.Principal, in RotateSecretRequest) (*RotatedSecret, error) {
-	if _, err := s.gate.BeginWebhook(ctx, c, operation.RotateSecret, &in, in.ID); err != nil {
-		return nil, err
-	}
-	return idempotency.Do(ctx, s.Saved, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		return s.rotateSecret(ctx, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
-	})
-}
-
-// RevokePreviousSecret revokes the previous signing secret.
-func (s *Service) RevokePreviousSecret(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) error {
-	if _, err := s.gate.BeginWebhook(ctx, c, operation.RevokePreviousSecret, &in, in.ID); err != nil {
-		return err
-	}
-	_, err := s.e.RevokePrevious(ctx, in.ID, c.Actor())
-	return err
-}
-
-// RevealedSecret is an endpoint's signing secret, or its public key.
-type RevealedSecret struct{ Secret string }
-
-// RevealSecret reads back a signing secret, and records that in the audit log.
-// Unlike the Svix API, it also finds endpoints whose tenant is not an application.
-func (s *Service) RevealSecret(ctx context.Context, c *access.Principal, in apitypes.ByWebhook) (*RevealedSecret, error) {
-	ep, err := s.gate.BeginWebhook(ctx, c, operation.RevealSecret, &in, in.ID)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := s.policy.ReadSecret(ctx, c, ep)
-	if err != nil {
-		return nil, err
-	}
-	return &RevealedSecret{Secret: secret}, nil
-}
-
-// CheckURLInput is a URL to check.
-type CheckURLInput struct {
-	URL string `json:"url" maxLength:"2048" doc:"The URL to check."`
-}
-
-// URLCheck reports whether an endpoint can use a URL.
-type URLCheck struct {
-	URL     string `json:"url,omitempty" doc:"The URL in normalized form."`
-	Allowed bool   `json:"allowed" doc:"Whether an endpoint can use the URL."`
-	Reason  string `json:"reason,omitempty" doc:"Why the URL is not allowed."`
-}
-
-// CheckURL checks an endpoint URL.
-func (s *Service) CheckURL(ctx context.Context, c *access.Principal, in CheckURLInput) (*URLCheck, error) {
-	if err := s.gate.Begin(c, operation.CheckURL, &in); err != nil {
-		return nil, err
-	}
-	out := &URLCheck{}
-	canonical, err := s.e.CheckURL(ctx, in.URL)
-	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code == surehook.InvalidRequest {
-		out.Reason = e.Message
-		if len(e.Fields) > 0 {
-			out.Reason = e.Fields[0].Message
-		}
-		return out, nil
-	}
-	out.URL, out.Allowed = canonical, err == nil
-	return out, err
-}
-
-// ListWebhookHistoryRequest is the input of ListWebhookHistory.
-type ListWebhookHistoryRequest struct {
-	apitypes.ByWebhook
-	paging.Listing
-}
-
-const toPull = "pull"
-
-func target(e *surehook.Endpoint) string {
-	if e.Pulled() {
-		return toPull
-	}
-	return "webhook"
-}
-
-// missing refuses what doesn't go with a webhook's target.
-func missing(b *WebhookInput) error {
-	pull := b.Target == toPull
-	switch {
-	case !pull && b.URL == "":
-		return surehook.Invalid("url", "is required")
-	case !pull && b.SessionID != "":
-		return surehook.Invalid("session_id", "requires target to be pull")
-	case !pull && b.Urgency != "":
-		return surehook.Invalid("urgency", "requires target to be pull")
-	}
-	return nil
+	return value
 }

@@ -1,4 +1,4 @@
-package service
+package endpoints
 
 import (
 	"context"
@@ -44,4 +44,10 @@ func (s *Service) ListWebhookHistory(ctx context.Context, c *access.Principal, i
 		v.Details = credential.WithoutReplaced(a.Details)
 		return v, true
 	}), nil
+}
+
+// ListWebhookHistoryRequest is the input of ListWebhookHistory.
+type ListWebhookHistoryRequest struct {
+	apitypes.ByWebhook
+	paging.Listing
 }

@@ -1,4 +1,4 @@
-package service_test
+package endpoints_test
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -43,8 +43,8 @@ func schemaLimits(t reflect.Type) map[schemaLimit]int {
 
 // inputOfSize returns an endpoint in which the limited field has a size or value of n. Texts
 // have characters of two bytes, unless the limit is documented in bytes or allows only ASCII.
-func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *service.WebhookInput {
-	in := &service.WebhookInput{URL: url}
+func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *endpoints.WebhookInput {
+	in := &endpoints.WebhookInput{URL: url}
 	switch limit.path {
 	case "url":
 		in.URL = (url + "/" + strings.Repeat("x", n))[:n]
@@ -54,7 +54,7 @@ func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *service.We
 		in.Profile = "purple-wolf"
 		in.Secret = strings.Repeat("x", n)
 	case "urgency":
-		in = &service.WebhookInput{Target: "pull", Urgency: strings.Repeat("é", n)}
+		in = &endpoints.WebhookInput{Target: "pull", Urgency: strings.Repeat("é", n)}
 	default:
 		value := strconv.Itoa(n)
 		switch limit.keyword {
@@ -75,7 +75,7 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 	s := servicetest.New(t)
 	c := s.Caller(t, servicetest.Keys[0])
 	url := servicetest.FailingReceiver(t)
-	limits := schemaLimits(reflect.TypeFor[service.WebhookInput]())
+	limits := schemaLimits(reflect.TypeFor[endpoints.WebhookInput]())
 	if limits[schemaLimit{"description", "maxLength"}] == 0 || limits[schemaLimit{"batch.max_events", "maximum"}] == 0 {
 		t.Fatalf("limits are missing from %v", limits)
 	}
@@ -84,7 +84,7 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 			continue
 		}
 		check := func(n int) error { // newWebhook does not apply the schema
-			_, err := s.Engine.CheckWebhook(t.Context(), *must(service.NewWebhook(s.Service, t.Context(), c, inputOfSize(t, limit, n, url))))
+			_, err := s.Engine.CheckWebhook(t.Context(), *must(endpoints.NewWebhook(t.Context(), endpoints.PolicyOf(s.Endpoints), c, inputOfSize(t, limit, n, url))))
 			return err
 		}
 		beyond := bound + 1
@@ -102,9 +102,9 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 
 // An update may leave a limit to the engine, because adding one to a released schema breaks clients.
 func TestAnUpdateHasTheLimitsOfACreation(t *testing.T) {
-	create := schemaLimits(reflect.TypeFor[service.WebhookInput]())
-	update := schemaLimits(reflect.TypeFor[service.WebhookPatch]())
-	for _, field := range reflect.VisibleFields(reflect.TypeFor[service.WebhookPatch]()) {
+	create := schemaLimits(reflect.TypeFor[endpoints.WebhookInput]())
+	update := schemaLimits(reflect.TypeFor[endpoints.WebhookPatch]())
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[endpoints.WebhookPatch]()) {
 		for limit, bound := range create {
 			updateBound, stated := update[limit]
 			if name, _, _ := strings.Cut(limit.path, "."); name == jsonName(field) && stated && updateBound != bound {
@@ -113,7 +113,7 @@ func TestAnUpdateHasTheLimitsOfACreation(t *testing.T) {
 		}
 	}
 	secret := schemaLimit{"secret", "maxLength"}
-	if rotation := schemaLimits(reflect.TypeOf(service.RotateSecretRequest{}.Body)); rotation[secret] != create[secret] {
+	if rotation := schemaLimits(reflect.TypeOf(endpoints.RotateSecretRequest{}.Body)); rotation[secret] != create[secret] {
 		t.Errorf("a secret may have %d characters in a creation, and %d in a rotation", create[secret], rotation[secret])
 	}
 }

@@ -1,4 +1,4 @@
-package service
+package endpoints
 
 import (
 	"github.com/surehook/surehook"
@@ -87,7 +87,8 @@ type SecondarySignatureView struct {
 	Content         string `json:"content,omitempty" doc:"For hmac, the signed text. If absent, the body is signed."`
 }
 
-func (b *WebhookInput) credentials() surehook.Credentials {
+// Credentials returns the receiver credentials and the destination of an input.
+func (b *WebhookInput) Credentials() surehook.Credentials {
 	return surehook.Credentials{OAuth2: (*surehook.OAuth2)(b.OAuth2), BasicAuth: (*surehook.BasicAuth)(b.BasicAuth),
 		TLS: (*surehook.ClientTLS)(b.TLS), SecondarySignature: (*surehook.SecondarySignature)(b.SecondarySignature),
 		Destination: b.Destination.domain()}

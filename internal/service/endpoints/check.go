@@ -1,7 +1,8 @@
-package service
+package endpoints
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -57,4 +58,34 @@ func viewAddressCheck(c egress.ConnectionCheck) AddressCheck {
 		view.Address = c.Address.String()
 	}
 	return view
+}
+
+// CheckURLInput is a URL to check.
+type CheckURLInput struct {
+	URL string `json:"url" maxLength:"2048" doc:"The URL to check."`
+}
+
+// URLCheck reports whether an endpoint can use a URL.
+type URLCheck struct {
+	URL     string `json:"url,omitempty" doc:"The URL in normalized form."`
+	Allowed bool   `json:"allowed" doc:"Whether an endpoint can use the URL."`
+	Reason  string `json:"reason,omitempty" doc:"Why the URL is not allowed."`
+}
+
+// CheckURL checks an endpoint URL.
+func (s *Service) CheckURL(ctx context.Context, c *access.Principal, in CheckURLInput) (*URLCheck, error) {
+	if err := s.gate.Begin(c, operation.CheckURL, &in); err != nil {
+		return nil, err
+	}
+	out := &URLCheck{}
+	canonical, err := s.e.CheckURL(ctx, in.URL)
+	if e, ok := errors.AsType[*surehook.Error](err); ok && e.Code == surehook.InvalidRequest {
+		out.Reason = e.Message
+		if len(e.Fields) > 0 {
+			out.Reason = e.Fields[0].Message
+		}
+		return out, nil
+	}
+	out.URL, out.Allowed = canonical, err == nil
+	return out, err
 }

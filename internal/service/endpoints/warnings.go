@@ -1,4 +1,4 @@
-package service
+package endpoints
 
 import (
 	"slices"
@@ -7,9 +7,9 @@ import (
 	"github.com/surehook/surehook/engine"
 )
 
-// scopeWarnings reports a new endpoint that has no tenant, and so receives the events of several.
+// ScopeWarnings reports a new endpoint that has no tenant, and so receives the events of several.
 // Naming a partner, or subscribing only to the server's own events, shows that this is intended.
-func scopeWarnings(in *WebhookInput, ep *surehook.Endpoint) []string {
+func ScopeWarnings(in *WebhookInput, ep *surehook.Endpoint) []string {
 	wantsTenantEvents := slices.ContainsFunc(ep.EventTypes, func(pattern string) bool {
 		return pattern != surehook.TypeDisabled && !surehook.IsOperational(pattern)
 	})

@@ -1,4 +1,4 @@
-package service_test
+package endpoints_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -58,28 +59,28 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 			}
 		}
 		for body, used := range uses {
-			plain := must(s.CreateWebhook(t.Context(), c, service.CreateWebhookRequest{Body: service.WebhookInput{URL: url}}))
-			_, err := s.UpdateWebhook(t.Context(), c, service.UpdateWebhookRequest{apitypes.ByWebhook{plain.ID}, decoded[service.WebhookPatch](body)})
+			plain := must(s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url}}))
+			_, err := s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{plain.ID}, decoded[endpoints.WebhookPatch](body)})
 			check("update "+body, used, err)
-			in := decoded[service.WebhookInput](body)
+			in := decoded[endpoints.WebhookInput](body)
 			in.URL = url
-			_, err = s.CreateWebhook(t.Context(), c, service.CreateWebhookRequest{Body: in})
+			_, err = s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: in})
 			check("create "+body, used, err)
 			if used == access.FeatureTransforms {
-				preview := decoded[service.PreviewInput](body)
-				preview.Event = &service.ExampleEvent{Type: "order.paid", Data: []byte("{}")}
-				_, err = s.Preview(t.Context(), c, preview)
+				preview := decoded[endpoints.PreviewInput](body)
+				preview.Event = &endpoints.ExampleEvent{Type: "order.paid", Data: []byte("{}")}
+				_, err = s.Endpoints.Preview(t.Context(), c, preview)
 				check("preview "+body, used, err)
 			}
 			if used == access.FeatureOperationalEvents {
-				_, err = s.TestWebhook(t.Context(), c, service.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{plain.ID}, Body: &service.TestInput{Type: surehook.TypeEndpointCreated}})
+				_, err = s.Endpoints.TestWebhook(t.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{plain.ID}, Body: &endpoints.TestInput{Type: surehook.TypeEndpointCreated}})
 				check("test", used, err)
 			}
-			if err := s.DeleteWebhook(t.Context(), c, apitypes.ByWebhook{plain.ID}); err != nil {
+			if err := s.Endpoints.DeleteWebhook(t.Context(), c, apitypes.ByWebhook{plain.ID}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		_, err := s.DestinationSetup(t.Context(), c, service.DestinationSetupRequest{})
+		_, err := s.Endpoints.DestinationSetup(t.Context(), c, endpoints.DestinationSetupRequest{})
 		check("policies", access.FeatureDestinations, err)
 	}
 }
@@ -87,16 +88,16 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 	s := servicetest.New(t)
 	operator := s.Caller(t, servicetest.Keys[0])
-	in := decoded[service.WebhookInput](`{"tenant_id":"acme","filter":"true","transform":"event","basic_auth":{"username":"a","password":"b"},
+	in := decoded[endpoints.WebhookInput](`{"tenant_id":"acme","filter":"true","transform":"event","basic_auth":{"username":"a","password":"b"},
 		"event_types":["order.paid","surehook:endpoint.disabled"]}`)
 	in.URL = servicetest.FailingReceiver(t)
-	id := apitypes.ByWebhook{must(s.CreateWebhook(t.Context(), operator, service.CreateWebhookRequest{Body: in})).ID}
+	id := apitypes.ByWebhook{must(s.Endpoints.CreateWebhook(t.Context(), operator, endpoints.CreateWebhookRequest{Body: in})).ID}
 	before := must(s.Store.Endpoint(t.Context(), id.ID))
 	c := s.PortalUser(t, managingLink(allFeatures()...))
 
-	patch := decoded[service.WebhookPatch](`{"paused":true,"filter":null,"transform":null,"basic_auth":null,"destination":null,"event_types":["order.sent"]}`)
+	patch := decoded[endpoints.WebhookPatch](`{"paused":true,"filter":null,"transform":null,"basic_auth":null,"destination":null,"event_types":["order.sent"]}`)
 	patch.URL = new(in.URL + "/new")
-	must(s.UpdateWebhook(t.Context(), c, service.UpdateWebhookRequest{id, patch}))
+	must(s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{id, patch}))
 	after := must(s.Store.Endpoint(t.Context(), id.ID))
 	if after.Filter != before.Filter || after.Transform != before.Transform || !reflect.DeepEqual(after.Credentials, before.Credentials) {
 		t.Errorf("the update changed the operator's settings: %+v", after)
@@ -105,12 +106,12 @@ func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 		t.Errorf("paused = %v, types = %v", after.Limits.Paused, after.EventTypes)
 	}
 
-	_, err := s.UpdateWebhook(t.Context(), c, service.UpdateWebhookRequest{id, service.WebhookPatch{URL: new(servicetest.FailingReceiver(t))}})
+	_, err := s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{id, endpoints.WebhookPatch{URL: new(servicetest.FailingReceiver(t))}})
 	if err == nil || !strings.Contains(err.Error(), "must keep its scheme, host and port") {
 		t.Errorf("moving the password to another server: %v", err)
 	}
 	queue := &surehook.Endpoint{URL: in.URL, Credentials: surehook.Credentials{Destination: &surehook.Destination{Auth: surehook.AuthRole}}}
-	if err := service.RestrictPatch(c, queue, &service.WebhookPatch{URL: patch.URL}); surehook.CodeOf(err) != surehook.Forbidden {
+	if err := endpoints.RestrictPatch(c, queue, &endpoints.WebhookPatch{URL: patch.URL}); surehook.CodeOf(err) != surehook.Forbidden {
 		t.Errorf("pointing a destination at another queue: %v", err)
 	}
 }

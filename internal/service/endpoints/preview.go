@@ -1,4 +1,4 @@
-package service
+package endpoints
 
 import (
 	"cmp"
@@ -68,7 +68,7 @@ func (s *Service) Preview(ctx context.Context, c *access.Principal, in PreviewIn
 	if err != nil {
 		return nil, err
 	}
-	byDefault, err := s.Profiles.DefaultProfile(ctx)
+	byDefault, err := s.profiles.DefaultProfile(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package service
+package endpoints
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func (s *Service) TestWebhook(ctx context.Context, c *access.Principal, in TestW
 		return nil, err
 	}
 	var first *TestResult
-	saved, err := idempotency.Do(ctx, s.Saved, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
+	saved, err := idempotency.Do(ctx, s.saved, c, "testWebhook:"+in.ID, in.IdempotencyKey, request, func() (*TestResult, error) {
 		if err := s.completeTest(ctx, c, &event, hidden); err != nil {
 			return nil, err
 		}

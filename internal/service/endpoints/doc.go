@@ -1,0 +1,3 @@
+// Package endpoints creates, changes, lists and tests endpoints, and manages their secrets. The API
+// and the types here call an endpoint a webhook.
+package endpoints
