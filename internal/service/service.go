@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -78,6 +79,7 @@ type Service struct {
 	History    *history.Service
 	Pull       *pull.Service
 	Endpoints  *endpoints.Service
+	Tenants    *tenants.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -145,6 +147,7 @@ func New(opt Options) *Service {
 	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
 	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
 	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
+	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, s.accessChanged)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

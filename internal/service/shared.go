@@ -42,18 +42,6 @@ func (x Shared) ChargeTestData(ctx context.Context, ev *surehook.Event) error {
 	return x.s.parts.ChargeTestData(ctx, ev)
 }
 
-// RetireApplication ends an application's JWTs and remembers its uid, before it is deleted.
-// It changes nothing if the deletion would be refused.
-func (x Shared) RetireApplication(ctx context.Context, app *surehook.Tenant) error {
-	if err := x.s.caps.TenantAccess.CheckApplicationDeletion(ctx, app); err != nil {
-		return err
-	}
-	if err := x.s.issuer.EndJWTs(ctx, app.ID); err != nil {
-		return err
-	}
-	return x.s.rememberUID(ctx, app)
-}
-
 // Gate returns the node's gate.
 func (x Shared) Gate() *access.Gate { return x.s.gate }
 

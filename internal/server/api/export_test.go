@@ -64,7 +64,7 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 		"GET /v1/system":    withoutInput(h.svc.GetSystemStatus),
 		"GET /v1/nodes":     withoutInput(h.svc.ListNodes),
 		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
-		"GET /v1/tenants":   withoutInput(h.svc.ListTenants),
+		"GET /v1/tenants":   withoutInput(h.svc.Tenants.ListTenants),
 		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *access.Principal) (any, error) {
 			return h.svc.Endpoints.TestWebhook(r.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})
 		},

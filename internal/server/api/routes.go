@@ -130,18 +130,18 @@ func (s *server) admin() {
 		summary: "Delete an event type", status: http.StatusNoContent}, deleteEventType(s.svc))
 	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or replace a tenant",
 		about:   "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields.",
-		example: `{"name":"Acme","events_days":14}`}, s.svc.PutTenant)
+		example: `{"name":"Acme","events_days":14}`}, s.svc.Tenants.PutTenant)
 	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", spec: operation.UpdateTenant, tag: tenants, summary: "Update a tenant",
 		about:   "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created.",
-		example: `{"name":"Acme Ltd"}`}, s.svc.UpdateTenant)
-	route(s, op{method: "GET", path: "/v1/tenants", spec: operation.ListTenants, tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.ListTenants)
-	route(s, op{method: "GET", path: "/v1/tenants/{id}", spec: operation.GetTenant, tag: tenants, summary: "Get a tenant"}, s.svc.GetTenant)
+		example: `{"name":"Acme Ltd"}`}, s.svc.Tenants.UpdateTenant)
+	route(s, op{method: "GET", path: "/v1/tenants", spec: operation.ListTenants, tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.Tenants.ListTenants)
+	route(s, op{method: "GET", path: "/v1/tenants/{id}", spec: operation.GetTenant, tag: tenants, summary: "Get a tenant"}, s.svc.Tenants.GetTenant)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/tenants/{id}", spec: operation.DeleteTenant, tag: tenants,
 		summary: "Delete a tenant's entry", about: "Removes the tenant's settings, and ends its portal links, portal sessions and app tokens. Its API keys, endpoints " +
-			"and events are kept. A suspended tenant that has keys or endpoints gets 409."}, s.svc.DeleteTenant)
+			"and events are kept. A suspended tenant that has keys or endpoints gets 409."}, s.svc.Tenants.DeleteTenant)
 	route(s, op{method: "POST", path: "/v1/tenants/{id}/offboard", spec: operation.OffboardTenant, tag: tenants, summary: "Offboard a tenant",
 		about: "Suspends the tenant, revokes its API keys, ends its portal links, sessions and app tokens, and deletes its endpoints with their pending deliveries. " +
-			"Its entry, events and usage are kept. This operation is safe to repeat."}, s.svc.OffboardTenant)
+			"Its entry, events and usage are kept. This operation is safe to repeat."}, s.svc.Tenants.OffboardTenant)
 	route(s, op{method: "POST", path: "/v1/keys", spec: operation.CreateKey, tag: keys, status: http.StatusCreated, summary: "Create an API key",
 		about:   "Save the returned key. It will not be shown again.",
 		example: `{"name":"Acme backend","tenant_id":"acme","permissions":["events:write","read"]}`}, s.svc.Keys.CreateKey)
@@ -156,12 +156,12 @@ func (s *server) partners() {
 	route(s, op{method: "PUT", path: "/v1/partners/{id}", spec: operation.PutPartner, tag: tag, summary: "Create, update or suspend a partner",
 		about: "While a partner is suspended, its endpoints and its tenants' endpoints receive only tests. Deliveries stay pending and resume within a minute of " +
 			"reactivation. Deliveries that have left the replay window by then fail with `event_unavailable`. You can use a partner ID without creating it first.",
-		example: `{"name":"Northwind","status":"active"}`}, s.svc.PutPartner)
+		example: `{"name":"Northwind","status":"active"}`}, s.svc.Tenants.PutPartner)
 	route(s, op{method: "GET", path: "/v1/partners", spec: operation.ListPartners, tag: tag, summary: "List partners",
-		about: "Returns the newest first."}, s.svc.ListPartners)
-	route(s, op{method: "GET", path: "/v1/partners/{id}", spec: operation.GetPartner, tag: tag, summary: "Get a partner"}, s.svc.GetPartner)
+		about: "Returns the newest first."}, s.svc.Tenants.ListPartners)
+	route(s, op{method: "GET", path: "/v1/partners/{id}", spec: operation.GetPartner, tag: tag, summary: "Get a partner"}, s.svc.Tenants.GetPartner)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/partners/{id}", spec: operation.DeletePartner, tag: tag,
-		summary: "Delete a partner's entry", about: "Removes the partner's name and ends any suspension. Its endpoints and tenants are kept."}, s.svc.DeletePartner)
+		summary: "Delete a partner's entry", about: "Removes the partner's name and ends any suspension. Its endpoints and tenants are kept."}, s.svc.Tenants.DeletePartner)
 }
 
 func (s *server) erasures() {
@@ -170,7 +170,7 @@ func (s *server) erasures() {
 			"`event_unavailable` and cannot be replayed. Event metadata and delivery results are kept. " +
 			"Erasing a whole tenant also ends its portal sessions and app tokens. Other nodes stop sending within seconds, but requests " +
 			"in flight are not canceled. This operation is safe to repeat. An empty or null selector is rejected.",
-		example: `{"tenant_id":"acme","identity_id":"user-17"}`}, s.svc.Erase)
+		example: `{"tenant_id":"acme","identity_id":"user-17"}`}, s.svc.Tenants.Erase)
 }
 
 func (s *server) sentinels() {
@@ -249,7 +249,7 @@ func (s *server) overviews() {
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
 		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.GetStats)
 	route(s, op{method: "GET", path: "/v1/usage", spec: operation.ListUsage, tag: tag, summary: "List usage",
-		about: "Returns one item for each day and tenant, oldest day first, or ranks the tenants over a period. A tenant's or partner's key sees only its own usage. The counts are at most 5 seconds old."}, s.svc.ListUsage)
+		about: "Returns one item for each day and tenant, oldest day first, or ranks the tenants over a period. A tenant's or partner's key sees only its own usage. The counts are at most 5 seconds old."}, s.svc.Tenants.ListUsage)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", spec: operation.WebhookLane, tag: tag, summary: "Get an endpoint's queue",
 		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.svc.GetWebhookQueue)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", spec: operation.WebhookPending, tag: tag, summary: "Count an endpoint's pending deliveries",

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
+	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -36,10 +37,10 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
 		{"CreateWebhook", "limits.attempts", endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Limits: &endpoints.Limits{Attempts: 101}}}},
 		{"UpdateWebhook", "concurrency", endpoints.UpdateWebhookRequest{Body: endpoints.WebhookPatch{Concurrency: new(-1)}}},
-		{"UpdateTenant", "name", service.UpdateTenantRequest{Body: service.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
-		{"UpdateTenant", "partner_id", service.UpdateTenantRequest{Body: service.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
-		{"Erase", "ids", service.EraseInput{TenantID: "acme", IDs: []string{}}},
-		{"Erase", "ids[0]", service.EraseInput{IDs: []string{""}}},
+		{"UpdateTenant", "name", tenants.UpdateTenantRequest{Body: tenants.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
+		{"UpdateTenant", "partner_id", tenants.UpdateTenantRequest{Body: tenants.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
+		{"Erase", "ids", tenants.EraseInput{TenantID: "acme", IDs: []string{}}},
+		{"Erase", "ids[0]", tenants.EraseInput{IDs: []string{""}}},
 		{"Publish", "Idempotency-Key", publish.PublishRequest{IdempotencyKey: long}},
 		{"PublishBatch", "events", publish.PublishBatchRequest{Events: make([]surehook.Event, publish.MaxBatch+1)}},
 	} {

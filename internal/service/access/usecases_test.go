@@ -26,6 +26,7 @@ import (
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/service/svix"
+	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -69,7 +70,7 @@ func setupUseCases(f fixture) []useCase {
 		{"CallMCP", service.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
 		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/unsubscribe"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
 		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
-		{"ListUsage", service.ListUsageRequest{}, everyone},
+		{"ListUsage", tenants.ListUsageRequest{}, everyone},
 		{"CheckURL", endpoints.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
 		{"SendUndelivered", history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
@@ -206,16 +207,16 @@ func adminUseCases(f fixture) []useCase {
 		{"CreatePortalLink", service.PortalLinkInput{TenantID: "acme"}, admin},
 		{"ExpungeMessage", svix.MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
 		{"ExpungeAllMessages", svix.MessagePath{App: "acme"}, admin},
-		{"Erase", service.EraseInput{TenantID: "acme"}, admin},
-		{"ListTenants", service.ListTenantsRequest{}, readPartner},
-		{"ListUnregisteredTenants", service.UnregisteredTenantsRequest{}, readPlatform},
-		{"GetTenantLabels", service.TenantLabelsRequest{IDs: []string{"acme"}}, list},
+		{"Erase", tenants.EraseInput{TenantID: "acme"}, admin},
+		{"ListTenants", tenants.ListTenantsRequest{}, readPartner},
+		{"ListUnregisteredTenants", tenants.UnregisteredTenantsRequest{}, readPlatform},
+		{"GetTenantLabels", tenants.TenantLabelsRequest{IDs: []string{"acme"}}, list},
 		{"GetTenant", apitypes.ByID{ID: "acme"}, readPartner},
-		{"PutTenant", service.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
-		{"UpdateTenant", service.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"PutTenant", tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"UpdateTenant", tenants.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
 		{"DeleteTenant", apitypes.ByID{ID: "acme"}, admin},
 		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
-		{"PutPartner", service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
+		{"PutPartner", tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
 		{"PutProfile", customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}, admin},
 		{"GetProfile", customprofiles.ByProfile{Name: "legacy"}, readPlatform},
 		{"ListProfiles", apitypes.NoInput{}, readPlatform},
@@ -246,9 +247,9 @@ type fixture struct {
 func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
 	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
-	must(s.PutPartner(ctx, c, service.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
+	must(s.Tenants.PutPartner(ctx, c, tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
 	must(s.Profiles.PutProfile(ctx, c, customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}))
-	must(s.PutTenant(ctx, c, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{Name: "Acme", PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, c, tenants.PutTenantRequest{apitypes.ByID{ID: "acme"}, tenants.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Limits: &endpoints.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", Target: "pull"}})).ID

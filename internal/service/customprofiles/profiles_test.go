@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/endpoints"
+	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -16,7 +16,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	ctx := t.Context()
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
-	must(s.PutTenant(ctx, platform, service.PutTenantRequest{apitypes.ByID{ID: "acme"}, service.TenantInput{PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{apitypes.ByID{ID: "acme"}, tenants.TenantInput{PartnerID: "north"}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)

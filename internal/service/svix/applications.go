@@ -186,8 +186,24 @@ func (s *Service) DeleteApplication(ctx context.Context, c *access.Principal, in
 	if err != nil {
 		return err
 	}
-	if err := s.shared.RetireApplication(ctx, app); err != nil {
+	if err := s.retireApplication(ctx, app); err != nil {
 		return err
 	}
 	return s.e.DeleteApplication(ctx, app.ID, c.Actor())
+}
+
+// retireApplication ends an application's JWTs before it is deleted, and keeps the ID for its uid,
+// because its events remain. It changes nothing if the deletion would be refused.
+func (s *Service) retireApplication(ctx context.Context, app *surehook.Tenant) error {
+	if err := s.caps.TenantAccess.CheckApplicationDeletion(ctx, app); err != nil {
+		return err
+	}
+	if err := s.issuer.EndJWTs(ctx, app.ID); err != nil {
+		return err
+	}
+	if app.UID == "" || app.UID == app.ID {
+		return nil
+	}
+	_, err := s.store.PutSetting(ctx, storage.DeletedUIDSetting+app.UID, []byte(app.ID), true)
+	return err
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // spellingWarnings reports the names in a saved endpoint that are probably misspelled.
@@ -34,10 +34,10 @@ func unknownTenant(v *session.Visit, id string) string {
 	if id == "" || !v.Platform() {
 		return ""
 	}
-	if _, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: id}); err == nil {
+	if _, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: id}); err == nil {
 		return ""
 	}
-	registered, err := session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: paging.Listing{Limit: 1}})
+	registered, err := session.Call(v, v.Service.Tenants.ListTenants, tenants.ListTenantsRequest{Listing: paging.Listing{Limit: 1}})
 	if err != nil {
 		return ""
 	}
@@ -45,7 +45,7 @@ func unknownTenant(v *session.Visit, id string) string {
 		return ""
 	}
 	warning := "The tenant " + id + " is not registered. Check the spelling: IDs are case-sensitive."
-	if similar, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: strings.ToLower(id)}); err == nil {
+	if similar, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: strings.ToLower(id)}); err == nil {
 		warning += " Did you mean " + similar.ID + "?"
 	}
 	return warning

@@ -127,7 +127,7 @@ func showMissing(v *session.Visit) error {
 	if v.Platform() { // others aren't told how long theirs are kept
 		p.Days = int(v.Settings.Retain.Hours() / 24)
 		if of != "" {
-			if t, err := session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: of}); err == nil && t.EventsDays > 0 {
+			if t, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: of}); err == nil && t.EventsDays > 0 {
 				p.Days = t.EventsDays
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 func render(v *session.Visit, status int, form forms.State) error {
-	p, err := tables.Load(v, v.Service.ListPartners, form)
+	p, err := tables.Load(v, v.Service.Tenants.ListPartners, form)
 	if err != nil {
 		return err
 	}
@@ -28,11 +28,11 @@ func save(v *session.Visit) error {
 	if err != nil {
 		return tables.ShowRefused(v, render, err)
 	}
-	in := service.PartnerInput{Status: strings.TrimSpace(f.Get("status"))}
+	in := tenants.PartnerInput{Status: strings.TrimSpace(f.Get("status"))}
 	if name := strings.TrimSpace(f.Get("name")); name != "" {
 		in.Name = forms.Set(name)
 	}
-	if _, err := session.Call(v, v.Service.PutPartner, service.PutPartnerRequest{ByID: id, Body: in}); err != nil {
+	if _, err := session.Call(v, v.Service.Tenants.PutPartner, tenants.PutPartnerRequest{ByID: id, Body: in}); err != nil {
 		return tables.ShowRefused(v, render, err)
 	}
 	return v.Redirect("/partners?done=saved")

@@ -18,6 +18,6 @@ func Register(s *session.Site) {
 	s.Get("/partners", list)
 	s.Post("/partners", operation.PutTenant, save)
 	s.Post("/partners/{id}/delete", operation.PutTenant, func(v *session.Visit) error {
-		return tables.Remove(v, v.Service.DeletePartner, render, "/partners?done=deleted")
+		return tables.Remove(v, v.Service.Tenants.DeletePartner, render, "/partners?done=deleted")
 	})
 }

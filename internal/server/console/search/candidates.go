@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // tenantCandidates is the tenants that the first words of a search may name.
 type tenantCandidates struct {
-	paging.List[service.TenantView]
+	paging.List[tenants.TenantView]
 	Name string // those words
 	Text string // what to find in the tenants' events
 }
@@ -35,17 +35,17 @@ func findCandidates(v *session.Visit, words []string) (tenantCandidates, error) 
 		c.List = found
 	}
 	if len(c.Items) == 0 && c.Next == "" && v.Platform() {
-		c.Items = []service.TenantView{{ID: c.Name}} // perhaps one that is not registered
+		c.Items = []tenants.TenantView{{ID: c.Name}} // perhaps one that is not registered
 	}
 	return c, nil
 }
 
 // searched returns the tenants whose events to search: all if they are few, and otherwise those with exactly that name.
-func (c tenantCandidates) searched() []service.TenantView {
+func (c tenantCandidates) searched() []tenants.TenantView {
 	if len(c.Items) <= maxSearchTenants {
 		return c.Items
 	}
-	exact := slices.DeleteFunc(slices.Clone(c.Items), func(t service.TenantView) bool {
+	exact := slices.DeleteFunc(slices.Clone(c.Items), func(t tenants.TenantView) bool {
 		return !slices.ContainsFunc([]string{t.ID, t.UID, t.Name}, func(name string) bool { return strings.EqualFold(name, c.Name) })
 	})
 	return exact[:min(len(exact), maxSearchTenants)]

@@ -12,10 +12,10 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 const (
@@ -37,7 +37,7 @@ const (
 type searchPage struct {
 	Text      string
 	Problem   string
-	Tenants   paging.List[service.TenantView]
+	Tenants   paging.List[tenants.TenantView]
 	NoRecord  paging.List[string] // tenants that have endpoints but are not registered
 	Endpoints paging.List[display.Endpoint]
 	ByID      []display.Event
@@ -52,7 +52,7 @@ type searchPage struct {
 type dataMatches struct {
 	paging.List[display.Event]
 	Text   string
-	Tenant *service.TenantView // nil: all tenants
+	Tenant *tenants.TenantView // nil: all tenants
 	Cut    bool                // more matches were found than are shown
 }
 
@@ -131,7 +131,7 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 		return err
 	}
 	if v.Platform() {
-		if p.NoRecord, err = session.Call(v, v.Service.ListUnregisteredTenants, service.UnregisteredTenantsRequest{Search: p.Text, Limit: searchRows}); err != nil {
+		if p.NoRecord, err = session.Call(v, v.Service.Tenants.ListUnregisteredTenants, tenants.UnregisteredTenantsRequest{Search: p.Text, Limit: searchRows}); err != nil {
 			return err
 		}
 	}
@@ -142,11 +142,11 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 }
 
 // searchTenants finds none for a tenant's own session, which may not list tenants.
-func searchTenants(v *session.Visit, text string, limit int) (paging.List[service.TenantView], error) {
+func searchTenants(v *session.Visit, text string, limit int) (paging.List[tenants.TenantView], error) {
 	if v.Key.Tenant != "" {
-		return paging.List[service.TenantView]{}, nil
+		return paging.List[tenants.TenantView]{}, nil
 	}
-	return session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: paging.Listing{Limit: limit}, Search: text})
+	return session.Call(v, v.Service.Tenants.ListTenants, tenants.ListTenantsRequest{Listing: paging.Listing{Limit: limit}, Search: text})
 }
 
 // searchData searches events for the text. It also reads "Blue Yonder Air order A-17" as a

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // tenantRows is how many endpoints and failures a tenant's page shows. It links to the full lists.
@@ -31,7 +32,7 @@ const tenantRows = 10
 // tenantPage is one tenant, which need not be registered.
 type tenantPage struct {
 	forms.State
-	Tenant     service.TenantView
+	Tenant     tenants.TenantView
 	Registered bool
 	Endpoints  paging.List[display.Endpoint]
 	Letters    paging.List[display.DeadLetter]
@@ -76,10 +77,10 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 
 // findTenant reads a tenant. For the platform, any unknown name is an unregistered tenant.
 // A partner's tenants are all registered.
-func findTenant(v *session.Visit, name string) (tenant service.TenantView, registered bool, err error) {
-	tenant, err = session.Call(v, v.Service.GetTenant, apitypes.ByID{ID: name})
+func findTenant(v *session.Visit, name string) (tenant tenants.TenantView, registered bool, err error) {
+	tenant, err = session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: name})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusNotFound && v.Platform() {
-		return service.TenantView{ID: name}, false, nil
+		return tenants.TenantView{ID: name}, false, nil
 	}
 	return tenant, err == nil, err
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // quotaField is one limit of a quota in the tenant form. Its name is the API's path,
@@ -18,16 +18,16 @@ type quotaField struct {
 	name, expected string
 	parse          func(string) (int64, error)
 	format         func(int64) string
-	limit          func(*service.TenantQuota) **int64
+	limit          func(*tenants.TenantQuota) **int64
 }
 
 var quotaFields = []quotaField{
 	{name: "quota.events_per_day", expected: "a whole number", parse: parseQuotaCount, format: formatQuotaCount,
-		limit: func(q *service.TenantQuota) **int64 { return &q.EventsPerDay }},
+		limit: func(q *tenants.TenantQuota) **int64 { return &q.EventsPerDay }},
 	{name: "quota.bytes_per_day", expected: "a size, such as 500MiB", parse: parse.Size, format: parse.FormatSize,
-		limit: func(q *service.TenantQuota) **int64 { return &q.BytesPerDay }},
+		limit: func(q *tenants.TenantQuota) **int64 { return &q.BytesPerDay }},
 	{name: "quota.deliveries_per_day", expected: "a whole number", parse: parseQuotaCount, format: formatQuotaCount,
-		limit: func(q *service.TenantQuota) **int64 { return &q.DeliveriesPerDay }},
+		limit: func(q *tenants.TenantQuota) **int64 { return &q.DeliveriesPerDay }},
 }
 
 func parseQuotaCount(text string) (int64, error) { return strconv.ParseInt(text, 10, 64) }
@@ -35,7 +35,7 @@ func parseQuotaCount(text string) (int64, error) { return strconv.ParseInt(text,
 func formatQuotaCount(n int64) string { return strconv.FormatInt(n, 10) }
 
 // text returns the field's value for a stored quota. It is empty for the server's default.
-func (f quotaField) text(q *service.TenantQuota) string {
+func (f quotaField) text(q *tenants.TenantQuota) string {
 	if q == nil {
 		return ""
 	}
@@ -47,12 +47,12 @@ func (f quotaField) text(q *service.TenantQuota) string {
 }
 
 // readQuota returns the form's whole quota if any of its limits was edited.
-func readQuota(form url.Values) (apitypes.Optional[service.TenantQuota], error) {
-	var unchanged apitypes.Optional[service.TenantQuota]
+func readQuota(form url.Values) (apitypes.Optional[tenants.TenantQuota], error) {
+	var unchanged apitypes.Optional[tenants.TenantQuota]
 	if !slices.ContainsFunc(quotaFields, func(f quotaField) bool { return tenantChange(form, f.name).Set }) {
 		return unchanged, nil
 	}
-	var quota service.TenantQuota
+	var quota tenants.TenantQuota
 	for _, f := range quotaFields {
 		text := strings.TrimSpace(form.Get(f.name))
 		if text == "" {

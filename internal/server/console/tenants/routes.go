@@ -21,7 +21,7 @@ func Register(s *session.Site) {
 	s.Get("/tenants/{id}", func(v *session.Visit) error { return showPathTenant(v, http.StatusOK, forms.State{}) })
 	s.Post("/tenants", operation.PutTenant, saveTenant)
 	s.Post("/tenants/{id}/delete", operation.PutTenant, func(v *session.Visit) error {
-		return tables.Remove(v, v.Service.DeleteTenant, showPathTenant, "/tenants?done=deleted")
+		return tables.Remove(v, v.Service.Tenants.DeleteTenant, showPathTenant, "/tenants?done=deleted")
 	})
 	s.Post("/tenants/{id}/offboard", operation.PutTenant, offboardTenant)
 	s.Post("/tenants/{id}/portal", operation.CreatePortalLink, portalLink)

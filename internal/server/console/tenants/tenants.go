@@ -12,13 +12,13 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // tenantsPage lists registered tenants, and then the unregistered tenants that have endpoints.
 type tenantsPage struct {
-	tables.Page[service.TenantView]
+	tables.Page[tenants.TenantView]
 	Unregistered     []string
 	MoreUnregistered string
 }
@@ -40,7 +40,7 @@ func showTenants(v *session.Visit, status int, form forms.State) error {
 	}
 	search := p.Query.Get("search")
 	if show != "unregistered" {
-		found, err := session.Call(v, v.Service.ListTenants, service.ListTenantsRequest{Listing: v.Listing(tables.Rows), Search: search})
+		found, err := session.Call(v, v.Service.Tenants.ListTenants, tenants.ListTenantsRequest{Listing: v.Listing(tables.Rows), Search: search})
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func showTenants(v *session.Visit, status int, form forms.State) error {
 		p.More = tables.More(tenantFilter(search, "registered"), found.Next)
 	}
 	if show == "unregistered" || show == "" && v.Platform() {
-		found, err := session.Call(v, v.Service.ListUnregisteredTenants, service.UnregisteredTenantsRequest{Search: search, After: v.Query("after"), Limit: tables.Rows})
+		found, err := session.Call(v, v.Service.Tenants.ListUnregisteredTenants, tenants.UnregisteredTenantsRequest{Search: search, After: v.Query("after"), Limit: tables.Rows})
 		if err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func tenantFilter(search, show string) url.Values {
 }
 
 // tenantForm returns the fields of a tenant's forms, each also as old_NAME.
-func tenantForm(t service.TenantView) url.Values {
+func tenantForm(t tenants.TenantView) url.Values {
 	form := url.Values{}
 	for name, value := range map[string]string{
 		"id":             t.ID,
@@ -122,7 +122,7 @@ func tenantNumber(form url.Values, name, unit string) (apitypes.Optional[int], e
 	})
 }
 
-func readTenantForm(form url.Values) (in service.UpdateTenantRequest, err error) {
+func readTenantForm(form url.Values) (in tenants.UpdateTenantRequest, err error) {
 	in.ID = form.Get("id")
 	if in.ID == "" || in.ID != form.Get("old_id") { // an existing tenant can have an ID that the form refuses
 		if in.ByID, err = forms.ID(form); err != nil {
@@ -162,7 +162,7 @@ func saveTenant(v *session.Visit) error {
 	if err != nil {
 		return tables.ShowRefused(v, show, err)
 	}
-	saved, err := session.Call(v, v.Service.UpdateTenant, in)
+	saved, err := session.Call(v, v.Service.Tenants.UpdateTenant, in)
 	if err != nil {
 		return tables.ShowRefused(v, show, err)
 	}
@@ -174,7 +174,7 @@ func offboardTenant(v *session.Visit) error {
 	if !v.Confirmed() {
 		return showPathTenant(v, http.StatusBadRequest, forms.State{Unsure: true})
 	}
-	ended, err := session.Call(v, v.Service.OffboardTenant, v.ByID())
+	ended, err := session.Call(v, v.Service.Tenants.OffboardTenant, v.ByID())
 	if err != nil {
 		return err
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 const (
@@ -27,7 +27,7 @@ var usagePeriods = []usagePeriod{{"month", "Last 30 days", 30}, {"week", "Last 7
 
 // usagePage ranks the tenants.
 type usagePage struct {
-	paging.List[service.UsageView]
+	paging.List[tenants.UsageView]
 	Periods      []usagePeriod
 	Period, Sort string
 }
@@ -42,7 +42,7 @@ func list(v *session.Visit) error {
 	period := usagePeriods[max(chosen, 0)]
 	p := usagePage{Periods: usagePeriods, Period: period.Name, Sort: cmp.Or(q.Get("sort"), "events")}
 	var err error
-	p.List, err = session.Call(v, v.Service.ListUsage, service.ListUsageRequest{Since: firstOfDays(v, period.days).Start(), Sort: p.Sort, Limit: topTenants})
+	p.List, err = session.Call(v, v.Service.Tenants.ListUsage, tenants.ListUsageRequest{Since: firstOfDays(v, period.days).Start(), Sort: p.Sort, Limit: topTenants})
 	if err != nil {
 		return err
 	}
@@ -52,14 +52,14 @@ func list(v *session.Visit) error {
 // OfTenant reads the chart of a tenant's recent usage.
 func OfTenant(v *session.Visit, tenant string) (charts.Usage, error) {
 	first := firstOfDays(v, usageChartDays)
-	used, err := session.Call(v, v.Service.ListUsage, service.ListUsageRequest{TenantID: tenant, Since: first.Start()})
+	used, err := session.Call(v, v.Service.Tenants.ListUsage, tenants.ListUsageRequest{TenantID: tenant, Since: first.Start()})
 	if err != nil {
 		return nil, err
 	}
 	chart := make(charts.Usage, usageChartDays)
 	for i := range chart {
 		chart[i].Day = (first + storage.Day(i)).String()
-		if j := slices.IndexFunc(used.Items, func(u service.UsageView) bool { return u.Day == chart[i].Day }); j >= 0 {
+		if j := slices.IndexFunc(used.Items, func(u tenants.UsageView) bool { return u.Day == chart[i].Day }); j >= 0 {
 			chart[i] = used.Items[j]
 		}
 	}

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // Usage is a tenant's recent days, oldest first, including those without usage.
-type Usage []service.UsageView
+type Usage []tenants.UsageView
 
 // Today returns the last day.
-func (c Usage) Today() service.UsageView { return c[len(c)-1] }
+func (c Usage) Today() tenants.UsageView { return c[len(c)-1] }
 
 // Used returns the days that have usage, newest first.
-func (c Usage) Used() (days []service.UsageView) {
+func (c Usage) Used() (days []tenants.UsageView) {
 	for _, u := range slices.Backward(c) {
 		if u.Events+u.Bytes+u.Attempts > 0 {
 			days = append(days, u)
@@ -46,13 +46,13 @@ type usagePlot struct {
 // Plots returns the charts of the events and of their size.
 func (c Usage) Plots() []usagePlot {
 	return []usagePlot{
-		c.plot("Events per day", func(u service.UsageView) int64 { return u.Events }, format.Count),
-		c.plot("Event data per day", func(u service.UsageView) int64 { return u.Bytes }, func(n int64) string { return format.Size(n) }),
+		c.plot("Events per day", func(u tenants.UsageView) int64 { return u.Events }, format.Count),
+		c.plot("Event data per day", func(u tenants.UsageView) int64 { return u.Bytes }, func(n int64) string { return format.Size(n) }),
 	}
 }
 
-func (c Usage) plot(title string, value func(service.UsageView) int64, format func(int64) string) usagePlot {
-	top := axisTop(c, func(u service.UsageView) float64 { return float64(value(u)) })
+func (c Usage) plot(title string, value func(tenants.UsageView) int64, format func(int64) string) usagePlot {
+	top := axisTop(c, func(u tenants.UsageView) float64 { return float64(value(u)) })
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
 	grid(&s)

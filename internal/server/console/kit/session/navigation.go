@@ -3,10 +3,10 @@ package session
 import (
 	"slices"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/tenants"
 )
 
 // usedSections reports which optional sections the menu links to: those with content. A
@@ -23,7 +23,7 @@ func (v *Visit) usedSections() map[string]bool {
 		types, err := Call(v, v.Service.EventTypes.ListEventTypes, apitypes.NoInput{})
 		used["event-types"] = err != nil || len(types.Items) > 0
 	case v.Platform():
-		used["partners"] = hasItems(Call(v, v.Service.ListPartners, first))
+		used["partners"] = hasItems(Call(v, v.Service.Tenants.ListPartners, first))
 		sources, err := Call(v, v.Service.ListSources, apitypes.NoInput{})
 		used["sources"] = err != nil || len(sources.Items) > 0
 		custom, err := Call(v, v.Service.Profiles.ListProfiles, apitypes.NoInput{})
@@ -45,7 +45,7 @@ func (v *Visit) tenantLabels(page any) map[string]string {
 	if len(ids) == 0 {
 		return nil
 	}
-	found, err := Call(v, v.Service.GetTenantLabels, service.TenantLabelsRequest{IDs: ids})
+	found, err := Call(v, v.Service.Tenants.GetTenantLabels, tenants.TenantLabelsRequest{IDs: ids})
 	if err != nil {
 		return nil
 	}

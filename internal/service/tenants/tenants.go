@@ -1,4 +1,4 @@
-package service
+package tenants
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -220,7 +221,7 @@ func (s *Service) OffboardTenant(ctx context.Context, c *access.Principal, in ap
 		return nil, err
 	}
 	ended, err := s.e.OffboardTenant(ctx, id, c.Actor())
-	s.Auth.ForgetKeys()
+	s.auth.ForgetKeys()
 	if err != nil {
 		return nil, err
 	}
@@ -228,4 +229,30 @@ func (s *Service) OffboardTenant(ctx context.Context, c *access.Principal, in ap
 		return nil, err
 	}
 	return &OffboardedTenant{TenantID: id, KeysRevoked: ended.Keys, SessionsEnded: ended.Sessions, EndpointsDeleted: ended.Endpoints}, nil
+}
+
+// refuseDeletedUID fails if a name was the uid of a deleted application.
+func (s *Service) refuseDeletedUID(ctx context.Context, name string) error {
+	id, err := s.store.Setting(ctx, storage.DeletedUIDSetting+name)
+	if err != nil {
+		return storage.IgnoreNotFound(err)
+	}
+	if _, err := s.store.Tenant(ctx, name); surehook.CodeOf(err) != surehook.NotFound {
+		return err // nil if the name belongs to a new tenant
+	}
+	return surehook.Invalid("tenant_id", "was the uid of a deleted application; use its ID, "+string(id))
+}
+
+// The statuses of a tenant.
+const (
+	statusActive    = "active"
+	statusSuspended = "suspended"
+)
+
+// patchSuspended returns the value to save for a status, or nil if none is given.
+func patchSuspended(status string) *bool {
+	if status == "" {
+		return nil
+	}
+	return new(status == statusSuspended)
 }

@@ -1,0 +1,30 @@
+package tenants
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
+)
+
+// Service has the use cases of tenants and partners.
+type Service struct {
+	e             *engine.Engine
+	store         surehook.Store
+	caps          *storage.Capabilities
+	gate          *access.Gate
+	auth          *access.Authenticator
+	issuer        *access.Issuer
+	now           func() time.Time
+	accessChanged access.Changed
+}
+
+// New returns a Service.
+func New(e *engine.Engine, gate *access.Gate, auth *access.Authenticator, issuer *access.Issuer,
+	now func() time.Time, changed access.Changed) *Service {
+	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, gate: gate, auth: auth, issuer: issuer, now: now,
+		accessChanged: changed}
+}
