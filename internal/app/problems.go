@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/system/background"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 const (
@@ -22,11 +23,11 @@ const (
 // reportProblems exports the node's problems as a metric, and logs when they begin and end.
 func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Service) {
 	m.faults.Store(&engineparts.Of(a.Engine).Faults)
-	for _, code := range service.NodeProblemCodes {
+	for _, code := range status.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
-			Help: "1 while this node sees a problem, by code: " + strings.Join(service.NodeProblemCodes, ", ") + "."}
+			Help: "1 while this node sees a problem, by code: " + strings.Join(status.NodeProblemCodes, ", ") + "."}
 		m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-			if service.HasProblem(svc.NodeProblems(), code) {
+			if status.HasProblem(svc.Status.NodeProblems(), code) {
 				return 1
 			}
 			return 0
@@ -53,10 +54,10 @@ func (a *App) watchProblems(ctx context.Context, svc *service.Service, trigger b
 		case <-tick.C:
 		case request = <-trigger:
 		}
-		problems := svc.NodeProblems()
+		problems := svc.Status.NodeProblems()
 		log.update(time.Now(), problems)
-		if service.HasProblem(problems, service.ProblemDiskFull) {
-			_ = svc.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
+		if status.HasProblem(problems, status.ProblemDiskFull) {
+			_ = svc.Status.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
 		}
 		request.Finish(nil)
 	}
@@ -68,7 +69,7 @@ type problemLog struct {
 	logged map[string]time.Time // by code
 }
 
-func (l problemLog) update(now time.Time, problems []service.ServerProblem) {
+func (l problemLog) update(now time.Time, problems []status.ServerProblem) {
 	for _, p := range problems {
 		if now.Sub(l.logged[p.Code]) >= problemReminder {
 			l.log.Error("a problem needs attention", "problem", p.Code, "error", p.Message)
@@ -76,7 +77,7 @@ func (l problemLog) update(now time.Time, problems []service.ServerProblem) {
 		}
 	}
 	for code := range l.logged {
-		if !service.HasProblem(problems, code) {
+		if !status.HasProblem(problems, code) {
 			l.log.Info("a problem has ended", "problem", code)
 			delete(l.logged, code)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -25,6 +24,7 @@ import (
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -80,6 +80,7 @@ type Service struct {
 	Pull       *pull.Service
 	Endpoints  *endpoints.Service
 	Tenants    *tenants.Service
+	Status     *status.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -92,10 +93,6 @@ type Service struct {
 	now                          func() time.Time
 	types                        *catalog.Catalog
 	opt                          Options
-	ready                        readiness
-	sums                         *sums
-	standings                    *standings
-	started                      time.Time
 	applying, importing, reading *semaphore.Weighted
 }
 
@@ -137,9 +134,6 @@ func New(opt Options) *Service {
 	s.applying = semaphore.NewWeighted(1)
 	s.importing = semaphore.NewWeighted(1)
 	s.reading = semaphore.NewWeighted(1)
-	s.sums = &sums{store: s.store, now: s.now}
-	s.standings = &standings{store: s.store, now: s.now}
-	s.started = s.now()
 	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
 	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
@@ -148,6 +142,7 @@ func New(opt Options) *Service {
 	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
 	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
 	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, s.accessChanged)
+	s.Status = status.New(s.e, s.gate, s.policy, s.now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email, EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }
@@ -157,28 +152,3 @@ func (s *Service) Close(ctx context.Context) {
 	s.Pull.EndWaits()
 	s.Auth.Close(ctx)
 }
-
-// readiness remembers for a moment whether the store could be written.
-type readiness struct {
-	mu  sync.Mutex
-	at  time.Time
-	err error
-}
-
-// Ready returns an error unless the store is writable and the engine is running.
-func (s *Service) Ready(ctx context.Context) error {
-	if s.stopping() {
-		return surehook.Errorf(surehook.Stopping, "the server is shutting down")
-	}
-	s.ready.mu.Lock()
-	defer s.ready.mu.Unlock()
-	if now := s.now(); now.Sub(s.ready.at) > time.Second || now.Before(s.ready.at) {
-		s.ready.at, s.ready.err = now, s.store.Health(context.WithoutCancel(ctx))
-		if s.ready.err == nil {
-			s.ready.err = s.e.Alive()
-		}
-	}
-	return s.ready.err
-}
-
-func (s *Service) stopping() bool { return s.opt.Stopping != nil && s.opt.Stopping() }

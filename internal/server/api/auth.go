@@ -8,9 +8,9 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/surehook/surehook/internal/core/system/budget"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // EnsureAdminKey creates the first admin key if the store has no keys.
@@ -44,7 +44,7 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 	r, w := humago.Unwrap(ctx)
 	id := requestID(r.Context())
 	if ctx.Operation().OperationID == operation.ListProblems.ID {
-		r = r.WithContext(service.Urgent(r.Context()))
+		r = r.WithContext(status.Urgent(r.Context()))
 	}
 	c, err := s.authenticate(r, id)
 	if err == nil {

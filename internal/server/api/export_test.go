@@ -61,9 +61,9 @@ func AsSession(ctx context.Context, api http.Handler, session *surehook.Session)
 		"GET /v1/events":    withoutInput(h.svc.History.ListEvents),
 		"GET /v1/keys":      withoutInput(h.svc.Keys.ListKeys),
 		"GET /v1/audit-log": withoutInput(h.svc.History.ListAudit),
-		"GET /v1/system":    withoutInput(h.svc.GetSystemStatus),
-		"GET /v1/nodes":     withoutInput(h.svc.ListNodes),
-		"GET /v1/lanes":     withoutInput(h.svc.ListQueues),
+		"GET /v1/system":    withoutInput(h.svc.Status.GetSystemStatus),
+		"GET /v1/nodes":     withoutInput(h.svc.Status.ListNodes),
+		"GET /v1/lanes":     withoutInput(h.svc.Status.ListQueues),
 		"GET /v1/tenants":   withoutInput(h.svc.Tenants.ListTenants),
 		"POST /v1/webhooks/{id}/test": func(r *http.Request, c *access.Principal) (any, error) {
 			return h.svc.Endpoints.TestWebhook(r.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: r.PathValue("id")}})

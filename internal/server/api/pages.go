@@ -32,7 +32,7 @@ func (s *server) pages() {
 		s.json(w, map[string]string{"status": "ok"})
 	})
 	s.page("/readyz", "Check readiness (503 if not ready)", js, func(w http.ResponseWriter, r *http.Request) {
-		if err := s.svc.Ready(r.Context()); err != nil {
+		if err := s.svc.Status.Ready(r.Context()); err != nil {
 			s.fail(w, requestID(r.Context()), err)
 			return
 		}

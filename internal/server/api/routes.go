@@ -79,7 +79,7 @@ func (s *server) webhooks() {
 		exampleResponse: `{"items":[` + exampleAttempt + `]}`}, s.svc.History.ListWebhookAttempts)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/history", spec: operation.WebhookHistory, tag: tag, summary: "List an endpoint's changes",
 		about: "Returns the endpoint's audit log entries, newest first, including automatic changes."}, s.svc.Endpoints.ListWebhookHistory)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", spec: operation.WebhookStats, tag: tag, summary: "Get an endpoint's statistics"}, s.svc.GetWebhookStats)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/stats", spec: operation.WebhookStats, tag: tag, summary: "Get an endpoint's statistics"}, s.svc.Status.GetWebhookStats)
 }
 
 func (s *server) replays() {
@@ -245,23 +245,23 @@ func (s *server) sources() {
 func (s *server) overviews() {
 	const tag = "Overview"
 	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",
-		about: "Covers the endpoints visible to the API key."}, s.svc.GetOverview)
+		about: "Covers the endpoints visible to the API key."}, s.svc.Status.GetOverview)
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
-		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.GetStats)
+		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.Status.GetStats)
 	route(s, op{method: "GET", path: "/v1/usage", spec: operation.ListUsage, tag: tag, summary: "List usage",
 		about: "Returns one item for each day and tenant, oldest day first, or ranks the tenants over a period. A tenant's or partner's key sees only its own usage. The counts are at most 5 seconds old."}, s.svc.Tenants.ListUsage)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", spec: operation.WebhookLane, tag: tag, summary: "Get an endpoint's queue",
-		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.svc.GetWebhookQueue)
+		about: "Returns the queue and circuit breaker state on this node. Each delivering node has its own."}, s.svc.Status.GetWebhookQueue)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/pending", spec: operation.WebhookPending, tag: tag, summary: "Count an endpoint's pending deliveries",
-		about: "To list them, call `GET /v1/events` with `webhook_id` and `status=pending`."}, s.svc.CountPending)
+		about: "To list them, call `GET /v1/events` with `webhook_id` and `status=pending`."}, s.svc.Status.CountPending)
 	route(s, op{method: "GET", path: "/v1/system", spec: operation.System, tag: tag, summary: "Get system status",
-		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.svc.GetSystemStatus)
+		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.svc.Status.GetSystemStatus)
 	route(s, op{method: "GET", path: "/v1/problems", spec: operation.ListProblems, tag: tag, summary: "List current problems",
-		about: "Returns the failures that need the operator, as this node sees them. The list is empty on a healthy server."}, s.svc.ListProblems)
+		about: "Returns the failures that need the operator, as this node sees them. The list is empty on a healthy server."}, s.svc.Status.ListProblems)
 	route(s, op{method: "GET", path: "/v1/nodes", spec: operation.Nodes, tag: tag, summary: "List nodes",
-		about: "Returns the servers that share the database, oldest first."}, s.svc.ListNodes)
+		about: "Returns the servers that share the database, oldest first."}, s.svc.Status.ListNodes)
 	route(s, op{method: "GET", path: "/v1/lanes", spec: operation.Lanes, tag: tag, summary: "List this node's busiest queues",
-		about: "Returns up to 20 queues: first those with the most deliveries in memory, then those with an open or half-open circuit breaker."}, s.svc.ListQueues)
+		about: "Returns up to 20 queues: first those with the most deliveries in memory, then those with an open or half-open circuit breaker."}, s.svc.Status.ListQueues)
 }
 
 func (s *server) sessions() {

@@ -28,7 +28,7 @@ func (s *server) routes() {
 func (s *server) healthRoutes() {
 	s.mux.HandleFunc("GET "+basePath+"/health/ping", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	s.mux.HandleFunc("GET "+basePath+"/health", func(w http.ResponseWriter, r *http.Request) {
-		if err := s.svc.Ready(r.Context()); err != nil {
+		if err := s.svc.Status.Ready(r.Context()); err != nil {
 			s.fail(w, err)
 			return
 		}

@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
@@ -113,7 +114,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"CountSkipped", hook, read},
 		{"CountPending", hook, read},
 		{"GetWebhookQueue", hook, read},
-		{"GetWebhookStats", service.GetWebhookStatsRequest{ByWebhook: hook}, read},
+		{"GetWebhookStats", status.GetWebhookStatsRequest{ByWebhook: hook}, read},
 		{"ListWebhookAttempts", history.ListWebhookAttemptsRequest{ByWebhook: hook}, read},
 		{"ListWebhookHistory", endpoints.ListWebhookHistoryRequest{ByWebhook: hook}, read},
 		{"ListEvents", history.ListEventsRequest{}, list},
@@ -130,8 +131,8 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
 		{"ListReplays", history.ListReplaysRequest{}, list},
 		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
-		{"GetOverview", service.GetOverviewRequest{}, list},
-		{"GetStats", service.StatsWindow{}, list},
+		{"GetOverview", status.GetOverviewRequest{}, list},
+		{"GetStats", status.StatsWindow{}, list},
 		{"GetSystemStatus", apitypes.NoInput{}, readPlatform},
 		{"ListProblems", apitypes.NoInput{}, readPlatform},
 		{"ListNodes", apitypes.NoInput{}, readPlatform},
@@ -228,7 +229,7 @@ func adminUseCases(f fixture) []useCase {
 		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
 		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
-		{"ListEmailFailures", service.EmailFailuresRequest{}, readPlatform},
+		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", paging.Listing{}, readPlatform},
 		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},
 		{"DeletePartner", apitypes.ByID{ID: "north"}, admin},

@@ -13,10 +13,10 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // Page is one endpoint with what happens there.
@@ -36,8 +36,8 @@ type Page struct {
 	Policies *Policies
 	Warnings []string         // about the settings that were just saved
 	Latest   *display.Attempt // while it failed
-	Lane     service.WebhookQueue
-	Pending  service.PendingCount
+	Lane     status.WebhookQueue
+	Pending  status.PendingCount
 	Inbox    *pull.InboxView // of an endpoint that has one of its own
 	Since    string          // from when on events may be missing there
 	Pulled   format.Time     // when events were acknowledged last
@@ -155,7 +155,7 @@ func Render(v *session.Visit, status int, p Page) error {
 	if status == http.StatusCreated || p.Saved || v.R.URL.Query().Get("done") == "saved" {
 		p.Warnings = spellingWarnings(v, p.Endpoint)
 	}
-	if p.Lane, err = session.Call(v, v.Service.GetWebhookQueue, p.Endpoint.Ref()); err != nil {
+	if p.Lane, err = session.Call(v, v.Service.Status.GetWebhookQueue, p.Endpoint.Ref()); err != nil {
 		return err
 	}
 	p.now = v.Now()

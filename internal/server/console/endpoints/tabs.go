@@ -148,7 +148,7 @@ func (p *Page) loadTab(v *session.Visit) (err error) {
 }
 
 func (p *Page) loadOverview(v *session.Visit) (err error) {
-	if p.Pending, err = session.Call(v, v.Service.CountPending, p.Endpoint.Ref()); err != nil {
+	if p.Pending, err = session.Call(v, v.Service.Status.CountPending, p.Endpoint.Ref()); err != nil {
 		return err
 	}
 	if err := p.filterAttempts(v); err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 func byEvent(v *session.Visit) apitypes.ByEvent {
@@ -28,9 +28,9 @@ func byEvent(v *session.Visit) apitypes.ByEvent {
 type delivery struct {
 	history.DeliveryView
 
-	Tries    []display.Attempt    // oldest first
-	Endpoint *display.Endpoint    // nil: it isn't there any more
-	Lane     service.WebhookQueue // of one that is pending
+	Tries    []display.Attempt   // oldest first
+	Endpoint *display.Endpoint   // nil: it isn't there any more
+	Lane     status.WebhookQueue // of one that is pending
 	Overdue  bool
 	Note     string // a later change of the endpoint
 }
@@ -107,7 +107,7 @@ func show(v *session.Visit) error {
 			}
 		}
 		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
-			d.Lane, _ = session.Call(v, v.Service.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
+			d.Lane, _ = session.Call(v, v.Service.Status.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
 			d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // How many pages show live numbers at once: in all, and those of one key, tenant or
@@ -128,7 +128,7 @@ func nextNumbers(v *session.Visit) (string, error) {
 
 // liveNumbers is the overview's part as an event.
 func liveNumbers(v *session.Visit) (string, error) {
-	st, err := session.Call(v, v.Service.GetOverview, service.GetOverviewRequest{Age: int(liveEvery.Milliseconds() / 2)})
+	st, err := session.Call(v, v.Service.Status.GetOverview, status.GetOverviewRequest{Age: int(liveEvery.Milliseconds() / 2)})
 	if err != nil {
 		return "", err
 	}

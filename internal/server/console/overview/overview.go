@@ -4,15 +4,15 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // totals is how endpoints do, and what waits.
-type totals service.Overview
+type totals status.Overview
 
 // Endpoints is how many there are.
 func (s totals) Endpoints() int64 {
@@ -21,7 +21,7 @@ func (s totals) Endpoints() int64 {
 
 // overviewPage is what the first page shows.
 type overviewPage struct {
-	Problems []service.ServerProblem // only for the operator
+	Problems []status.ServerProblem // only for the operator
 	Standing totals
 	Window   charts.Window
 	Chart    *charts.Attempts     // nil: fetched after the page
@@ -34,13 +34,13 @@ const shownFailing = 5
 
 func show(v *session.Visit) error {
 	p := overviewPage{Window: charts.WindowOf(v.R.URL.Query().Get("window"))}
-	counts, err := session.Call(v, v.Service.GetOverview, service.GetOverviewRequest{})
+	counts, err := session.Call(v, v.Service.Status.GetOverview, status.GetOverviewRequest{})
 	if err != nil {
 		return err
 	}
 	p.Standing = totals(counts)
 	if v.Platform() {
-		problems, err := session.Call(v, v.Service.ListProblems, apitypes.NoInput{})
+		problems, err := session.Call(v, v.Service.Status.ListProblems, apitypes.NoInput{})
 		if err != nil {
 			return err
 		}

@@ -74,7 +74,7 @@ func (p *undeliveredPage) loadEndpoint(v *session.Visit) (err error) {
 	if p.Endpoint, err = display.EndpointInPath(v); err != nil {
 		return err
 	}
-	queue, err := session.Call(v, v.Service.GetWebhookQueue, v.ByWebhook())
+	queue, err := session.Call(v, v.Service.Status.GetWebhookQueue, v.ByWebhook())
 	p.Held = queue.Held
 	return err
 }

@@ -4,34 +4,34 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // page is what runs here.
 type page struct {
-	Status service.SystemStatus
-	Nodes  []service.NodeView
+	Status status.SystemStatus
+	Nodes  []status.NodeView
 	Busy   []busyQueue
-	Email  service.EmailFailures
+	Email  status.EmailFailures
 }
 
 // busyQueue is one of this node's busiest endpoint queues.
 type busyQueue struct {
-	service.LaneView
+	status.LaneView
 	Endpoint *display.Endpoint // nil if it was deleted
 }
 
 func show(v *session.Visit) error {
-	status, err := session.Call(v, v.Service.GetSystemStatus, apitypes.NoInput{})
+	system, err := session.Call(v, v.Service.Status.GetSystemStatus, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	nodes, err := session.Call(v, v.Service.ListNodes, apitypes.NoInput{})
+	nodes, err := session.Call(v, v.Service.Status.ListNodes, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	lanes, err := session.Call(v, v.Service.ListQueues, apitypes.NoInput{})
+	lanes, err := session.Call(v, v.Service.Status.ListQueues, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
@@ -40,11 +40,11 @@ func show(v *session.Visit) error {
 		ids[i] = string(l.WebhookID)
 	}
 	names := display.EndpointsByID(v, ids...)
-	email, err := session.Call(v, v.Service.ListEmailFailures, service.EmailFailuresRequest{})
+	email, err := session.Call(v, v.Service.Status.ListEmailFailures, status.EmailFailuresRequest{})
 	if err != nil {
 		return err
 	}
-	p := page{Status: status, Nodes: nodes.Items, Email: email}
+	p := page{Status: system, Nodes: nodes.Items, Email: email}
 	for _, l := range lanes.Items {
 		p.Busy = append(p.Busy, busyQueue{l, names[string(l.WebhookID)]})
 	}
@@ -53,5 +53,5 @@ func show(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p page) TenantIDs() []string {
-	return tables.TenantIDs(p.Email.Items, func(f service.EmailFailure) string { return f.TenantID })
+	return tables.TenantIDs(p.Email.Items, func(f status.EmailFailure) string { return f.TenantID })
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 )
 
@@ -37,7 +38,7 @@ type tenantPage struct {
 	Endpoints  paging.List[display.Endpoint]
 	Letters    paging.List[display.DeadLetter]
 	Usage      charts.Usage
-	Email      service.EmailFailures // for platform sessions only
+	Email      status.EmailFailures // for platform sessions only
 }
 
 // Title is the tenant's name, uid or ID.
@@ -48,7 +49,7 @@ func showPathTenant(v *session.Visit, status int, form forms.State) error {
 }
 
 // showTenant shows the tenant with an ID or uid. Submitted fields replace the saved ones.
-func showTenant(v *session.Visit, name string, status int, form forms.State) error {
+func showTenant(v *session.Visit, name string, httpStatus int, form forms.State) error {
 	p := tenantPage{State: form}
 	var err error
 	if p.Tenant, p.Registered, err = findTenant(v, name); err != nil {
@@ -68,11 +69,11 @@ func showTenant(v *session.Visit, name string, status int, form forms.State) err
 		return err
 	}
 	if v.Platform() {
-		if p.Email, err = session.Call(v, v.Service.ListEmailFailures, service.EmailFailuresRequest{TenantID: id}); err != nil {
+		if p.Email, err = session.Call(v, v.Service.Status.ListEmailFailures, status.EmailFailuresRequest{TenantID: id}); err != nil {
 			return err
 		}
 	}
-	return v.ShowAs(status, "tenant.html", p)
+	return v.ShowAs(httpStatus, "tenant.html", p)
 }
 
 // findTenant reads a tenant. For the platform, any unknown name is an unregistered tenant.

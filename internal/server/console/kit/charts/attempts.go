@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // Bucket sums the attempts of one step of time.
-type Bucket = service.StatsBucket
+type Bucket = status.StatsBucket
 
 // Totals sums buckets.
 func Totals(bs []Bucket) (out Bucket) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // Window is a span of time that a chart can show.
@@ -39,12 +39,12 @@ func WindowOf(name string) Window {
 const patience = 40 // milliseconds
 
 // Stats sums the attempts of an endpoint, or of all if the ID is empty.
-func Stats(v *session.Visit, endpoint string, since, until time.Time, step time.Duration) (service.Stats, error) {
-	window := service.StatsWindow{Since: since.UTC(), Until: until.UTC(), Step: int(step.Seconds()), Wait: patience}
+func Stats(v *session.Visit, endpoint string, since, until time.Time, step time.Duration) (status.Stats, error) {
+	window := status.StatsWindow{Since: since.UTC(), Until: until.UTC(), Step: int(step.Seconds()), Wait: patience}
 	if endpoint == "" {
-		return session.Call(v, v.Service.GetStats, window)
+		return session.Call(v, v.Service.Status.GetStats, window)
 	}
-	return session.Call(v, v.Service.GetWebhookStats, service.GetWebhookStatsRequest{ByWebhook: apitypes.ByWebhook{ID: endpoint}, StatsWindow: window})
+	return session.Call(v, v.Service.Status.GetWebhookStats, status.GetWebhookStatsRequest{ByWebhook: apitypes.ByWebhook{ID: endpoint}, StatsWindow: window})
 }
 
 // Load reads a chart: of one endpoint, or of all.

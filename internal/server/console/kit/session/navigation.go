@@ -14,7 +14,7 @@ import (
 func (v *Visit) usedSections() map[string]bool {
 	first := paging.Listing{Limit: 1}
 	used := map[string]bool{"replays": true, "event-types": true}
-	inUse, err := Call(v, v.Service.GetInUse, apitypes.NoInput{})
+	inUse, err := Call(v, v.Service.Status.GetInUse, apitypes.NoInput{})
 	used["sentinels"] = err != nil || inUse.Sentinels
 	used["sessions"] = err != nil || inUse.Sessions
 	switch {

@@ -1,4 +1,4 @@
-package service
+package status
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 
 // A problem's runbook_url has its code as the anchor.
 func TestEveryProblemCodeHasARunbookSection(t *testing.T) {
-	page, err := os.ReadFile("../../docs/alerts.md")
+	page, err := os.ReadFile("../../../docs/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,47 @@
+package status
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/source"
+)
+
+// Options describes the node. All fields are optional.
+type Options struct {
+	Version string
+	Store   string // the store's name, for display
+	Email   bool   // whether this node sends email
+	// EmailFailure returns why the SMTP server is unusable, or "".
+	EmailFailure func() string
+	// Stopping reports whether the server has begun to shut down.
+	Stopping func() bool
+	Sources  *source.Tracker
+}
+
+// Service has the use cases of status and statistics.
+type Service struct {
+	e         *engine.Engine
+	store     surehook.Store
+	caps      *storage.Capabilities
+	parts     *engineparts.Common
+	gate      *access.Gate
+	policy    *access.Policy
+	now       func() time.Time
+	opt       Options
+	started   time.Time
+	ready     readiness
+	sums      *sums
+	standings *standings
+}
+
+// New returns a Service.
+func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, now func() time.Time, opt Options) *Service {
+	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+		policy: policy, now: now, opt: opt, started: now(), sums: &sums{store: e.Store(), now: now},
+		standings: &standings{store: e.Store(), now: now}}
+}
