@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // A server with a login provider offers it, though it can't be reached, and says at
@@ -19,12 +19,12 @@ func TestLoginProvider(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("its-secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rule, err := service.ParseLoginRule("groups=ops=admin")
+	rule, err := signin.ParseLoginRule("groups=ops=admin")
 	if err != nil {
 		t.Fatal(err)
 	}
 	login := func(c *config.Config) {
-		c.OIDCIssuer, c.OIDCClientID, c.OIDCRules, c.OIDCClientSecretFile = "https://login.invalid", "us", []service.LoginRule{rule}, secret
+		c.OIDCIssuer, c.OIDCClientID, c.OIDCRules, c.OIDCClientSecretFile = "https://login.invalid", "us", []signin.LoginRule{rule}, secret
 		c.PublicURL = &url.URL{Scheme: "https", Host: "hooks.example.com"}
 	}
 	a, base := hooked(t, login)

@@ -19,7 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/mail"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -56,7 +56,7 @@ type Config struct {
 	OIDCClientSecret     string
 	OIDCClientSecretFile string
 	OIDCScopes           []string
-	OIDCRules            []service.LoginRule
+	OIDCRules            []signin.LoginRule
 	OIDCSession          time.Duration
 
 	AllowNetworks      []netip.Prefix

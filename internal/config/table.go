@@ -17,7 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 	"github.com/surehook/surehook/internal/core/text/parse"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -396,10 +396,10 @@ func issuer(v string) error {
 	return nil
 }
 
-func oidcRules(v string) ([]service.LoginRule, error) {
-	var out []service.LoginRule
+func oidcRules(v string) ([]signin.LoginRule, error) {
+	var out []signin.LoginRule
 	for _, text := range strings.FieldsFunc(v, func(r rune) bool { return r == ',' || r == '\n' }) { // a group's name may hold blanks
-		r, err := service.ParseLoginRule(strings.TrimSpace(text))
+		r, err := signin.ParseLoginRule(strings.TrimSpace(text))
 		if err != nil {
 			return nil, err
 		}

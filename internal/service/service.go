@@ -24,6 +24,7 @@ import (
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/source"
@@ -81,6 +82,7 @@ type Service struct {
 	Endpoints  *endpoints.Service
 	Tenants    *tenants.Service
 	Status     *status.Service
+	SignIn     *signin.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -143,6 +145,7 @@ func New(opt Options) *Service {
 	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
 	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, s.accessChanged)
 	s.Status = status.New(s.e, s.gate, s.policy, s.now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email, EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
+	s.SignIn = signin.New(s.e, s.gate, s.policy, s.now, opt.Portal)
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

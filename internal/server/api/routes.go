@@ -4,10 +4,10 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 func (s *server) events() {
@@ -272,8 +272,8 @@ func (s *server) sessions() {
 }
 
 // createPortalLink makes a relative link absolute.
-func (s *server) createPortalLink(ctx context.Context, c *access.Principal, in service.PortalLinkInput) (*service.PortalLink, error) {
-	link, err := s.svc.CreatePortalLink(ctx, c, in)
+func (s *server) createPortalLink(ctx context.Context, c *access.Principal, in signin.PortalLinkInput) (*signin.PortalLink, error) {
+	link, err := s.svc.SignIn.CreatePortalLink(ctx, c, in)
 	if err != nil {
 		return nil, err
 	}

@@ -43,6 +43,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/usage"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // Options of the pages. Service, Sessions and NewID are required.
@@ -154,7 +155,7 @@ func (opt Options) forSessions() session.Options {
 		Settings: session.Settings{Version: opt.Version, Public: opt.Public, Prefix: opt.Prefix, TLS: opt.TLS, Theme: opt.Theme,
 			Retain: opt.Retain, Refresh: opt.Refresh, Proxies: opt.Proxies, SourceAddresses: opt.SourceAddresses},
 		Service: opt.Service,
-		Logins:  service.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken},
+		Logins:  signin.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken},
 		Logger:  cmp.Or(opt.Logger, slog.New(slog.DiscardHandler)),
 		Refused: opt.Refused,
 	}

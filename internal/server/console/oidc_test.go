@@ -18,7 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -326,7 +326,7 @@ func TestParseRule(t *testing.T) {
 		"realm.roles=a=b=mail:read@partner:north": "realm.roles a=b @north mail:read,read",
 		"sub=*=manage+mail:read@tenant:acme":      "sub * acme mail:read,read,webhooks:manage",
 	} {
-		r, err := service.ParseLoginRule(text)
+		r, err := signin.ParseLoginRule(text)
 		perms := strings.Replace(strings.Join(r.Key.Permissions, ","), "admin,", "", 1)
 		of := r.Key.Tenant
 		if r.Key.Partner != "" {
@@ -337,7 +337,7 @@ func TestParseRule(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "ops", "groups=ops", "=ops=admin", "groups==admin", "groups=a*=read", "groups=a=root", "groups=a=", "groups=a=read+", "groups=a=admin@tenant:x", "groups=a=read@acme", "groups=a=read@tenant:"} {
-		if r, err := service.ParseLoginRule(text); err == nil {
+		if r, err := signin.ParseLoginRule(text); err == nil {
 			t.Errorf("%s: %+v", text, r)
 		}
 	}

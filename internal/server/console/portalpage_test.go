@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -55,7 +55,7 @@ func TestALinkCanNameEveryPortalPage(t *testing.T) {
 		}
 		page := "/" + parameter.ReplaceAllString(strings.TrimSuffix(rest, "{$}"), "x")
 		want := !notAPage.MatchString(page)
-		if _, got := service.PortalPage(page); got != want {
+		if _, got := signin.PortalPage(page); got != want {
 			t.Errorf("PortalPage accepts %s: got %t, want %t", page, got, want)
 		}
 	}

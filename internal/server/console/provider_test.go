@@ -21,7 +21,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"github.com/surehook/surehook/internal/server/console"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // idp is a login provider: discovery, keys, an authorization endpoint at which
@@ -210,7 +210,7 @@ func (p *idp) login(rules ...string) func(*console.Options) {
 	return func(o *console.Options) {
 		o.OIDC = &console.OIDC{Issuer: p.issuer, ClientID: idpClient, ClientSecret: idpSecret, Scopes: []string{"email", "groups"}, Lasts: 8 * time.Hour}
 		for _, text := range rules {
-			r, err := service.ParseLoginRule(text)
+			r, err := signin.ParseLoginRule(text)
 			if err != nil {
 				p.t.Fatal(err)
 			}

@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
 func TestDisabledFeaturesFailClosed(t *testing.T) {
 	s := servicetest.New(t)
 	operator := s.Caller(t, servicetest.Keys[0])
-	session := s.PortalLink(t, service.PortalLinkInput{TenantID: "acme", Permissions: []string{"read", "webhooks:manage"}, DisabledFeatures: []access.Feature{access.FeatureTransforms}})
+	session := s.PortalLink(t, signin.PortalLinkInput{TenantID: "acme", Permissions: []string{"read", "webhooks:manage"}, DisabledFeatures: []access.Feature{access.FeatureTransforms}})
 	// Earlier releases grant the stored names as they are.
 	if slices.ContainsFunc(session.Permissions, access.ValidPermission) {
 		t.Errorf("an earlier release would grant one of %v", session.Permissions)
@@ -23,7 +23,7 @@ func TestDisabledFeaturesFailClosed(t *testing.T) {
 	if _, err := s.Auth.AuthenticateSession(t.Context(), session); surehook.CodeOf(err) != surehook.Unauthorized {
 		t.Errorf("a feature of a later release: %v", err)
 	}
-	_, err := s.CreatePortalLink(t.Context(), operator, service.PortalLinkInput{TenantID: "acme", DisabledFeatures: []access.Feature{"transform"}})
+	_, err := s.SignIn.CreatePortalLink(t.Context(), operator, signin.PortalLinkInput{TenantID: "acme", DisabledFeatures: []access.Feature{"transform"}})
 	for _, f := range access.Feature("").Schema(nil).Enum {
 		if surehook.CodeOf(err) != surehook.InvalidRequest || !strings.Contains(err.Error(), f.(string)) {
 			t.Errorf("the error for an unknown feature does not list %s: %v", f, err)

@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/service/tenants"
@@ -205,7 +206,7 @@ func adminUseCases(f fixture) []useCase {
 		{"CreateAppToken", svix.AppTokenInput{App: "acme"}, admin},
 		{"ExpireAppTokens", svix.ExpireAppTokensInput{App: "acme"}, admin},
 		{"Logout", apitypes.NoInput{}, outcomes{denied, denied, denied, denied, denied}}, // needs an app token
-		{"CreatePortalLink", service.PortalLinkInput{TenantID: "acme"}, admin},
+		{"CreatePortalLink", signin.PortalLinkInput{TenantID: "acme"}, admin},
 		{"ExpungeMessage", svix.MessagePath{App: "acme", Message: f.dead[0].EventID}, admin},
 		{"ExpungeAllMessages", svix.MessagePath{App: "acme"}, admin},
 		{"Erase", tenants.EraseInput{TenantID: "acme"}, admin},

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -24,8 +24,8 @@ func allFeatures() (all []access.Feature) {
 }
 
 // managingLink asks for a link with which acme's customer may change endpoints.
-func managingLink(disabled ...access.Feature) service.PortalLinkInput {
-	return service.PortalLinkInput{TenantID: "acme", Permissions: []string{"read", "webhooks:manage"}, DisabledFeatures: disabled}
+func managingLink(disabled ...access.Feature) signin.PortalLinkInput {
+	return signin.PortalLinkInput{TenantID: "acme", Permissions: []string{"read", "webhooks:manage"}, DisabledFeatures: disabled}
 }
 
 func decoded[T any](text string) (v T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/history"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -44,7 +45,7 @@ func (x searcher) principal(t *testing.T, s *servicetest.Node) *access.Principal
 		permissions = append(permissions, "mail:read")
 	}
 	if x.endUser {
-		return s.PortalUser(t, service.PortalLinkInput{TenantID: x.tenant, Permissions: permissions})
+		return s.PortalUser(t, signin.PortalLinkInput{TenantID: x.tenant, Permissions: permissions})
 	}
 	return s.Caller(t, apikeys.KeyInput{TenantID: x.tenant, PartnerID: x.partner, Permissions: permissions})
 }

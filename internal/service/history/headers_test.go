@@ -8,11 +8,11 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/history"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -47,7 +47,7 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 
 	permitted := s.Caller(t, apikeys.KeyInput{TenantID: "acme", Permissions: []string{"read", "orders:read"}})
 	expect("a permitted key", permitted, true)
-	portal := s.PortalUser(t, service.PortalLinkInput{TenantID: "acme"})
+	portal := s.PortalUser(t, signin.PortalLinkInput{TenantID: "acme"})
 	expect("a session without the type's permission", portal, false)
 	must(s.Store.Erase(ctx, surehook.Erasure{Keys: []int64{key}}, 1, nil))
 	expect("after the erasure, a permitted key", permitted, false)

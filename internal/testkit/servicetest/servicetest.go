@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -90,15 +91,15 @@ func (n *Node) Caller(t *testing.T, in apikeys.KeyInput) *access.Principal {
 }
 
 // PortalLink creates a link, and returns its stored session.
-func (n *Node) PortalLink(t *testing.T, in service.PortalLinkInput) *surehook.Session {
-	link := Must(n.CreatePortalLink(t.Context(), n.Caller(t, Keys[0]), in))
+func (n *Node) PortalLink(t *testing.T, in signin.PortalLinkInput) *surehook.Session {
+	link := Must(n.SignIn.CreatePortalLink(t.Context(), n.Caller(t, Keys[0]), in))
 	_, token, _ := strings.Cut(link.URL, "token=")
 	hash := sha256.Sum256([]byte(token))
 	return Must(n.Store.Session(t.Context(), hash[:]))
 }
 
 // PortalUser returns the caller that a new link admits.
-func (n *Node) PortalUser(t *testing.T, in service.PortalLinkInput) *access.Principal {
+func (n *Node) PortalUser(t *testing.T, in signin.PortalLinkInput) *access.Principal {
 	return Must(n.Auth.AuthenticateSession(t.Context(), n.PortalLink(t, in)))
 }
 

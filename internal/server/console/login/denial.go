@@ -13,7 +13,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // denial is a refused sign-in. say and cause are logged, so they hold no token, no code and
@@ -64,11 +64,11 @@ func wrongIssuer(err error) bool {
 // unmatchedDenial explains why no rule admits a user. err is from MatchLoginRule, and may be nil.
 func unmatchedDenial(claims map[string]any, who string, err error) *denial {
 	var say string
-	switch withheld, isWithheld := errors.AsType[*service.WithheldClaimError](err); {
+	switch withheld, isWithheld := errors.AsType[*signin.WithheldClaimError](err); {
 	case isWithheld:
 		say = "The identity provider left out your " + withheld.Claim + " claim, as Entra ID does for a user in more than 200 groups. " +
 			"Ask its administrator to send only the groups assigned to this application."
-	case err != nil && service.EmailVerification(claims) == nil:
+	case err != nil && signin.EmailVerification(claims) == nil:
 		say = "The identity provider sent no email_verified claim (xms_edov for Entra ID) for your email address. Ask its administrator to add the claim."
 	case err != nil:
 		say = "The identity provider has not verified your email address. Verify it with the provider, then sign in again."

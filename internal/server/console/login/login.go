@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // loginPage is what the page to sign in shows.
@@ -126,7 +126,7 @@ func (s *signIn) login(w http.ResponseWriter, r *http.Request) {
 // use it up.
 func (s *signIn) showLink(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	next, _ := service.PortalPage(q.Get("next"))
+	next, _ := signin.PortalPage(q.Get("next"))
 	s.Render(w, session.WithLook(r, session.LinkLook(q)), http.StatusOK, "portal-open.html", linkPage{Token: q.Get("token"), SealedReturn: q.Get("return"), Next: next})
 }
 

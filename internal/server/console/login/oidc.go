@@ -19,8 +19,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // OIDC is the provider that operators may sign in at, beside by key.
@@ -28,7 +28,7 @@ type OIDC struct {
 	Issuer, ClientID string
 	ClientSecret     string // empty: a public client, by PKCE alone
 	Scopes           []string
-	Rules            []service.LoginRule // the first that fits counts
+	Rules            []signin.LoginRule // the first that fits counts
 	Lasts            time.Duration
 	Client           *http.Client // nil: one with the system's roots
 }
@@ -172,7 +172,7 @@ func (s *signIn) comeBack(w http.ResponseWriter, r *http.Request) {
 	s.setLogin(w, "", -1) // it is good for one way
 	rule, who, err := s.vouched(r, seed)
 	if err == nil {
-		var login service.Login
+		var login signin.Login
 		if login, err = s.Logins.WithRule(r.Context(), rule, who, s.oidc.Lasts); err == nil {
 			s.SetCookie(w, login.Token, login.Lifetime)
 		}
@@ -194,7 +194,7 @@ func (s *signIn) comeBack(w http.ResponseWriter, r *http.Request) {
 }
 
 // vouched gives who comes from the provider, and the rule that lets them in.
-func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule, who string, err error) {
+func (s *signIn) vouched(r *http.Request, seed string) (rule *signin.LoginRule, who string, err error) {
 	q := r.URL.Query()
 	if seed == "" || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(derive(seed, "state"))) != 1 {
 		return nil, "", &denial{status: http.StatusBadRequest, say: "This sign-in request has expired, was already used or was started in another browser. Sign in again."}
@@ -209,7 +209,7 @@ func (s *signIn) vouched(r *http.Request, seed string) (rule *service.LoginRule,
 		return nil, "", &denial{status: http.StatusBadGateway, say: "The identity provider’s response could not be verified. Sign in again, or ask your administrator to check the server log.", cause: err}
 	}
 	who = subject(claims)
-	rule, err = service.MatchLoginRule(s.oidc.Rules, claims)
+	rule, err = signin.MatchLoginRule(s.oidc.Rules, claims)
 	if rule == nil {
 		return nil, "", unmatchedDenial(claims, who, err)
 	}
@@ -252,7 +252,7 @@ func (p *provider) claims(ctx context.Context, code, seed string) (map[string]an
 // subject is who signs in, as the audit log names them: by the address that the
 // provider has verified, or by its own name for them.
 func subject(claims map[string]any) string {
-	if mail, ok := claims["email"].(string); ok && mail != "" && service.EmailVerified(claims) {
+	if mail, ok := claims["email"].(string); ok && mail != "" && signin.EmailVerified(claims) {
 		return clip(mail)
 	}
 	// Entra ID's sub differs for each application, and its directory lists users by oid.

@@ -9,13 +9,13 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // withUserInfo adds missing claims from the provider's UserInfo endpoint, which is
 // where the authorization code flow returns the claims requested by scope.
 func (p *provider) withUserInfo(ctx context.Context, found *oidc.Provider, token *oauth2.Token, claims map[string]any) (map[string]any, error) {
-	if found.UserInfoEndpoint() == "" || !service.NeedsUserInfo(p.Rules, claims) {
+	if found.UserInfoEndpoint() == "" || !signin.NeedsUserInfo(p.Rules, claims) {
 		return claims, nil
 	}
 	var extra map[string]any
@@ -24,8 +24,8 @@ func (p *provider) withUserInfo(ctx context.Context, found *oidc.Provider, token
 		err = info.Claims(&extra)
 	}
 	if err != nil {
-		_, refusal := service.MatchLoginRule(p.Rules, claims)
-		if _, withheld := errors.AsType[*service.WithheldClaimError](refusal); withheld || service.AdmittedWithoutUserInfo(p.Rules, claims) {
+		_, refusal := signin.MatchLoginRule(p.Rules, claims)
+		if _, withheld := errors.AsType[*signin.WithheldClaimError](refusal); withheld || signin.AdmittedWithoutUserInfo(p.Rules, claims) {
 			return claims, nil // the ID token alone decides
 		}
 		cause, _, _ := strings.Cut(err.Error(), ": ") // the response body follows, and may repeat the token
@@ -43,7 +43,7 @@ func mergeClaims(token, userInfo map[string]any) map[string]any {
 	tokenEmail, _ := token["email"].(string)
 	infoEmail, _ := userInfo["email"].(string)
 	source := token
-	if tokenEmail == "" || service.EmailVerification(token) == nil && strings.EqualFold(tokenEmail, infoEmail) {
+	if tokenEmail == "" || signin.EmailVerification(token) == nil && strings.EqualFold(tokenEmail, infoEmail) {
 		source = userInfo
 	}
 	merged := maps.Clone(userInfo)
@@ -57,7 +57,7 @@ func mergeClaims(token, userInfo map[string]any) map[string]any {
 		maps.Copy(references, fromToken)
 		merged["_claim_names"] = references
 	}
-	for _, name := range append([]string{"email"}, service.EmailVerificationClaims...) {
+	for _, name := range append([]string{"email"}, signin.EmailVerificationClaims...) {
 		merged[name] = source[name]
 	}
 	return merged

@@ -17,12 +17,12 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/usage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
+	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 )
@@ -88,14 +88,14 @@ func findTenant(v *session.Visit, name string) (tenant tenants.TenantView, regis
 
 // portalLink creates a link to a tenant's portal, and either follows it or shows it once.
 func portalLink(v *session.Visit) error {
-	in := service.PortalLinkInput{TenantID: parse.TenantSegment(v.R.PathValue("id"))}
+	in := signin.PortalLinkInput{TenantID: parse.TenantSegment(v.R.PathValue("id"))}
 	if v.R.PostForm.Get("manage") == "yes" {
 		in.Permissions = []string{surehook.PermRead, surehook.PermWebhooksManage}
 	}
 	for _, name := range v.R.PostForm["disabled_features"] {
 		in.DisabledFeatures = append(in.DisabledFeatures, access.Feature(name))
 	}
-	link, err := session.Call(v, v.Service.CreatePortalLink, in)
+	link, err := session.Call(v, v.Service.SignIn.CreatePortalLink, in)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func portalLink(v *session.Visit) error {
 
 // openPortal follows a link on the console's own host, because the content security
 // policy keeps a form from leading to another.
-func openPortal(v *session.Visit, link service.PortalLink) error {
+func openPortal(v *session.Visit, link signin.PortalLink) error {
 	target, err := url.Parse(link.URL)
 	if err != nil {
 		return fmt.Errorf("parsing the portal link: %w", errors.Unwrap(err)) // without the URL, which has the token

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // cookie is the name of the site's cookie.
@@ -57,7 +57,7 @@ func (s *Site) readCookie(r *http.Request) (token, form string) {
 // portalCookie returns the cookie's value for a new portal session. The session inherits the
 // form token of the browser's previous one, so that forms in other tabs still work. That session
 // must be live and have the same access: whoever knows its form token then gains nothing.
-func (s *Site) portalCookie(r *http.Request, login service.Login) string {
+func (s *Site) portalCookie(r *http.Request, login signin.Login) string {
 	token, form := s.readCookie(r)
 	previous, err := s.Logins.Find(r.Context(), s.kind, token)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 type lookKey struct{}
@@ -43,7 +43,7 @@ const (
 
 // linkReturnURL returns the return URL of the link that r opens, even if it is used up.
 func (s *Site) linkReturnURL(r *http.Request) string {
-	return s.Service.OpenReturnURL(r.PostForm.Get("return"), r.PostForm.Get("token"))
+	return s.Service.SignIn.OpenReturnURL(r.PostForm.Get("return"), r.PostForm.Get("token"))
 }
 
 // returnURL is where the page for r links back to, or empty.
@@ -58,7 +58,7 @@ func (s *Site) returnURL(r *http.Request) string {
 	if err != nil {
 		return ""
 	}
-	return s.Service.OpenReturnURL(cookie.Value, requestTag(r))
+	return s.Service.SignIn.OpenReturnURL(cookie.Value, requestTag(r))
 }
 
 // saveReturnURL replaces the browser's return URL with that of the link that r opens.
@@ -70,7 +70,7 @@ func (s *Site) saveReturnURL(w http.ResponseWriter, r *http.Request) error {
 		}
 		return nil
 	}
-	sealed, err := s.Service.SealReturnURL(returnURL, requestTag(r))
+	sealed, err := s.Service.SignIn.SealReturnURL(returnURL, requestTag(r))
 	if err != nil {
 		return err
 	}
@@ -79,12 +79,12 @@ func (s *Site) saveReturnURL(w http.ResponseWriter, r *http.Request) error {
 }
 
 // EnterPortal responds to a link that has just become a session.
-func (s *Site) EnterPortal(w http.ResponseWriter, r *http.Request, login service.Login) {
+func (s *Site) EnterPortal(w http.ResponseWriter, r *http.Request, login signin.Login) {
 	r = withTag(r, tenantTag(login.Tenant))
 	s.SetCookie(w, s.portalCookie(r, login), login.Lifetime)
 	if err := s.saveReturnURL(w, r); err != nil {
 		s.Log.Warn("failed to save the portal's return URL", "error", err)
 	}
-	page, _ := service.PortalPage(r.PostForm.Get("next"))
+	page, _ := signin.PortalPage(r.PostForm.Get("next"))
 	http.Redirect(w, r, s.LinkBase(r)+page, http.StatusSeeOther) //nolint:gosec // a path of this site
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/signin"
 )
 
 // maxLoginForm limits the forms that anyone may send, which hold only a token and a path.
@@ -53,7 +54,7 @@ type Server struct {
 	reporter httperror.Reporter
 	Log      *slog.Logger
 	Now      func() time.Time
-	Logins   *service.Logins
+	Logins   *signin.Logins
 	mux      routetable.Mux
 	logo     []byte
 	darkLogo []byte
@@ -84,7 +85,7 @@ func (c *Server) secure(w http.ResponseWriter, r *http.Request) {
 type Options struct {
 	Settings Settings
 	Service  *service.Service
-	Logins   service.Logins // without Key
+	Logins   signin.Logins // without Key
 	Logger   *slog.Logger
 	Refused  func(limit string) // called for each request that a rate limit refuses
 }

@@ -1,4 +1,4 @@
-package service
+package signin
 
 import (
 	"context"
@@ -21,11 +21,11 @@ const (
 // Logins opens, checks and ends the browser sessions of the console and the portal.
 type Logins struct {
 	Store surehook.Sessions
-	// Key returns the key behind a session, as Service.AuthenticateSession finds it.
+	// Key returns the key behind a session, as access.Authenticator.AuthenticateSession finds it.
 	Key   func(context.Context, *surehook.Session) (*surehook.APIKey, error)
 	NewID func(prefix string) string
 	Now   func() time.Time
-	// AppToken is Service.AuthenticateAppToken, or nil if app tokens do not open the portal.
+	// AppToken is access.Authenticator.AuthenticateAppToken, or nil if app tokens do not open the portal.
 	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
 }
 

@@ -1,4 +1,4 @@
-package service
+package signin
 
 import (
 	"cmp"
@@ -139,7 +139,7 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 		}
 		options.Set("return", sealed)
 	}
-	link := s.opt.Portal + "?token=" + token
+	link := s.portal + "?token=" + token
 	if len(options) == 0 {
 		return link, nil
 	}

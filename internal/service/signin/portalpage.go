@@ -1,4 +1,4 @@
-package service
+package signin
 
 import (
 	"net/url"
