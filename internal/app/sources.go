@@ -74,7 +74,7 @@ func storePlace(cfg config.Config, svc *service.Service) func() string {
 	host, _ := os.Hostname()
 	directory, _ := filepath.Abs(cfg.Data)
 	return func() string {
-		if incarnation, shared := svc.StoreIncarnation(); shared {
+		if incarnation, shared := svc.Intake.StoreIncarnation(); shared {
 			return strconv.FormatInt(incarnation, 10)
 		}
 		return host + " " + directory

@@ -25,6 +25,7 @@ import (
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/service/signin"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/source"
@@ -64,7 +65,7 @@ type Options struct {
 	RefusedRows source.RefusedRows
 	// DecodeMessage returns the events of a source's message, or none if the source skips it.
 	// Previewing and reprocessing messages require it.
-	DecodeMessage func(*source.Config, *source.Message) (SourceMessage, error)
+	DecodeMessage func(*source.Config, *source.Message) (sources.SourceMessage, error)
 }
 
 // Service implements the use cases. It holds caches and rate limits, so all
@@ -83,6 +84,8 @@ type Service struct {
 	Tenants    *tenants.Service
 	Status     *status.Service
 	SignIn     *signin.Service
+	Sources    *sources.Service
+	Intake     *sources.Intake
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -146,6 +149,8 @@ func New(opt Options) *Service {
 	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, s.accessChanged)
 	s.Status = status.New(s.e, s.gate, s.policy, s.now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email, EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
 	s.SignIn = signin.New(s.e, s.gate, s.policy, s.now, opt.Portal)
+	s.Intake = sources.NewIntake(s.e, s.types)
+	s.Sources = sources.New(s.e, s.gate, s.now, s.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -51,7 +52,7 @@ type Options struct {
 	Now           func() time.Time
 
 	// DecodeWebhook previews and reprocesses webhooks. It is required if Sources has a webhook source.
-	DecodeWebhook func(c *source.Config, m *source.Message, maxBytes int) (service.SourceMessage, error)
+	DecodeWebhook func(c *source.Config, m *source.Message, maxBytes int) (sources.SourceMessage, error)
 }
 
 const (
@@ -95,7 +96,7 @@ func New(opt Options) *Handler {
 	svc := service.New(service.Options{Engine: opt.Engine, Sentinels: opt.Sentinels, Logger: opt.Logger, Version: opt.Version, Operator: opt.Operator,
 		Store: opt.Store, LookThrough: opt.LookThrough, Rules: opt.Rules, Portal: opt.Portal, Limits: opt.Limits, SvixJWT: opt.SvixJWT, Email: opt.Email,
 		EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources, RefusedRows: opt.RefusedRows, Now: opt.Now,
-		DecodeMessage: func(c *source.Config, m *source.Message) (service.SourceMessage, error) {
+		DecodeMessage: func(c *source.Config, m *source.Message) (sources.SourceMessage, error) {
 			if c.Webhook != nil {
 				return opt.DecodeWebhook(c, m, opt.MaxEventBytes)
 			}

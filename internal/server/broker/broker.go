@@ -9,7 +9,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 )
 
 // Message is one message of a batch.
@@ -35,7 +35,7 @@ type Message struct {
 	// or by Next for messages that cannot be read.
 	Refusal error
 	// Deferral is set before Settle if a Deferrer must deliver the message again.
-	Deferral *service.Deferral
+	Deferral *sources.Deferral
 
 	readable bool   // Next did not refuse it, so it is a real message and not a gap
 	skipped  bool   // by the transform
@@ -95,7 +95,7 @@ type RefusalKeeper interface {
 // All its messages must be in one partition.
 type Deferrer interface {
 	// Bypass returns what stores its messages. The consumer may use it while no batch is unsettled.
-	Bypass() *service.Bypass
+	Bypass() *sources.Bypass
 }
 
 // Report is what a broker says about a subscription.

@@ -2,12 +2,12 @@ package broker
 
 import (
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // decode returns the events of a message, or none if the source's transform skips it.
-func decode(c *source.Config, m *Message, maxBytes int) (service.SourceMessage, error) {
+func decode(c *source.Config, m *Message, maxBytes int) (sources.SourceMessage, error) {
 	return eventjson.FromSource(c, &source.Message{Body: m.Body, Envelope: m.envelope()}, maxBytes)
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/publish"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -20,14 +20,14 @@ const (
 )
 
 // storeFunc stores messages, as Service.PublishFromSource does.
-type storeFunc func(context.Context, []service.SourceMessage) ([]service.SourceResult, error)
+type storeFunc func(context.Context, []sources.SourceMessage) ([]sources.SourceResult, error)
 
 func (in *Intake) storeFor(consumer Consumer) storeFunc {
 	if deferrer, ok := consumer.(Deferrer); ok {
 		return deferrer.Bypass().Publish
 	}
-	return func(ctx context.Context, messages []service.SourceMessage) ([]service.SourceResult, error) {
-		return in.opt.Service.PublishFromSource(ctx, in.opt.Source.Tenant, messages)
+	return func(ctx context.Context, messages []sources.SourceMessage) ([]sources.SourceResult, error) {
+		return in.opt.Service.Intake.PublishFromSource(ctx, in.opt.Source.Tenant, messages)
 	}
 }
 
@@ -39,7 +39,7 @@ type writer struct {
 	store storeFunc
 
 	undecoded []*Message
-	events    []service.SourceMessage // decoded, but not stored yet
+	events    []sources.SourceMessage // decoded, but not stored yet
 	messages  []*Message              // of events
 }
 

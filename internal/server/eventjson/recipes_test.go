@@ -12,7 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/motoserver"
 )
@@ -38,7 +38,7 @@ func recipe(t *testing.T, name string, replacements ...string) *source.Config {
 	return &sources[0]
 }
 
-func validEvent(t *testing.T, c *source.Config, m *source.Message) service.SourceEvent {
+func validEvent(t *testing.T, c *source.Config, m *source.Message) sources.SourceEvent {
 	t.Helper()
 	events, err := FromSource(c, m, 1<<20)
 	if err != nil {

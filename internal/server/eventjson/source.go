@@ -17,13 +17,13 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/text/usertext"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // FromSource returns the events of a broker's message, or none if the source's transform
 // skips it. Intake, previews and reprocessing all use it, so they cannot disagree.
-func FromSource(c *source.Config, m *source.Message, maxBytes int) (service.SourceMessage, error) {
+func FromSource(c *source.Config, m *source.Message, maxBytes int) (sources.SourceMessage, error) {
 	if err := CheckMessageSize(len(m.Body), maxBytes); err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func CheckMessageSize(size, maxBytes int) error {
 	return nil
 }
 
-func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessage, error) {
+func decodeContent(transform *expr.Mapping, m expr.Message) (sources.SourceMessage, error) {
 	base := surehook.Event{Trace: Traceparent(m.Headers["traceparent"]), TraceState: m.Headers["tracestate"]}
 	if transform == nil {
 		out, err := decodeSingle(m.Headers, m.Body, base)
@@ -69,7 +69,7 @@ func decodeContent(transform *expr.Mapping, m expr.Message) (service.SourceMessa
 	if err != nil {
 		return nil, source.WithReason(source.ReasonTransform, fmt.Errorf("the transform failed: %w%s", err, notJSONHint(m.Body)))
 	}
-	var out service.SourceMessage
+	var out sources.SourceMessage
 	switch {
 	case string(result) == "null":
 	case IsList(result):
@@ -97,8 +97,8 @@ func snsRefusal(body []byte) error {
 	return nil
 }
 
-func decodeSingle(headers map[string]string, body []byte, base surehook.Event) (service.SourceMessage, error) {
-	out := service.SourceMessage{{Event: base}}
+func decodeSingle(headers map[string]string, body []byte, base surehook.Event) (sources.SourceMessage, error) {
+	out := sources.SourceMessage{{Event: base}}
 	var err error
 	if out[0].CloudEvent, err = DecodeMessage(headers, body, &out[0].Event); err != nil {
 		return nil, err
@@ -111,17 +111,17 @@ func IsList(result []byte) bool { return bytes.HasPrefix(result, []byte("[")) }
 
 // DecodeList reads a transform's list of events, each on top of base. A null is skipped, but
 // keeps its index, so that skipping an event does not change the IDs of the others.
-func DecodeList(list []byte, base surehook.Event) (service.SourceMessage, error) {
-	var out service.SourceMessage
+func DecodeList(list []byte, base surehook.Event) (sources.SourceMessage, error) {
+	var out sources.SourceMessage
 	s := scanner{b: list}
 	err := s.items(func(i int, item []byte) error {
-		if i == service.MaxSourceEvents {
-			return fmt.Errorf("the list has more than %d items", service.MaxSourceEvents)
+		if i == sources.MaxSourceEvents {
+			return fmt.Errorf("the list has more than %d items", sources.MaxSourceEvents)
 		}
 		if string(item) == "null" {
 			return nil
 		}
-		ev := service.SourceEvent{Event: base, Index: i}
+		ev := sources.SourceEvent{Event: base, Index: i}
 		if err := Decode(item, "", &ev.Event); err != nil {
 			return fmt.Errorf("the event at index %d of the list: %w", i, err)
 		}
@@ -142,7 +142,7 @@ func notJSONHint(body []byte) string {
 	return "; the body is not valid JSON"
 }
 
-func deriveID(out *service.SourceEvent, sourceName string, m *source.Message) {
+func deriveID(out *sources.SourceEvent, sourceName string, m *source.Message) {
 	identity := m.Identity
 	if identity == "" {
 		identity = rand.Text()

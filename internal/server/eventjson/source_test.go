@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/core/event/expr"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
-func fromSource(transform *expr.Mapping, key, body string, headers map[string]string) (*service.SourceEvent, error) {
+func fromSource(transform *expr.Mapping, key, body string, headers map[string]string) (*sources.SourceEvent, error) {
 	m := &source.Message{Body: []byte(body), Envelope: source.Envelope{Key: []byte(key), Headers: headers}}
 	events, err := FromSource(&source.Config{Name: "in", Transform: transform}, m, 1<<20)
 	if err != nil {

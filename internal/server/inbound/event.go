@@ -13,13 +13,13 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // Decode returns the events of a sample or a listed refusal of a webhook source, or none if
 // it is a handshake or the transform skips it. It checks no signature.
-func Decode(c *source.Config, sample *source.Message, maxBytes int) (service.SourceMessage, error) {
+func Decode(c *source.Config, sample *source.Message, maxBytes int) (sources.SourceMessage, error) {
 	p, err := newProvider(c.Name, c.Webhook, Options{PublicURL: &url.URL{}, MaxBytes: maxBytes})
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func plainHeaders(c *source.Config, header http.Header) map[string]string {
 
 // newEvents returns the events of a message, or none if the source's transform skips it.
 // Intake, previews and reprocessing all use it, so they cannot disagree.
-func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes int) (service.SourceMessage, error) {
+func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes int) (sources.SourceMessage, error) {
 	if len(m.data) > maxBytes {
 		return nil, surehook.Errorf(surehook.TooLarge, "the body exceeds max-event-bytes (%d bytes) as JSON", maxBytes)
 	}
-	events := service.SourceMessage{{Event: surehook.Event{Data: m.data}}}
+	events := sources.SourceMessage{{Event: surehook.Event{Data: m.data}}}
 	var query map[string]string // stays nil unless the transform reads it
 	if c.Transform != nil {
 		readQuery := sync.OnceValue(func() map[string]string {
@@ -107,7 +107,7 @@ func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes
 		ev.RandomID = identity == ""
 		ev.Redelivery = distinct == ""
 		if distinct != "" {
-			ev.DistinctID = service.SourceEventID(c.Name, distinct)
+			ev.DistinctID = sources.SourceEventID(c.Name, distinct)
 		}
 	}
 	return events, nil
@@ -115,19 +115,19 @@ func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes
 
 // transformed returns the fields that a transform sets. Only a single event has the body as
 // its default data, because the body of a list can hold the data of several tenants.
-func transformed(mapping *expr.Mapping, data []byte, headers map[string]string, query func() map[string]string) (service.SourceMessage, error) {
+func transformed(mapping *expr.Mapping, data []byte, headers map[string]string, query func() map[string]string) (sources.SourceMessage, error) {
 	whole := surehook.Event{Data: data}
 	result, err := mapping.Apply(expr.Message{Body: whole.Content(), Headers: headers, Query: query})
 	if err != nil {
 		return nil, fmt.Errorf("the transform failed: %w", err)
 	}
-	var events service.SourceMessage
+	var events sources.SourceMessage
 	switch {
 	case string(result) == "null":
 	case eventjson.IsList(result):
 		events, err = eventjson.DecodeList(result, surehook.Event{})
 	case bytes.HasPrefix(result, []byte("{")):
-		events = service.SourceMessage{{Event: whole}}
+		events = sources.SourceMessage{{Event: whole}}
 		err = eventjson.Decode(result, "", &events[0].Event)
 	default:
 		return nil, errors.New("the transform must return an object with an event's fields, a list of such objects, or null")

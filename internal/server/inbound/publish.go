@@ -5,7 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -37,7 +37,7 @@ type candidate struct {
 func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages []message) (outcome, error) {
 	var out outcome
 	var candidates []candidate
-	var decoded []service.SourceMessage
+	var decoded []sources.SourceMessage
 	headers := plainHeaders(rt.source, req.Header)
 	query := rt.source.Webhook.PlainQuery(source.Query(req.URL.RawQuery))
 	for i := range messages {
@@ -53,7 +53,7 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 			decoded = append(decoded, events)
 		}
 	}
-	results, err := h.opt.Service.PublishFromSource(ctx, rt.source.Tenant, decoded)
+	results, err := h.opt.Service.Intake.PublishFromSource(ctx, rt.source.Tenant, decoded)
 	if len(messages) == 1 && len(decoded) == 1 && len(decoded[0]) == 1 {
 		out.id = decoded[0][0].Event.ID
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/service/signin"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/service/tenants"
@@ -226,10 +227,10 @@ func adminUseCases(f fixture) []useCase {
 		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
 		{"DeleteProfile", customprofiles.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", apitypes.NoInput{}, readPlatform},
-		{"ListSourceRefusals", service.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
-		{"PreviewSource", service.SourcePreviewInput{Message: &service.SampleMessage{Body: "{}"}}, admin},
-		{"ReprocessRefusals", service.ReprocessRefusalsRequest{Name: "orders"}, admin},
-		{"RetireSource", service.RetireSourceRequest{Name: "removed"}, admin},
+		{"ListSourceRefusals", sources.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
+		{"PreviewSource", sources.SourcePreviewInput{Message: &sources.SampleMessage{Body: "{}"}}, admin},
+		{"ReprocessRefusals", sources.ReprocessRefusalsRequest{Name: "orders"}, admin},
+		{"RetireSource", sources.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", paging.Listing{}, readPlatform},
 		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/signin"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
@@ -55,7 +56,7 @@ func Start(t *testing.T, opt service.Options) *Node {
 		opt.Engine = startEngine(t)
 		enginetest.StoppedOutbox(t, opt.Engine, "removed")
 		opt.Sources = enginetest.Sources(t, opt.Engine, "{")
-		opt.DecodeMessage = func(*source.Config, *source.Message) (service.SourceMessage, error) { return nil, nil }
+		opt.DecodeMessage = func(*source.Config, *source.Message) (sources.SourceMessage, error) { return nil, nil }
 	}
 	n := &Node{Service: service.New(opt), Engine: opt.Engine, Store: opt.Engine.Store()}
 	t.Cleanup(func() { n.Close(context.Background()) })

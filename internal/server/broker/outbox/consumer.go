@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -44,7 +45,7 @@ func Opener(opt Options) broker.Open {
 	rivals := newRivals()
 	startedAt := time.Now()
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, startedAt: startedAt, bypass: opt.Service.NewBypass(opt.Source.Tenant)}
+		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, startedAt: startedAt, bypass: opt.Service.Intake.NewBypass(opt.Source.Tenant)}
 		if err := c.forbidden(); err != nil {
 			return nil, err
 		}
@@ -65,7 +66,7 @@ type consumer struct {
 	opt      Options
 	arrivals *arrivals
 	rivals   *rivals
-	bypass   *service.Bypass
+	bypass   *sources.Bypass
 
 	startedAt time.Time // of the source
 
@@ -201,7 +202,7 @@ func (c *consumer) retryDeferred(ctx context.Context) ([]broker.Message, error) 
 			c.held.deferred.remove(r)
 		}
 	}
-	c.bypass.WaitFor(map[service.OwnerKey]bool{}) // nextBatch has kept the order
+	c.bypass.WaitFor(map[sources.OwnerKey]bool{}) // nextBatch has kept the order
 	return c.start(batch{rows: rows, retry: true, at: started}), nil
 }
 
@@ -293,7 +294,7 @@ func (c *consumer) message(r *row) broker.Message {
 }
 
 // Bypass implements broker.Deferrer.
-func (c *consumer) Bypass() *service.Bypass { return c.bypass }
+func (c *consumer) Bypass() *sources.Bypass { return c.bypass }
 
 // Paused implements broker.RefusalKeeper.
 func (c *consumer) Paused() error {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -32,7 +32,7 @@ type deferredRows struct {
 
 type deferredRow struct {
 	row
-	service.Deferral
+	sources.Deferral
 	tried bool // in this round
 }
 
@@ -41,7 +41,7 @@ func (d *deferredRows) count() int { return len(d.byKey) }
 func (d *deferredRows) has(r row) bool { return d.byKey[r.key] != nil }
 
 // add defers a row, or keeps it in its place if it was deferred before.
-func (d *deferredRows) add(r row, why *service.Deferral) {
+func (d *deferredRows) add(r row, why *sources.Deferral) {
 	if known := d.byKey[r.key]; known != nil {
 		known.Deferral = *why
 		return
@@ -66,9 +66,9 @@ func (d *deferredRows) compact() {
 }
 
 // owners returns the owners whose new rows must wait.
-func (d *deferredRows) owners() map[service.OwnerKey]bool {
+func (d *deferredRows) owners() map[sources.OwnerKey]bool {
 	d.compact()
-	owners := map[service.OwnerKey]bool{}
+	owners := map[sources.OwnerKey]bool{}
 	for _, r := range d.order {
 		for _, owner := range r.Owners {
 			owners[owner] = true
@@ -93,12 +93,12 @@ func (d *deferredRows) nextBatch() []row {
 func (d *deferredRows) untried() []row {
 	var rows []row
 	size := 0
-	passed := map[service.OwnerKey]bool{}
+	passed := map[sources.OwnerKey]bool{}
 	for _, r := range d.order {
 		if len(rows) == batchRows || size >= batchBytes {
 			break
 		}
-		if r.tried || slices.ContainsFunc(r.Owners, func(o service.OwnerKey) bool { return passed[o] }) {
+		if r.tried || slices.ContainsFunc(r.Owners, func(o sources.OwnerKey) bool { return passed[o] }) {
 			for _, owner := range r.Owners {
 				passed[owner] = true
 			}
@@ -125,11 +125,11 @@ func (d *deferredRows) retried(stored int) {
 func (d *deferredRows) report(table source.Table) (warning string, failure error) {
 	d.compact()
 	for _, r := range d.order {
-		if errors.Is(r.Cause, service.ErrBehind) {
+		if errors.Is(r.Cause, sources.ErrBehind) {
 			continue
 		}
 		text := fmt.Sprintf("%d rows are deferred; %s waits because %s", d.count(), r.position(table), r.Cause)
-		if !storage.IsLocked(r.Cause) && !errors.Is(r.Cause, service.ErrSlowValidation) {
+		if !storage.IsLocked(r.Cause) && !errors.Is(r.Cause, sources.ErrSlowValidation) {
 			return "", source.WithReason(source.ReasonStore, errors.New(text))
 		}
 		if warning == "" {

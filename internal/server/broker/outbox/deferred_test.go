@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -18,12 +18,12 @@ type deferredModel struct {
 	random   *rand.Rand
 	deferred deferredRows
 	waiting  []row // in the order in which they were deferred
-	owners   map[string][]service.OwnerKey
-	locked   map[service.OwnerKey]bool
+	owners   map[string][]sources.OwnerKey
+	locked   map[sources.OwnerKey]bool
 }
 
 func newDeferredModel(t *testing.T, seed uint64) *deferredModel {
-	return &deferredModel{t: t, random: rand.New(rand.NewPCG(seed, 0)), owners: map[string][]service.OwnerKey{}, locked: map[service.OwnerKey]bool{}}
+	return &deferredModel{t: t, random: rand.New(rand.NewPCG(seed, 0)), owners: map[string][]sources.OwnerKey{}, locked: map[sources.OwnerKey]bool{}}
 }
 
 func eachDeferredModel(t *testing.T, test func(m *deferredModel)) {
@@ -32,8 +32,8 @@ func eachDeferredModel(t *testing.T, test func(m *deferredModel)) {
 	}
 }
 
-func (m *deferredModel) anyOwner() service.OwnerKey {
-	return service.OwnerKey{Tenant: strconv.Itoa(m.random.IntN(2)), Owner: strconv.Itoa(m.random.IntN(4))}
+func (m *deferredModel) anyOwner() sources.OwnerKey {
+	return sources.OwnerKey{Tenant: strconv.Itoa(m.random.IntN(2)), Owner: strconv.Itoa(m.random.IntN(4))}
 }
 
 // addRows defers rows that have up to two owners. They are large, so that a round has several batches.
@@ -41,7 +41,7 @@ func (m *deferredModel) addRows(count int) {
 	for range count {
 		r := newRow(strconv.Itoa(len(m.owners)), "")
 		r.size = m.random.IntN(batchBytes / 2)
-		var owners []service.OwnerKey
+		var owners []sources.OwnerKey
 		for range m.random.IntN(3) {
 			owners = append(owners, m.anyOwner())
 		}
@@ -52,7 +52,7 @@ func (m *deferredModel) addRows(count int) {
 }
 
 func (m *deferredModel) deferRow(r row) {
-	m.deferred.add(r, &service.Deferral{Cause: service.ErrBehind, Owners: m.owners[r.key]})
+	m.deferred.add(r, &sources.Deferral{Cause: sources.ErrBehind, Owners: m.owners[r.key]})
 }
 
 func (m *deferredModel) remove(r row) {
@@ -60,8 +60,8 @@ func (m *deferredModel) remove(r row) {
 	m.waiting = slices.DeleteFunc(m.waiting, func(w row) bool { return w.key == r.key })
 }
 
-func (m *deferredModel) hasOwnerIn(r row, set map[service.OwnerKey]bool) bool {
-	return slices.ContainsFunc(m.owners[r.key], func(o service.OwnerKey) bool { return set[o] })
+func (m *deferredModel) hasOwnerIn(r row, set map[sources.OwnerKey]bool) bool {
+	return slices.ContainsFunc(m.owners[r.key], func(o sources.OwnerKey) bool { return set[o] })
 }
 
 // retry settles the next batch as the store would: a row stays if its owner is locked, or has
@@ -71,7 +71,7 @@ func (m *deferredModel) retry() []row {
 	if (len(batch) == 0) != (len(m.waiting) == 0) {
 		m.t.Fatalf("the batch has %d of %d deferred rows, want it empty exactly if none is deferred", len(batch), len(m.waiting))
 	}
-	closed := map[service.OwnerKey]bool{}
+	closed := map[sources.OwnerKey]bool{}
 	for _, r := range batch {
 		if !m.hasOwnerIn(r, m.locked) && !m.hasOwnerIn(r, closed) {
 			m.expectFirstOfItsOwners(r)
@@ -87,7 +87,7 @@ func (m *deferredModel) retry() []row {
 }
 
 func (m *deferredModel) expectFirstOfItsOwners(r row) {
-	earlier := map[service.OwnerKey]bool{}
+	earlier := map[sources.OwnerKey]bool{}
 	for _, w := range m.waiting {
 		if w.key == r.key {
 			if m.hasOwnerIn(r, earlier) {
@@ -120,7 +120,7 @@ func (m *deferredModel) step() {
 
 // unblocked returns the rows that neither have a locked owner, nor follow such a row through their owners.
 func (m *deferredModel) unblocked() (rows []row) {
-	closed := map[service.OwnerKey]bool{}
+	closed := map[sources.OwnerKey]bool{}
 	for _, r := range m.waiting {
 		if !m.hasOwnerIn(r, m.locked) && !m.hasOwnerIn(r, closed) {
 			rows = append(rows, r)
@@ -141,7 +141,7 @@ func TestDeferredRowsKeepTheOrderOfTheirOwners(t *testing.T) {
 				m.t.Fatalf("%d rows are deferred, want %d", got, len(m.waiting))
 			}
 		}
-		want := map[service.OwnerKey]bool{}
+		want := map[sources.OwnerKey]bool{}
 		for _, r := range m.waiting {
 			for _, owner := range m.owners[r.key] {
 				want[owner] = true
@@ -182,7 +182,7 @@ func TestEveryUnblockedRowHasATurnInARound(t *testing.T) {
 func TestSmallDeferredRowsAreRetriedInBoundedBatches(t *testing.T) {
 	var deferred deferredRows
 	for i := range batchRows + 1 {
-		deferred.add(newRow(strconv.Itoa(i), ""), &service.Deferral{Cause: service.ErrSlowValidation})
+		deferred.add(newRow(strconv.Itoa(i), ""), &sources.Deferral{Cause: sources.ErrSlowValidation})
 	}
 	for i, want := range []int{batchRows, 1, batchRows} {
 		if got := len(deferred.nextBatch()); got != want {

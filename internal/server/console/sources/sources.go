@@ -10,23 +10,23 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
 // sourcePage is one source with a page of its refused messages.
 type sourcePage struct {
-	service.SourceView
-	Refusals []service.SourceRefusalView
+	sources.SourceView
+	Refusals []sources.SourceRefusalView
 	More     string
 	Unlisted string // why an outbox table's refused rows cannot be listed
 	Retries  bool   // the session may retry an outbox table's refused rows
 }
 
 func list(v *session.Visit) error {
-	l, err := session.Call(v, v.Service.ListSources, apitypes.NoInput{})
+	l, err := session.Call(v, v.Service.Sources.ListSources, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
@@ -34,15 +34,15 @@ func list(v *session.Visit) error {
 }
 
 // find returns the source in the request's path.
-func find(v *session.Visit) (service.SourceView, error) {
-	l, err := session.Call(v, v.Service.ListSources, apitypes.NoInput{})
+func find(v *session.Visit) (sources.SourceView, error) {
+	l, err := session.Call(v, v.Service.Sources.ListSources, apitypes.NoInput{})
 	if err != nil {
-		return service.SourceView{}, err
+		return sources.SourceView{}, err
 	}
 	name := v.R.PathValue("name")
-	i := slices.IndexFunc(l.Items, func(s service.SourceView) bool { return s.Name == name })
+	i := slices.IndexFunc(l.Items, func(s sources.SourceView) bool { return s.Name == name })
 	if i < 0 {
-		return service.SourceView{}, session.ErrNoPage
+		return sources.SourceView{}, session.ErrNoPage
 	}
 	return l.Items[i], nil
 }
@@ -52,7 +52,7 @@ func show(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	refusals, err := session.Call(v, v.Service.ListSourceRefusals, service.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: found.Name})
+	refusals, err := session.Call(v, v.Service.Sources.ListSourceRefusals, sources.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: found.Name})
 	page := sourcePage{SourceView: found, Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)}
 	page.Retries = found.Type == source.TypeOutbox && v.Allowed(operation.ReprocessRefusals)
 	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Code == surehook.Unavailable {

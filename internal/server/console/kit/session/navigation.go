@@ -24,7 +24,7 @@ func (v *Visit) usedSections() map[string]bool {
 		used["event-types"] = err != nil || len(types.Items) > 0
 	case v.Platform():
 		used["partners"] = hasItems(Call(v, v.Service.Tenants.ListPartners, first))
-		sources, err := Call(v, v.Service.ListSources, apitypes.NoInput{})
+		sources, err := Call(v, v.Service.Sources.ListSources, apitypes.NoInput{})
 		used["sources"] = err != nil || len(sources.Items) > 0
 		custom, err := Call(v, v.Service.Profiles.ListProfiles, apitypes.NoInput{})
 		used["profiles"] = err != nil || len(custom.Items) > 0

@@ -1,4 +1,4 @@
-package service
+package sources
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ type Deferral struct {
 // that would hold up the others, and with it the later messages of the same owners.
 // It is not safe for concurrent use.
 type Bypass struct {
-	s      *Service
+	s      *Intake
 	tenant string
 
 	closed map[OwnerKey]bool        // the owners that have deferred messages
@@ -57,7 +57,7 @@ type slowCheck struct {
 }
 
 // NewBypass returns the Bypass of a source, for a tenant if one is given.
-func (s *Service) NewBypass(tenant string) *Bypass {
+func (s *Intake) NewBypass(tenant string) *Bypass {
 	b := &Bypass{s: s, tenant: tenant, closed: map[OwnerKey]bool{}, spent: map[string]time.Duration{}}
 	b.Forget()
 	return b
@@ -75,7 +75,7 @@ func (b *Bypass) Forget() {
 	b.verdicts = map[[sha256.Size]byte]*slowCheck{}
 }
 
-// Publish is Service.PublishFromSource, but a result can have a Deferral.
+// Publish is Intake.PublishFromSource, but a result can have a Deferral.
 func (b *Bypass) Publish(ctx context.Context, messages []SourceMessage) ([]SourceResult, error) {
 	clear(b.spent)
 	return sourcePublisher{s: b.s, tenant: b.tenant, bypass: b}.publish(storage.Impatient(ctx), messages)

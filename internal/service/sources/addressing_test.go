@@ -1,4 +1,4 @@
-package service_test
+package sources_test
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
@@ -24,18 +24,18 @@ func TestASourceWaitsAtAnAddressedEventDuringAnUpgrade(t *testing.T) {
 	if _, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
-	message := func(id string, names ...string) service.SourceMessage {
-		return service.SourceMessage{{Event: surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte("1"), WebhookIDs: names}}}
+	message := func(id string, names ...string) sources.SourceMessage {
+		return sources.SourceMessage{{Event: surehook.Event{ID: id, Type: "a", Owner: "o", Data: []byte("1"), WebhookIDs: names}}}
 	}
-	messages := []service.SourceMessage{message("first"), message("second", "jobs"), message("refused", "unknown"), message("third")}
+	messages := []sources.SourceMessage{message("first"), message("second", "jobs"), message("refused", "unknown"), message("third")}
 	caps := engineparts.Of(s.Engine).Capabilities
 	upgraded := caps.Addressing
 	caps.Addressing = duringUpgrade{upgraded}
-	if results, err := s.PublishFromSource(t.Context(), "", messages); len(results) != 1 || err == nil {
+	if results, err := s.Intake.PublishFromSource(t.Context(), "", messages); len(results) != 1 || err == nil {
 		t.Fatalf("during the upgrade: got %+v and %v, want one result and an error", results, err)
 	}
 	caps.Addressing = upgraded
-	if results := must(s.PublishFromSource(t.Context(), "", messages[1:])); results[1].Refusal == nil {
+	if results := must(s.Intake.PublishFromSource(t.Context(), "", messages[1:])); results[1].Refusal == nil {
 		t.Errorf("after the upgrade: got %+v, want the unknown name refused", results)
 	}
 	for i, id := range []string{"first", "second", "third"} {
@@ -44,3 +44,5 @@ func TestASourceWaitsAtAnAddressedEventDuringAnUpgrade(t *testing.T) {
 		}
 	}
 }
+
+func must[T any](v T, err error) T { return servicetest.Must(v, err) }

@@ -1,4 +1,4 @@
-package service
+package sources
 
 import (
 	"cmp"
@@ -12,10 +12,26 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/publish"
 )
+
+// Intake stores the events of sources. It has no caller to authorize, because the operator
+// declares each source in the server's settings.
+type Intake struct {
+	e     *engine.Engine
+	store surehook.Store
+	caps  *storage.Capabilities
+	types *catalog.Catalog
+}
+
+// NewIntake returns an Intake.
+func NewIntake(e *engine.Engine, types *catalog.Catalog) *Intake {
+	return &Intake{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, types: types}
+}
 
 // MaxSourceEvents limits the list that a source's transform returns for one message.
 const MaxSourceEvents = publish.MaxBatch
@@ -93,7 +109,7 @@ func (m SourceMessage) explain(ev *SourceEvent, refusal error) error {
 // No message may be empty. The events get their final IDs and tenants in place.
 //
 // The operator declares sources, so they have the platform's scope, and no rate limit or quota.
-func (s *Service) PublishFromSource(ctx context.Context, tenant string, messages []SourceMessage) ([]SourceResult, error) {
+func (s *Intake) PublishFromSource(ctx context.Context, tenant string, messages []SourceMessage) ([]SourceResult, error) {
 	return sourcePublisher{s: s, tenant: tenant}.publish(ctx, messages)
 }
 
@@ -128,7 +144,7 @@ func firstBatch(messages []SourceMessage) []SourceMessage {
 
 // sourcePublisher validates and stores the messages of one source.
 type sourcePublisher struct {
-	s      *Service
+	s      *Intake
 	tenant string  // of every event; empty if each names its own
 	bypass *Bypass // nil if no message may pass another
 }
@@ -370,28 +386,22 @@ func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, rec
 	return SourceResult{Refusal: receipt.Err}, nil
 }
 
-// bookmarkPrefix separates the bookmarks from the store's other settings. It must never change.
-const bookmarkPrefix = "source_bookmark_"
-
-// SourceBookmark returns the position that a broker source has saved under a name, or nil if there is none.
-func (s *Service) SourceBookmark(ctx context.Context, name string) ([]byte, error) {
-	value, err := s.store.Setting(ctx, bookmarkPrefix+name)
-	if err != nil {
-		return nil, storage.IgnoreNotFound(err)
+// splitErased separates the events whose tenants were erased after the refusal with a key was listed.
+func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key int64, erased storage.ErasedTenants) (kept, dropped SourceMessage, err error) {
+	if len(erased) == 0 {
+		return m, nil, nil
 	}
-	return value, nil
-}
-
-// StoreIncarnation returns a number that changes when a shared store is copied or its server restarts.
-func (s *Service) StoreIncarnation() (incarnation int64, shared bool) {
-	if s.caps.Cluster == nil {
-		return 0, false
+	for _, ev := range m {
+		name := cmp.Or(ev.Event.Tenant, p.tenant)
+		id, err := p.s.e.CachedTenantID(ctx, name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if key <= max(erased[name], erased[id]) {
+			dropped = append(dropped, ev)
+		} else {
+			kept = append(kept, ev)
+		}
 	}
-	return s.caps.Cluster.Incarnation(), true
-}
-
-// SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.
-func (s *Service) SaveSourceBookmark(ctx context.Context, name string, value []byte, overwrite bool) error {
-	_, err := s.store.PutSetting(ctx, bookmarkPrefix+name, value, overwrite)
-	return err
+	return kept, dropped, nil
 }

@@ -1,7 +1,6 @@
-package service
+package sources
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,7 +151,7 @@ func (r *reprocessor) decode(ctx context.Context, row *storage.SourceRefusal, er
 	if refusal == nil {
 		events, refusal = r.s.opt.DecodeMessage(r.config, message)
 	}
-	kept, dropped, err := sourcePublisher{s: r.s, tenant: r.config.Tenant}.splitErased(ctx, events, row.Key, erased)
+	kept, dropped, err := sourcePublisher{s: r.s.intake, tenant: r.config.Tenant}.splitErased(ctx, events, row.Key, erased)
 	if err != nil {
 		return nil, err
 	}
@@ -166,26 +165,6 @@ func (r *reprocessor) decode(ctx context.Context, row *storage.SourceRefusal, er
 	return retried, nil
 }
 
-// splitErased separates the events whose tenants were erased after the refusal with a key was listed.
-func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key int64, erased storage.ErasedTenants) (kept, dropped SourceMessage, err error) {
-	if len(erased) == 0 {
-		return m, nil, nil
-	}
-	for _, ev := range m {
-		name := cmp.Or(ev.Event.Tenant, p.tenant)
-		id, err := p.s.e.CachedTenantID(ctx, name)
-		if err != nil {
-			return nil, nil, err
-		}
-		if key <= max(erased[name], erased[id]) {
-			dropped = append(dropped, ev)
-		} else {
-			kept = append(kept, ev)
-		}
-	}
-	return kept, dropped, nil
-}
-
 func (r *reprocessor) publish(ctx context.Context, batch []*retriedRefusal) error {
 	var decoded []*retriedRefusal
 	var messages []SourceMessage
@@ -195,7 +174,7 @@ func (r *reprocessor) publish(ctx context.Context, batch []*retriedRefusal) erro
 			messages = append(messages, retried.events)
 		}
 	}
-	results, err := r.s.PublishFromSource(ctx, r.config.Tenant, messages)
+	results, err := r.s.intake.PublishFromSource(ctx, r.config.Tenant, messages)
 	for i, result := range results {
 		decoded[i].SourceResult = result
 	}
@@ -208,7 +187,7 @@ func (r *reprocessor) eraseLate(ctx context.Context, batch []*retriedRefusal) er
 	if err != nil {
 		return err
 	}
-	p := sourcePublisher{s: r.s, tenant: r.config.Tenant}
+	p := sourcePublisher{s: r.s.intake, tenant: r.config.Tenant}
 	for _, retried := range batch {
 		_, late, err := p.splitErased(ctx, retried.events, retried.row.Key, erased)
 		if err != nil {

@@ -1,4 +1,4 @@
-package service_test
+package sources_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
@@ -35,10 +36,10 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 34))
 		store := &unreliableStore{Store: enginetest.SQLite(t), random: random}
 		s := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: store})})
-		events := make([]service.SourceMessage, 40)
+		events := make([]sources.SourceMessage, 40)
 		bad := make([]bool, len(events))
 		for i := range events {
-			ev := surehook.Event{ID: service.SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
+			ev := surehook.Event{ID: sources.SourceEventID("in", strconv.Itoa(i)), Type: "count", Owner: "o", Data: []byte(`{}`)}
 			switch random.IntN(8) {
 			case 0:
 				ev.Type = "not a type"
@@ -46,12 +47,12 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 				ev.Tenant = "globex"
 			}
 			bad[i] = ev.Type != "count" || ev.Tenant != ""
-			events[i] = service.SourceMessage{{Event: ev, Redelivery: true}}
+			events[i] = sources.SourceMessage{{Event: ev, Redelivery: true}}
 		}
-		var results []service.SourceResult
+		var results []sources.SourceResult
 		for len(results) < len(events) {
 			rest := events[len(results):]
-			more, _ := s.PublishFromSource(t.Context(), "acme", rest[:1+random.IntN(len(rest))]) // the loop repeats what failed
+			more, _ := s.Intake.PublishFromSource(t.Context(), "acme", rest[:1+random.IntN(len(rest))]) // the loop repeats what failed
 			results = append(results, more...)
 		}
 		var sequence int64
@@ -73,36 +74,36 @@ func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {
 
 func TestOtherContentIsADuplicateOnlyForARedelivery(t *testing.T) {
 	s := servicetest.New(t)
-	event := func(data string, redelivery bool) service.SourceMessage {
-		return service.SourceMessage{{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}}
+	event := func(data string, redelivery bool) sources.SourceMessage {
+		return sources.SourceMessage{{Event: surehook.Event{ID: "same", Type: "count", Data: []byte(data)}, Redelivery: redelivery}}
 	}
-	results := must(s.PublishFromSource(t.Context(), "", []service.SourceMessage{event("1", true), event("2", true), event("3", false)}))
-	if results[0] != (service.SourceResult{}) || results[1] != (service.SourceResult{Duplicate: true}) || results[2].Refusal == nil {
+	results := must(s.Intake.PublishFromSource(t.Context(), "", []sources.SourceMessage{event("1", true), event("2", true), event("3", false)}))
+	if results[0] != (sources.SourceResult{}) || results[1] != (sources.SourceResult{Duplicate: true}) || results[2].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestSourceEventsIgnoreTheQuota(t *testing.T) {
 	s := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{DefaultQuota: surehook.Quota{BytesPerDay: new(int64(1))}})})
-	event := service.SourceMessage{{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}}
-	if results := must(s.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event})); results[0] != (service.SourceResult{}) {
+	event := sources.SourceMessage{{Event: surehook.Event{ID: "large", Type: "count", Data: []byte(`1234`)}}}
+	if results := must(s.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event})); results[0] != (sources.SourceResult{}) {
 		t.Errorf("results: %+v", results)
 	}
 }
 
 func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 	s := servicetest.New(t)
-	event := func(id string) service.SourceMessage {
-		return service.SourceMessage{{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}}
+	event := func(id string) sources.SourceMessage {
+		return sources.SourceMessage{{Event: surehook.Event{ID: id, Type: "count", Data: []byte(`1`)}, Redelivery: true}}
 	}
-	must(s.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event("stored")}))
+	must(s.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event("stored")}))
 	strict := &surehook.EventType{Name: "count", Schema: []byte(`{"type":"object"}`), Validate: true}
 	if err := s.Store.PutEventType(t.Context(), strict, nil); err != nil {
 		t.Fatal(err)
 	}
 	restarted := service.New(service.Options{Engine: s.Engine})
 	defer restarted.Close(t.Context())
-	results := must(restarted.PublishFromSource(t.Context(), "acme", []service.SourceMessage{event("stored"), event("new")}))
+	results := must(restarted.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event("stored"), event("new")}))
 	if !results[0].Duplicate || results[1].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}
@@ -110,14 +111,14 @@ func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 
 func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
 	s := servicetest.New(t)
-	event := func(id, tenant, data string) service.SourceEvent {
-		return service.SourceEvent{Event: surehook.Event{ID: id, Tenant: tenant, Type: "count", Data: []byte(data)}}
+	event := func(id, tenant, data string) sources.SourceEvent {
+		return sources.SourceEvent{Event: surehook.Event{ID: id, Tenant: tenant, Type: "count", Data: []byte(data)}}
 	}
-	publish := func(m ...service.SourceEvent) service.SourceResult {
-		return must(s.PublishFromSource(t.Context(), "", []service.SourceMessage{m}))[0]
+	publish := func(m ...sources.SourceEvent) sources.SourceResult {
+		return must(s.Intake.PublishFromSource(t.Context(), "", []sources.SourceMessage{m}))[0]
 	}
 	publish(event("taken", "acme", "1"))
-	for name, bad := range map[string]service.SourceEvent{
+	for name, bad := range map[string]sources.SourceEvent{
 		"no data":     event("other", "acme", ""),
 		"a used ID":   event("taken", "acme", "2"),
 		"an ID twice": event("new", "acme", "2"),
@@ -129,12 +130,10 @@ func TestAListIsStoredWholeOrNotAtAll(t *testing.T) {
 			t.Fatalf("%s: the valid event was stored: %v", name, err)
 		}
 	}
-	for _, want := range []service.SourceResult{{}, {Duplicate: true}} {
+	for _, want := range []sources.SourceResult{{}, {Duplicate: true}} {
 		if got := publish(event("new", "acme", "1"), event("taken", "acme", "1"), event("new", "globex", "2")); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
 	}
 	must(s.Store.Event(t.Context(), new("globex"), "new"))
 }
-
-func must[T any](v T, err error) T { return servicetest.Must(v, err) }

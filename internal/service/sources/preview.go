@@ -1,4 +1,4 @@
-package service
+package sources
 
 import (
 	"cmp"
@@ -76,7 +76,7 @@ func (s *Service) PreviewSource(ctx context.Context, c *access.Principal, in Sou
 	if err != nil {
 		return refusedPreview(err), nil
 	}
-	p := sourcePublisher{s: s, tenant: config.Tenant}
+	p := sourcePublisher{s: s.intake, tenant: config.Tenant}
 	if in.RefusalID != "" && config.Outbox == nil {
 		erased, err := s.opt.Sources.ErasedTenants(ctx, in.Source)
 		if err != nil {
