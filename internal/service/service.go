@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
@@ -86,6 +87,7 @@ type Service struct {
 	SignIn     *signin.Service
 	Sources    *sources.Service
 	Intake     *sources.Intake
+	Agents     *agents.Service
 
 	gate                         *access.Gate
 	policy                       *access.Policy
@@ -124,12 +126,13 @@ func New(opt Options) *Service {
 	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
 	s.parts = &engineparts.Of(opt.Engine).Common
 	s.caps = s.parts.Capabilities
+	accessChanged := func(ctx context.Context, tenant string) { s.Agents.AccessChanged(ctx, tenant) }
 	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
 		EachEndpoint: func(ctx context.Context, visit func(*surehook.Endpoint)) error {
 			return eachSubscriber(ctx, s.store, s.caps.Now(s.now), visit)
 		},
 		CheckPermission: access.CheckPermission, Now: s.now, Logger: s.log,
-		Changed: func(ctx context.Context) { s.accessChanged(ctx, "") }})
+		Changed: func(ctx context.Context) { accessChanged(ctx, "") }})
 	s.Auth = access.NewAuthenticator(s.e, access.Credentials{Operator: opt.Operator, Rules: opt.Rules, SvixJWT: opt.SvixJWT}, s.now, s.log)
 	s.policy = access.NewPolicy(s.e, s.types, s.now)
 	s.gate = access.NewGate(s.policy, opt.Limits, s.now)
@@ -139,19 +142,19 @@ func New(opt Options) *Service {
 	s.applying = semaphore.NewWeighted(1)
 	s.importing = semaphore.NewWeighted(1)
 	s.reading = semaphore.NewWeighted(1)
-	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, s.accessChanged)
+	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, accessChanged)
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
 	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
 	s.Publish = publish.New(s.e, s.gate, s.types)
 	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
 	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
 	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
-	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, s.accessChanged)
+	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, accessChanged)
 	s.Status = status.New(s.e, s.gate, s.policy, s.now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email, EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
 	s.SignIn = signin.New(s.e, s.gate, s.policy, s.now, opt.Portal)
 	s.Intake = sources.NewIntake(s.e, s.types)
 	s.Sources = sources.New(s.e, s.gate, s.now, s.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
-	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
+	s.Agents = agents.New(s.e, s.gate, s.policy, s.Saved, s.types, s.log, opt.Sentinels, opt.Limits)
 	return s
 }
 

@@ -177,28 +177,28 @@ func (s *server) sentinels() {
 	const tag = "Sentinels"
 	route(s, op{method: "POST", path: "/sentinels", spec: operation.CreateSentinel, tag: tag, status: http.StatusCreated, summary: "Create a sentinel",
 		about:   "A callback URL first receives a challenge and must echo it within 10 seconds. No events are sent until it does.",
-		example: `{"prUrl":"https://github.com/acme/shop/pull/42","sessionId":"agent-1"}`}, s.svc.CreateSentinel)
+		example: `{"prUrl":"https://github.com/acme/shop/pull/42","sessionId":"agent-1"}`}, s.svc.Agents.CreateSentinel)
 	route(s, op{method: "GET", path: "/sentinels", spec: operation.ListSentinels, tag: tag, summary: "List sentinels",
-		about: "Returns the newest first."}, s.svc.ListSentinels)
-	route(s, op{method: "GET", path: "/sentinels/{id}", spec: operation.GetSentinel, tag: tag, summary: "Get a sentinel"}, s.svc.GetSentinel)
+		about: "Returns the newest first."}, s.svc.Agents.ListSentinels)
+	route(s, op{method: "GET", path: "/sentinels/{id}", spec: operation.GetSentinel, tag: tag, summary: "Get a sentinel"}, s.svc.Agents.GetSentinel)
 	route(s, op{method: "PATCH", path: "/sentinels/{id}", spec: operation.UpdateSentinel, tag: tag, summary: "Update a sentinel",
-		example: `{"status":"paused"}`}, s.svc.UpdateSentinel)
+		example: `{"status":"paused"}`}, s.svc.Agents.UpdateSentinel)
 	route(s, op{method: "DELETE", path: "/sentinels/{id}", spec: operation.DeleteSentinel, tag: tag, summary: "Delete a sentinel",
-		about: "Deletes the signing secret and stops watching. Pending deliveries become dead letters with `sentinel_removed`."}, s.svc.DeleteSentinel)
-	route(s, op{method: "POST", path: "/sentinels/{id}/poll", spec: operation.PollSentinel, tag: tag, summary: "Poll a sentinel's provider now"}, s.svc.PollSentinel)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers", spec: operation.ListSentinelProviders, tag: tag, summary: "List sentinel providers"}, s.svc.ListSentinelProviders)
-	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", spec: operation.GetSentinelProvider, tag: tag, summary: "Get a sentinel provider"}, s.svc.GetSentinelProvider)
+		about: "Deletes the signing secret and stops watching. Pending deliveries become dead letters with `sentinel_removed`."}, s.svc.Agents.DeleteSentinel)
+	route(s, op{method: "POST", path: "/sentinels/{id}/poll", spec: operation.PollSentinel, tag: tag, summary: "Poll a sentinel's provider now"}, s.svc.Agents.PollSentinel)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers", spec: operation.ListSentinelProviders, tag: tag, summary: "List sentinel providers"}, s.svc.Agents.ListSentinelProviders)
+	route(s, op{method: "GET", path: "/v1/sentinel-providers/{slug}", spec: operation.GetSentinelProvider, tag: tag, summary: "Get a sentinel provider"}, s.svc.Agents.GetSentinelProvider)
 
 	const experimental = " MCP Events is an experimental protocol."
 	routeBody(s, op{method: "POST", path: "/v1/mcp/call", spec: operation.CallMCP, tag: tag, summary: "Call an MCP Events method",
 		about:   "The API key is the subscriber, with all of its rights. `surehook mcp` uses this route. A JSON-RPC error also has the status 200." + experimental,
-		example: `{"method":"events/list"}`}, s.svc.CallMCP)
+		example: `{"method":"events/list"}`}, s.svc.Agents.CallMCP)
 	routeBody(s, op{method: "POST", path: "/v1/mcp/forward", spec: operation.ForwardMCP, tag: tag, summary: "Forward a user's MCP Events call",
 		about:   "The call has only the tenant's rights, and counts against its limits. Return `result` or `error` to the MCP client unchanged; both have the status 200." + experimental,
-		example: `{"tenant_id":"acme","user":"user-17","method":"events/list"}`}, s.svc.ForwardMCP)
+		example: `{"tenant_id":"acme","user":"user-17","method":"events/list"}`}, s.svc.Agents.ForwardMCP)
 	routeBody(s, op{method: "POST", path: "/v1/mcp/end", spec: operation.EndMCPSubscriptions, tag: tag, summary: "End a user's MCP subscriptions",
 		about:   "Pending deliveries become dead letters with `sentinel_removed`. The user can subscribe again if you forward the call.",
-		example: `{"tenant_id":"acme","user":"user-17"}`}, s.svc.EndMCPSubscriptions)
+		example: `{"tenant_id":"acme","user":"user-17"}`}, s.svc.Agents.EndMCPSubscriptions)
 }
 
 func (s *server) pulls() {

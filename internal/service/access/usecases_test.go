@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
@@ -70,9 +71,9 @@ func useCases(f fixture) []useCase {
 func setupUseCases(f fixture) []useCase {
 	return []useCase{
 		{"DestinationSetup", endpoints.DestinationSetupRequest{}, outcomes{ok, ok, ok, ok, denied}},
-		{"CallMCP", service.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
-		{"ForwardMCP", service.ForwardedMCPCall{MCPCall: service.MCPCall{Method: "events/unsubscribe"}, MCPUser: service.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
-		{"EndMCPSubscriptions", service.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
+		{"CallMCP", agents.MCPCall{Method: "events/unsubscribe"}, outcomes{ok, ok, ok, ok, denied}},
+		{"ForwardMCP", agents.ForwardedMCPCall{MCPCall: agents.MCPCall{Method: "events/unsubscribe"}, MCPUser: agents.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
+		{"EndMCPSubscriptions", agents.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", tenants.ListUsageRequest{}, everyone},
 		{"CheckURL", endpoints.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
@@ -148,13 +149,13 @@ func tenantUseCases(f fixture) []useCase {
 		{"OpenSession", pull.OpenSessionRequest{BySession: session}, writeNamed},
 		{"PullSession", pull.PullSessionRequest{BySession: session}, writeNamed},
 		{"AckSession", ackSession, writeNamed},
-		{"ListSentinels", service.ListSentinelsRequest{}, list},
+		{"ListSentinels", agents.ListSentinelsRequest{}, list},
 		{"GetSentinel", apitypes.ByID{ID: f.sentinel}, read},
 		{"ListSentinelProviders", apitypes.NoInput{}, everyone},
-		{"GetSentinelProvider", service.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
-		{"CreateSentinel", service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
+		{"GetSentinelProvider", agents.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
+		{"CreateSentinel", agents.CreateSentinelRequest{Body: agents.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
 		{"PollSentinel", apitypes.ByID{ID: f.sentinel}, write},
-		{"UpdateSentinel", service.UpdateSentinelRequest{apitypes.ByID{ID: f.sentinel}, service.SentinelPatch{Status: new("paused")}}, write},
+		{"UpdateSentinel", agents.UpdateSentinelRequest{apitypes.ByID{ID: f.sentinel}, agents.SentinelPatch{Status: new("paused")}}, write},
 		{"DeleteSentinel", apitypes.ByID{ID: f.sentinel}, write},
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
@@ -260,7 +261,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.idle = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.PullSessionRequest{BySession: acmeSession})).Page.Next
-	f.sentinel = must(s.CreateSentinel(ctx, c, service.CreateSentinelRequest{Body: service.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
+	f.sentinel = must(s.Agents.CreateSentinel(ctx, c, agents.CreateSentinelRequest{Body: agents.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
 	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -20,13 +20,13 @@ type Sentinel sentinel.View
 
 // GetSentinel reads a sentinel.
 func GetSentinel(v *session.Visit, id string) (Sentinel, error) {
-	w, err := session.Call(v, v.Service.GetSentinel, apitypes.ByID{ID: id})
+	w, err := session.Call(v, v.Service.Agents.GetSentinel, apitypes.ByID{ID: id})
 	return Sentinel(w), err
 }
 
 // ListSentinels reads a page of sentinels.
-func ListSentinels(v *session.Visit, in service.ListSentinelsRequest) (paging.List[Sentinel], error) {
-	l, err := session.Call(v, v.Service.ListSentinels, in)
+func ListSentinels(v *session.Visit, in agents.ListSentinelsRequest) (paging.List[Sentinel], error) {
+	l, err := session.Call(v, v.Service.Agents.ListSentinels, in)
 	return tables.MapItems(paging.List[sentinel.View]{Items: l.Sentinels, Next: l.Next}, func(w sentinel.View) Sentinel { return Sentinel(w) }), err
 }
 

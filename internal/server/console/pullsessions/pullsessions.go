@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -81,7 +81,7 @@ func showSession(v *session.Visit, status int, problem string) error {
 		return err
 	}
 	p.Hooks = hooks.Items
-	watches, err := display.ListSentinels(v, service.ListSentinelsRequest{Listing: page, Session: by.ID, TenantID: by.TenantID})
+	watches, err := display.ListSentinels(v, agents.ListSentinelsRequest{Listing: page, Session: by.ID, TenantID: by.TenantID})
 	if err != nil {
 		return err
 	}

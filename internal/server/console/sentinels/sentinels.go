@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -24,7 +24,7 @@ type sentinelsPage struct {
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "status", "provider", "group", "session", "tenant_id")
-	l, err := display.ListSentinels(v, service.ListSentinelsRequest{Listing: v.Listing(tables.Rows), Status: forms.Choice(shown.Get("status")), Provider: shown.Get("provider"),
+	l, err := display.ListSentinels(v, agents.ListSentinelsRequest{Listing: v.Listing(tables.Rows), Status: forms.Choice(shown.Get("status")), Provider: shown.Get("provider"),
 		Group: shown.Get("group"), Session: shown.Get("session"), TenantID: shown.Get("tenant_id")})
 	if err != nil {
 		return err
@@ -57,9 +57,9 @@ func showSentinel(v *session.Visit, status int, p sentinelPage) error {
 
 // patchSentinel changes a sentinel. A secret that is refused isn't shown again: it is
 // the one thing that has to be typed anew.
-func patchSentinel(v *session.Visit, patch service.SentinelPatch, note string) error {
+func patchSentinel(v *session.Visit, patch agents.SentinelPatch, note string) error {
 	id := format.Segment(v.R.PathValue("id"))
-	_, err := session.Call(v, v.Service.UpdateSentinel, service.UpdateSentinelRequest{ByID: v.ByID(), Body: patch})
+	_, err := session.Call(v, v.Service.Agents.UpdateSentinel, agents.UpdateSentinelRequest{ByID: v.ByID(), Body: patch})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 && patch.Secret != nil && refused.Status != http.StatusNotFound {
 		return showSentinel(v, refused.Status, sentinelPage{Problem: refused.Detail, Problems: forms.FieldProblems(refused)})
 	}
@@ -73,7 +73,7 @@ func deleteSentinel(v *session.Visit) error {
 	if !v.Confirmed() {
 		return showSentinel(v, http.StatusBadRequest, sentinelPage{Problems: map[string]string{"sure": "Select the checkbox to confirm."}})
 	}
-	if _, err := session.Call(v, v.Service.DeleteSentinel, v.ByID()); err != nil {
+	if _, err := session.Call(v, v.Service.Agents.DeleteSentinel, v.ByID()); err != nil {
 		return err
 	}
 	return v.Redirect("/sentinels?done=unwatching")

@@ -1,4 +1,4 @@
-package service
+package agents
 
 import (
 	"bytes"
@@ -138,19 +138,19 @@ func (s *Service) CreateSentinel(ctx context.Context, c *access.Principal, in Cr
 	if err := s.gate.Begin(c, operation.CreateSentinel, &in); err != nil {
 		return nil, err
 	}
-	return idempotency.Do(ctx, s.Saved, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
+	return idempotency.Do(ctx, s.saved, c, "createSentinel", in.IdempotencyKey, in.Body, func() (*sentinel.View, error) {
 		tenant, err := c.Scope(in.Body.TenantID)
 		if err != nil {
 			return nil, err
 		}
-		spec, err := in.Body.spec(s.opt.Sentinels.GitHubHost())
+		spec, err := in.Body.spec(s.sentinels.GitHubHost())
 		if err != nil {
 			return nil, err
 		}
 		if err := s.permitClauses(ctx, c, spec.Match); err != nil {
 			return nil, err
 		}
-		v, err := s.opt.Sentinels.Create(ctx, watcher(c, tenant), spec)
+		v, err := s.sentinels.Create(ctx, watcher(c, tenant), spec)
 		if err != nil {
 			return nil, err
 		}
@@ -178,7 +178,7 @@ func (s *Service) ListSentinels(ctx context.Context, c *access.Principal, in Lis
 	if err != nil {
 		return nil, err
 	}
-	views, next, err := s.opt.Sentinels.List(ctx, watcher(c, tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
+	views, next, err := s.sentinels.List(ctx, watcher(c, tenant), sentinel.Page{Cursor: p.Cursor, Limit: in.Limit, Session: in.Session, Group: in.Group,
 		Provider: in.Provider, Status: in.Status})
 	if err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ func (s *Service) GetSentinel(ctx context.Context, c *access.Principal, in apity
 	if err := s.gate.Begin(c, operation.GetSentinel, &in); err != nil {
 		return nil, err
 	}
-	v, err := s.opt.Sentinels.Get(ctx, watcher(c, c.Tenant()), in.ID)
+	v, err := s.sentinels.Get(ctx, watcher(c, c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *access.Principal, in Up
 	case b.Secret != nil && b.Status != nil:
 		return nil, surehook.Invalid("status", "cannot be changed together with secret; send two requests")
 	case b.Secret != nil:
-		v, err = s.opt.Sentinels.ChangeSecret(ctx, who, in.ID, *b.Secret)
+		v, err = s.sentinels.ChangeSecret(ctx, who, in.ID, *b.Secret)
 	case b.Status != nil:
 		v, err = s.pauseSentinel(ctx, c, in.ID, *b.Status == string(surehook.SentinelPaused))
 	default:
@@ -236,7 +236,7 @@ func (s *Service) UpdateSentinel(ctx context.Context, c *access.Principal, in Up
 func (s *Service) pauseSentinel(ctx context.Context, c *access.Principal, id string, paused bool) (sentinel.View, error) {
 	who := watcher(c, c.Tenant())
 	if !paused {
-		current, err := s.opt.Sentinels.Get(ctx, who, id)
+		current, err := s.sentinels.Get(ctx, who, id)
 		if err != nil {
 			return sentinel.View{}, err
 		}
@@ -244,7 +244,7 @@ func (s *Service) pauseSentinel(ctx context.Context, c *access.Principal, id str
 			return sentinel.View{}, err
 		}
 	}
-	return s.opt.Sentinels.Pause(ctx, who, id, paused)
+	return s.sentinels.Pause(ctx, who, id, paused)
 }
 
 func (s *Service) permitClauses(ctx context.Context, c *access.Principal, match []sentinel.MatchClause) error {
@@ -261,7 +261,7 @@ func (s *Service) DeleteSentinel(ctx context.Context, c *access.Principal, in ap
 	if err := s.gate.Begin(c, operation.DeleteSentinel, &in); err != nil {
 		return nil, err
 	}
-	if err := s.opt.Sentinels.Remove(ctx, watcher(c, c.Tenant()), in.ID); err != nil {
+	if err := s.sentinels.Remove(ctx, watcher(c, c.Tenant()), in.ID); err != nil {
 		return nil, err
 	}
 	return &DeletedSentinel{OK: true, ID: in.ID}, nil
@@ -278,7 +278,7 @@ func (s *Service) PollSentinel(ctx context.Context, c *access.Principal, in apit
 	if err := s.gate.Begin(c, operation.PollSentinel, &in); err != nil {
 		return nil, err
 	}
-	n, err := s.opt.Sentinels.PollNow(ctx, watcher(c, c.Tenant()), in.ID)
+	n, err := s.sentinels.PollNow(ctx, watcher(c, c.Tenant()), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -307,7 +307,7 @@ func (s *Service) ListSentinelProviders(ctx context.Context, c *access.Principal
 		return nil, err
 	}
 	view := func(p sentinel.Provider) SentinelProviderView { return viewProvider(ctx, p) }
-	return &SentinelProviderList{Providers: apitypes.MapSlice(s.opt.Sentinels.Providers().All(), view)}, nil
+	return &SentinelProviderList{Providers: apitypes.MapSlice(s.sentinels.Providers().All(), view)}, nil
 }
 
 // GetSentinelProviderRequest is the input of GetSentinelProvider.
@@ -320,7 +320,7 @@ func (s *Service) GetSentinelProvider(ctx context.Context, c *access.Principal, 
 	if err := s.gate.Begin(c, operation.GetSentinelProvider, &in); err != nil {
 		return nil, err
 	}
-	p, err := s.opt.Sentinels.Providers().ByName(in.Slug)
+	p, err := s.sentinels.Providers().ByName(in.Slug)
 	if err != nil {
 		return nil, surehook.Errorf(surehook.NotFound, "no such provider")
 	}

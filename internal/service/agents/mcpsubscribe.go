@@ -1,4 +1,4 @@
-package service
+package agents
 
 import (
 	"cmp"
@@ -93,7 +93,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 	if err != nil {
 		return nil, err
 	}
-	if r.TTL, err = p.ttl(cmp.Or(s.opt.Limits.SubscriptionTTL, access.DefaultMaxSubscriptionTTL)); err != nil {
+	if r.TTL, err = p.ttl(cmp.Or(s.limits.SubscriptionTTL, access.DefaultMaxSubscriptionTTL)); err != nil {
 		return nil, err
 	}
 	provider, err := s.authorizeSubscription(ctx, who, p, &r)
@@ -101,7 +101,7 @@ func (s *Service) subscribe(ctx context.Context, who subscriber, p *mcpParams) (
 		return nil, s.endIfRefused(ctx, &r, err)
 	}
 	r.Secret = p.Delivery.Secret
-	r.Limit = s.opt.Limits.UserSubscriptions
+	r.Limit = s.limits.UserSubscriptions
 	pending := &pendingSubscription{service: s, who: who, subscription: r.Subscription}
 	r.AllowChallenge = sync.OnceValue(func() error { return cmp.Or(s.limitChallenges(who), pending.begin(ctx)) })
 	r.Watch = func(ep *surehook.Endpoint) (func(), error) {
@@ -160,7 +160,7 @@ func renews(r *engineparts.SubscribeRequest) bool {
 // providerOf keeps a live subscription's provider, so that a provider's outage does not end it.
 func (s *Service) providerOf(ctx context.Context, r *engineparts.SubscribeRequest) (string, error) {
 	if !renews(r) {
-		offers, err := s.opt.Sentinels.Offers(ctx, r.Subscriber.Tenant, r.Subscriber.Partner, r.Event)
+		offers, err := s.sentinels.Offers(ctx, r.Subscriber.Tenant, r.Subscriber.Partner, r.Event)
 		return offers[r.Event].Provider, err
 	}
 	if mcpevents.Of(r.Existing).Provided {
@@ -190,7 +190,7 @@ func (s *Service) requireEvent(ctx context.Context, who subscriber, sub mcpevent
 
 // watchFor starts the provider's watch, which replaces a repository's former name with its current one.
 func (s *Service) watchFor(ctx context.Context, who subscriber, provider string, ep *surehook.Endpoint) (abandon func(), err error) {
-	abandon, err = s.opt.Sentinels.WatchFor(ctx, provider, ep)
+	abandon, err = s.sentinels.WatchFor(ctx, provider, ep)
 	if err != nil {
 		return nil, watchError(err)
 	}

@@ -1,4 +1,4 @@
-package service
+package agents
 
 import (
 	"cmp"
@@ -59,7 +59,7 @@ func (s *Service) listMCPEvents(ctx context.Context, who subscriber, p *mcpParam
 	if err != nil || !valid {
 		return nil, mcpevents.Invalid("cursor must be the nextCursor of an earlier page")
 	}
-	offers, err := s.opt.Sentinels.Offers(ctx, who.Tenant, who.Partner, "")
+	offers, err := s.sentinels.Offers(ctx, who.Tenant, who.Partner, "")
 	if err != nil {
 		return nil, err
 	}

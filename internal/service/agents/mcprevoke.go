@@ -1,4 +1,4 @@
-package service
+package agents
 
 import (
 	"context"
@@ -24,10 +24,10 @@ var (
 	errSchemaChanged = mcpevents.SchemaChanged()
 )
 
-// accessChanged follows a change of a key, a type or a tenant's partner, so that no event
+// AccessChanged follows a change of a key, a type or a tenant's partner, so that no event
 // published after the response reaches a subscription that has lost access. An empty tenant
 // means all. After a failure or a crash, the engine's periodic check ends them.
-func (s *Service) accessChanged(ctx context.Context, tenant string) {
+func (s *Service) AccessChanged(ctx context.Context, tenant string) {
 	if err := s.endLostSubscriptions(context.WithoutCancel(ctx), tenant); err != nil {
 		s.log.Warn("cannot check the access of MCP subscriptions; retrying", "error", err)
 	}

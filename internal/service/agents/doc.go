@@ -1,0 +1,3 @@
+// Package agents serves programs that wait for particular events: sentinels, and subscriptions
+// through MCP Events.
+package agents
