@@ -22,7 +22,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
-	"github.com/surehook/surehook/internal/service"
+	usecase "github.com/surehook/surehook/internal/service/migration"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -214,7 +214,7 @@ func TestImportRouteValidatesEachEndpointSeparately(t *testing.T) {
 			t.Errorf("want %q, got %+v", reason, got)
 		}
 	}
-	request.Endpoints = make([]client.ImportedWebhook, service.MaxImportedWebhooks+1)
+	request.Endpoints = make([]client.ImportedWebhook, usecase.MaxImportedWebhooks+1)
 	if _, err := f.api.ImportWebhooks(t.Context(), request); err == nil || !strings.Contains(err.Error(), "at most 500") {
 		t.Errorf("too many endpoints: %v", err)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/idempotency"
+	"github.com/surehook/surehook/internal/service/migration"
 	"github.com/surehook/surehook/internal/service/publish"
 	"github.com/surehook/surehook/internal/service/pull"
 	"github.com/surehook/surehook/internal/service/signin"
@@ -88,19 +89,20 @@ type Service struct {
 	Sources    *sources.Service
 	Intake     *sources.Intake
 	Agents     *agents.Service
+	Migration  *migration.Service
 
-	gate                         *access.Gate
-	policy                       *access.Policy
-	issuer                       *access.Issuer
-	e                            *engine.Engine
-	store                        surehook.Store
-	caps                         *storage.Capabilities
-	parts                        *engineparts.Common
-	log                          *slog.Logger
-	now                          func() time.Time
-	types                        *catalog.Catalog
-	opt                          Options
-	applying, importing, reading *semaphore.Weighted
+	gate    *access.Gate
+	policy  *access.Policy
+	issuer  *access.Issuer
+	e       *engine.Engine
+	store   surehook.Store
+	caps    *storage.Capabilities
+	parts   *engineparts.Common
+	log     *slog.Logger
+	now     func() time.Time
+	types   *catalog.Catalog
+	opt     Options
+	reading *semaphore.Weighted
 }
 
 // CheckStore returns an error for a custom store. The use cases call the capabilities that
@@ -139,8 +141,6 @@ func New(opt Options) *Service {
 	s.Admission = s.gate
 	s.issuer = access.NewIssuer(s.e, opt.Portal, s.now)
 	s.Saved = idempotency.New(s.e, s.log)
-	s.applying = semaphore.NewWeighted(1)
-	s.importing = semaphore.NewWeighted(1)
 	s.reading = semaphore.NewWeighted(1)
 	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, accessChanged)
 	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
@@ -155,6 +155,7 @@ func New(opt Options) *Service {
 	s.Intake = sources.NewIntake(s.e, s.types)
 	s.Sources = sources.New(s.e, s.gate, s.now, s.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
 	s.Agents = agents.New(s.e, s.gate, s.policy, s.Saved, s.types, s.log, opt.Sentinels, opt.Limits)
+	s.Migration = migration.New(s.e, s.gate, s.policy, s.types, s.EventTypes, s.Profiles)
 	return s
 }
 

@@ -15,9 +15,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/eventtypes"
+	"github.com/surehook/surehook/internal/service/migration"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -29,13 +29,13 @@ func (s *server) declarations() {
 		eventtypes.ImportEventTypesInput{}, eventtypes.EventTypePlan{}, s.importEventTypes)
 	routeBody(s, op{method: "POST", path: "/v1/webhooks/apply", spec: operation.ApplyWebhooks, tag: "Webhooks", summary: "Make endpoints match a list",
 		about:   "Validates the whole list, and then creates and updates the endpoints by uid. It is safe to repeat. It never changes a tenant's or partner's endpoint that it did not create, and returns no secrets.",
-		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.ApplyWebhooks)
+		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.Migration.ApplyWebhooks)
 	raw(s, op{method: "POST", path: "/v1/webhooks/import", spec: operation.ImportWebhooks, tag: "Webhooks", status: http.StatusOK, summary: "Import endpoints",
 		about:   "Creates up to 500 endpoints with their existing secrets, and reports each one's result. It finds endpoints by owner and uid, so it is safe to repeat. It does not resolve host names, and returns no secrets. The body may have 4 MiB.",
 		example: `{"endpoints":[{"uid":"1042","tenant_id":"acme","url":"https://hooks.example.com/in"}],"dry_run":true}`},
-		service.ImportWebhooksInput{}, service.WebhookImportReport{}, s.importWebhooks)
+		migration.ImportWebhooksInput{}, migration.WebhookImportReport{}, s.importWebhooks)
 	route(s, op{method: "GET", path: "/v1/webhooks/export", spec: operation.ExportWebhooks, tag: "Webhooks", summary: "Export the operator's endpoints",
-		about: "Returns the platform's endpoints and the managed ones, in the form that the apply route takes."}, s.svc.ExportWebhooks)
+		about: "Returns the platform's endpoints and the managed ones, in the form that the apply route takes."}, s.svc.Migration.ExportWebhooks)
 }
 
 // importEventTypes bypasses huma, which would decode every schema into maps.
@@ -76,11 +76,11 @@ func (s *server) importWebhooks(w http.ResponseWriter, r *http.Request, c *acces
 		return nil, err
 	}
 	defer done()
-	var in service.ImportWebhooksInput
+	var in migration.ImportWebhooksInput
 	if err := decodeStrictly(s.api.OpenAPI().Components.Schemas, body, maxValues, &in); err != nil {
 		return nil, err
 	}
-	report, err := s.svc.ImportWebhooks(r.Context(), c, in)
+	report, err := s.svc.Migration.ImportWebhooks(r.Context(), c, in)
 	if err != nil {
 		return nil, err
 	}

@@ -15,10 +15,10 @@ func (s *server) profiles() {
 		about: "Rebuilds each recorded request with its endpoint's secret, and lists the differences. Nothing is sent or stored. " +
 			"Of a signature or a secret, the response says only whether it matches.",
 		example: `{"requests":[{"time":"2026-01-31T12:00:00Z","method":"POST","host":"hooks.example.com","target":"/in",` +
-			`"headers":[{"name":"X-Acme-Event","value":"order.paid"}],"body_base64":"e30="}]}`}, s.svc.CompareRequests)
+			`"headers":[{"name":"X-Acme-Event","value":"order.paid"}],"body_base64":"e30="}]}`}, s.svc.Migration.CompareRequests)
 	routeBody(s, op{method: "POST", path: "/v1/profiles/compare/endpoints", spec: operation.ComparedEndpoints, tag: tag, summary: "List the endpoints that a comparison should cover",
 		about:   "Returns the checks of each endpoint that need no recorded request. Nothing is sent or stored.",
-		example: `{"tenant_id":"acme"}`}, s.svc.ComparedEndpoints)
+		example: `{"tenant_id":"acme"}`}, s.svc.Migration.ComparedEndpoints)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/profiles/{name}", spec: operation.DeleteProfile, tag: tag, summary: "Delete a custom profile",
 		about: "A profile that endpoints use gets 409."}, s.svc.Profiles.DeleteProfile)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apikeys"
@@ -22,6 +21,7 @@ import (
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/history"
+	"github.com/surehook/surehook/internal/service/migration"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/publish"
@@ -190,8 +190,8 @@ func adminUseCases(f fixture) []useCase {
 	return []useCase{
 		{"PutEventType", eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.sent"}}, admin},
 		{"ImportEventTypes", eventtypes.ImportEventTypesInput{EventTypes: []catalog.ImportedEventType{{Name: "order.lost"}}}, admin},
-		{"ApplyWebhooks", service.ApplyWebhooksInput{}, admin},
-		{"ImportWebhooks", service.ImportWebhooksInput{Endpoints: []service.ImportedWebhook{{}}}, admin},
+		{"ApplyWebhooks", migration.ApplyWebhooksInput{}, admin},
+		{"ImportWebhooks", migration.ImportWebhooksInput{Endpoints: []migration.ImportedWebhook{{}}}, admin},
 		{"ExportWebhooks", apitypes.NoInput{}, admin},
 		{"ListUnknownTypes", apitypes.NoInput{}, everyone},
 		{"ListEventTypes", apitypes.NoInput{}, everyone},
@@ -224,8 +224,8 @@ func adminUseCases(f fixture) []useCase {
 		{"PutProfile", customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}, admin},
 		{"GetProfile", customprofiles.ByProfile{Name: "legacy"}, readPlatform},
 		{"ListProfiles", apitypes.NoInput{}, readPlatform},
-		{"CompareRequests", service.ComparisonInput{Requests: []service.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
-		{"ComparedEndpoints", service.ComparedEndpointsInput{}, admin},
+		{"CompareRequests", migration.ComparisonInput{Requests: []migration.RecordedRequest{{Method: "POST", Target: "/"}}}, admin},
+		{"ComparedEndpoints", migration.ComparedEndpointsInput{}, admin},
 		{"DeleteProfile", customprofiles.ByProfile{Name: "legacy"}, admin},
 		{"ListSources", apitypes.NoInput{}, readPlatform},
 		{"ListSourceRefusals", sources.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},

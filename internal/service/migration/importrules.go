@@ -1,4 +1,4 @@
-package service
+package migration
 
 import (
 	"context"
@@ -105,7 +105,7 @@ func (im *importBatch) subscriptionWarnings(ctx context.Context, c *access.Princ
 	key := strings.Join(patterns, ",")
 	warnings, known := im.warnings[key]
 	if !known {
-		warnings = im.s.EventTypes.SubscriptionWarnings(ctx, c, patterns)
+		warnings = im.s.eventTypes.SubscriptionWarnings(ctx, c, patterns)
 		im.warnings[key] = warnings
 	}
 	return warnings

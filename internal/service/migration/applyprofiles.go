@@ -1,4 +1,4 @@
-package service
+package migration
 
 import (
 	"context"
@@ -62,7 +62,7 @@ func (s *Service) planProfiles(ctx context.Context, list []NamedProfile) (*profi
 
 // warnOfDefault adds defaultChangeWarnings to the new default profile, or else to the old one.
 func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
-	before, err := s.Profiles.DefaultProfile(ctx)
+	before, err := s.profiles.DefaultProfile(ctx)
 	if err != nil {
 		return
 	}
@@ -150,7 +150,7 @@ func (plan *profilePlan) chooseDefault(old *surehook.CustomProfile, makeDefault 
 
 // applyProfiles stores a planned list. Storing an unchanged profile changes nothing.
 func (s *Service) applyProfiles(ctx context.Context, c *access.Principal, list []NamedProfile) error {
-	defer s.Profiles.ForgetDefault()
+	defer s.profiles.ForgetDefault()
 	for _, in := range list {
 		if _, err := s.e.PutProfile(ctx, in.Name, in.ProfileDefinition, in.Default, c.Actor()); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package service
+package migration
 
 import (
 	"cmp"
@@ -123,7 +123,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 				change.Warnings = append(change.Warnings, endpoints.ScopeWarnings(&in.Endpoints[i], change.created)...)
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
-				change.Warnings = append(change.Warnings, s.EventTypes.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
+				change.Warnings = append(change.Warnings, s.eventTypes.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
 			}
 		}
 		plan.Items[i] = change.PlannedWebhook
@@ -142,7 +142,7 @@ func (in *ApplyWebhooksInput) refuseOldSecrets(changes []*endpointChange) error 
 
 // endpointPlanner compares a list with the stored endpoints.
 type endpointPlanner struct {
-	*Service
+	s      *Service
 	caller *access.Principal
 	stored map[endpointName]*surehook.Endpoint
 	own    []*surehook.Endpoint  // the operator's, newest first
@@ -151,7 +151,7 @@ type endpointPlanner struct {
 }
 
 func (s *Service) planEndpoints(ctx context.Context, c *access.Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
-	p := endpointPlanner{Service: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
+	p := endpointPlanner{s: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
 	if err := paging.EachEndpoint(ctx, s.store, surehook.Webhooks, p.index); err != nil {
 		return nil, nil, err
 	}
@@ -232,12 +232,12 @@ func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, i
 	if err := refusePlaceholders(in); err != nil {
 		return nil, err
 	}
-	w, err := endpoints.NewWebhook(ctx, p.policy, p.caller, in)
+	w, err := endpoints.NewWebhook(ctx, p.s.policy, p.caller, in)
 	if err != nil {
 		return nil, err
 	}
 	w.Managed = true
-	limit, err := p.e.CheckWebhook(ctx, *w)
+	limit, err := p.s.e.CheckWebhook(ctx, *w)
 	if err != nil {
 		return nil, err
 	}
@@ -260,11 +260,11 @@ func (p *endpointPlanner) count(scope endpointScope, limit int) error {
 
 func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *endpoints.WebhookInput) (*endpointChange, error) {
 	keepHidden(in, ep)
-	w, err := endpoints.NewWebhook(ctx, p.policy, p.caller, in)
+	w, err := endpoints.NewWebhook(ctx, p.s.policy, p.caller, in)
 	if err != nil {
 		return nil, err
 	}
-	patch, err := p.e.PatchTo(ep, *w)
+	patch, err := p.s.e.PatchTo(ep, *w)
 	if err != nil {
 		return nil, err
 	}
@@ -278,7 +278,7 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 		return nil, err
 	}
 	if storage.CountsAgain(ep, updated) {
-		if err := p.count(nameOf(ep).endpointScope, p.parts.EndpointLimit(updated)); err != nil {
+		if err := p.count(nameOf(ep).endpointScope, p.s.parts.EndpointLimit(updated)); err != nil {
 			return nil, err
 		}
 	}
@@ -298,7 +298,7 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	if len(change.Changed) > 0 {
 		change.Action = actionUpdate
 	}
-	change.OldSecrets, err = p.oldSecrets(ctx, ep, newSecrets{current: change.secret, secondary: newSecondarySecret(ep, updated, w.Credentials)})
+	change.OldSecrets, err = p.s.oldSecrets(ctx, ep, newSecrets{current: change.secret, secondary: newSecondarySecret(ep, updated, w.Credentials)})
 	return change, err
 }
 
@@ -306,7 +306,7 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 // until a test passes. The author of a file knows the receiver, so the endpoint keeps its state
 // instead, unless the pylota profile or a destination requires the test.
 func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint, patch engine.Patch) (*surehook.Endpoint, []engine.Patch, error) {
-	updated, err := p.e.CheckUpdate(ctx, ep.ID, patch)
+	updated, err := p.s.e.CheckUpdate(ctx, ep.ID, patch)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -320,7 +320,7 @@ func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint
 		return updated, []engine.Patch{patch, {Enabled: &enabled}}, nil
 	}
 	patch.Enabled = &enabled
-	updated, err = p.e.CheckUpdate(ctx, ep.ID, patch)
+	updated, err = p.s.e.CheckUpdate(ctx, ep.ID, patch)
 	return updated, []engine.Patch{patch}, err
 }
 
@@ -328,7 +328,7 @@ func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret string, chang
 	if secret == "" {
 		return nil
 	}
-	current, err := p.e.IsCurrentSecret(ep, secret)
+	current, err := p.s.e.IsCurrentSecret(ep, secret)
 	if err != nil {
 		return err
 	}

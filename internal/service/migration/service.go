@@ -1,0 +1,39 @@
+package migration
+
+import (
+	"golang.org/x/sync/semaphore"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/catalog"
+	"github.com/surehook/surehook/internal/service/customprofiles"
+	"github.com/surehook/surehook/internal/service/eventtypes"
+)
+
+// Service has the use cases of apply, import, export and comparison.
+type Service struct {
+	e          *engine.Engine
+	store      surehook.Store
+	caps       *storage.Capabilities
+	parts      *engineparts.Common
+	gate       *access.Gate
+	policy     *access.Policy
+	types      *catalog.Catalog
+	eventTypes *eventtypes.Service
+	profiles   *customprofiles.Service
+
+	// Each admits one call at a time on this node.
+	applying  *semaphore.Weighted
+	importing *semaphore.Weighted
+}
+
+// New returns a Service.
+func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, types *catalog.Catalog,
+	eventTypes *eventtypes.Service, profiles *customprofiles.Service) *Service {
+	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+		policy: policy, types: types, eventTypes: eventTypes, profiles: profiles, applying: semaphore.NewWeighted(1),
+		importing: semaphore.NewWeighted(1)}
+}
