@@ -107,7 +107,7 @@ type kafkaServer struct {
 	*kafkaserver.Server
 	client  *kgo.Client
 	admin   *kadm.Client
-	service *service.Service // of the consumers in the test's process
+	service *service.Parts // of the consumers in the test's process
 }
 
 func startKafka(t *testing.T) *kafkaServer {

@@ -24,7 +24,7 @@ func requestLimits(cfg config.Config, m *metrics) access.RequestLimits {
 }
 
 // watchBudgets registers the metrics of the request budgets.
-func (m *metrics) watchBudgets(svc *service.Service) {
+func (m *metrics) watchBudgets(svc *service.Parts) {
 	gauge := func(name, help string, value func(budget.Stats) float64) {
 		for limit := range svc.Admission.BudgetStats() {
 			m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"limit": limit}},

@@ -21,7 +21,7 @@ const (
 )
 
 // reportProblems exports the node's problems as a metric, and logs when they begin and end.
-func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Service) {
+func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Parts) {
 	m.faults.Store(&engineparts.Of(a.Engine).Faults)
 	for _, code := range status.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
@@ -42,7 +42,7 @@ func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Servi
 }
 
 // watchProblems runs until ctx ends.
-func (a *App) watchProblems(ctx context.Context, svc *service.Service, trigger background.Trigger) {
+func (a *App) watchProblems(ctx context.Context, svc *service.Parts, trigger background.Trigger) {
 	log := problemLog{log: a.log, logged: make(map[string]time.Time)}
 	tick := time.NewTicker(problemCheck)
 	defer tick.Stop()

@@ -22,7 +22,7 @@ import (
 )
 
 // startBrokers consumes the sources that are brokers or outbox tables.
-func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, svc *service.Service, tracker *source.Tracker) {
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, svc *service.Parts, tracker *source.Tracker) {
 	var intakes []*broker.Intake
 	outboxes := outbox.Options{Service: svc, Tables: outbox.NewTables(cfg.Sources), MaxBytes: maxMessageBytes(cfg), IdleInterval: cfg.OutboxIdleInterval,
 		Reconnect: cmp.Or(opt.OutboxReconnect, outbox.ReconnectInterval), StorePlace: storePlace(cfg, svc)}
@@ -43,7 +43,7 @@ func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, 
 }
 
 // inboundWebhooks receives the sources that are webhooks.
-func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses map[string]*source.Status) (*inbound.Handler, error) {
+func (a *App) inboundWebhooks(cfg config.Config, svc *service.Parts, statuses map[string]*source.Status) (*inbound.Handler, error) {
 	return inbound.New(inbound.Options{Sources: cfg.Sources, Statuses: statuses, Service: svc, Logger: a.log,
 		PublicURL: cfg.PublicURL, MaxBytes: int(cfg.MaxEventBytes)})
 }
@@ -51,7 +51,7 @@ func (a *App) inboundWebhooks(cfg config.Config, svc *service.Service, statuses 
 func maxMessageBytes(cfg config.Config) int { return int(cfg.MaxEventBytes) + eventjson.Overhead }
 
 // brokerOpener returns nil for a webhook source. outboxes has the options that all outbox sources share.
-func (a *App) brokerOpener(c *source.Config, svc *service.Service, tracker *source.Tracker, outboxes outbox.Options) broker.Open {
+func (a *App) brokerOpener(c *source.Config, svc *service.Parts, tracker *source.Tracker, outboxes outbox.Options) broker.Open {
 	switch c.Type {
 	case source.TypeKafka:
 		return kafka.Opener(c.Kafka, svc)
@@ -69,7 +69,7 @@ func (a *App) brokerOpener(c *source.Config, svc *service.Service, tracker *sour
 }
 
 // storePlace returns a function whose result differs between a store and any copy of it.
-func storePlace(cfg config.Config, svc *service.Service) func() string {
+func storePlace(cfg config.Config, svc *service.Parts) func() string {
 	// If either is unknown, a copy has only the other to differ by.
 	host, _ := os.Hostname()
 	directory, _ := filepath.Abs(cfg.Data)

@@ -7,17 +7,13 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apikeys"
-	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
 	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/eventtypes"
@@ -29,80 +25,68 @@ import (
 	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/service/status"
+	"github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/service/tenants"
 	"github.com/surehook/surehook/internal/source"
 )
 
-// Options configures a Service. Engine is required.
+// Options configures the use cases. Engine is required.
 type Options struct {
 	Engine    *engine.Engine
-	Sentinels *sentinel.Service // nil: one of its own, where events are pushed alone
+	Sentinels *sentinel.Service // nil: a new one, without providers that poll
 	Logger    *slog.Logger
-	Version   string
-	// Operator tells whether a bearer token is that of the operator, who may do
-	// everything; there are no API keys then. nil: API keys.
+	Now       func() time.Time // time.Now
+
+	// See access.Credentials.
 	Operator func(token string) bool
-	Store    string // which store it is, for people
-	// LookThrough bounds the events that one page of a search by type or subject looks
-	// through; 50,000.
+	Rules    []*surehook.APIKey
+	SvixJWT  access.SvixJWT
+
+	Limits access.RequestLimits
+	// LookThrough limits the events that one page of a search examines. The default is 50,000.
 	LookThrough int
-	// Rules stand in for API keys in sessions that a login provider's word opened, each
-	// under its Hash. No token opens them.
-	Rules []*surehook.APIKey
-	// Portal is where a tenant's portal is opened; "/portal/open", a path at whatever
-	// host the caller asked.
+	// Portal is the URL that portal links open. The default, "/portal/open", is relative to
+	// the host of the request.
 	Portal string
-	// EmailFailure returns why the SMTP server is unusable, or "". It may be nil.
+
+	// See status.Options.
+	Version      string
+	Store        string
+	Email        bool
 	EmailFailure func() string
-	// Stopping reports whether the server has begun to shut down. It may be nil.
-	Stopping func() bool
+	Stopping     func() bool
 
-	Limits  access.RequestLimits
-	SvixJWT access.SvixJWT
-	Email   bool             // whether this node sends email
-	Sources *source.Tracker  // nil: there are none
-	Now     func() time.Time // time.Now
-
-	// RefusedRows is required if Sources has an outbox source.
-	RefusedRows source.RefusedRows
-	// DecodeMessage returns the events of a source's message, or none if the source skips it.
-	// Previewing and reprocessing messages require it.
+	// See sources.Options.
+	Sources       *source.Tracker
+	RefusedRows   source.RefusedRows
 	DecodeMessage func(*source.Config, *source.Message) (sources.SourceMessage, error)
 }
 
-// Service implements the use cases. It holds caches and rate limits, so all
-// transports of a node share one.
-type Service struct {
-	Auth       *access.Authenticator
-	Admission  access.Admission
-	Saved      *idempotency.Results
-	Keys       *apikeys.Service
-	EventTypes *eventtypes.Service
-	Profiles   *customprofiles.Service
+// Parts is the use cases of one node. They hold its caches and rate limits, so all of the node's
+// interfaces share them. The table in access/usecases_test.go covers every method of every field.
+type Parts struct {
+	Auth      *access.Authenticator
+	Admission access.Admission
+	Saved     *idempotency.Results
+
+	// The main job.
 	Publish    *publish.Service
+	Endpoints  *endpoints.Service
 	History    *history.Service
 	Pull       *pull.Service
-	Endpoints  *endpoints.Service
 	Tenants    *tenants.Service
-	Status     *status.Service
-	SignIn     *signin.Service
-	Sources    *sources.Service
-	Intake     *sources.Intake
-	Agents     *agents.Service
-	Migration  *migration.Service
+	EventTypes *eventtypes.Service
+	Profiles   *customprofiles.Service
+	Keys       *apikeys.Service
 
-	gate    *access.Gate
-	policy  *access.Policy
-	issuer  *access.Issuer
-	e       *engine.Engine
-	store   surehook.Store
-	caps    *storage.Capabilities
-	parts   *engineparts.Common
-	log     *slog.Logger
-	now     func() time.Time
-	types   *catalog.Catalog
-	opt     Options
-	reading *semaphore.Weighted
+	// Around it.
+	Status    *status.Service
+	SignIn    *signin.Service
+	Intake    *sources.Intake
+	Sources   *sources.Service
+	Agents    *agents.Service
+	Migration *migration.Service
+	Svix      *svix.Service
 }
 
 // CheckStore returns an error for a custom store. The use cases call the capabilities that
@@ -114,53 +98,52 @@ func CheckStore(store surehook.Store) error {
 	return nil
 }
 
-// New returns a Service. The engine's store must pass CheckStore.
-func New(opt Options) *Service {
-	opt.Logger = cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
-	opt.Portal = cmp.Or(opt.Portal, "/portal/open")
-	opt.LookThrough = cmp.Or(opt.LookThrough, 50_000)
-	if opt.Now == nil {
-		opt.Now = time.Now
+// New creates and connects the parts. The engine's store must pass CheckStore.
+func New(opt Options) *Parts {
+	e := opt.Engine
+	log := cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))
+	portal := cmp.Or(opt.Portal, "/portal/open")
+	scanLimit := cmp.Or(opt.LookThrough, 50_000)
+	now := opt.Now
+	if now == nil {
+		now = time.Now
 	}
 	if opt.Sentinels == nil {
-		opt.Sentinels = sentinel.New(sentinel.Options{Engine: opt.Engine, Logger: opt.Logger})
+		opt.Sentinels = sentinel.New(sentinel.Options{Engine: e, Logger: log})
 	}
-	s := &Service{e: opt.Engine, store: opt.Engine.Store(), log: opt.Logger, now: opt.Now, opt: opt}
-	s.parts = &engineparts.Of(opt.Engine).Common
-	s.caps = s.parts.Capabilities
-	accessChanged := func(ctx context.Context, tenant string) { s.Agents.AccessChanged(ctx, tenant) }
-	s.types = catalog.New(catalog.Options{Store: s.store, Types: s.caps.Types, Payloads: s.caps.Payloads,
-		EachEndpoint: func(ctx context.Context, visit func(*surehook.Endpoint)) error {
-			return eachSubscriber(ctx, s.store, s.caps.Now(s.now), visit)
-		},
-		CheckPermission: access.CheckPermission, Now: s.now, Logger: s.log,
-		Changed: func(ctx context.Context) { accessChanged(ctx, "") }})
-	s.Auth = access.NewAuthenticator(s.e, access.Credentials{Operator: opt.Operator, Rules: opt.Rules, SvixJWT: opt.SvixJWT}, s.now, s.log)
-	s.policy = access.NewPolicy(s.e, s.types, s.now)
-	s.gate = access.NewGate(s.policy, opt.Limits, s.now)
-	s.Admission = s.gate
-	s.issuer = access.NewIssuer(s.e, opt.Portal, s.now)
-	s.Saved = idempotency.New(s.e, s.log)
-	s.reading = semaphore.NewWeighted(1)
-	s.Keys = apikeys.New(s.e, s.gate, s.policy, s.Auth, s.issuer, s.Saved, s.now, accessChanged)
-	s.EventTypes = eventtypes.New(s.e, s.gate, s.policy, s.types, s.now)
-	s.Profiles = customprofiles.New(s.e, s.gate, s.types, s.now)
-	s.Publish = publish.New(s.e, s.gate, s.types)
-	s.History = history.New(s.e, s.gate, s.policy, s.Saved, s.now, s.log, opt.LookThrough)
-	s.Pull = pull.New(s.e, s.gate, s.policy, s.Auth)
-	s.Endpoints = endpoints.New(s.e, s.gate, s.policy, s.Saved, s.types, s.EventTypes, s.Profiles, s.log)
-	s.Tenants = tenants.New(s.e, s.gate, s.Auth, s.issuer, s.now, accessChanged)
-	s.Status = status.New(s.e, s.gate, s.policy, s.now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email, EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
-	s.SignIn = signin.New(s.e, s.gate, s.policy, s.now, opt.Portal)
-	s.Intake = sources.NewIntake(s.e, s.types)
-	s.Sources = sources.New(s.e, s.gate, s.now, s.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
-	s.Agents = agents.New(s.e, s.gate, s.policy, s.Saved, s.types, s.log, opt.Sentinels, opt.Limits)
-	s.Migration = migration.New(s.e, s.gate, s.policy, s.types, s.EventTypes, s.Profiles)
-	return s
+
+	p := new(Parts)
+	accessChanged := func(ctx context.Context, tenant string) { p.Agents.AccessChanged(ctx, tenant) }
+	types := newCatalog(e, now, log, accessChanged)
+	policy := access.NewPolicy(e, types, now)
+	gate := access.NewGate(policy, opt.Limits, now)
+	issuer := access.NewIssuer(e, portal, now)
+	p.Auth = access.NewAuthenticator(e, access.Credentials{Operator: opt.Operator, Rules: opt.Rules, SvixJWT: opt.SvixJWT}, now, log)
+	p.Admission = gate
+	p.Saved = idempotency.New(e, log)
+
+	p.Publish = publish.New(e, gate, types)
+	p.EventTypes = eventtypes.New(e, gate, policy, types, now)
+	p.Profiles = customprofiles.New(e, gate, types, now)
+	p.Endpoints = endpoints.New(e, gate, policy, p.Saved, types, p.EventTypes, p.Profiles, log)
+	p.History = history.New(e, gate, policy, p.Saved, now, log, scanLimit)
+	p.Pull = pull.New(e, gate, policy, p.Auth)
+	p.Tenants = tenants.New(e, gate, p.Auth, issuer, now, accessChanged)
+	p.Keys = apikeys.New(e, gate, policy, p.Auth, issuer, p.Saved, now, accessChanged)
+
+	p.Status = status.New(e, gate, policy, now, status.Options{Version: opt.Version, Store: opt.Store, Email: opt.Email,
+		EmailFailure: opt.EmailFailure, Stopping: opt.Stopping, Sources: opt.Sources})
+	p.SignIn = signin.New(e, gate, policy, now, portal)
+	p.Intake = sources.NewIntake(e, types)
+	p.Sources = sources.New(e, gate, now, p.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
+	p.Agents = agents.New(e, gate, policy, p.Saved, types, log, opt.Sentinels, opt.Limits)
+	p.Migration = migration.New(e, gate, policy, types, p.EventTypes, p.Profiles)
+	p.Svix = svix.New(e, gate, policy, issuer, p.Saved, types, now, scanLimit)
+	return p
 }
 
-// Close saves what is kept in memory. Call it after the last request.
-func (s *Service) Close(ctx context.Context) {
-	s.Pull.EndWaits()
-	s.Auth.Close(ctx)
+// Close ends long polls and streams, and saves what is kept in memory. Call it after the last request.
+func (p *Parts) Close(ctx context.Context) {
+	p.Pull.EndWaits()
+	p.Auth.Close(ctx)
 }

@@ -67,7 +67,7 @@ type RequestLimits = access.RequestLimits
 
 // server holds what the handlers share.
 type server struct {
-	svc    *service.Service
+	svc    *service.Parts
 	log    *slog.Logger
 	opt    Options
 	api    huma.API
@@ -81,7 +81,7 @@ type server struct {
 type Handler struct{ *server }
 
 // Service returns the use cases behind the API, for other transports to share.
-func (h *Handler) Service() *service.Service { return h.svc }
+func (h *Handler) Service() *service.Parts { return h.svc }
 
 // EndWaits ends long polls and streams, because the server is about to stop.
 func (h *Handler) EndWaits() { h.svc.Pull.EndWaits() }

@@ -14,7 +14,7 @@ type warned struct {
 	Warnings []string `header:"Surehook-Warning" doc:"Present if the change can break receivers."`
 }
 
-func deleteEventType(svc *service.Service) handler[apitypes.ByName, warned] {
+func deleteEventType(svc *service.Parts) handler[apitypes.ByName, warned] {
 	return func(ctx context.Context, c *access.Principal, in apitypes.ByName) (*warned, error) {
 		deleted, err := svc.EventTypes.DeleteEventType(ctx, c, in)
 		if err != nil {

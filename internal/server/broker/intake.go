@@ -28,7 +28,7 @@ const (
 type Options struct {
 	Source   *source.Config
 	Open     Open
-	Service  *service.Service
+	Service  *service.Parts
 	Status   *source.Status
 	Logger   *slog.Logger
 	MaxBytes int // of a message

@@ -36,7 +36,7 @@ const (
 
 // Options configures a Catalog. Service is required.
 type Options struct {
-	Service         *service.Service
+	Service         *service.Parts
 	Public          bool
 	Theme           theme.Theme
 	SourceAddresses []netip.Prefix

@@ -55,7 +55,7 @@ type site struct {
 	*testing.T
 	engine  *engine.Engine
 	store   *countingStore
-	svc     *service.Service
+	svc     *service.Parts
 	admin   *access.Principal
 	catalog *catalog.Catalog
 	elapsed atomic.Int64 // nanoseconds on the service's clock

@@ -28,7 +28,7 @@ func (s *site) portalWithCapability(name operation.Capability) *browser {
 		s.t.Fatal(err)
 	}
 	in := svix.AppTokenInput{App: "acme", Capabilities: access.Capabilities{operation.ViewBase, name}}
-	token, err := svix.New(s.api.Service()).CreateAppToken(s.t.Context(), admin, in)
+	token, err := s.api.Service().Svix.CreateAppToken(s.t.Context(), admin, in)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ type Options struct {
 	// AppToken lets Svix app tokens open the portal; nil: they do not.
 	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
 
-	Service *service.Service
+	Service *service.Parts
 	// Refused is called with the name of each rate limit that refuses a request; it may be nil.
 	Refused  func(limit string)
 	Sessions surehook.Sessions

@@ -32,7 +32,7 @@ const (
 type Options struct {
 	Sources   []source.Config // brokers are ignored
 	Statuses  map[string]*source.Status
-	Service   *service.Service
+	Service   *service.Parts
 	Logger    *slog.Logger
 	PublicURL *url.URL // required for providers that sign the URL
 	MaxBytes  int      // of a body and of an event's data

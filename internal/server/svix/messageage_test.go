@@ -34,7 +34,7 @@ func newAgingApp(t *testing.T, dsn string) *agingApp {
 	core := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: a.store}), LookThrough: 3,
 		Now: func() time.Time { return time.Now().Add(time.Duration(a.hours.Load()) * time.Hour) }})
 	t.Cleanup(func() { core.Close(context.Background()) })
-	a.Service = usecase.New(core)
+	a.Service = core.Svix
 	return a
 }
 

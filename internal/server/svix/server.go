@@ -32,7 +32,7 @@ const (
 
 // Options configures the API. All fields are required.
 type Options struct {
-	Service *service.Service
+	Service *service.Parts
 	Logger  *slog.Logger
 	// ReadBody reads up to limit bytes within the server's memory budget, and done releases them.
 	ReadBody func(w http.ResponseWriter, r *http.Request, c *access.Principal, limit int) (body []byte, done func(), err error)
@@ -41,7 +41,7 @@ type Options struct {
 }
 
 type server struct {
-	svc  *service.Service
+	svc  *service.Parts
 	uses *usecase.Service
 	opt  Options
 	mux  routetable.Mux
@@ -49,7 +49,7 @@ type server struct {
 
 // New returns the API's handler.
 func New(opt Options) http.Handler {
-	s := &server{svc: opt.Service, uses: usecase.New(opt.Service), opt: opt}
+	s := &server{svc: opt.Service, uses: opt.Service.Svix, opt: opt}
 	s.routes()
 	return s
 }

@@ -15,7 +15,7 @@ import (
 
 // Sender describes the deliveries that a page explains.
 type Sender struct {
-	Service   *service.Service // builds the example request
+	Service   *service.Parts // builds the example request
 	Profile   profiles.Profile
 	Addresses []netip.Prefix // where requests come from; may be empty
 

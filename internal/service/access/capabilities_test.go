@@ -41,7 +41,7 @@ var capabilityGrants = []struct {
 func appToken(t *testing.T, s *servicetest.Node, names ...operation.Capability) *access.Principal {
 	root := s.Caller(t, servicetest.Keys[0])
 	in := svix.AppTokenInput{App: "acme", Capabilities: append(access.Capabilities{operation.ViewBase}, names...)}
-	return must(s.Auth.AuthenticateSvix(t.Context(), must(svix.New(s.Service).CreateAppToken(t.Context(), root, in)).Token, "req_1"))
+	return must(s.Auth.AuthenticateSvix(t.Context(), must(s.Svix.CreateAppToken(t.Context(), root, in)).Token, "req_1"))
 }
 
 // allowedByPermissions is the access rule of 1.1.0 for an app token.

@@ -259,7 +259,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.inbox = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: history.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
 	f.idle = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
-	f.task = must(svix.New(s.Service).StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
+	f.task = must(s.Svix.StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
 	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.PullSessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.Agents.CreateSentinel(ctx, c, agents.CreateSentinelRequest{Body: agents.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
 	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
@@ -295,12 +295,9 @@ func invoke(t *testing.T, s *servicetest.Node, c *access.Principal, method strin
 }
 
 // parts returns every value whose methods an interface can call.
-func parts(s *servicetest.Node) []reflect.Value {
-	all := []reflect.Value{reflect.ValueOf(svix.New(s.Service)), reflect.ValueOf(s.Service)}
-	for field, part := range reflect.ValueOf(s.Service).Elem().Fields() {
-		if field.IsExported() {
-			all = append(all, part)
-		}
+func parts(s *servicetest.Node) (all []reflect.Value) {
+	for _, part := range reflect.ValueOf(s.Parts).Elem().Fields() {
+		all = append(all, part)
 	}
 	return all
 }

@@ -75,7 +75,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *access.Principal, in E
 	if err := s.gate.Begin(c, operation.ChangeEventType, &in); err != nil {
 		return nil, err
 	}
-	leave, err := s.shared.Catalog().Lock(ctx)
+	leave, err := s.types.Lock(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *access.Principal, in E
 	if err != nil {
 		return nil, err
 	}
-	warnings, err := s.shared.Catalog().Save(ctx, t, c.Auditor(s.now))
+	warnings, err := s.types.Save(ctx, t, c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (s *Service) ChangeEventType(ctx context.Context, c *access.Principal, in E
 
 // changedType returns an event type as a change would leave it, and whether it is new.
 func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*surehook.EventType, bool, error) {
-	all, err := s.shared.Catalog().All(ctx)
+	all, err := s.types.All(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -161,7 +161,7 @@ func schemaExample(schema []byte, index int) []byte {
 
 // checkRegistered rejects event types that are not in the catalog, or are archived.
 func (s *Service) checkRegistered(ctx context.Context, field string, names []string) error {
-	all, err := s.shared.Catalog().All(ctx)
+	all, err := s.types.All(ctx)
 	if err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ type MessagePage[T any] struct {
 
 func (s *Service) messageSearch(c *access.Principal, at messageScope, in *MessageQuery) messagelog.Search {
 	q := messagelog.Search{MessageFilter: at.filter(c, in.Filter), After: in.After, Before: in.Before, Limit: in.Limit + 1,
-		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.shared.ScanLimit(),
+		Ascending: in.Backward || in.Iterator == "" && !in.After.IsZero() && in.Before.IsZero(), ScanLimit: s.scanLimit,
 		HideScheduled: !c.SeesScheduled()}
 	if at.endpoint != nil {
 		q.Endpoint, q.ScanLimit = at.endpoint.Key, (q.ScanLimit+4)/5 // each row costs more
@@ -124,7 +124,7 @@ func messagePage[R, T any](q messagelog.Search, found messagelog.Page[R], id fun
 	return page
 }
 
-// loadPayloads reads the data of a page's events that the caller may read, up to service.MaxPageData.
+// loadPayloads reads the data of a page's events that the caller may read, up to access.MaxPageData.
 func loadPayloads[R any](ctx context.Context, s *Service, c *access.Principal, rows []*R, event func(*R) *surehook.Event) error {
 	var keys []int64
 	for _, r := range rows {

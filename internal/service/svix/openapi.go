@@ -73,7 +73,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 	if err := validation.Check(operation.ImportEventTypes, &request, ""); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
-	plan, err := s.shared.Catalog().Import(ctx, &request, c.May(surehook.PermRead), c.Auditor(s.now))
+	plan, err := s.types.Import(ctx, &request, c.May(surehook.PermRead), c.Auditor(s.now))
 	if err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
@@ -98,7 +98,7 @@ func importedType(t *apidoc.EventType) catalog.ImportedEventType {
 }
 
 func (s *Service) archiveOthers(ctx context.Context, request *eventtypes.ImportEventTypesInput) error {
-	stored, err := s.shared.Catalog().All(ctx)
+	stored, err := s.types.All(ctx)
 	if err != nil {
 		return err
 	}

@@ -193,7 +193,7 @@ func (s *Service) newMessage(ctx context.Context, c *access.Principal, req *Crea
 			content = raw
 		}
 	}
-	if err := s.shared.CheckData(ctx, c, ev.Type, content); err != nil {
+	if err := s.types.CheckData(ctx, ev.Type, content, c.ValidationBudget()); err != nil {
 		return nil, err
 	}
 	app, err := s.ensureApplication(ctx, c, req.App, in.Application)
@@ -351,7 +351,7 @@ func (s *Service) publishExample(ctx context.Context, c *access.Principal, at me
 		ev.Data, err = s.exampleOf(ctx, c, in.EventType, in.Index)
 	} else {
 		ev.Data = *in.Payload
-		err = cmp.Or(checkObject(ev.Data), s.shared.CheckData(ctx, c, ev.Type, ev.Data))
+		err = cmp.Or(checkObject(ev.Data), s.types.CheckData(ctx, ev.Type, ev.Data, c.ValidationBudget()))
 	}
 	if err != nil {
 		return nil, err
@@ -359,7 +359,8 @@ func (s *Service) publishExample(ctx context.Context, c *access.Principal, at me
 	ev.Tenant, ev.Message.Directed, ev.Message.Endpoints = at.app.ID, true, []int64{at.endpoint.Key}
 	ev.Message.Example = true
 	if in.Payload != nil {
-		if err := s.shared.ChargeTestData(ctx, ev); err != nil {
+		ev.Partner = s.e.Partner(ev.Tenant)
+		if err := s.parts.ChargeTestData(ctx, ev); err != nil {
 			return nil, err
 		}
 	}

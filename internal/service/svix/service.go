@@ -1,6 +1,3 @@
-// Package svix holds the use cases of the Svix API: applications, their endpoints and
-// messages, versioned event types and background tasks. They follow the rules of package
-// service, which also authenticates Svix's tokens, because the portal accepts them too.
 package svix
 
 import (
@@ -12,29 +9,31 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/idempotency"
 )
 
-// Service implements the Svix use cases. It has no state of its own.
+// Service has the use cases of the Svix API.
 type Service struct {
-	core    *service.Service
-	shared  service.Shared
-	gate    *access.Gate
-	policy  *access.Policy
-	issuer  *access.Issuer
-	saved   *idempotency.Results
-	reading *semaphore.Weighted
-	e       *engine.Engine
-	store   surehook.Store
-	caps    *storage.Capabilities
-	now     func() time.Time
+	e         *engine.Engine
+	store     surehook.Store
+	caps      *storage.Capabilities
+	parts     *engineparts.Common
+	gate      *access.Gate
+	policy    *access.Policy
+	issuer    *access.Issuer
+	saved     *idempotency.Results
+	types     *catalog.Catalog
+	now       func() time.Time
+	scanLimit int                 // the rows that one page of a search may examine
+	reading   *semaphore.Weighted // admits one OpenAPI document at a time
 }
 
-// New returns the use cases over a node's service.
-func New(core *service.Service) *Service {
-	shared := service.SharedOf(core)
-	e := shared.Engine()
-	return &Service{core: core, shared: shared, gate: shared.Gate(), policy: shared.Policy(), issuer: shared.Issuer(), saved: core.Saved, reading: shared.Reading(), e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, now: shared.Now}
+// New returns a Service.
+func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, issuer *access.Issuer,
+	saved *idempotency.Results, types *catalog.Catalog, now func() time.Time, scanLimit int) *Service {
+	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+		policy: policy, issuer: issuer, saved: saved, types: types, now: now, scanLimit: scanLimit,
+		reading: semaphore.NewWeighted(1)}
 }

@@ -41,7 +41,7 @@ var AcmeEvent = surehook.Event{Type: "order.paid", Tenant: "acme", Data: []byte(
 
 // Node is the use cases of one server, with the engine and the store below them.
 type Node struct {
-	*service.Service
+	*service.Parts
 	Engine *engine.Engine
 	Store  surehook.Store
 }
@@ -58,7 +58,7 @@ func Start(t *testing.T, opt service.Options) *Node {
 		opt.Sources = enginetest.Sources(t, opt.Engine, "{")
 		opt.DecodeMessage = func(*source.Config, *source.Message) (sources.SourceMessage, error) { return nil, nil }
 	}
-	n := &Node{Service: service.New(opt), Engine: opt.Engine, Store: opt.Engine.Store()}
+	n := &Node{Parts: service.New(opt), Engine: opt.Engine, Store: opt.Engine.Store()}
 	t.Cleanup(func() { n.Close(context.Background()) })
 	return n
 }

@@ -39,7 +39,7 @@ var errRecreated = errors.New("it was deleted and created again")
 // subscription is the state of a source that outlives its connections.
 type subscription struct {
 	cfg     *source.Kafka
-	service *service.Service // stores the bookmark
+	service *service.Parts // stores the bookmark
 
 	mu        sync.Mutex
 	lastGap   string // describes the latest records that could not be read
@@ -72,7 +72,7 @@ type consumer struct {
 }
 
 // Opener returns the function that joins a consumer group.
-func Opener(cfg *source.Kafka, svc *service.Service) broker.Open {
+func Opener(cfg *source.Kafka, svc *service.Parts) broker.Open {
 	s := &subscription{cfg: cfg, service: svc}
 	return func(ctx context.Context) (broker.Consumer, error) {
 		c := &consumer{subscription: s, pending: pendingOffsets{offsets: map[int32]kgo.EpochOffset{}}}

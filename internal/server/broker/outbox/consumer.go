@@ -27,7 +27,7 @@ const probeAfter = time.Second
 // Options configure a reader. All are required.
 type Options struct {
 	Source       *source.Config
-	Service      *service.Service
+	Service      *service.Parts
 	Lease        *source.Lease
 	Tables       *Tables // of all sources of this process
 	Logger       *slog.Logger

@@ -37,7 +37,7 @@ func (e Endpoint) ExtraStatuses() string {
 }
 
 // Sender describes the endpoint's requests. Only an example request needs svc.
-func (e Endpoint) Sender(svc *service.Service) typepage.Sender {
+func (e Endpoint) Sender(svc *service.Parts) typepage.Sender {
 	return typepage.Sender{Service: svc, Profile: *e.ResolvedProfile(), Envelope: surehook.Envelope(e.Envelope),
 		Method: cmp.Or(e.HTTPMethod, e.Method), Transformed: e.Transform != ""}
 }

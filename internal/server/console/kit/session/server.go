@@ -50,7 +50,7 @@ type Settings struct {
 // Server is the state that the console and the portal share.
 type Server struct {
 	Settings Settings
-	Service  *service.Service
+	Service  *service.Parts
 	reporter httperror.Reporter
 	Log      *slog.Logger
 	Now      func() time.Time
@@ -84,7 +84,7 @@ func (c *Server) secure(w http.ResponseWriter, r *http.Request) {
 // Options configure a Server. Only Refused and Logins.AppToken are optional.
 type Options struct {
 	Settings Settings
-	Service  *service.Service
+	Service  *service.Parts
 	Logins   signin.Logins // without Key
 	Logger   *slog.Logger
 	Refused  func(limit string) // called for each request that a rate limit refuses
