@@ -57,7 +57,9 @@ func svixPublish(ctx context.Context, s scenario) (_ any, err error) {
 		return nil, err
 	}
 	h := api.New(api.Options{Engine: r.e, Version: "bench"})
-	srv := httptest.NewServer(svix.New(svix.Options{Service: h.Service(), Logger: slog.Default(), ReadBody: h.ReadBody, Refused: func(string) {}, Next: h}))
+	parts := h.Service()
+	srv := httptest.NewServer(svix.New(svix.Options{UseCases: parts.Svix, Auth: parts.Auth, Admission: parts.Admission, Saved: parts.Saved, EventTypes: parts.EventTypes,
+		Ready: parts.Status.Ready, Logger: slog.Default(), ReadBody: h.ReadBody, Refused: func(string) {}, Next: h}))
 	defer srv.Close()
 	var created bytes.Buffer
 	apps := srv.URL + "/api/v1/app"

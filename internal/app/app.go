@@ -176,10 +176,10 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 		h.Close(ctx)
 		return nil
 	})
-	a.reportProblems(ctx, m, h.Service())
-	m.watchBudgets(h.Service())
-	a.startBrokers(ctx, cfg, opt, h.Service(), sources)
-	webhooks, err := a.inboundWebhooks(cfg, h.Service(), sources.Statuses())
+	a.reportProblems(ctx, m, h.Service().Status)
+	m.watchBudgets(h.Service().Admission)
+	a.startBrokers(ctx, cfg, opt, h.Service().Intake, sources)
+	webhooks, err := a.inboundWebhooks(cfg, h.Service().Intake, sources.Statuses())
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,9 @@ import (
 )
 
 func (a *App) newCatalog(cfg config.Config, h *api.Handler, limits api.RequestLimits) (*catalog.Catalog, error) {
-	return catalog.New(catalog.Options{Service: h.Service(), Public: cfg.PublicCatalog, Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses,
+	parts := h.Service()
+	return catalog.New(catalog.Options{Auth: parts.Auth, EventTypes: parts.EventTypes, Profiles: parts.Profiles,
+		Public: cfg.PublicCatalog, Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses,
 		Prefix: a.prefix, Logger: a.log, Refused: limits.Refused})
 }
 

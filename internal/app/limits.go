@@ -5,7 +5,6 @@ import (
 
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/system/budget"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 )
 
@@ -24,11 +23,11 @@ func requestLimits(cfg config.Config, m *metrics) access.RequestLimits {
 }
 
 // watchBudgets registers the metrics of the request budgets.
-func (m *metrics) watchBudgets(svc *service.Parts) {
+func (m *metrics) watchBudgets(admission access.Admission) {
 	gauge := func(name, help string, value func(budget.Stats) float64) {
-		for limit := range svc.Admission.BudgetStats() {
+		for limit := range admission.BudgetStats() {
 			m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"limit": limit}},
-				func() float64 { return value(svc.Admission.BudgetStats()[limit]) }))
+				func() float64 { return value(admission.BudgetStats()[limit]) }))
 		}
 	}
 	gauge("surehook_budget_running", "Requests that are using a turn of a budget.", func(s budget.Stats) float64 { return float64(s.Running) })

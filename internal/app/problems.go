@@ -10,7 +10,6 @@ import (
 
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/system/background"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/status"
 )
 
@@ -21,13 +20,13 @@ const (
 )
 
 // reportProblems exports the node's problems as a metric, and logs when they begin and end.
-func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Parts) {
+func (a *App) reportProblems(ctx context.Context, m *metrics, svc *status.Service) {
 	m.faults.Store(&engineparts.Of(a.Engine).Faults)
 	for _, code := range status.NodeProblemCodes {
 		opts := prometheus.GaugeOpts{Name: "surehook_problem", ConstLabels: prometheus.Labels{"code": code},
 			Help: "1 while this node sees a problem, by code: " + strings.Join(status.NodeProblemCodes, ", ") + "."}
 		m.registry.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-			if status.HasProblem(svc.Status.NodeProblems(), code) {
+			if status.HasProblem(svc.NodeProblems(), code) {
 				return 1
 			}
 			return 0
@@ -42,7 +41,7 @@ func (a *App) reportProblems(ctx context.Context, m *metrics, svc *service.Parts
 }
 
 // watchProblems runs until ctx ends.
-func (a *App) watchProblems(ctx context.Context, svc *service.Parts, trigger background.Trigger) {
+func (a *App) watchProblems(ctx context.Context, svc *status.Service, trigger background.Trigger) {
 	log := problemLog{log: a.log, logged: make(map[string]time.Time)}
 	tick := time.NewTicker(problemCheck)
 	defer tick.Stop()
@@ -54,10 +53,10 @@ func (a *App) watchProblems(ctx context.Context, svc *service.Parts, trigger bac
 		case <-tick.C:
 		case request = <-trigger:
 		}
-		problems := svc.Status.NodeProblems()
+		problems := svc.NodeProblems()
 		log.update(time.Now(), problems)
 		if status.HasProblem(problems, status.ProblemDiskFull) {
-			_ = svc.Status.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
+			_ = svc.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
 		}
 		request.Finish(nil)
 	}

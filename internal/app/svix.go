@@ -31,5 +31,7 @@ func svixJWT(cfg config.Config) (access.SvixJWT, error) {
 
 // withSvix serves the Svix API in front of next.
 func (a *App) withSvix(h *api.Handler, limits api.RequestLimits, next http.Handler) http.Handler {
-	return svix.New(svix.Options{Service: h.Service(), Logger: a.log, ReadBody: h.ReadBody, Refused: limits.Refused, Next: next})
+	parts := h.Service()
+	return svix.New(svix.Options{UseCases: parts.Svix, Auth: parts.Auth, Admission: parts.Admission, Saved: parts.Saved, EventTypes: parts.EventTypes,
+		Ready: parts.Status.Ready, Logger: a.log, ReadBody: h.ReadBody, Refused: limits.Refused, Next: next})
 }

@@ -81,7 +81,7 @@ func newTenantSourceNode(t *testing.T, s *site, store storage.Sources, tenant, t
 func (n *sourceNode) consume(t *testing.T, batch []broker.Message) {
 	b := &oneBatch{batch: batch, settled: make(chan struct{})}
 	intake := broker.Start(t.Context(), broker.Options{Source: &n.config, Status: n.status, Logger: slog.New(slog.DiscardHandler), MaxBytes: 1 << 20,
-		Service: service.New(service.Options{Engine: n.site.e}), Open: func(context.Context) (broker.Consumer, error) { return b, nil }})
+		Intake: service.New(service.Options{Engine: n.site.e}).Intake, Open: func(context.Context) (broker.Consumer, error) { return b, nil }})
 	<-b.settled
 	if err := intake.Stop(t.Context()); err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -28,7 +28,7 @@ const (
 type Options struct {
 	Source   *source.Config
 	Open     Open
-	Service  *service.Parts
+	Intake   *sources.Intake
 	Status   *source.Status
 	Logger   *slog.Logger
 	MaxBytes int // of a message

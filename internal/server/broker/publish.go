@@ -27,7 +27,7 @@ func (in *Intake) storeFor(consumer Consumer) storeFunc {
 		return deferrer.Bypass().Publish
 	}
 	return func(ctx context.Context, messages []sources.SourceMessage) ([]sources.SourceResult, error) {
-		return in.opt.Service.Intake.PublishFromSource(ctx, in.opt.Source.Tenant, messages)
+		return in.opt.Intake.PublishFromSource(ctx, in.opt.Source.Tenant, messages)
 	}
 }
 

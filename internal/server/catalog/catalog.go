@@ -22,7 +22,9 @@ import (
 	"github.com/surehook/surehook/internal/server/routetable"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/customprofiles"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
 const (
@@ -36,7 +38,9 @@ const (
 
 // Options configures a Catalog. Service is required.
 type Options struct {
-	Service         *service.Parts
+	Auth            *access.Authenticator
+	EventTypes      *eventtypes.Service
+	Profiles        *customprofiles.Service
 	Public          bool
 	Theme           theme.Theme
 	SourceAddresses []netip.Prefix

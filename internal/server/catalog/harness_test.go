@@ -74,7 +74,9 @@ func newSite(t *testing.T, engineOptions engine.Options, opt catalog.Options) *s
 	t.Cleanup(func() { s.svc.Close(context.Background()) })
 	s.admin, err = s.svc.Auth.Authenticate(t.Context(), adminKey, "test")
 	s.check(err)
-	opt.Service = s.svc
+	opt.Auth = s.svc.Auth
+	opt.EventTypes = s.svc.EventTypes
+	opt.Profiles = s.svc.Profiles
 	s.catalog, err = catalog.New(opt)
 	s.check(err)
 	return s

@@ -59,7 +59,7 @@ func publicDocument(_ *http.Request, s *snapshot) (*response, error) { return s.
 func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
 	w, r, request := budget.Serve(w, r)
 	defer request.Release()
-	id := c.opt.Service.Auth.NewRequestID()
+	id := c.opt.Auth.NewRequestID()
 	w.Header().Set("X-Request-Id", id)
 	res, err := c.documentForKey(r, id)
 	if err != nil {
@@ -79,16 +79,16 @@ func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, 
 	if !strings.EqualFold(scheme, "Bearer") {
 		token = ""
 	}
-	caller, err := c.opt.Service.Auth.Authenticate(r.Context(), strings.TrimSpace(token), requestID)
+	caller, err := c.opt.Auth.Authenticate(r.Context(), strings.TrimSpace(token), requestID)
 	if err != nil {
 		return nil, err
 	}
 	caller.Attach(r.Context())
-	types, err := c.opt.Service.EventTypes.DescribeCatalog(r.Context(), caller, apitypes.NoInput{})
+	types, err := c.opt.EventTypes.DescribeCatalog(r.Context(), caller, apitypes.NoInput{})
 	if err != nil {
 		return nil, err
 	}
-	p, err := c.opt.Service.Profiles.DefaultProfile(r.Context())
+	p, err := c.opt.Profiles.DefaultProfile(r.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -31,11 +31,11 @@ type version struct {
 }
 
 func (c *Catalog) load(ctx context.Context) (contents, error) {
-	public, typesVersion, err := c.opt.Service.EventTypes.CatalogTypes(ctx)
+	public, typesVersion, err := c.opt.EventTypes.CatalogTypes(ctx)
 	if err != nil {
 		return contents{}, err
 	}
-	p, err := c.opt.Service.Profiles.RecentDefaultProfile(ctx)
+	p, err := c.opt.Profiles.RecentDefaultProfile(ctx)
 	return contents{types: public, profile: p, version: version{types: typesVersion, profile: profileVersion(p)}}, err
 }
 
@@ -48,7 +48,7 @@ func profileVersion(p profiles.Profile) string {
 }
 
 func (c *Catalog) senderOf(p profiles.Profile) typepage.Sender {
-	return typepage.Sender{Service: c.opt.Service, Profile: p, Addresses: c.opt.SourceAddresses}
+	return typepage.Sender{Examples: c.opt.Profiles, Profile: p, Addresses: c.opt.SourceAddresses}
 }
 
 // snapshot is the contents at one moment, and the responses rendered from them.

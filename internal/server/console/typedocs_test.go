@@ -70,7 +70,8 @@ func TestBrowserCatalogIsAccessible(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/event-types/order.paid", documentedType)
 	s.rest("PUT", "/v1/event-types/ping", `{}`)
-	public, err := catalog.New(catalog.Options{Service: s.api.Service(), Public: true})
+	parts := s.api.Service()
+	public, err := catalog.New(catalog.Options{Auth: parts.Auth, EventTypes: parts.EventTypes, Profiles: parts.Profiles, Public: true})
 	if err != nil {
 		t.Fatal(err)
 	}

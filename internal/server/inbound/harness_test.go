@@ -130,7 +130,7 @@ func openSources(t *testing.T, file string) *site {
 	check(t, err)
 	svc := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})})
 	t.Cleanup(func() { svc.Close(context.Background()) })
-	s.handler, err = New(Options{Sources: sources, Statuses: s.tracker.Statuses(), Service: svc, PublicURL: public, MaxBytes: maxBytes,
+	s.handler, err = New(Options{Sources: sources, Statuses: s.tracker.Statuses(), Intake: svc.Intake, PublicURL: public, MaxBytes: maxBytes,
 		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	check(t, err)
 	s.server = httptest.NewServer(s.handler.Before(http.NotFoundHandler()))

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/upload"
 	"github.com/surehook/surehook/internal/server/httperror"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -32,7 +32,7 @@ const (
 type Options struct {
 	Sources   []source.Config // brokers are ignored
 	Statuses  map[string]*source.Status
-	Service   *service.Parts
+	Intake    *sources.Intake
 	Logger    *slog.Logger
 	PublicURL *url.URL // required for providers that sign the URL
 	MaxBytes  int      // of a body and of an event's data

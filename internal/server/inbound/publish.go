@@ -53,7 +53,7 @@ func (h *Handler) publish(ctx context.Context, rt *route, req *request, messages
 			decoded = append(decoded, events)
 		}
 	}
-	results, err := h.opt.Service.Intake.PublishFromSource(ctx, rt.source.Tenant, decoded)
+	results, err := h.opt.Intake.PublishFromSource(ctx, rt.source.Tenant, decoded)
 	if len(messages) == 1 && len(decoded) == 1 && len(decoded[0]) == 1 {
 		out.id = decoded[0][0].Event.ID
 	}

@@ -122,7 +122,7 @@ func (s *server) deleteEventType(r *request) (any, error) {
 		return nil, err
 	}
 	if expunge {
-		deleted, err := s.svc.EventTypes.DeleteEventType(r.Context(), r.caller, apitypes.ByName{Name: name})
+		deleted, err := s.opt.EventTypes.DeleteEventType(r.Context(), r.caller, apitypes.ByName{Name: name})
 		if err == nil {
 			r.warnings = deleted.Warnings
 		}

@@ -17,7 +17,7 @@ func (s *server) routes() {
 	s.importRoutes()
 
 	s.mux.HandleFunc(basePath+"/", func(w http.ResponseWriter, r *http.Request) {
-		if _, err := s.svc.Auth.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
+		if _, err := s.opt.Auth.AuthenticateSvix(r.Context(), bearer(r), requestID(w)); err != nil {
 			s.fail(w, err)
 			return
 		}
@@ -28,7 +28,7 @@ func (s *server) routes() {
 func (s *server) healthRoutes() {
 	s.mux.HandleFunc("GET "+basePath+"/health/ping", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	s.mux.HandleFunc("GET "+basePath+"/health", func(w http.ResponseWriter, r *http.Request) {
-		if err := s.svc.Status.Ready(r.Context()); err != nil {
+		if err := s.opt.Ready(r.Context()); err != nil {
 			s.fail(w, err)
 			return
 		}

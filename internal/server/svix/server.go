@@ -3,6 +3,7 @@
 package svix
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -15,8 +16,8 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
+	"github.com/surehook/surehook/internal/service/eventtypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 	usecase "github.com/surehook/surehook/internal/service/svix"
@@ -32,8 +33,14 @@ const (
 
 // Options configures the API. All fields are required.
 type Options struct {
-	Service *service.Parts
-	Logger  *slog.Logger
+	UseCases   *usecase.Service
+	Auth       *access.Authenticator
+	Admission  access.Admission
+	Saved      *idempotency.Results
+	EventTypes *eventtypes.Service
+	Ready      func(context.Context) error
+
+	Logger *slog.Logger
 	// ReadBody reads up to limit bytes within the server's memory budget, and done releases them.
 	ReadBody func(w http.ResponseWriter, r *http.Request, c *access.Principal, limit int) (body []byte, done func(), err error)
 	Refused  func(limit string) // counts a 429
@@ -41,7 +48,6 @@ type Options struct {
 }
 
 type server struct {
-	svc  *service.Parts
 	uses *usecase.Service
 	opt  Options
 	mux  routetable.Mux
@@ -49,7 +55,7 @@ type server struct {
 
 // New returns the API's handler.
 func New(opt Options) http.Handler {
-	s := &server{svc: opt.Service, uses: opt.Service.Svix, opt: opt}
+	s := &server{uses: opt.UseCases, opt: opt}
 	s.routes()
 	return s
 }
@@ -68,7 +74,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	r = withoutOuterSlashes(r)
 	// Any origin may call: this API ignores cookies, so a page needs a token.
-	h, values := w.Header(), []string{s.svc.Auth.NewRequestID(), "no-store", "nosniff", "*"}
+	h, values := w.Header(), []string{s.opt.Auth.NewRequestID(), "no-store", "nosniff", "*"}
 	for i, name := range []string{"X-Request-Id", "Cache-Control", "X-Content-Type-Options", "Access-Control-Allow-Origin"} {
 		h[name] = values[i : i+1 : i+1]
 	}
@@ -125,7 +131,7 @@ func (s *server) route(method, pattern string, op *operation.Spec, status int, h
 		if method != http.MethodPost {
 			return h(r)
 		}
-		saved, err := idempotency.DoByURL(r.Context(), s.svc.Saved, r.caller, r.URL.RequestURI(), r.idempotencyKey(), func() (*response, error) { return h.run(r) })
+		saved, err := idempotency.DoByURL(r.Context(), s.opt.Saved, r.caller, r.URL.RequestURI(), r.idempotencyKey(), func() (*response, error) { return h.run(r) })
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +158,7 @@ func (s *server) routeDirect(method, pattern string, op *operation.Spec, status 
 }
 
 func (s *server) serve(w http.ResponseWriter, r *request, op *operation.Spec, h handler) (_ *response, err error) {
-	if r.caller, err = s.svc.Auth.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
+	if r.caller, err = s.opt.Auth.AuthenticateSvix(r.Context(), bearer(r.Request), requestID(w)); err != nil {
 		return nil, err
 	}
 	r.caller.Attach(r.Context())
@@ -189,7 +195,7 @@ func (s *server) warn(w http.ResponseWriter, r *request) {
 
 // admit applies the permission, scope and rate limits, none of which depend on the body.
 func (s *server) admit(r *request, op *operation.Spec) error {
-	if err := s.svc.Admission.Admit(r.caller, op); err != nil {
+	if err := s.opt.Admission.Admit(r.caller, op); err != nil {
 		return err
 	}
 	if strings.HasPrefix(r.URL.Path, basePath+operationalPath) && !r.caller.IsPlatform() {

@@ -10,12 +10,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 )
 
 // Sender describes the deliveries that a page explains.
 type Sender struct {
-	Service   *service.Parts // builds the example request
+	Examples  *customprofiles.Service // builds the example request
 	Profile   profiles.Profile
 	Addresses []netip.Prefix // where requests come from; may be empty
 
@@ -32,7 +32,7 @@ func (s Sender) endpoint() *surehook.Endpoint {
 
 // ExampleRequest returns the first attempt to deliver an event, and the fake secret that signed it.
 func (s Sender) ExampleRequest(eventType string, data []byte) (*surehook.SentRequest, string, error) {
-	return s.Service.Profiles.ExampleRequest(s.endpoint(), eventType, data)
+	return s.Examples.ExampleRequest(s.endpoint(), eventType, data)
 }
 
 func (s Sender) layout() []wire.Header { return wire.NewBuilder(s.endpoint(), &s.Profile, "").Layout() }

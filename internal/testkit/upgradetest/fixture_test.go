@@ -175,7 +175,9 @@ func (s *server) start(t *testing.T, store surehook.Store, opt engine.Options) {
 	logger := slog.New(slog.DiscardHandler)
 	h := api.New(api.Options{Engine: e, Logger: logger})
 	t.Cleanup(func() { h.Close(context.Background()) })
-	s.handler = svix.New(svix.Options{Service: h.Service(), Logger: logger, ReadBody: h.ReadBody, Refused: func(string) {}, Next: h})
+	parts := h.Service()
+	s.handler = svix.New(svix.Options{UseCases: parts.Svix, Auth: parts.Auth, Admission: parts.Admission, Saved: parts.Saved, EventTypes: parts.EventTypes,
+		Ready: parts.Status.Ready, Logger: logger, ReadBody: h.ReadBody, Refused: func(string) {}, Next: h})
 }
 
 func (s *server) webhook(name string) string { return "/v1/webhooks/" + s.Endpoints[name] }

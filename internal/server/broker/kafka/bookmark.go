@@ -40,7 +40,7 @@ func bookmarkName(cfg *source.Kafka) string {
 // loadBookmark returns nil for a subscription that has never connected.
 func (s *subscription) loadBookmark(ctx context.Context) (*bookmark, error) {
 	var b *bookmark
-	value, err := s.service.Intake.SourceBookmark(ctx, bookmarkName(s.cfg))
+	value, err := s.intake.SourceBookmark(ctx, bookmarkName(s.cfg))
 	if value != nil {
 		err = json.Unmarshal(value, &b)
 	}
@@ -53,7 +53,7 @@ func (s *subscription) loadBookmark(ctx context.Context) (*bookmark, error) {
 func (s *subscription) saveBookmark(ctx context.Context, b bookmark, overwrite bool) error {
 	value, err := json.Marshal(b)
 	if err == nil {
-		err = s.service.Intake.SaveSourceBookmark(ctx, bookmarkName(s.cfg), value, overwrite)
+		err = s.intake.SaveSourceBookmark(ctx, bookmarkName(s.cfg), value, overwrite)
 	}
 	if err != nil {
 		return source.WithReason(source.ReasonStore, fmt.Errorf("storing the offsets of group %q: %w", s.cfg.Group, err))

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/surehook/surehook/internal/server/broker"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -38,8 +38,8 @@ var errRecreated = errors.New("it was deleted and created again")
 
 // subscription is the state of a source that outlives its connections.
 type subscription struct {
-	cfg     *source.Kafka
-	service *service.Parts // stores the bookmark
+	cfg    *source.Kafka
+	intake *sources.Intake // stores the bookmark
 
 	mu        sync.Mutex
 	lastGap   string // describes the latest records that could not be read
@@ -72,8 +72,8 @@ type consumer struct {
 }
 
 // Opener returns the function that joins a consumer group.
-func Opener(cfg *source.Kafka, svc *service.Parts) broker.Open {
-	s := &subscription{cfg: cfg, service: svc}
+func Opener(cfg *source.Kafka, intake *sources.Intake) broker.Open {
+	s := &subscription{cfg: cfg, intake: intake}
 	return func(ctx context.Context) (broker.Consumer, error) {
 		c := &consumer{subscription: s, pending: pendingOffsets{offsets: map[int32]kgo.EpochOffset{}}}
 		if err := c.connect(ctx); err != nil {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/surehook/surehook/internal/server/broker"
 	"github.com/surehook/surehook/internal/server/eventjson"
-	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/source"
 )
@@ -27,7 +26,7 @@ const probeAfter = time.Second
 // Options configure a reader. All are required.
 type Options struct {
 	Source       *source.Config
-	Service      *service.Parts
+	Intake       *sources.Intake
 	Lease        *source.Lease
 	Tables       *Tables // of all sources of this process
 	Logger       *slog.Logger
@@ -45,7 +44,7 @@ func Opener(opt Options) broker.Open {
 	rivals := newRivals()
 	startedAt := time.Now()
 	return func(ctx context.Context) (broker.Consumer, error) {
-		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, startedAt: startedAt, bypass: opt.Service.Intake.NewBypass(opt.Source.Tenant)}
+		c := &consumer{opt: opt, arrivals: arrivals, rivals: rivals, startedAt: startedAt, bypass: opt.Intake.NewBypass(opt.Source.Tenant)}
 		if err := c.forbidden(); err != nil {
 			return nil, err
 		}

@@ -119,7 +119,7 @@ func (c *consumer) mayRead(ctx context.Context) (bool, error) {
 	if c.rivals.original {
 		return true, nil
 	}
-	place, err := c.opt.Service.Intake.SourceBookmark(ctx, placeName(c.opt.Source))
+	place, err := c.opt.Intake.SourceBookmark(ctx, placeName(c.opt.Source))
 	if err != nil {
 		return false, source.WithReason(source.ReasonStore, fmt.Errorf("reading whether the store is a copy: %w", err))
 	}
@@ -155,7 +155,7 @@ func (c *consumer) savePlace(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if err := c.opt.Service.Intake.SaveSourceBookmark(ctx, placeName(c.opt.Source), []byte(place), true); err != nil {
+	if err := c.opt.Intake.SaveSourceBookmark(ctx, placeName(c.opt.Source), []byte(place), true); err != nil {
 		c.opt.Logger.Debug("cannot store where the outbox table's reader runs", "error", err)
 		return
 	}

@@ -135,7 +135,7 @@ func (c *consumer) loadProof(ctx context.Context) error {
 		c.proven = true
 		return nil
 	}
-	proof, err := c.opt.Service.Intake.SourceBookmark(ctx, proofName(c.opt.Source))
+	proof, err := c.opt.Intake.SourceBookmark(ctx, proofName(c.opt.Source))
 	if err != nil {
 		return source.WithReason(source.ReasonStore, fmt.Errorf("reading whether the transform has produced an event: %w", err))
 	}
@@ -144,7 +144,7 @@ func (c *consumer) loadProof(ctx context.Context) error {
 }
 
 func (c *consumer) saveProof(ctx context.Context) error {
-	if err := c.opt.Service.Intake.SaveSourceBookmark(ctx, proofName(c.opt.Source), []byte("true"), false); err != nil {
+	if err := c.opt.Intake.SaveSourceBookmark(ctx, proofName(c.opt.Source), []byte("true"), false); err != nil {
 		return source.WithReason(source.ReasonStore, fmt.Errorf("storing that the transform has produced an event: %w", err))
 	}
 	c.proven = true

@@ -62,7 +62,7 @@ func show(v *session.Visit) error {
 		return err
 	}
 	p := profilePage{Profile: customProfile{ProfileView: view, InEffect: byDefault.Name}}
-	sender := typepage.Sender{Service: v.Service, Profile: p.Profile.resolved(), Envelope: view.Envelope}
+	sender := typepage.Sender{Examples: v.Service.Profiles, Profile: p.Profile.resolved(), Envelope: view.Envelope}
 	if p.Guide, err = sender.Guide(); err != nil {
 		return err
 	}

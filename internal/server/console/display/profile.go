@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/typepage"
-	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/customprofiles"
 )
 
 // The methods in this file need the definition of a custom profile, which GetEndpoint
@@ -37,8 +37,8 @@ func (e Endpoint) ExtraStatuses() string {
 }
 
 // Sender describes the endpoint's requests. Only an example request needs svc.
-func (e Endpoint) Sender(svc *service.Parts) typepage.Sender {
-	return typepage.Sender{Service: svc, Profile: *e.ResolvedProfile(), Envelope: surehook.Envelope(e.Envelope),
+func (e Endpoint) Sender(examples *customprofiles.Service) typepage.Sender {
+	return typepage.Sender{Examples: examples, Profile: *e.ResolvedProfile(), Envelope: surehook.Envelope(e.Envelope),
 		Method: cmp.Or(e.HTTPMethod, e.Method), Transformed: e.Transform != ""}
 }
 

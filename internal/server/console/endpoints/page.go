@@ -122,7 +122,7 @@ func (p *Page) explainFormat(v *session.Visit) (err error) {
 	if p.Endpoint.ProfileDefinition == nil {
 		return nil
 	}
-	sender := p.Endpoint.Sender(v.Service)
+	sender := p.Endpoint.Sender(v.Service.Profiles)
 	p.Format = sender.Format()
 	if !sender.Transformed {
 		p.Sample, err = sender.Sample()

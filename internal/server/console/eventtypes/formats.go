@@ -82,14 +82,14 @@ func (f formats) query() string {
 func (f formats) sender(v *session.Visit) (s typepage.Sender, err error) {
 	switch {
 	case f.Shown != nil:
-		s = f.Shown.Sender(v.Service)
+		s = f.Shown.Sender(v.Service.Profiles)
 		s.Transformed = false // the page documents the type's own data
 	case svixid.Valid(svixid.App, v.Key.Tenant):
 		s.Profile = profiles.New(profile.Svix.Name, nil)
 	default:
 		s.Profile, err = v.Service.Profiles.DefaultProfile(v.R.Context())
 	}
-	s.Service = v.Service
+	s.Examples = v.Service.Profiles
 	s.Addresses = v.Settings.SourceAddresses
 	return s, err
 }
