@@ -34,7 +34,7 @@ func EnsureAdminKey(ctx context.Context, e *engine.Engine, given string) (shown 
 	}
 	now := time.Now().UTC()
 	if given == "" {
-		if mine, err := claimFirstKey(ctx, store, now); err != nil || !mine {
+		if mine, err := first(ctx, store, now); err != nil || !mine {
 			return "", false, err
 		}
 	}
@@ -69,9 +69,9 @@ func IssueAdminKey(ctx context.Context, store surehook.Keys) (id, token string, 
 // one.
 const firstSetting = "first_admin_key"
 
-// claimFirstKey claims the making of the first admin key, for a minute: whoever claimed
+// first claims the making of the first admin key, for a minute: whoever claimed
 // it before may have died on the way.
-func claimFirstKey(ctx context.Context, store surehook.Settings, now time.Time) (bool, error) {
+func first(ctx context.Context, store surehook.Settings, now time.Time) (bool, error) {
 	mine := fmt.Sprintf("%d %s", now.Unix(), rand.Text())
 	was, err := store.PutSetting(ctx, firstSetting, []byte(mine), false)
 	if err != nil || string(was) == mine {

@@ -12,12 +12,12 @@ func TestOneFirstAdminKey(t *testing.T) {
 	store := enginetest.SQLite(t)
 	now := time.Now()
 	for i, want := range []bool{true, false, false} {
-		mine, err := claimFirstKey(t.Context(), store, now.Add(time.Duration(i)*time.Second))
+		mine, err := first(t.Context(), store, now.Add(time.Duration(i)*time.Second))
 		if err != nil || mine != want {
 			t.Errorf("call %d: %v, %v", i, mine, err)
 		}
 	}
-	if mine, err := claimFirstKey(t.Context(), store, now.Add(2*time.Minute)); err != nil || !mine {
+	if mine, err := first(t.Context(), store, now.Add(2*time.Minute)); err != nil || !mine {
 		t.Errorf("after whoever claimed it died: %v, %v", mine, err)
 	}
 }

@@ -32,9 +32,9 @@ func New(e *engine.Engine, log *slog.Logger) *Results {
 // savedResult is the stored form of a result, which other releases read too.
 type savedResult struct{ Body any }
 
-// Do runs do once for each caller, operation and key, and returns its saved result to repeats.
-// A repeat with another body is refused. what names the operation and its resource. The result
-// can hold a secret, so it is stored encrypted. Without a key, Do always runs do.
+// Do gives a repeated request with an Idempotency-Key its first answer. The
+// answer may hold a secret, so it is stored sealed. what names the request's
+// route and resource.
 func Do[O any](ctx context.Context, r *Results, c *access.Principal, what, key string, body any, do func() (*O, error)) (*O, error) {
 	if key == "" {
 		return do()
@@ -46,7 +46,7 @@ func Do[O any](ctx context.Context, r *Results, c *access.Principal, what, key s
 	}
 	sum := sha256.Sum256(raw)
 	name := rowName(scope, key)
-	leave, err := r.flights.enter(ctx, name) // of two concurrent requests with one key, only one may be the first
+	leave, err := r.flights.enter(ctx, name) // two at once with one key must not both be the first
 	if err != nil {
 		return nil, err
 	}
@@ -70,8 +70,8 @@ func Do[O any](ctx context.Context, r *Results, c *access.Principal, what, key s
 	}
 	out, err := do()
 	if err != nil {
-		if releaseErr := r.store.Unreserve(context.WithoutCancel(ctx), scope, key); releaseErr != nil {
-			r.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", c.RequestID, "error", releaseErr)
+		if gave := r.store.Unreserve(context.WithoutCancel(ctx), scope, key); gave != nil {
+			r.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", c.RequestID, "error", gave)
 		}
 		return nil, err
 	}
@@ -91,12 +91,13 @@ func DoByURL[O any](ctx context.Context, r *Results, c *access.Principal, url, k
 	return Do(ctx, r, c, "url", key, nil, do)
 }
 
-// inProgressWait is how long a repeat waits for the first request, which may be running on another node.
-const inProgressWait = 5 * time.Second
+// underWay is how long a repeat waits for the request before it, which another
+// node may be at.
+const underWay = 5 * time.Second
 
-// reserve reserves a key for this request, or returns the hash and the result of the earlier one.
+// reserve takes a key for this request, or gives what became of the one before.
 func (r *Results) reserve(ctx context.Context, scope, key string, sum []byte) (hash, sealed []byte, err error) {
-	timeout := time.After(inProgressWait)
+	give := time.After(underWay)
 	for {
 		hash, sealed, err = r.store.Reserve(ctx, scope, key, sum)
 		if err != nil || hash == nil || len(sealed) > 0 || string(hash) != string(sum) {
@@ -104,7 +105,7 @@ func (r *Results) reserve(ctx context.Context, scope, key string, sum []byte) (h
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
-		case <-timeout:
+		case <-give:
 			return hash, sealed, nil
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
@@ -112,7 +113,8 @@ func (r *Results) reserve(ctx context.Context, scope, key string, sum []byte) (h
 	}
 }
 
-// remember saves a result. The operation has succeeded by now, so a failure is only logged.
+// remember keeps an answer. What was asked for is done by now, so a failure is
+// logged and not answered.
 func (r *Results) remember(ctx context.Context, c *access.Principal, scope, key, name string, hash []byte, out any) {
 	plain, err := json.Marshal(savedResult{out})
 	var sealed []byte
@@ -127,14 +129,14 @@ func (r *Results) remember(ctx context.Context, c *access.Principal, scope, key,
 	}
 }
 
-// rowName binds an encrypted result to its key, whatever characters the key has.
+// rowName binds the sealed answer to its key, whatever characters that has.
 func rowName(scope, key string) string {
 	sum := sha256.Sum256([]byte(scope + "\x00" + key))
 	return hex.EncodeToString(sum[:])
 }
 
-// flights admits one request with a name at a time. Requests with other names do not wait,
-// because a test delivery can take a minute.
+// flights lets one request of a name through at a time, and none wait for those
+// of other names: a test delivery may take a minute.
 type flights struct {
 	mu sync.Mutex
 	in map[string]chan struct{}
