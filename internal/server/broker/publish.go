@@ -19,7 +19,7 @@ const (
 	writeSize = 500
 )
 
-// storeFunc stores messages, as Service.PublishFromSource does.
+// storeFunc stores messages, as sources.Intake.PublishFromSource does.
 type storeFunc func(context.Context, []sources.SourceMessage) ([]sources.SourceResult, error)
 
 func (in *Intake) storeFor(consumer Consumer) storeFunc {

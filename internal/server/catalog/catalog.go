@@ -36,7 +36,7 @@ const (
 	contentSecurityPolicy = "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors "
 )
 
-// Options configures a Catalog. Service is required.
+// Options configures a Catalog. Auth, EventTypes and Profiles are required.
 type Options struct {
 	Auth            *access.Authenticator
 	EventTypes      *eventtypes.Service

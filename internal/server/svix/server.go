@@ -1,5 +1,5 @@
 // Package svix serves Svix's REST API under /api/v1, so that Svix's clients work
-// unmodified. It only translates: all rules and data are those of package service.
+// unmodified. It only translates: all rules and data are those of the use cases.
 package svix
 
 import (

@@ -102,9 +102,10 @@ func (a *Authenticator) AuthenticateSession(ctx context.Context, session *sureho
 	return a.unlessSuspended(ctx, &Principal{Key: key, tenants: a.e, counted: new(atomic.Bool), disabled: disabled, endUser: session.Kind != surehook.SessionConsole})
 }
 
+// ErrSession refuses a browser session that has ended. Its text is shown to the user.
 var ErrSession = surehook.Errorf(surehook.Unauthorized, "Your session has expired. Sign in again.")
 
-// sessionKey gives what a session stands on: an API key, or a rule of who may sign in.
+// sessionKey returns the API key or the login rule that opened a session.
 func (a *Authenticator) sessionKey(ctx context.Context, session *surehook.Session) (*surehook.APIKey, error) {
 	if a.svixKey != nil && bytes.Equal(a.svixKey.Hash, session.KeyHash) {
 		return a.svixKey, nil
@@ -134,6 +135,7 @@ func (a *Authenticator) unlessSuspended(ctx context.Context, c *Principal) (*Pri
 	return c, nil
 }
 
+// ErrTenantSuspended refuses a suspended tenant's credentials.
 var ErrTenantSuspended = surehook.Errorf(surehook.Forbidden, "this tenant is suspended")
 
 // ForgetKeys makes a revocation of keys apply on this node at once.

@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
+// Authorize returns a *PermissionError unless the caller's permissions and scope satisfy a rule.
 func (c *Principal) Authorize(access operation.Access) error {
 	if !c.permitted(access) {
 		return c.missingPermission(access)
@@ -16,7 +17,7 @@ func (c *Principal) Authorize(access operation.Access) error {
 	return nil
 }
 
-// permitted is the part of authorize that does not depend on the caller's scope.
+// permitted is the part of Authorize that does not depend on the caller's scope.
 func (c *Principal) permitted(access operation.Access) bool {
 	return slices.ContainsFunc(access.AnyOf, c.granted) || c.hasCapability(access.Capability)
 }

@@ -97,7 +97,7 @@ func (g *Gate) TakeTurn(c *Principal, cost operation.Cost) error {
 	return g.TakeTurnAs(c, c.Account(), cost)
 }
 
-// TakeTurnAs is takeTurn for a call that the caller makes for another account.
+// TakeTurnAs is TakeTurn for a call that the caller makes for another account.
 func (g *Gate) TakeTurnAs(c *Principal, account Account, cost operation.Cost) error {
 	if c.spending == nil {
 		return nil

@@ -78,7 +78,7 @@ type pager interface {
 	Page(kind string) (surehook.Page, error)
 }
 
-// BeginList is begin for a list. It returns the rows to read.
+// BeginList is Begin for a list. It returns the rows to read.
 func (g *Gate) BeginList(c *Principal, op *operation.Spec, in pager, kind string) (surehook.Page, error) {
 	if err := g.Begin(c, op, in); err != nil {
 		return surehook.Page{}, err
@@ -86,7 +86,7 @@ func (g *Gate) BeginList(c *Principal, op *operation.Spec, in pager, kind string
 	return in.Page(kind)
 }
 
-// BeginWebhook is begin for a use case about one endpoint, which the caller must see.
+// BeginWebhook is Begin for a use case about one endpoint, which the caller must see.
 func (g *Gate) BeginWebhook(ctx context.Context, c *Principal, op *operation.Spec, in any, id string) (*surehook.Endpoint, error) {
 	if err := g.Begin(c, op, in); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (g *Gate) BeginWebhook(ctx context.Context, c *Principal, op *operation.Spe
 	return g.policy.Endpoint(ctx, c, id)
 }
 
-// BeginTenant is begin for a use case that changes the tenant in its path. It returns the tenant's ID.
+// BeginTenant is Begin for a use case that changes the tenant in its path. It returns the tenant's ID.
 func (g *Gate) BeginTenant(c *Principal, op *operation.Spec, in any, idOrUID string) (string, error) {
 	if err := g.Begin(c, op, in); err != nil {
 		return "", err

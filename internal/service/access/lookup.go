@@ -38,7 +38,7 @@ func (p *Policy) Endpoint(ctx context.Context, c *Principal, id string) (*sureho
 	return ep, err
 }
 
-// EndpointFilter is endpoint for an optional webhook_id. Without an ID, it returns an
+// EndpointFilter is Endpoint for an optional webhook_id. Without an ID, it returns an
 // endpoint whose key and tenant are zero, which select everything.
 func (p *Policy) EndpointFilter(ctx context.Context, c *Principal, id string) (*surehook.Endpoint, error) {
 	if id == "" {
@@ -47,9 +47,9 @@ func (p *Policy) EndpointFilter(ctx context.Context, c *Principal, id string) (*
 	return p.Endpoint(ctx, c, id)
 }
 
-// VisibleEndpoints tells which endpoints' deliveries the caller may see: a
-// tenant sees its own, and not that platform endpoints get its events too. The store
-// is asked for those alone that the engine doesn't know.
+// VisibleEndpoints returns a test for whether the caller may see an endpoint's deliveries. A tenant
+// must not learn that platform endpoints get its events too. The test reads the store only for
+// endpoints that the engine has not cached.
 func (p *Policy) VisibleEndpoints(ctx context.Context, c *Principal) func(key int64, id string) bool {
 	if c.IsPlatform() {
 		return func(int64, string) bool { return true }

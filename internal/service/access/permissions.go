@@ -50,10 +50,10 @@ var permissions = []string{surehook.PermEventsWrite, surehook.PermEventsPull, su
 
 var (
 	otherPermission = regexp.MustCompile(`^[a-z][a-z0-9_-]*(:[a-z0-9_.-]+)+$`)
-	ourPermission   = regexp.MustCompile(`^(events|webhooks):`) // where a name that isn't known is a slip
+	ourPermission   = regexp.MustCompile(`^(events|webhooks):`) // an unknown name with these prefixes is a typo
 )
 
-// validPermission tells names that a permission can have.
+// validPermission reports whether name is a built-in permission or a well-formed custom one.
 func validPermission(name string) bool {
 	if name == operation.PermReveal {
 		return true
@@ -61,6 +61,7 @@ func validPermission(name string) bool {
 	return slices.Contains(permissions, name) || len(name) <= 64 && otherPermission.MatchString(name) && !ourPermission.MatchString(name)
 }
 
+// CheckPermission returns an error for the field at path unless name is a valid permission.
 func CheckPermission(path, name string) error {
 	if !validPermission(name) {
 		return surehook.Invalid(path, "must be events:write, events:pull, webhooks:manage, webhooks:reveal, read, admin or a custom permission with a colon, such as mail:read")

@@ -40,6 +40,7 @@ func (Feature) Schema(huma.Registry) *huma.Schema {
 	return schema
 }
 
+// CheckFeatureNames refuses a new link's unknown features.
 func CheckFeatureNames(disabled []Feature) error {
 	for i, f := range disabled {
 		if featureNames[f] == "" {
@@ -95,7 +96,7 @@ func EncodePortalRights(perms []string, disabled []Feature) []string {
 	return stored
 }
 
-// decodePortalRights reverses encodePortalRights. It refuses a feature of a later release,
+// decodePortalRights reverses EncodePortalRights. It refuses a feature of a later release,
 // which this node could not enforce.
 func decodePortalRights(stored []string) (perms []string, disabled []Feature, err error) {
 	if len(stored) == 0 || !strings.HasPrefix(stored[0], disabledPrefix) {
@@ -115,8 +116,8 @@ func decodePortalRights(stored []string) (perms []string, disabled []Feature, er
 	return perms, disabled, nil
 }
 
-// PortalPermissions are those that a portal can have beside those that event types
-// require.
+// PortalPermissions are the permissions that a portal can have, besides the custom ones that
+// event types require.
 var PortalPermissions = []string{surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsPull}
 
 // CheckPortalPermissions refuses permissions that a link cannot have. Without admin, the

@@ -68,8 +68,8 @@ func (c *Principal) Sees(tenant string) bool {
 	return c.Tenant() == "" || c.Tenant() == tenant
 }
 
-// SeesEndpoint reports whether an endpoint does: a partner's keys see its own, and
-// those of its tenants.
+// SeesEndpoint reports whether an endpoint exists for this caller. A partner's keys see the
+// partner's own endpoints and its tenants'.
 func (c *Principal) SeesEndpoint(ep *surehook.Endpoint) bool {
 	if p := c.Partner(); p != "" && ep.Tenant == "" {
 		return ep.Partner == p
@@ -77,7 +77,7 @@ func (c *Principal) SeesEndpoint(ep *surehook.Endpoint) bool {
 	return c.Sees(ep.Tenant)
 }
 
-// Viewer is the caller as the store's listings know it.
+// Viewer returns the caller's scope as a filter for the store's lists.
 func (c *Principal) Viewer() surehook.Viewer {
 	return surehook.Viewer{Tenant: c.Tenant(), Partner: c.Partner(), HideScheduled: !c.SeesScheduled()}
 }

@@ -17,7 +17,7 @@ type tenantDirectory interface {
 }
 
 // TenantID returns the ID of the tenant that a request names by ID or uid. Every tenant
-// in an input goes through it, or through scope.
+// in an input goes through it, or through Scope.
 func (c *Principal) TenantID(name string) (string, error) {
 	return c.resolve(name, tenantDirectory.TenantID)
 }
@@ -38,7 +38,7 @@ func (c *Principal) Scope(name string) (string, error) {
 	return c.scopeBy(name, tenantDirectory.TenantID)
 }
 
-// PublishScope is scope without a read of the store for each event. It refuses a key whose
+// PublishScope is Scope without a read of the store for each event. It refuses a key whose
 // tenant has become a uid: its events would reach no endpoint.
 func (c *Principal) PublishScope(name string) (string, error) {
 	if own := c.Tenant(); own != "" {
@@ -128,6 +128,7 @@ func (t cachedTenants) TenantID(ctx context.Context, name string) (string, error
 	return t.CachedTenantID(ctx, name)
 }
 
+// WithCachedTenants returns a copy of the caller that resolves tenants from the node's cache.
 func (c *Principal) WithCachedTenants() *Principal {
 	cached := *c
 	cached.tenants = cachedTenants{c.tenants}

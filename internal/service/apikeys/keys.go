@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// KeyInput is a key to make.
+// KeyInput is a key to create.
 type KeyInput struct {
 	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
 	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
@@ -21,7 +21,7 @@ type KeyInput struct {
 	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, webhooks:reveal, read and the custom permissions that event types require. A platform key can also have admin, portal:create and catalog:write."`
 }
 
-// KeyView is a key as it is shown: never itself.
+// KeyView describes a key, without its token.
 type KeyView struct {
 	ID          string              `json:"id" doc:"The object's ID."`
 	Name        string              `json:"name" doc:"The display name."`

@@ -44,7 +44,7 @@ func (t Timestamp) MarshalJSON() ([]byte, error) {
 	return []byte(t.Time().Format(`"` + layout + `"`)), nil
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote.
+// UnmarshalJSON implements json.Unmarshaler.
 func (t *Timestamp) UnmarshalJSON(data []byte) error {
 	return (*time.Time)(t).UnmarshalJSON(data)
 }

@@ -1,8 +1,8 @@
 // Package catalog holds the event types. It caches them, validates events against their
 // schemas, and plans and applies imports.
 //
-// It knows nothing about callers. Package service authorizes each call and hides the types
-// that a caller may not see, so only the use cases may import this package.
+// It knows nothing about callers. The use cases authorize each call and hide the types
+// that a caller may not see, so only they may import this package.
 package catalog
 
 import (

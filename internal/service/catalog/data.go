@@ -158,7 +158,7 @@ func dataPath(tokens []string) string {
 	return path.String()
 }
 
-// Validation computes with exact fractions: 1e999999999 would be a number of a
+// Validation computes with exact fractions: 1e999999999 would be a number with a
 // billion digits.
 const (
 	maxDigits   = 1000

@@ -17,7 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// viewWebhook shows an endpoint. A URL and headers may hold the
+// viewWebhook returns an endpoint's view. A URL and headers may hold the
 // receiver's own secrets, so only keys that manage webhooks see them.
 func (s *Service) viewWebhook(c *access.Principal, e *surehook.Endpoint) WebhookView {
 	v := WebhookView{ID: e.ID, Scope: string(e.Scope()), TenantID: apitypes.NullString(e.Tenant), PartnerID: apitypes.NullString(e.Partner), Target: target(e),

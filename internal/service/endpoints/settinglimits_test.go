@@ -83,7 +83,7 @@ func TestTheEngineHasTheLimitsOfTheAPI(t *testing.T) {
 		if limit.path == "session_id" { // the engine only looks it up
 			continue
 		}
-		check := func(n int) error { // newWebhook does not apply the schema
+		check := func(n int) error { // NewWebhook does not apply the schema
 			_, err := s.Engine.CheckWebhook(t.Context(), *must(endpoints.NewWebhook(t.Context(), endpoints.PolicyOf(s.Endpoints), c, inputOfSize(t, limit, n, url))))
 			return err
 		}

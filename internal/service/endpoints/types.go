@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/pull"
 )
 
-// Limits override the profile's, within bounds.
+// Limits overrides the limits of an endpoint's profile.
 type Limits struct {
 	WaitsMS       []int64 `json:"waits_ms,omitempty" maxItems:"100" doc:"The retry delays in milliseconds, each from 1 to 86400000."`
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
@@ -75,7 +75,7 @@ type WebhookInput struct {
 	UID                string                   `json:"uid,omitempty" maxLength:"256" doc:"Your own name for the endpoint, unique within its tenant, its partner or the platform. It may contain letters, digits, hyphens, underscores and periods."`
 }
 
-// WebhookPatch changes an endpoint: what is absent stays.
+// WebhookPatch changes an endpoint. An absent field keeps its value.
 type WebhookPatch struct {
 	URL         *string                              `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once."`
 	Description apitypes.Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
@@ -113,7 +113,7 @@ func (b *WebhookPatch) domain() engine.Patch {
 	return p
 }
 
-// WebhookView is an endpoint as it is shown: never with a secret.
+// WebhookView is an endpoint in a response. It never has the signing secret.
 type WebhookView struct {
 	ID                  string              `json:"id" doc:"The object's ID."`
 	Scope               string              `json:"scope" doc:"Who owns the endpoint: tenant, partner or platform."`
@@ -196,7 +196,7 @@ func checkTarget(b *WebhookInput) error {
 	return nil
 }
 
-// inSequence is the ordering that isn't the default.
+// inSequence is the ordering of an endpoint that receives each owner's events in order.
 const inSequence = "sequence"
 
 func ordering(ordered bool) string {

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// AuditView is one change.
+// AuditView is an entry of the audit log.
 type AuditView struct {
 	At        apitypes.Timestamp  `json:"at" doc:"When the change was made."`
 	Actor     string              `json:"actor" doc:"The ID of the API key that made the change, or system."`

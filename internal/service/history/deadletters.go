@@ -17,7 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// DeadLetterView is a delivery that ended dead.
+// DeadLetterView is a delivery that has failed permanently.
 type DeadLetterView struct {
 	ID         string              `json:"id" doc:"The object's ID."`
 	EventID    string              `json:"event_id" doc:"The event's ID."`
@@ -57,7 +57,7 @@ type ListDeadLettersRequest struct {
 	Data      bool      `query:"data" doc:"Whether to include event data. This limits a page to 50 items, and ends it after 16 MiB of data."`
 }
 
-// deadWithData bounds a page that has the events' data.
+// deadWithData limits the size of a page that includes the events' data.
 const deadWithData = 50
 
 // ListDeadLetters lists dead letters.
@@ -148,7 +148,7 @@ type DeadLettersRequest struct {
 	} `nameHint:"IdsInBody"`
 }
 
-// letters reads the dead letters that a request names, all or none.
+// letters reads the dead letters that a request names. It fails if one is missing.
 func (s *Service) letters(ctx context.Context, c *access.Principal, ids []string) ([]*surehook.DeadLetter, error) {
 	out := make([]*surehook.DeadLetter, len(ids))
 	for i, id := range ids {
@@ -168,7 +168,7 @@ func (s *Service) letters(ctx context.Context, c *access.Principal, ids []string
 type batchOf struct {
 	hook string
 	keys []int64
-	at   []int // where they stood in the request
+	at   []int // their positions in the request
 }
 
 func (b *batchOf) path(i int) string { return fmt.Sprintf("ids[%d]", b.at[min(i, len(b.at)-1)]) }
@@ -209,7 +209,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in
 		}
 		ctx := claim.Local(ctx) // only first attempts are delayed, and each endpoint would wait again
 		batches := byHook(letters)
-		for _, b := range batches { // nothing is queued unless everything can be
+		for _, b := range batches { // check every endpoint before anything is queued
 			if _, err := s.e.CheckReplay(ctx, b.hook, b.keys, b.path); err != nil {
 				return nil, err
 			}

@@ -35,7 +35,7 @@ type AttemptView struct {
 	Test           bool                `json:"test,omitempty" doc:"Whether this was a test event."`
 }
 
-// Phases are the parts of an attempt's time.
+// Phases divides an attempt's duration.
 type Phases struct {
 	ResolveMS float64 `json:"resolve_ms" doc:"DNS lookup."`
 	ConnectMS float64 `json:"connect_ms" doc:"TCP connection."`
@@ -56,7 +56,7 @@ func ViewAttempt(ctx context.Context, policy *access.Policy, c *access.Principal
 			WriteMS: apitypes.Millis(a.Phases.Write), WaitMS: apitypes.Millis(a.Phases.Wait), ReadMS: apitypes.Millis(a.Phases.Read)}}
 }
 
-// DeliveryView is an event at an endpoint.
+// DeliveryView is the delivery of one event to one endpoint.
 type DeliveryView struct {
 	EventID       string              `json:"event_id" doc:"The event's ID."`
 	EventType     string              `json:"event_type" doc:"The event's type."`
@@ -102,7 +102,7 @@ func (s *Service) ListDeliveries(ctx context.Context, c *access.Principal, in Li
 		})
 }
 
-// ByDelivery names an event at an endpoint.
+// ByDelivery names a delivery by its endpoint and its event.
 type ByDelivery struct {
 	apitypes.ByWebhook
 	EventID  string `path:"event_id" doc:"The event's ID."`

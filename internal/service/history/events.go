@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// EventView is an event as it is shown.
+// EventView is an event in a response.
 type EventView struct {
 	ID         string              `json:"id" doc:"The object's ID."`
 	Alias      string              `json:"alias,omitempty" doc:"Present if another tenant used the same event ID first. Partner and platform endpoints receive the alias as webhook-id. To get such an event with a partner key, use the alias or pass tenant_id."`
@@ -51,7 +51,7 @@ type EventView struct {
 	Match *TextMatch `json:"-"` // see ListEventsRequest.Excerpts
 }
 
-// Fate is what became of an event: its deliveries by status.
+// Fate counts an event's deliveries by status.
 type Fate struct {
 	Pending   int  `json:"pending"`
 	Succeeded int  `json:"succeeded"`
@@ -60,7 +60,7 @@ type Fate struct {
 	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
 }
 
-// mostFates is how far the deliveries of an event are counted.
+// mostFates limits each count in a Fate.
 const mostFates = 100
 
 func viewFate(f surehook.Fate, disabled int) *Fate {
@@ -81,7 +81,7 @@ func (s *Service) viewEvent(c *access.Principal, e *surehook.Event) EventView {
 	if e.Message != nil {
 		v.UID, v.Tags = e.Message.UID, e.Message.Tags
 	}
-	if c.Tenant() == "" { // no tenant need know that another one has its id
+	if c.Tenant() == "" { // an alias would tell a tenant that another one uses the same ID
 		v.Alias = e.Alias
 	}
 	v.CloudEvent, _, _, _ = surehook.SplitCloudEvent(e.Data)
@@ -329,7 +329,7 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *access.Principal, in a
 	return surehook.Invalid("tenant_id", "is required, because several tenants have an event with this ID: "+candidates)
 }
 
-// EventPage asks for a page of what belongs to an event.
+// EventPage selects a page of an event's deliveries, attempts or endpoints.
 type EventPage struct {
 	apitypes.ByEvent
 	paging.Listing

@@ -60,7 +60,7 @@ func (s *Service) planProfiles(ctx context.Context, list []NamedProfile) (*profi
 	return plan, invalid.Err()
 }
 
-// warnOfDefault adds defaultChangeWarnings to the new default profile, or else to the old one.
+// warnOfDefault adds DefaultChangeWarnings to the new default profile, or else to the old one.
 func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
 	before, err := s.profiles.DefaultProfile(ctx)
 	if err != nil {

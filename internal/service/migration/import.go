@@ -170,7 +170,7 @@ func (im *importBatch) plan(ctx context.Context, c *access.Principal) ([]*import
 	return rows, nil
 }
 
-// identify validates the fields as begin would, and returns the endpoint's name.
+// identify validates the fields as Gate.Begin would, and returns the endpoint's name.
 func (b *ImportedWebhook) identify(c *access.Principal, in *ImportWebhooksInput) (storage.EndpointName, error) {
 	if err := cmp.Or(validation.Check(operation.ImportWebhooks, b, ""), refusePlaceholders(&b.WebhookInput), b.checkEmpty(in.EmptyEventTypes)); err != nil {
 		return storage.EndpointName{}, err
@@ -255,7 +255,7 @@ func (im *importBatch) patch(ctx context.Context, c *access.Principal, ep *sureh
 	case b.Urgency != "" && b.Urgency != ep.Urgency:
 		return engine.Patch{}, surehook.Invalid("urgency", fixed)
 	}
-	whole := b.WebhookInput // with the stored values that newWebhook has to see
+	whole := b.WebhookInput // with the stored values that NewWebhook has to see
 	whole.URL = cmp.Or(b.URL, ep.URL)
 	if ep.Pulled() {
 		whole.Target = endpoints.TargetPull

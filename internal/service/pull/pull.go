@@ -52,7 +52,7 @@ func (s *Service) PullWebhook(ctx context.Context, c *access.Principal, in PullW
 }
 
 // permitted refuses pages with events whose type requires a permission that the key
-// lacks. A page isn't acknowledged by being asked for, so they wait for another key.
+// lacks. Reading does not acknowledge a page, so the events remain for another key.
 func (s *Service) permitted(c *access.Principal, pull pullFunc) pullFunc {
 	return func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		page, err := pull(ctx, req)
@@ -93,7 +93,7 @@ func withinPartner(c *access.Principal, tenant string, pull pullFunc) pullFunc {
 	}
 }
 
-// serveInbox answers with a page, or with a stream.
+// serveInbox returns a page or a stream.
 func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inboxRef, in *PullOptions, pull pullFunc) (*PullResult, error) {
 	pull = s.permitted(c, s.whileActive(c, withinPartner(c, inbox.tenant, pull)))
 	if in.Stream || in.Wait > 0 {
@@ -129,7 +129,7 @@ func (s *Service) pullUntilClosing(ctx context.Context, req engine.PullRequest, 
 	return pull(ctx, req)
 }
 
-// untilClosing ends with the request, or when the server stops taking requests.
+// untilClosing returns a context that also ends when the server stops taking requests.
 func (s *Service) untilClosing(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(s.closing, cancel)
@@ -167,7 +167,7 @@ func (s *Service) AckWebhook(ctx context.Context, c *access.Principal, in AckWeb
 	return acked(s.e.Acknowledge(ctx, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.InboxPartner(ep.Tenant)}))
 }
 
-// InboxView is how full an inbox is.
+// InboxView is the size of an inbox.
 type InboxView struct {
 	Events   int64              `json:"events" doc:"The number of unacknowledged events. Can lag by a few seconds."`
 	Bytes    int64              `json:"bytes" doc:"The total size of the events' data."`
@@ -183,7 +183,7 @@ func viewInbox(st surehook.InboxState) InboxView {
 func Inboxes(ctx context.Context, store surehook.Store, keys []int64) (map[int64]InboxView, error) {
 	out := make(map[int64]InboxView, len(keys))
 	if len(keys) == 0 {
-		return out, nil // with none, the store would give all
+		return out, nil // without keys, the store would return every inbox
 	}
 	states, err := store.InboxStates(ctx, keys...)
 	for _, st := range states {

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// PullSessionView is a session that pulls.
+// PullSessionView is a pull session in a response.
 type PullSessionView struct {
 	ID        string              `json:"id" doc:"The object's ID."`
 	TenantID  apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
@@ -30,7 +30,7 @@ func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
 		SeenAt: apitypes.Timestamp(p.SeenAt), EndedAt: apitypes.Timestamp(p.EndedAt), EndReason: apitypes.NullString(p.EndReason), Inbox: in}
 }
 
-// BySession names a session, in the caller's scope or that of a tenant which it sees.
+// BySession names a session, in the caller's scope or in a tenant that the caller sees.
 type BySession struct {
 	ID       string `path:"id" maxLength:"200" doc:"The session's ID, which you choose."`
 	TenantID string `query:"tenant_id" doc:"The session's tenant. Defaults to the API key's scope."`
@@ -159,7 +159,7 @@ func (s *Service) AckSession(ctx context.Context, c *access.Principal, in AckSes
 	return acked(s.e.AcknowledgeSession(ctx, of, in.ID, engine.AckRequest{Cursor: in.Body.Cursor, Partner: c.InboxPartner(of.Tenant)}, c.Actor()))
 }
 
-// beginSession is begin for a use case about one pull session. It returns the session's scope.
+// beginSession is Gate.Begin for a use case about one pull session. It returns the session's scope.
 func (s *Service) beginSession(c *access.Principal, op *operation.Spec, in any, session BySession) (engine.SessionScope, error) {
 	if err := s.gate.Begin(c, op, in); err != nil {
 		return engine.SessionScope{}, err

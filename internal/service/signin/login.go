@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 )
 
-// How long a session lasts: so long without a request, and so long at most.
+// The idle timeout and the lifetimes of sessions, and how often their use is recorded.
 const (
 	idleFor      = time.Hour
 	consoleFor   = 12 * time.Hour

@@ -20,7 +20,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// PortalLinkInput asks for a link.
+// PortalLinkInput is a link to create.
 type PortalLinkInput struct {
 	TenantID    string   `json:"tenant_id" minLength:"1" maxLength:"200" doc:"The tenant's ID."`
 	ExpiresIn   int      `json:"expires_in,omitempty" minimum:"10" maximum:"86400" default:"300" doc:"Seconds until the unused link expires."`

@@ -70,7 +70,7 @@ func (s *Service) GetInUse(ctx context.Context, c *access.Principal, in apitypes
 	return &InUse{Sentinels: len(sentinels) > 0, Sessions: len(sessions) > 0}, nil
 }
 
-// PendingView counts deliveries that are still to do.
+// PendingView counts pending deliveries.
 type PendingView struct {
 	Owned     int64              `json:"owned" doc:"Deliveries that a node has queued or is sending."`
 	Due       int64              `json:"due" doc:"Deliveries that are due but not yet queued."`
@@ -79,7 +79,7 @@ type PendingView struct {
 	OldestDue apitypes.Timestamp `json:"oldest_due_at"`
 }
 
-// LanesView is where a node's lanes stand.
+// LanesView summarizes a node's lanes.
 type LanesView struct {
 	Lanes    int   `json:"lanes" doc:"The number of endpoint queues."`
 	Queued   int   `json:"queued" doc:"The number of deliveries in memory."`
@@ -152,7 +152,7 @@ func (s *Service) ListNodes(ctx context.Context, c *access.Principal, in apitype
 	return out, nil
 }
 
-// mostLanes bounds how many lanes are listed: all of them would be as many as endpoints.
+// mostLanes limits the list of lanes, of which each endpoint can have one.
 const mostLanes = 20
 
 // ListQueues lists this node's busiest queues.
@@ -164,7 +164,7 @@ func (s *Service) ListQueues(_ context.Context, c *access.Principal, in apitypes
 	return &paging.List[LaneView]{Items: apitypes.MapSlice(s.e.Lanes(mostLanes), view)}, nil
 }
 
-// LaneView is where an endpoint's lane stands on a node.
+// LaneView is the state of an endpoint's lane on a node.
 type LaneView struct {
 	WebhookID apitypes.NullString `json:"webhook_id" doc:"The endpoint's ID."`
 	Queued    int                 `json:"queued" doc:"The number of deliveries in memory."`

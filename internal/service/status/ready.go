@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// readiness remembers for a moment whether the store could be written.
+// readiness caches for a second whether the store is writable.
 type readiness struct {
 	mu  sync.Mutex
 	at  time.Time

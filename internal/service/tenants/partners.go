@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// PartnerInput names a partner.
+// PartnerInput is a partner to create or update.
 type PartnerInput struct {
 	Name   apitypes.Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Unchanged if omitted."`
 	Status string                    `json:"status,omitempty" enum:"active,suspended" doc:"The partner's status. Unchanged if omitted. A new partner is active by default."`

@@ -14,7 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// TenantInput names a tenant.
+// TenantInput is a tenant to create or replace.
 type TenantInput struct {
 	Name       string `json:"name,omitempty" maxLength:"200" doc:"The display name."`
 	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`

@@ -16,7 +16,7 @@ import (
 // followFor is how long after a retry the event's page reloads itself to show the result.
 const followFor = time.Minute
 
-// shortWaits are the reasons of a service.RetryWait that usually end within followFor.
+// shortWaits are the reasons of a history.RetryWait that usually end within followFor.
 var shortWaits = []string{"", "concurrency", "rate_limit", "retry_after", "other_node", "store"}
 
 // retryStatus is the state of the retry that led to the page.
