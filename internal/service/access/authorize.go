@@ -3,6 +3,7 @@ package access
 import (
 	"slices"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -39,6 +40,11 @@ func (c *Principal) granted(name string) bool { return c.May(storedPermission(na
 
 // Allowed reports whether the caller's permissions and scope allow an operation.
 func (c *Principal) Allowed(op *operation.Spec) bool { return c.Authorize(op.Access) == nil }
+
+// KeyAllows is Principal.Allowed for a page that has only its session's key, and decides what to offer.
+func KeyAllows(key *surehook.APIKey, op *operation.Spec) bool {
+	return (&Principal{Key: key}).Allowed(op)
+}
 
 // missingPermission refuses a caller that has none of an operation's permissions.
 func (c *Principal) missingPermission(access operation.Access) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/agents"
 	"github.com/surehook/surehook/internal/service/apikeys"
@@ -281,7 +282,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 // invoke calls a use case by name.
 func invoke(t *testing.T, s *servicetest.Node, c *access.Principal, method string, in any) (any, error) {
 	var call reflect.Value
-	for _, part := range parts(s) {
+	for _, part := range reflect.ValueOf(s.Parts).Elem().Fields() {
 		if found := part.MethodByName(method); found.IsValid() {
 			call = found
 		}
@@ -292,14 +293,6 @@ func invoke(t *testing.T, s *servicetest.Node, c *access.Principal, method strin
 		err = receipts[0].Err
 	}
 	return out[0].Interface(), err
-}
-
-// parts returns every value whose methods an interface can call.
-func parts(s *servicetest.Node) (all []reflect.Value) {
-	for _, part := range reflect.ValueOf(s.Parts).Elem().Fields() {
-		all = append(all, part)
-	}
-	return all
 }
 
 func must[T any](v T, err error) T { return servicetest.Must(v, err) }
@@ -332,16 +325,36 @@ func TestAccessToEveryUseCase(t *testing.T) {
 	}
 }
 
+// withoutRule lists the methods of service.Parts that are not use cases, by the reason why they need no rule.
+var withoutRule = []string{
+	// They establish or limit the caller.
+	"Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "Reauthenticate", "ReserveOutbound",
+	// They apply the rule of another use case.
+	"AcceptSecondarySecret", "SubscriptionWarnings",
+	// They return only what the public catalog shows, or what the caller gave them.
+	"CatalogTypes", "DefaultProfile", "DestinationTypes", "ExampleRequest", "NewRequestID", "OfferSecondarySecret", "OpenReturnURL", "RecentDefaultProfile", "SealReturnURL",
+	// They make the node read its stored state again.
+	"AccessChanged", "ForgetDefault", "ForgetKeys",
+	// They are for the server itself, and for the sources that the operator declared.
+	"BudgetStats", "Close", "EndWaits", "NodeProblems", "Ready", "ShareDiskFull",
+	"NewBypass", "PublishFromSource", "SaveSourceBookmark", "SourceBookmark", "StoreIncarnation",
+}
+
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {
-	known := []string{"AcceptSecondarySecret", "Admit", "Authenticate", "AuthenticateAppToken", "AuthenticateSession", "AuthenticateSvix", "AuthorizeScrape", "BudgetStats", "CatalogTypes", "Close", "DefaultProfile", "DestinationTypes", "EndWaits", "ExampleRequest", "NewBypass", "NewRequestID", "NodeProblems", "OfferSecondarySecret", "OpenReturnURL", "PublishFromSource", "Ready", "RecentDefaultProfile", "ReserveOutbound", "SaveSourceBookmark", "SealReturnURL", "ShareDiskFull", "SourceBookmark", "StoreIncarnation", "SubscriptionWarnings"}
+	known := slices.Clone(withoutRule)
 	for _, u := range useCases(fixture{}) {
 		known = append(known, u.method)
 	}
-	for _, part := range parts(servicetest.New(t)) {
-		for m := range part.Type().Methods() {
+	owners := map[string]string{}
+	for part := range reflect.TypeFor[service.Parts]().Fields() {
+		for m := range part.Type.Methods() {
 			if !slices.Contains(known, m.Name) {
-				t.Errorf("add %s to useCases", m.Name)
+				t.Errorf("add %s.%s to useCases", part.Name, m.Name)
 			}
+			if other, taken := owners[m.Name]; taken {
+				t.Errorf("%s and %s both have %s, but useCases needs unique names", other, part.Name, m.Name)
+			}
+			owners[m.Name] = part.Name
 		}
 	}
 }

@@ -56,6 +56,9 @@ func ViewAttempt(ctx context.Context, policy *access.Policy, c *access.Principal
 			WriteMS: apitypes.Millis(a.Phases.Write), WaitMS: apitypes.Millis(a.Phases.Wait), ReadMS: apitypes.Millis(a.Phases.Read)}}
 }
 
+// MaxPendingCount limits a count of one endpoint's pending deliveries.
+const MaxPendingCount = 10_000
+
 // DeliveryView is the delivery of one event to one endpoint.
 type DeliveryView struct {
 	EventID       string              `json:"event_id" doc:"The event's ID."`

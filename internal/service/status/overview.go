@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
@@ -205,9 +206,6 @@ func (s *Service) GetWebhookQueue(ctx context.Context, c *access.Principal, in a
 	return out, nil
 }
 
-// MaxPendingCount limits a count of one endpoint's pending deliveries.
-const MaxPendingCount = 10_000
-
 // PendingCount counts an endpoint's pending deliveries.
 type PendingCount struct {
 	Deliveries int                `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
@@ -225,8 +223,8 @@ func (s *Service) CountPending(ctx context.Context, c *access.Principal, in apit
 	if !c.SeesScheduled() {
 		count = s.caps.Schedule.WaitingUnscheduled
 	}
-	w, err := count(ctx, ep.Key, MaxPendingCount+1)
+	w, err := count(ctx, ep.Key, history.MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
 	n := w.Deliveries + l.Queued + l.InFlight
-	return &PendingCount{Deliveries: min(n, MaxPendingCount), More: n > MaxPendingCount, NextAt: apitypes.Timestamp(w.Next)}, err
+	return &PendingCount{Deliveries: min(n, history.MaxPendingCount), More: n > history.MaxPendingCount, NextAt: apitypes.Timestamp(w.Next)}, err
 }

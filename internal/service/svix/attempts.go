@@ -13,7 +13,6 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
-	"github.com/surehook/surehook/internal/service/status"
 )
 
 var errNoAttempt = surehook.Errorf(surehook.NotFound, "no such attempt")
@@ -154,6 +153,6 @@ func (s *Service) CountAttempts(ctx context.Context, c *access.Principal, in Mes
 	}
 	sum.StatsBucket = buckets[0]
 	sum.Unattempted, err = s.caps.MessageLog.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until,
-		ScanLimit: status.MaxPendingCount, HideScheduled: !c.SeesScheduled()})
+		ScanLimit: history.MaxPendingCount, HideScheduled: !c.SeesScheduled()})
 	return sum, err
 }

@@ -72,6 +72,7 @@ func (c *checkedCode) check(t *testing.T, path string, files ...*ast.File) check
 	t.Helper()
 	info := &types.Info{
 		Types:      map[ast.Expr]types.TypeAndValue{},
+		Uses:       map[*ast.Ident]types.Object{},
 		Selections: map[*ast.SelectorExpr]*types.Selection{},
 	}
 	config := types.Config{Importer: c.importer}

@@ -52,7 +52,7 @@ func bypassesService(method *types.Func) bool {
 		return true
 	}
 	return pkg == module && types.IsInterface(receiver) || strings.HasPrefix(pkg, module+"/store/") ||
-		slices.Contains([]string{"*" + module + "/engine.Engine", "*" + module + "/internal/sentinel.Service", module + "/internal/service.Shared"}, receiver.String())
+		slices.Contains([]string{"*" + module + "/engine.Engine", "*" + module + "/internal/sentinel.Service"}, receiver.String())
 }
 
 // The catalog does not authorize its callers. The test above covers a transport that gets

@@ -134,7 +134,7 @@ func (v View) Tests(untested bool) bool {
 }
 
 func (v View) allowed(op *operation.Spec) bool {
-	return v.Key != nil && (&access.Principal{Key: v.Key}).Allowed(op)
+	return v.Key != nil && access.KeyAllows(v.Key, op)
 }
 
 // Manage reports whether the session has all of webhooks:manage. An app token can have only parts of it.
