@@ -17,8 +17,8 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// SentinelInput is a sentinel to create, in the full form (match, until, target) or in the short
-// form for a session (subject or prUrl, and sessionId).
+// SentinelInput asks for a sentinel: in full (match, until, target), or in short for a
+// session (subject or prUrl, and sessionId).
 type SentinelInput struct {
 	Match    []sentinel.MatchClause `json:"match,omitempty" maxItems:"50" doc:"The match rules. An event must satisfy at least one."`
 	Until    SentinelUntil          `json:"until,omitempty" required:"false"`
@@ -35,7 +35,7 @@ type SentinelInput struct {
 	Urgency   string   `json:"urgency,omitempty" enum:"fyi,next-turn,steer,interrupt" doc:"Short form: the urgency passed to the session. Defaults to next-turn."`
 }
 
-// SentinelUntil is an object in the full form, and a string in the short form.
+// SentinelUntil is an object, or in short a word.
 type SentinelUntil struct {
 	sentinel.Until
 	word string
@@ -118,7 +118,7 @@ type DeletedSentinel struct {
 	ID string `json:"id" doc:"The object's ID."`
 }
 
-// watcher converts the caller for package sentinel.
+// watcher is the caller as the sentinels' service knows it.
 func watcher(c *access.Principal, tenant string) sentinel.Caller {
 	w := sentinel.Caller{Principal: c.Key.ID, Tenant: tenant, Manages: c.May(surehook.PermWebhooksManage), Sees: c.SeesEndpoint, Actor: c.Actor()}
 	if tenant == "" {
@@ -285,7 +285,7 @@ func (s *Service) PollSentinel(ctx context.Context, c *access.Principal, in apit
 	return &PollResult{ID: in.ID, Events: n}, nil
 }
 
-// SentinelProviderView describes a provider of sentinels' events.
+// SentinelProviderView is a way by which events come.
 type SentinelProviderView struct {
 	Slug    string `json:"slug" doc:"The provider's name."`
 	Default bool   `json:"default" doc:"Whether sentinels use this provider by default."`

@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// HistoryView is an entry of an endpoint's audit log.
+// HistoryView is one thing that was done to an endpoint.
 type HistoryView struct {
 	At        apitypes.Timestamp  `json:"at" doc:"When the change was made."`
 	Action    string              `json:"action" doc:"The audit log action, such as webhook.create, webhook.update, webhook.disable, webhook.enable, webhook.rotate_secret, webhook.revoke_previous_secret or webhook.replay."`
@@ -38,7 +38,7 @@ func (s *Service) ListWebhookHistory(ctx context.Context, c *access.Principal, i
 	}
 	return paging.NewList("history", p, rows, func(a surehook.AuditEntry) int64 { return a.Key }, func(a surehook.AuditEntry) (HistoryView, bool) {
 		v := HistoryView{At: apitypes.Timestamp(a.At), Action: a.Action}
-		if c.IsPlatform() || a.Actor == c.Key.ID || a.Actor == "system" || strings.HasPrefix(a.Actor, "ses_") { // a portal session belongs to the tenant
+		if c.IsPlatform() || a.Actor == c.Key.ID || a.Actor == "system" || strings.HasPrefix(a.Actor, "ses_") { // a portal's session is the tenant's own
 			v.Actor, v.ActorName = apitypes.NullString(a.Actor), apitypes.NullString(a.ActorName)
 		}
 		v.Details = credential.WithoutReplaced(a.Details)

@@ -35,7 +35,7 @@ type AttemptView struct {
 	Test           bool                `json:"test,omitempty" doc:"Whether this was a test event."`
 }
 
-// Phases divides an attempt's duration.
+// Phases are the parts of an attempt's time.
 type Phases struct {
 	ResolveMS float64 `json:"resolve_ms" doc:"DNS lookup."`
 	ConnectMS float64 `json:"connect_ms" doc:"TCP connection."`
@@ -59,7 +59,7 @@ func ViewAttempt(ctx context.Context, policy *access.Policy, c *access.Principal
 // MaxPendingCount limits a count of one endpoint's pending deliveries.
 const MaxPendingCount = 10_000
 
-// DeliveryView is the delivery of one event to one endpoint.
+// DeliveryView is an event at an endpoint.
 type DeliveryView struct {
 	EventID       string              `json:"event_id" doc:"The event's ID."`
 	EventType     string              `json:"event_type" doc:"The event's type."`
@@ -105,7 +105,7 @@ func (s *Service) ListDeliveries(ctx context.Context, c *access.Principal, in Li
 		})
 }
 
-// ByDelivery names a delivery by its endpoint and its event.
+// ByDelivery names an event at an endpoint.
 type ByDelivery struct {
 	apitypes.ByWebhook
 	EventID  string `path:"event_id" doc:"The event's ID."`

@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// ReplayInput selects the events to deliver again.
+// ReplayInput says which events to deliver again.
 type ReplayInput struct {
 	IDs        []string   `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to replay. Cannot be combined with a time range."`
 	Since      *time.Time `json:"since,omitempty" doc:"Replay events that occurred at or after this time. Events older than the replay window (30 days, or the retention period if shorter) are skipped."`
@@ -27,7 +27,7 @@ type ReplayInput struct {
 	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"Leave out events that were accepted before this time, whenever they occurred. With the status missed, a scheduled event whose delivery failed counts as accepted at its deliver_at. It makes since optional."`
 }
 
-// Queued is the result of a replay.
+// Queued tells what a replay did.
 type Queued struct {
 	Queued     int         `json:"queued" doc:"The number of deliveries queued."`
 	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
@@ -123,7 +123,7 @@ func (s *Service) startReplay(ctx context.Context, c *access.Principal, ep *sure
 		return nil, surehook.Invalid("ids", "cannot be combined with a time range")
 	}
 	if in.Background {
-		// The job runs without a caller, so check every subscribed type now.
+		// Whoever asked is gone when the job meets the events.
 		if err := s.policy.PermitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 			return nil, err
 		}

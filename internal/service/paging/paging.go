@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// A cursor is a version, a key, and a checksum of both and of the kind of list. A damaged
-// cursor, or one from another list, is therefore refused instead of being misread.
+// A cursor is a version, a key, and a check over both and the listing, so that
+// a mangled one, or one of another listing, is refused and not misread.
 const (
 	cursorVersion = 1
 	// ChecksumLen is the length of a Checksum.
@@ -21,7 +21,7 @@ const (
 	cursorLen   = 1 + 8 + ChecksumLen
 )
 
-// Listing is embedded in the input of every list.
+// Listing is what every listing takes.
 type Listing struct {
 	Cursor string `query:"cursor" doc:"The value of next from the previous page." maxLength:"64"`
 	Limit  int    `query:"limit" doc:"The maximum number of items to return." minimum:"1" maximum:"1000" default:"100"`
@@ -66,8 +66,9 @@ func (l Listing) Page(kind string) (surehook.Page, error) {
 	return p, nil
 }
 
-// Sift returns a page of the rows that view accepts. It keeps reading until the page is full,
-// because a short or empty page with a cursor would reveal that hidden rows exist.
+// Sift makes a page of rows of which the caller sees only some. It reads on until
+// the page is full of those: a short or an empty one with a next would tell that
+// there are others.
 func Sift[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R, error), key func(R) int64, view func(R) (V, bool)) (*List[V], error) {
 	out := &List[V]{Items: []V{}}
 	full, last := p.Limit-1, int64(0)
@@ -94,8 +95,8 @@ func Sift[R, V any](kind string, p surehook.Page, read func(surehook.Page) ([]R,
 	}
 }
 
-// NewList returns the page of the given rows. view may hide some. The next page starts after
-// the last row of this one, whether that row is shown or not.
+// NewList makes a page of rows. view may hide some; the next page starts after
+// the last row of this one, shown or not.
 func NewList[R, V any](kind string, p surehook.Page, rows []R, key func(R) int64, view func(R) (V, bool)) *List[V] {
 	out := &List[V]{}
 	if len(rows) >= p.Limit {

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// PullSessionView is a pull session in a response.
+// PullSessionView is a session that pulls.
 type PullSessionView struct {
 	ID        string              `json:"id" doc:"The object's ID."`
 	TenantID  apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
@@ -30,7 +30,7 @@ func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
 		SeenAt: apitypes.Timestamp(p.SeenAt), EndedAt: apitypes.Timestamp(p.EndedAt), EndReason: apitypes.NullString(p.EndReason), Inbox: in}
 }
 
-// BySession names a session, in the caller's scope or in a tenant that the caller sees.
+// BySession names a session, in the caller's scope or that of a tenant which it sees.
 type BySession struct {
 	ID       string `path:"id" maxLength:"200" doc:"The session's ID, which you choose."`
 	TenantID string `query:"tenant_id" doc:"The session's tenant. Defaults to the API key's scope."`

@@ -14,21 +14,21 @@ import (
 
 // LoginRule grants the permissions and scope of a key to OIDC users whose claim has a value.
 type LoginRule struct {
-	Claim string // its name, or a dotted path to a nested claim
-	Value string // the whole value, or * and a suffix
+	Claim string // its name; with dots where it is within another
+	Value string // the whole of it, or what it ends with after a *
 	Key   surehook.APIKey
 	Text  string // as it was configured
 }
 
-// roles names sets of permissions. A rule can also name single permissions.
+// roles are names of many permissions. Any other permission goes by its own name.
 var roles = map[string][]string{
 	"read":   {surehook.PermRead},
 	"manage": {surehook.PermRead, surehook.PermWebhooksManage},
 	"admin":  {surehook.PermRead, surehook.PermWebhooksManage, surehook.PermEventsWrite, surehook.PermEventsPull, surehook.PermAdmin},
 }
 
-// ParseLoginRule parses claim=value=role, such as groups=ops=admin. A suffix such as
-// @tenant:acme or @partner:north limits the role to that scope.
+// ParseLoginRule reads claim=value=role, such as groups=ops=admin; @tenant:acme or
+// @partner:north after it bounds it to what is theirs.
 func ParseLoginRule(text string) (LoginRule, error) {
 	claim, rest, ok := strings.Cut(text, "=")
 	i := strings.LastIndex(rest, "=")
@@ -49,7 +49,7 @@ func ParseLoginRule(text string) (LoginRule, error) {
 			r.Key.Partner = id
 		}
 	}
-	perms := map[string]bool{surehook.PermRead: true} // every role can read the console
+	perms := map[string]bool{surehook.PermRead: true} // a console is looked at
 	for _, name := range strings.Split(rights, "+") {
 		name = parse.Trim(name)
 		switch given, role := roles[strings.ToLower(name)]; {
@@ -76,12 +76,12 @@ func (r *LoginRule) Bind(issuer, client string) {
 
 var errUnverified = errors.New("the identity provider has not verified this email address")
 
-// match reports whether the claims have the rule's value.
+// match tells whether claims have what the rule asks for.
 func (r *LoginRule) match(claims map[string]any) (bool, error) {
 	found := false
 	for _, v := range claimValues(claims, r.Claim) {
 		want := r.Value
-		if r.Claim == "email" { // addresses match in any letter case
+		if r.Claim == "email" { // the same mailbox, however it is written
 			v, want = strings.ToLower(v), strings.ToLower(want)
 		}
 		if end, wild := strings.CutPrefix(want, "*"); v == want || wild && v != "" && strings.HasSuffix(v, end) {
@@ -100,7 +100,7 @@ func EmailVerified(claims map[string]any) bool {
 	return flag == true || flag == "true" || flag == "1"
 }
 
-// claimValues returns a claim's string, or the strings in its list.
+// claimValues are a claim's texts, one or many.
 func claimValues(claims map[string]any, name string) []string {
 	v, ok := claims[name]
 	for !ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// StatsWindow selects the period and the step of statistics.
+// StatsWindow says what is summed.
 type StatsWindow struct {
 	Since time.Time `query:"since" doc:"The start of the time range. Defaults to 24 hours ago."`
 	Until time.Time `query:"until" doc:"The end of the time range. Defaults to now."`
@@ -24,7 +24,7 @@ type GetWebhookStatsRequest struct {
 	StatsWindow
 }
 
-// StatsBucket summarizes the attempts of one step.
+// StatsBucket sums the attempts of one step of time.
 type StatsBucket struct {
 	Start     apitypes.Timestamp `json:"start"`
 	Attempts  int64              `json:"attempts" doc:"The number of attempts."`

@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// EraseInput selects the events to erase.
+// EraseInput says whose data to erase.
 type EraseInput struct {
 	IDs        []string `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to erase. An ID that several tenants use needs tenant_id."`
 	TenantID   string   `json:"tenant_id,omitempty" maxLength:"200" doc:"By itself, erases all events of this tenant. With ids or identity_id, names the tenant that they belong to."`
@@ -20,7 +20,7 @@ type EraseInput struct {
 	Next       string   `json:"next,omitempty" maxLength:"64" doc:"The value of next from the previous response, to continue an erasure."`
 }
 
-// EraseOutput counts the erased events and deliveries.
+// EraseOutput tells what was erased.
 type EraseOutput struct {
 	Events     int    `json:"events" doc:"The number of events erased, excluding events that were already erased."`
 	Deliveries int    `json:"deliveries" doc:"The number of pending deliveries that were ended."`
