@@ -74,9 +74,9 @@ func insertEventsSQL(key, now, alias, sequence, join string) string {
 }
 
 // insertPendingSQL is insertEventsSQL for the lists of pendingArgs.
-func insertPendingSQL(event, owner, now, sequence, join string) string {
+func insertPendingSQL(event, epoch, now, sequence, join string) string {
 	return `INSERT INTO surehook.pending (event_key, endpoint_key, id, owner, due, order_key, sequence, attempt, first_attempt, size)
-	SELECT ` + event + `, endpoint, id, ` + owner + `, greatest(` + now + `, deliver_at), nullif(order_key, 0), coalesce(` + sequence + `, 0), 0, 1, size
+	SELECT ` + event + `, endpoint, id, ` + epoch + `, greatest(` + now + `, deliver_at), nullif(order_key, 0), coalesce(` + sequence + `, 0), 0, 1, size
 	FROM (SELECT unnest($1::bigint[]) AS event, unnest($2::bigint[]) AS endpoint, unnest($3::bigint[]) AS id, unnest($4::bigint[]) AS owner,
 		unnest($5::bigint[]) AS order_key, unnest($6::bigint[]) AS sequence, unnest($7::int[]) AS size, unnest($8::bigint[]) AS deliver_at) x` + join
 }

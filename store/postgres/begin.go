@@ -56,5 +56,5 @@ const (
 	beginSchemaChange = beginMaintenance + `; ` + lockTimeout
 
 	// migrationPreamble runs first in the transaction that goose begins.
-	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + ";\n" + lockTimeout + ";\n" + actAsOwner + `;`
+	migrationPreamble = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;\n" + noLimits + ";\n" + lockTimeout + ";\n" + setSchemaRole + `;`
 )

@@ -210,7 +210,7 @@ func (b *appendBatch) guardArgs(in *incarnation, floor *periodFloor) []any {
 }
 
 // rowArgs returns the parameters of directInserts. It marks the events as stored, with
-// provisional keys and owners that take replaces.
+// provisional keys and epochs that take replaces.
 func (b *appendBatch) rowArgs(in *incarnation) []any {
 	for i := range b.refs {
 		if r := &b.refs[i]; !r.needsNoKey() {

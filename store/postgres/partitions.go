@@ -89,7 +89,7 @@ func (p partition) reclaim(ctx context.Context, tx pgx.Tx, schema string) error 
 }
 
 func (p partition) make(ctx context.Context, tx pgx.Tx, schema string) error {
-	if _, err := tx.Exec(ctx, inSchema(actAsOwner, schema)); err != nil {
+	if _, err := tx.Exec(ctx, inSchema(setSchemaRole, schema)); err != nil {
 		return err
 	}
 	if err := p.reclaim(ctx, tx, schema); err != nil {

@@ -358,7 +358,7 @@ func dropReserve(ctx context.Context, conn *pgx.Conn, schema, name string) error
 // fillSQL creates a table of a size without writing to the log. The low fill factor puts
 // each row on a page of its own, which keeps a dump of the table small.
 func fillSQL(schema, name string, bytes int64) string {
-	return inSchema(actAsOwner, schema) + fmt.Sprintf(`; CREATE UNLOGGED TABLE %s.%s WITH (fillfactor = 10, autovacuum_enabled = false) AS
+	return inSchema(setSchemaRole, schema) + fmt.Sprintf(`; CREATE UNLOGGED TABLE %s.%s WITH (fillfactor = 10, autovacuum_enabled = false) AS
 		SELECT repeat('0', 450)::varchar(450) AS filler FROM generate_series(1, %d / current_setting('block_size')::bigint)`, schema, name, bytes)
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // A statement that claims rows by itself has them in a table named changed, and returns each row p with
-// takenColumns. A row without an owner was only parked or unparked.
+// takenColumns. A row that no epoch holds was only parked or unparked.
 //
 // Such a statement also adds the keys of the claimed events to a setting of the transaction, and
 // takenEvents reads those events in the same round trip. A join would prepare a scan of every day's

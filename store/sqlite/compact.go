@@ -76,7 +76,7 @@ func CompactFile(ctx context.Context, path string) (err error) {
 		return surehook.Errorf(surehook.Conflict, "%s is open in another surehook process; stop that process first", filepath.Base(path))
 	}
 	defer func() { err = errors.Join(err, lock.Unlock()) }()
-	inheritOwner(lock.Path())
+	inheritFileOwner(lock.Path())
 	if path, err = filepath.EvalSymlinks(path); err != nil {
 		return unavailable("cannot find the store's file", err)
 	}
@@ -90,7 +90,7 @@ func CompactFile(ctx context.Context, path string) (err error) {
 	if _, err := os.Stat(path + "-wal"); err == nil {
 		return surehook.Errorf(surehook.Conflict, "another program is reading %s; try again when it has finished", filepath.Base(path))
 	}
-	inheritOwner(partial)
+	inheritFileOwner(partial)
 	if err := durable.Rename(partial, path); err != nil {
 		return unavailable("cannot replace the store's file", err)
 	}

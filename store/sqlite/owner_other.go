@@ -2,4 +2,4 @@
 
 package sqlite
 
-func inheritOwner(string) {}
+func inheritFileOwner(string) {}

@@ -38,7 +38,7 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 		return "", surehook.Errorf(surehook.Conflict, "%s is open in another surehook process; stop that process first", filepath.Base(to))
 	}
 	defer func() { err = errors.Join(err, lock.Unlock()) }()
-	inheritOwner(lock.Path())
+	inheritFileOwner(lock.Path())
 	taken, err := occupied(to)
 	if err != nil {
 		return "", err
@@ -58,7 +58,7 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 	if err := checkCopy(ctx, partial); err != nil {
 		return "", err
 	}
-	inheritOwner(partial)
+	inheritFileOwner(partial)
 	if taken {
 		if kept, err = setAside(to); err != nil {
 			return "", err

@@ -160,7 +160,7 @@ func (w *worker) finish() {
 		w.opt.Decided(w.lane.key)
 	}
 	for _, g := range w.scheduler.Release(w.turn.Grant.(*grant), w.now().Sub(w.turn.Started)) {
-		g.Owner().handle(schedule.Granted{Grant: g})
+		g.Lane().handle(schedule.Granted{Grant: g})
 	}
 }
 

@@ -60,6 +60,6 @@ func (n laneNode) Acquire(need fairshare.Need) (schedule.Grant, WaitReason) {
 // Return passes the freed capacity on in other goroutines, because this one holds a lane's lock.
 func (n laneNode) Return(g schedule.Grant) {
 	for _, next := range n.d.scheduler.Release(g.(*grant), 0) {
-		n.d.run(task{f: func() { next.Owner().handle(schedule.Granted{Grant: next}) }})
+		n.d.run(task{f: func() { next.Lane().handle(schedule.Granted{Grant: next}) }})
 	}
 }

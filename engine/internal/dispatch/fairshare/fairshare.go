@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Scheduler grants capacity to flows. T identifies a flow's owner to the caller.
+// Scheduler grants capacity to flows. T is the lane that a flow belongs to.
 type Scheduler[T any] struct {
 	mu       sync.Mutex
 	pools    pools
@@ -37,7 +37,7 @@ type tenant[T any] struct {
 
 // Flow is one endpoint's account with the scheduler.
 type Flow[T any] struct {
-	owner  T
+	lane   T
 	tenant *tenant[T]
 	held   int
 	need   Need
@@ -58,8 +58,8 @@ type Grant[T any] struct {
 	cost int
 }
 
-// Owner returns the owner of the flow that holds the grant.
-func (g *Grant[T]) Owner() T { return g.flow.owner }
+// Lane returns the lane of the flow that holds the grant.
+func (g *Grant[T]) Lane() T { return g.flow.lane }
 
 // Covers reports whether the grant is sufficient for a request of this size.
 func (g *Grant[T]) Covers(bytes int) bool { return cost(bytes) <= g.cost }
@@ -74,7 +74,7 @@ func New[T any](requests, bytes int) *Scheduler[T] {
 }
 
 // Add registers a flow of a tenant.
-func (s *Scheduler[T]) Add(tenantName string, owner T) *Flow[T] {
+func (s *Scheduler[T]) Add(tenantName string, lane T) *Flow[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.tenants[tenantName]
@@ -85,7 +85,7 @@ func (s *Scheduler[T]) Add(tenantName string, owner T) *Flow[T] {
 	t.flows++
 	s.flows++
 	s.pools.resize(s.flows + s.expected)
-	return &Flow[T]{owner: owner, tenant: t, queue: notWaiting}
+	return &Flow[T]{lane: lane, tenant: t, queue: notWaiting}
 }
 
 // Expect reserves capacity for n flows besides those that were added.
@@ -124,7 +124,7 @@ func (s *Scheduler[T]) Acquire(f *Flow[T], need Need) *Grant[T] {
 }
 
 // Release returns a grant that was held for the given time. The caller must pass
-// the resulting grants to their owners.
+// the resulting grants to their flows.
 func (s *Scheduler[T]) Release(g *Grant[T], held time.Duration) []*Grant[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()

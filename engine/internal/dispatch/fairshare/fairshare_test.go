@@ -71,7 +71,7 @@ func TestTenantsGetEqualTime(t *testing.T) {
 		for now := range 3000 {
 			var started []*Grant[int]
 			for _, g := range ending[now] {
-				started = append(started, s.Release(g, time.Duration(latency[g.Owner()]))...)
+				started = append(started, s.Release(g, time.Duration(latency[g.Lane()]))...)
 				for _, f := range flows[:3] {
 					started = append(started, take(s, f, capacity+1, Need{})...)
 				}
@@ -80,10 +80,10 @@ func TestTenantsGetEqualTime(t *testing.T) {
 				started = append(started, take(s, f, capacity+1, Need{})...)
 			}
 			for _, g := range started {
-				took := latency[g.Owner()]
+				took := latency[g.Lane()]
 				ending[now+took] = append(ending[now+took], g)
 				if now >= 500 { // the first to ask takes the whole shared pool at the start
-					held[g.Owner()] += took
+					held[g.Lane()] += took
 				}
 			}
 		}

@@ -105,7 +105,7 @@ func TestABusyThrottleBlocksOnlyExpensiveEvaluations(t *testing.T) {
 	v, ev := NewEvaluator(), event(largeData)
 	cheap := &surehook.Endpoint{Key: 1, Filter: `event.data.l[0] == 2`}
 	costly := &surehook.Endpoint{Key: 2, Filter: `event.data.l.exists(n, n == 2)`}
-	err := v.throttle.do(t.Context(), owner{}, func() {
+	err := v.throttle.do(t.Context(), scope{}, func() {
 		if got, undecided := v.Select([]*surehook.Endpoint{cheap, costly}, ev); len(got) != 1 || got[0] != costly || len(undecided) != 1 {
 			t.Errorf("selected %v", got)
 		}
@@ -140,13 +140,13 @@ func TestATenantsBacklogDoesNotDelayAnotherTenant(t *testing.T) {
 		th, start := newThrottle(), time.Now()
 		var backlog sync.WaitGroup
 		for range 100 {
-			backlog.Go(func() { _ = th.do(t.Context(), owner{tenant: "noisy"}, func() { <-time.After(task) }) })
+			backlog.Go(func() { _ = th.do(t.Context(), scope{tenant: "noisy"}, func() { <-time.After(task) }) })
 		}
 		synctest.Wait()
-		if err := th.do(t.Context(), owner{tenant: "quiet"}, func() {}); err != nil || time.Since(start) > task {
+		if err := th.do(t.Context(), scope{tenant: "quiet"}, func() {}); err != nil || time.Since(start) > task {
 			t.Errorf("waited %v: %v", time.Since(start), err)
 		}
-		if backlog.Wait(); time.Since(start) < 95*task*ownerShare {
+		if backlog.Wait(); time.Since(start) < 95*task*scopeShare {
 			t.Errorf("the backlog took only %v", time.Since(start))
 		}
 		<-time.After(time.Minute)

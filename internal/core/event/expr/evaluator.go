@@ -104,7 +104,7 @@ func (v *Evaluator) cached(kind Kind, ep *surehook.Endpoint, key programKey, sou
 		return c
 	}
 	v.programs[kind].Store(key, c)
-	go func() { _ = v.throttle.do(context.Background(), owner{ep.Tenant, ep.Partner}, build) }() // cannot be canceled
+	go func() { _ = v.throttle.do(context.Background(), scope{ep.Tenant, ep.Partner}, build) }() // cannot be canceled
 	select {
 	case <-c.ready:
 	case <-time.After(compileWait):
@@ -193,11 +193,11 @@ func (v *Evaluator) evaluate(ctx context.Context, c *cachedProgram, kind Kind, e
 	if !errors.Is(result.Failure, errCost) {
 		return result, nil
 	}
-	err := v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, format, ev, data, accept.MaxExpressionCost) })
+	err := v.throttle.do(ctx, scope{ep.Tenant, ep.Partner}, func() { result = c.program.run(kind, format, ev, data, accept.MaxExpressionCost) })
 	return result, err
 }
 
-// Try compiles an expression that is not saved yet, under its owner's throttle, and
+// Try compiles an expression that is not saved yet, under its scope's throttle, and
 // evaluates it unless ev is nil. An invalid expression is an InvalidRequest error.
 func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, ev *surehook.Event) (result Result, err error) {
 	source := sourceOf(kind, ep)
@@ -205,7 +205,7 @@ func (v *Evaluator) Try(ctx context.Context, kind Kind, ep *surehook.Endpoint, e
 		return Result{Matched: true}, nil
 	}
 	var invalid error
-	err = v.throttle.do(ctx, owner{ep.Tenant, ep.Partner}, func() {
+	err = v.throttle.do(ctx, scope{ep.Tenant, ep.Partner}, func() {
 		var p *program
 		if p, invalid = compile(kind, source); invalid != nil {
 			return

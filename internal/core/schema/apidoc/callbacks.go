@@ -78,8 +78,8 @@ type callbackID struct {
 
 type bodyDigest [sha256.Size]byte
 
-// callbackOwner is the operation that has a callback, and passes its restrictions on.
-type callbackOwner struct {
+// parentOperation is the operation that has a callback, and passes its restrictions on.
+type parentOperation struct {
 	name    string
 	objects []*node
 	tags    *node
@@ -110,7 +110,7 @@ func (c *callbackReader) read(root *node) (err error) {
 		if slices.ContainsFunc(c.chain(at), func(n *node) bool { return c.used[n] }) {
 			continue
 		}
-		if err := c.readCallback(key, at, callbackOwner{name: "components"}); err != nil {
+		if err := c.readCallback(key, at, parentOperation{name: "components"}); err != nil {
 			return err
 		}
 	}
@@ -131,13 +131,13 @@ func (c *callbackReader) readPath(path string, at *node) error {
 		if err != nil {
 			return err
 		}
-		owner := callbackOwner{
+		parent := parentOperation{
 			name:    cmp.Or(operation.get("operationId").str(), replaceRuns(method+path, isAlphanumeric)),
 			objects: append(c.chain(at), c.chain(item.get(method))...),
 			tags:    operation.get("tags"),
 		}
 		for key, value := range callbacks.all() {
-			if err := c.readCallback(key, value, owner); err != nil {
+			if err := c.readCallback(key, value, parent); err != nil {
 				return err
 			}
 		}
@@ -146,7 +146,7 @@ func (c *callbackReader) readPath(path string, at *node) error {
 }
 
 // readCallback reads a Callback Object, which maps expressions for URLs to requests.
-func (c *callbackReader) readCallback(key string, at *node, owner callbackOwner) error {
+func (c *callbackReader) readCallback(key string, at *node, parent parentOperation) error {
 	requests, err := c.followObject(at)
 	if err != nil {
 		return err
@@ -156,14 +156,14 @@ func (c *callbackReader) readCallback(key string, at *node, owner callbackOwner)
 		return c.errorf(at, "an import is limited to %d callbacks and their URLs", maxCallbackSteps)
 	}
 	c.used[requests] = true
-	owner.objects = slices.Concat(owner.objects, c.chain(at))
+	parent.objects = slices.Concat(parent.objects, c.chain(at))
 	urls := slices.DeleteFunc(slices.Clone(requests.members), func(m member) bool { return strings.HasPrefix(m.key, "x-") })
 	for _, url := range urls {
 		name := key
 		if len(urls) > 1 {
 			name += "." + url.key[strings.LastIndexAny(url.key, "/.=")+1:]
 		}
-		if err := c.readRequest(name, url.value, owner); err != nil {
+		if err := c.readRequest(name, url.value, parent); err != nil {
 			return err
 		}
 	}
@@ -171,14 +171,14 @@ func (c *callbackReader) readCallback(key string, at *node, owner callbackOwner)
 }
 
 // readRequest adds a type, or restricts the one that another operation has added.
-func (c *callbackReader) readRequest(key string, at *node, owner callbackOwner) error {
+func (c *callbackReader) readRequest(key string, at *node, parent parentOperation) error {
 	e, err := c.webhookEntry(c.root, key, at, c.dialect)
 	if err != nil || e == nil {
 		return err
 	}
 	e.keyFrom = "callback key"
-	e.tags = first(e.tags, owner.tags)
-	flags, err := c.featureFlags(owner.objects, flagKeys...)
+	e.tags = first(e.tags, parent.tags)
+	flags, err := c.featureFlags(parent.objects, flagKeys...)
 	if err != nil {
 		return err
 	}
@@ -186,11 +186,11 @@ func (c *callbackReader) readRequest(key string, at *node, owner callbackOwner) 
 	id := callbackID{names: strings.Join(names, " "), body: c.digest(e.body)}
 	if c.merged[id] == nil {
 		c.merged[id] = e
-		c.found = append(c.found, callback{entry: e, operation: owner.name})
+		c.found = append(c.found, callback{entry: e, operation: parent.name})
 		c.bodies[key]++
 	}
 	merged := c.merged[id]
-	if e.internal || c.isInternal(owner.objects...) || c.inInternalPart(c.root, owner.tags) {
+	if e.internal || c.isInternal(parent.objects...) || c.inInternalPart(c.root, parent.tags) {
 		merged.internal = true
 	}
 	for _, flag := range append(flags, e.FeatureFlags...) {

@@ -4,8 +4,8 @@ package outbox
 
 import "io/fs"
 
-// otherOwner finds none, because on Windows new files inherit their directory's permissions.
-func otherOwner(fs.FileInfo) (int, bool) { return 0, false }
+// otherFileOwner finds none, because on Windows new files inherit their directory's permissions.
+func otherFileOwner(fs.FileInfo) (int, bool) { return 0, false }
 
 // checkWritable leaves it to the first write to fail.
 func checkWritable(string) error { return nil }

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// otherOwner returns a file's owner, and whether that is another user than this process's.
-func otherOwner(info fs.FileInfo) (int, bool) {
+// otherFileOwner returns a file's owner, and whether that is another user than this process's.
+func otherFileOwner(info fs.FileInfo) (int, bool) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
 		return 0, false

@@ -75,7 +75,7 @@ func (f *sqliteFile) verify() error {
 	if !os.SameFile(info, f.identity) {
 		return fmt.Errorf("the file %s has been replaced, and will be opened again", f.link)
 	}
-	if owner, other := otherOwner(info); other {
+	if owner, other := otherFileOwner(info); other {
 		return source.WithReason(source.ReasonPermission, fmt.Errorf(
 			"the file %s belongs to user %d; run Surehook as that user, or its -wal and -shm files would lock the application out", f.link, owner))
 	}

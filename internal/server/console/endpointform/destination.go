@@ -176,7 +176,7 @@ func formPolicies(v *session.Visit, f endpointForm, owner endpoints.DestinationS
 	if setup.Principal != "" {
 		p.ExternalID = setup.ExternalID
 		p.Trust = setup.TrustPolicy
-		p.Owner = endpointpages.OwnerName(v, owner)
+		p.Owner = endpointpages.ScopeName(v, owner)
 	}
 	return p
 }

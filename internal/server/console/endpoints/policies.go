@@ -29,8 +29,8 @@ var placeholder = regexp.MustCompile(`[:/](REGION|ACCOUNT|QUEUE|BUCKET|BUS)[:/"]
 // HasPlaceholders reports that a part of the permission policy's resource is unknown.
 func (p Policies) HasPlaceholders() bool { return placeholder.MatchString(p.Permission) }
 
-// OwnerName returns "" in a tenant's session, which has only one external ID.
-func OwnerName(v *session.Visit, owner endpoints.DestinationSetupRequest) string {
+// ScopeName returns "" in a tenant's session, which has only one external ID.
+func ScopeName(v *session.Visit, owner endpoints.DestinationSetupRequest) string {
 	switch {
 	case v.Key.Tenant != "":
 		return ""
@@ -59,7 +59,7 @@ func savedPolicies(v *session.Visit, e display.Endpoint) *Policies {
 		return p
 	}
 	p.ExternalID = d.ExternalID
-	p.Owner = OwnerName(v, e.Owner())
+	p.Owner = ScopeName(v, e.Owner())
 	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, e.Owner())
 	switch {
 	case err != nil:

@@ -18,16 +18,16 @@ const (
 	// setRolePrivilege is what SET ROLE needs. Before PostgreSQL 16, every membership grants it.
 	setRolePrivilege = `CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END`
 
-	// actAsOwner comes before each statement that creates an object. It lasts until the
+	// setSchemaRole comes before each statement that creates an object. It lasts until the
 	// transaction ends, so it works behind a pooler. It follows schema_versions, which
 	// transferObjects moves last: until then, the schema's owner may lack access to other tables.
-	actAsOwner = `SELECT set_config('role', pg_get_userbyid(relowner), true) FROM pg_catalog.pg_class
+	setSchemaRole = `SELECT set_config('role', pg_get_userbyid(relowner), true) FROM pg_catalog.pg_class
 		WHERE oid = to_regclass('surehook.schema_versions') AND pg_has_role(relowner, ` + setRolePrivilege + `)
 		AND has_schema_privilege(relowner, relnamespace, 'CREATE')`
 
-	// misownedSQL lists the objects in schema $1 whose names match $2, and which the schema's
+	// strayObjectsSQL lists the objects in schema $1 whose names match $2, and which the schema's
 	// owner does not own. It lists none unless the login could still use them after a transfer.
-	misownedSQL = `SELECT format('ALTER %s OWNER TO %s', o.target, s.owner::regrole), o.owner::regrole::text, s.owner::regrole::text,
+	strayObjectsSQL = `SELECT format('ALTER %s OWNER TO %s', o.target, s.owner::regrole), o.owner::regrole::text, s.owner::regrole::text,
 			pg_has_role(o.owner, 'USAGE'), o.last
 		FROM (SELECT n.oid, n.nspname, CASE WHEN n.nspowner = 'pg_database_owner'::regrole THEN d.datdba ELSE n.nspowner END AS owner
 			FROM pg_catalog.pg_namespace n, pg_catalog.pg_database d WHERE n.nspname = $1 AND d.datname = current_database()) s,
@@ -39,12 +39,12 @@ const (
 			AND has_schema_privilege(s.owner, s.oid, 'CREATE')`
 )
 
-// misowned is an object of the store that does not belong to the schema's owner.
-type misowned struct {
-	Transfer    string // the statement that corrects it
-	Owner       string
-	SchemaOwner string
-	Permitted   bool // this login may run Transfer
+// strayObject is an object of the store that does not belong to the schema's owner.
+type strayObject struct {
+	Transfer   string // the statement that corrects it
+	Role       string
+	SchemaRole string
+	Permitted  bool // this login may run Transfer
 	// Last objects move together, after the others: enqueue runs with its owner's privileges,
 	// and needs the tables and the other functions.
 	Last bool
@@ -58,7 +58,7 @@ func transferObjects(ctx context.Context, cfg *pgx.ConnConfig, schema string, lo
 		return err
 	}
 	return withConnection(ctx, cfg, func(conn *pgx.Conn) error {
-		objects, err := collect(ctx, conn, pgx.RowToStructByPos[misowned], misownedSQL, schema, names)
+		objects, err := collect(ctx, conn, pgx.RowToStructByPos[strayObject], strayObjectsSQL, schema, names)
 		if err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func transferObjects(ctx context.Context, cfg *pgx.ConnConfig, schema string, lo
 		for _, o := range objects {
 			switch {
 			case !o.Permitted:
-				remedies = append(remedies, fmt.Sprintf("REASSIGN OWNED BY %s TO %s", o.Owner, o.SchemaOwner))
+				remedies = append(remedies, fmt.Sprintf("REASSIGN OWNED BY %s TO %s", o.Role, o.SchemaRole))
 			case o.Last:
 				last = append(last, o.Transfer)
 			default:
