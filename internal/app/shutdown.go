@@ -19,7 +19,7 @@ func (a *App) Stop(ctx context.Context) error {
 		parts := engineparts.Of(a.Engine)
 		drained = parts.Drain()
 		if cluster := parts.Capabilities.Cluster; cluster != nil {
-			cluster.HandOver()
+			cluster.CedeEndpoints()
 		}
 	}
 	a.stopping.Store(true)

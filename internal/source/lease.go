@@ -109,9 +109,9 @@ func (l *Lease) lapsed() bool {
 }
 
 // Exclusive reports whether no other node can have read since a time. A node that lost the
-// lease may have taken the time handover to notice that, and a killed one's last statement to end.
-func (l *Lease) Exclusive(since time.Time, handover time.Duration) bool {
-	return l.Tenure() >= time.Since(since)+handover
+// lease may have taken noticeDelay to notice that, and a killed one's last statement to end.
+func (l *Lease) Exclusive(since time.Time, noticeDelay time.Duration) bool {
+	return l.Tenure() >= time.Since(since)+noticeDelay
 }
 
 // Release lets another node take over without waiting for the lease to expire.

@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-// handover is how long a node may take to notice that it has lost the lease.
-const handover = 10 * time.Second
+// noticeDelay is how long a node may take to notice that it has lost the lease.
+const noticeDelay = 10 * time.Second
 
 // scriptedLeases is a store that responds to TakeLease as the test says.
 type scriptedLeases struct {
@@ -82,7 +82,7 @@ func TestTenureStartsAgainAfterAGap(t *testing.T) {
 				if got := lease.Tenure(); got != 0 {
 					t.Errorf("the tenure is %v in the gap, want 0", got)
 				}
-				if lease.Exclusive(time.Now(), handover) {
+				if lease.Exclusive(time.Now(), noticeDelay) {
 					t.Error("the node is exclusive in the gap, want it to expect another reader")
 				}
 				*store = scriptedLeases{}
@@ -96,7 +96,7 @@ func TestTenureStartsAgainAfterAGap(t *testing.T) {
 	}
 }
 
-func TestNodeIsExclusiveOnlyForReadsAfterTheHandover(t *testing.T) {
+func TestNodeIsExclusiveOnlyForReadsAfterTheNoticeDelay(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store := &scriptedLeases{taken: true}
 		lease := newLease(store, true)
@@ -107,8 +107,8 @@ func TestNodeIsExclusiveOnlyForReadsAfterTheHandover(t *testing.T) {
 		}
 		takeover := time.Now()
 		pollFor(t, lease, time.Minute)
-		for read, want := range map[time.Duration]bool{-time.Second: false, 0: false, handover - 1: false, handover: true, time.Minute: true} {
-			if got := lease.Exclusive(takeover.Add(read), handover); got != want {
+		for read, want := range map[time.Duration]bool{-time.Second: false, 0: false, noticeDelay - 1: false, noticeDelay: true, time.Minute: true} {
+			if got := lease.Exclusive(takeover.Add(read), noticeDelay); got != want {
 				t.Errorf("Exclusive is %v for a read %v after the takeover, want %v", got, read, want)
 			}
 		}
@@ -119,14 +119,14 @@ func TestNodeIsExclusiveOnlyForReadsAfterTheHandover(t *testing.T) {
 func TestTenureOfTheOnlyNodeStartsWithItsProcess(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		lease := newLease(lockedLeases{}, false)
-		if lease.Exclusive(time.Now(), handover) {
+		if lease.Exclusive(time.Now(), noticeDelay) {
 			t.Error("a new process is exclusive, want it to expect its predecessor's last statement")
 		}
 		<-time.After(time.Minute)
 		if got := lease.Tenure(); got != time.Minute {
 			t.Errorf("the tenure is %v, want the minute since the start", got)
 		}
-		if !lease.Exclusive(time.Now(), handover) {
+		if !lease.Exclusive(time.Now(), noticeDelay) {
 			t.Error("the only node expects another reader, want it to be exclusive")
 		}
 	})

@@ -45,7 +45,7 @@ func (f *flusher) MayDelay() bool {
 
 // wanted reports whether this node wants to delay. Without notifications, it can do so only alone.
 func (f *flusher) wanted(shared bool) bool {
-	if f.s.opt.APIOnly || f.s.handingOver.Load() { // nobody waits for a silent node's flush
+	if f.s.opt.APIOnly || f.s.ceding.Load() { // nobody waits for a silent node's flush
 		return false
 	}
 	return !shared || f.hears.Load()

@@ -115,7 +115,7 @@ type Store struct {
 
 	clockOffset atomic.Int64 // a time.Duration
 	abstains    atomic.Bool  // see storage.Cluster
-	handingOver atomic.Bool  // see storage.Cluster
+	ceding      atomic.Bool  // see storage.Cluster
 	abstaining  atomic.Pointer[[]int64]
 	clock       databaseClock
 	measured    lastMeasurement

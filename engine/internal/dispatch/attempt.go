@@ -77,7 +77,7 @@ func (w *worker) abandon(decision surehook.Decision) {
 	w.conclude(result{Outcome: surehook.Outcome{Delivery: w.turn.Delivery, Decision: decision, Version: w.turn.Policy.Version}, lane: w.lane})
 }
 
-// conclude hands over the outcome of a single delivery.
+// conclude passes the outcome of a single delivery to steps or to the recorder.
 func (w *worker) conclude(o result) {
 	if !w.turn.Policy.Ordered || !w.steps.offer(o, w.tracked) {
 		w.recorder.put(o)

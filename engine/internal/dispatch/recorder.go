@@ -179,7 +179,7 @@ func (r *recorder) flush(ctx context.Context) {
 	_ = r.recordQueued(ctx) // callers tolerate deliveries in flight
 }
 
-// recordQueued ends any delay, and waits until the outcomes handed over so far are recorded.
+// recordQueued ends any delay, and waits until the outcomes queued so far are recorded.
 func (r *recorder) recordQueued(ctx context.Context) error {
 	marker := result{at: r.d.now(), urgent: true, flushed: make(chan struct{})}
 	r.urgent.Add(1)

@@ -27,7 +27,7 @@ func (t *Turns) WaitRecorded(ctx context.Context) error {
 	return t.recorder.recordQueued(ctx)
 }
 
-// begin counts a turn. Call Done on the result when the turn has handed over its outcomes.
+// begin counts a turn. Call Done on the result when the turn has passed on its outcomes.
 func (t *Turns) begin() *sync.WaitGroup {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -40,7 +40,7 @@ type conn struct {
 	noALPN bool       // the TLS handshake selected no protocol
 
 	stage connStage
-	trial time.Duration // how long it may stay idle while others wait; see handover
+	trial time.Duration // how long it may stay idle while others wait; see displacement
 
 	inHost link[conn] // in hostPool.idle
 	inPool link[conn] // in pool.lru
@@ -53,7 +53,7 @@ type hostPool struct {
 	wait  list[waiter]
 	first netip.Addr // the address that worked last
 
-	handover handover
+	displacement displacement
 
 	opening atomic.Int32 // connections that are being opened
 	gate    budget.Gate  // see awaitTurn
@@ -239,7 +239,7 @@ func (p *pool) await(ctx context.Context, w *waiter, timeout time.Duration) {
 
 // take finds a connection that may be reused, and drops those that never may again.
 func (p *pool) take(h *hostPool, r *connRequest, now time.Time) *conn {
-	if h.handover.due() {
+	if h.displacement.due() {
 		return nil
 	}
 	if r.fresh {
@@ -361,7 +361,7 @@ func (p *pool) put(c *conn, reusable bool) {
 	default:
 		c.markAccepted()
 		p.link(c)
-		p.handOver(h)
+		p.displace(h)
 		wakeFirst(&h.wait)
 	}
 }

@@ -92,9 +92,9 @@ type Cluster interface {
 	Abstain(abstain bool)
 	// Abstaining returns the epochs of such nodes, as of the last renewal of the lease.
 	Abstaining() []int64
-	// HandOver gives this node's share of each endpoint to the other nodes, once it holds none of
+	// CedeEndpoints gives this node's share of each endpoint to the other nodes, once it holds none of
 	// the endpoint's deliveries. It does not block, and the node must start no attempt afterward.
-	HandOver()
+	CedeEndpoints()
 	// Incarnation returns a number that is the same on all nodes. It changes when the database
 	// restarts, fails over or is restored, and so differs in any copy.
 	Incarnation() int64

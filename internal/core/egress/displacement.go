@@ -7,33 +7,33 @@ import "time"
 // The pool therefore closes an origin's only accepted connection while others are waiting.
 
 const (
-	// handoverSlack is how much longer than the previous attempt a trial waits.
-	handoverSlack = 100 * time.Millisecond
-	// handoverTimeoutDivisor bounds a trial to a part of the time that was left of that attempt.
-	handoverTimeoutDivisor = 4
-	// minTrialInterval is the number of handovers between the first two trials. It then doubles.
+	// displacementSlack is how much longer than the previous attempt a trial waits.
+	displacementSlack = 100 * time.Millisecond
+	// displacementTimeoutDivisor bounds a trial to a part of the time that was left of that attempt.
+	displacementTimeoutDivisor = 4
+	// minTrialInterval is the number of displacements between the first two trials. It then doubles.
 	minTrialInterval = 8
 )
 
-// handover is what the pool knows about how many connections an origin serves at once.
+// displacement is what the pool knows about how many connections an origin serves at once.
 //
 // A concurrent server looks the same as a single-threaded one until it accepts a second
-// connection. Some handovers are therefore trials, which keep the first connection open and
+// connection. Some displacements are therefore trials, which keep the first connection open and
 // unused for a while.
-type handover struct {
+type displacement struct {
 	waiting  int // established connections on which the server has not yet sent anything
 	accepted int // open connections that completed a TLS handshake, or were kept after a response
 
-	count     int // handovers since the origin last had two accepted connections
+	count     int // displacements since the origin last had two accepted connections
 	nextTrial int // the count at which the next trial is due
 	inTrial   bool
 }
 
 // due reports whether one connection may be keeping the server from the others.
-func (h *handover) due() bool { return h.accepted == 1 && h.waiting > 0 }
+func (h *displacement) due() bool { return h.accepted == 1 && h.waiting > 0 }
 
 // accept counts a waiting connection as accepted.
-func (h *handover) accept() {
+func (h *displacement) accept() {
 	h.waiting--
 	h.accepted++
 	if h.accepted > 1 {
@@ -44,7 +44,7 @@ func (h *handover) accept() {
 
 // trialAfter returns the length of a trial, from the duration and the spare time of an attempt.
 func trialAfter(took, spare time.Duration) time.Duration {
-	return min(took+handoverSlack, spare/handoverTimeoutDivisor)
+	return min(took+displacementSlack, spare/displacementTimeoutDivisor)
 }
 
 // established records a TCP connection. The kernel completes it before the server accepts it.
@@ -52,11 +52,11 @@ func (p *pool) established(c *conn) {
 	p.mu.Lock()
 	defer p.unlock()
 	c.stage = stageWaiting
-	c.host.handover.waiting++
-	p.handOver(c.host)
+	c.host.displacement.waiting++
+	p.displace(c.host)
 }
 
-// connStage says which of its origin's handover counters includes a connection.
+// connStage says which of its origin's displacement counters includes a connection.
 type connStage int
 
 const (
@@ -69,7 +69,7 @@ const (
 func (c *conn) markAccepted() {
 	if c.stage == stageWaiting {
 		c.stage = stageAccepted
-		c.host.handover.accept()
+		c.host.displacement.accept()
 		wakeFirst(&c.host.wait) // a connection in a trial is free again
 	}
 }
@@ -78,9 +78,9 @@ func (c *conn) markAccepted() {
 func (c *conn) markClosed() {
 	switch c.stage {
 	case stageWaiting:
-		c.host.handover.waiting--
+		c.host.displacement.waiting--
 	case stageAccepted:
-		c.host.handover.accepted--
+		c.host.displacement.accepted--
 	}
 	c.stage = stageNone
 }
@@ -93,9 +93,9 @@ func (p *pool) abandon(c *conn) {
 	c.close()
 }
 
-// handOver closes the idle connection of h if a handover is due, at once or after a trial.
-func (p *pool) handOver(h *hostPool) {
-	state := &h.handover
+// displace closes the idle connection of h if a displacement is due, at once or after a trial.
+func (p *pool) displace(h *hostPool) {
+	state := &h.displacement
 	if !state.due() || h.idle.size == 0 {
 		return
 	}
@@ -114,6 +114,6 @@ func (p *pool) handOver(h *hostPool) {
 		p.mu.Lock()
 		defer p.unlock()
 		state.inTrial = false
-		p.handOver(h)
+		p.displace(h)
 	})
 }
