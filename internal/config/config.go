@@ -117,8 +117,8 @@ type Config struct {
 	NotifyURL     string
 
 	SourcesFile string
-	Outbox      *source.Outbox  // nil: not set
-	Sources     []source.Config // from SourcesFile and Outbox, if Source.ReadSources is set
+	Outbox      *source.OutboxTable // nil: not set
+	Sources     []source.Config     // from SourcesFile and Outbox, if Source.ReadSources is set
 
 	OutboxIdleInterval time.Duration
 

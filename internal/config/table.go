@@ -226,7 +226,7 @@ var options = []Option{
 	{Name: "sources", Value: "file", Help: "YAML file that lists the outbox tables, brokers and inbound webhooks to take events from",
 		set: func(c *Config, v string) error { c.SourcesFile = v; return nil }},
 	{Name: "outbox", Value: "url", Secret: true, Help: "application database whose table surehook_outbox is drained, as the source named outbox: postgres://…, mysql://… or sqlite:///path. Prefer the environment variable, which keeps the password out of the process list",
-		set: func(c *Config, v string) (err error) { c.Outbox, err = source.ParseOutboxURL(v); return err }},
+		set: func(c *Config, v string) (err error) { c.Outbox, err = source.ParseOutboxTable(v); return err }},
 	{Name: "outbox-idle-interval", Default: "280ms", Value: "duration", Help: "time between the polls of an empty outbox table, from 280ms to 24h, and so the longest delay of a row; from 1m on, no connection is kept between polls",
 		set: func(c *Config, v string) (err error) {
 			c.OutboxIdleInterval, err = duration(v, 280*time.Millisecond, 24*time.Hour)

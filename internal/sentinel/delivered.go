@@ -10,8 +10,8 @@ import (
 // keepDelivered is how long a delivered event stays in a webhook target's DeliveryStatus.
 const keepDelivered = 24 * time.Hour
 
-// outboxEmpty reports whether a webhook target has nothing pending, dead or recently delivered.
-func (s *Service) outboxEmpty(ep *surehook.Endpoint, d surehook.SentinelDelivery) bool {
+// nothingToReport reports whether a webhook target has nothing pending, dead or recently delivered.
+func (s *Service) nothingToReport(ep *surehook.Endpoint, d surehook.SentinelDelivery) bool {
 	if ep.Pulled() || d.Pending > 0 || d.Dead > 0 {
 		return false
 	}

@@ -307,7 +307,7 @@ func (s *Service) sum(ctx context.Context, c Caller, eps []*surehook.Endpoint) (
 	views := make([]View, 0, len(eps))
 	for _, ep := range eps {
 		v := view(c, ep)
-		if d, ok := sums[ep.Key]; ok && !s.outboxEmpty(ep, d) {
+		if d, ok := sums[ep.Key]; ok && !s.nothingToReport(ep, d) {
 			v.DeliveryStatus = deliveryStatus(d)
 		}
 		views = append(views, v)

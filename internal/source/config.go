@@ -31,7 +31,7 @@ type Config struct {
 	Kafka    *Kafka
 	RabbitMQ *RabbitMQ
 	SQS      *SQS
-	Outbox   *Outbox
+	Outbox   *OutboxTable
 }
 
 // Secret is a value from a variable or a file. It prints as a placeholder.

@@ -35,8 +35,8 @@ const DefaultTable = "surehook_outbox"
 // A table's name leaves room for its index's suffix within PostgreSQL's 63 bytes.
 var validTable = regexp.MustCompile(`^(?:([A-Za-z_]\w{0,62})\.)?([A-Za-z_]\w{0,54})$`)
 
-// Outbox is a table in an application's database.
-type Outbox struct {
+// OutboxTable is a table in an application's database.
+type OutboxTable struct {
 	Database string // Postgres, MySQL or SQLite
 	Table    Table
 	TLS      *tls.Config // nil: as the URL says
@@ -74,7 +74,7 @@ func (t Table) String() string {
 
 // location is equal only for settings that certainly name the same table. The user, the parameters
 // and the TLS name can each choose a schema, or a database behind a pooler. It can contain a password.
-func (o *Outbox) location() string {
+func (o *OutboxTable) location() string {
 	if o.Database == SQLite {
 		address := o.Address
 		if resolved, err := filepath.EvalSymlinks(address); err == nil {
@@ -95,7 +95,7 @@ func (o *Outbox) location() string {
 }
 
 // SameTable reports whether two sources certainly share the rows of a table. Either may be nil.
-func (o *Outbox) SameTable(other *Outbox) bool {
+func (o *OutboxTable) SameTable(other *OutboxTable) bool {
 	if o == nil || other == nil {
 		return false
 	}
@@ -106,16 +106,16 @@ func (o *Outbox) SameTable(other *Outbox) bool {
 // list of refusals, so that the table alone says what remains to be done.
 type RefusedRows interface {
 	// List returns a page of them, highest number first. Each has only the start of its body.
-	List(ctx context.Context, o *Outbox, p surehook.Page) ([]storage.SourceRefusal, error)
+	List(ctx context.Context, o *OutboxTable, p surehook.Page) ([]storage.SourceRefusal, error)
 	// Message returns a row, even one without an error, as the reader would see it.
-	Message(ctx context.Context, o *Outbox, id string) (*Message, error)
+	Message(ctx context.Context, o *OutboxTable, id string) (*Message, error)
 	// Retry clears the errors of the rows with some IDs, or of all, and returns their number.
 	// If an ID has no refused row, it changes nothing, and the error has the code NotFound.
-	Retry(ctx context.Context, o *Outbox, ids []string) (int, error)
+	Retry(ctx context.Context, o *OutboxTable, ids []string) (int, error)
 }
 
 // outbox returns nil after a problem with the URL.
-func (r *reader) outbox(v yamlfile.Value, get fields) *Outbox {
+func (r *reader) outbox(v yamlfile.Value, get fields) *OutboxTable {
 	table, tableErr := ParseTable(cmp.Or(optional(get("table")), DefaultTable))
 	if tableErr != nil {
 		get("table").Fault("%s", tableErr)
@@ -125,7 +125,7 @@ func (r *reader) outbox(v yamlfile.Value, get fields) *Outbox {
 	if url == "" {
 		return nil
 	}
-	o, err := ParseOutboxURL(string(url))
+	o, err := ParseOutboxTable(string(url))
 	if err != nil {
 		secretField(get, "url").Fault("names a value that %s", err)
 		return nil
@@ -145,7 +145,7 @@ func (r *reader) outbox(v yamlfile.Value, get fields) *Outbox {
 }
 
 // checkOutboxPair refuses a second source of a table.
-func checkOutboxPair(entry yamlfile.Value, o *Outbox, earlier *Config) {
+func checkOutboxPair(entry yamlfile.Value, o *OutboxTable, earlier *Config) {
 	if o.SameTable(earlier.Outbox) {
 		entry.Fault("reads the same table as source %q, which would split and double its events", earlier.Name)
 	}

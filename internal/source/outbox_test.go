@@ -55,7 +55,7 @@ func TestOutboxURLs(t *testing.T) {
 		"sqlite:///app.db?mode=ro":                            "without parameters",
 		"sqlite:///" + strings.Repeat("a", maxOutboxURL):      "at most 16",
 	} {
-		o, err := ParseOutboxURL(url)
+		o, err := ParseOutboxTable(url)
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = strings.Join([]string{o.Database, o.Address, o.Name, o.SSLMode}, " ")

@@ -45,13 +45,13 @@ var mysqlParameters = map[string]string{
 	"ssl-mode": "ssl-mode", "ssl_mode": "ssl-mode", "socket": "socket", "unix_socket": "socket", "charset": "charset", "encoding": "charset",
 }
 
-// ParseOutboxURL returns the default table in the database that a URL names. An error
+// ParseOutboxTable returns the default table in the database that a URL names. An error
 // reads as a predicate, and never quotes the URL.
-func ParseOutboxURL(text string) (*Outbox, error) {
+func ParseOutboxTable(text string) (*OutboxTable, error) {
 	if len(text) > maxOutboxURL {
 		return nil, fmt.Errorf("must be at most %s long", parse.FormatSize(maxOutboxURL))
 	}
-	o := &Outbox{Table: Table{Name: DefaultTable}}
+	o := &OutboxTable{Table: Table{Name: DefaultTable}}
 	var name, driver, rest string
 	if scheme := urlScheme.FindStringSubmatch(text); scheme != nil {
 		name = scheme[1]
@@ -78,7 +78,7 @@ func ParseOutboxURL(text string) (*Outbox, error) {
 	return o, nil
 }
 
-func (o *Outbox) readPostgresURL(text string) error {
+func (o *OutboxTable) readPostgresURL(text string) error {
 	pool, err := pgdsn.Parse(text)
 	if errors.Is(err, pgdsn.ErrForm) {
 		return errors.New("must have the form postgres://user:password@host:5432/database")
@@ -95,7 +95,7 @@ func (o *Outbox) readPostgresURL(text string) error {
 	return nil
 }
 
-func (o *Outbox) readMySQLURL(text string) error {
+func (o *OutboxTable) readMySQLURL(text string) error {
 	u := parseServerURL(text)
 	if u == nil {
 		return errMySQLURL
@@ -113,7 +113,7 @@ func (o *Outbox) readMySQLURL(text string) error {
 	return o.readMySQLParameters(u.RawQuery)
 }
 
-func (o *Outbox) readMySQLParameters(query string) error {
+func (o *OutboxTable) readMySQLParameters(query string) error {
 	given, err := url.ParseQuery(query)
 	if err != nil {
 		return errMySQLURL
@@ -145,7 +145,7 @@ func (o *Outbox) readMySQLParameters(query string) error {
 
 // readSQLitePath reads what follows the scheme. A path after three slashes is absolute, as in Rails.
 // For SQLAlchemy it is relative, which is certain only if the scheme names a driver.
-func (o *Outbox) readSQLitePath(text string, sqlAlchemy bool) error {
+func (o *OutboxTable) readSQLitePath(text string, sqlAlchemy bool) error {
 	escaped, ok := strings.CutPrefix(text, "///")
 	switch {
 	case strings.ContainsAny(text, "?#"):

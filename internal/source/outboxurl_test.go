@@ -25,7 +25,7 @@ func awkwardPassword(r *rand.Rand) string {
 
 // printable returns everything that an error or a log can show of a URL: as an outbox's, and as the store's.
 func printable(text string) string {
-	o, err := ParseOutboxURL(text)
+	o, err := ParseOutboxTable(text)
 	shown := fmt.Sprintf("%v %+v", err, o)
 	config, err := pgdsn.Parse(text)
 	if err != nil {
@@ -56,7 +56,7 @@ func TestEveryEscapedPasswordIsAccepted(t *testing.T) {
 	for range 500 {
 		password := awkwardPassword(r)
 		u := url.URL{Scheme: "mysql", User: url.UserPassword("app", password), Host: "db", Path: "/shop"}
-		if o, err := ParseOutboxURL(u.String()); err != nil || string(o.Password) != password {
+		if o, err := ParseOutboxTable(u.String()); err != nil || string(o.Password) != password {
 			t.Fatalf("%s: got the error %v or another password, want %q", &u, err, password)
 		}
 		u.Scheme = "postgres"
@@ -77,14 +77,14 @@ func TestParametersCanHaveAnAtSign(t *testing.T) {
 		"postgres://app:pw@db/shop?app.actor=a@b.example",
 		"postgres://app@db/shop?application_name=x@y/z",
 	} {
-		if o, err := ParseOutboxURL(text); err != nil || o.Address != "db:5432" {
+		if o, err := ParseOutboxTable(text); err != nil || o.Address != "db:5432" {
 			t.Errorf("%s: got %+v and %v, want the address db:5432", text, o, err)
 		}
 	}
 }
 
 func TestAsyncpgSSLParameterIsTheSSLMode(t *testing.T) {
-	o, err := ParseOutboxURL("postgresql+asyncpg://app@db/shop?ssl=verify-full&application_name=a")
+	o, err := ParseOutboxTable("postgresql+asyncpg://app@db/shop?ssl=verify-full&application_name=a")
 	if want := "postgres://app@db/shop?sslmode=verify-full&application_name=a"; err != nil || string(o.URL) != want {
 		t.Errorf("got the error %v or another URL, want %s", err, want)
 	}

@@ -91,11 +91,11 @@ func (s *Status) Warn(text string) {
 
 // SetLag reports how many messages wait in the broker. A negative number means unknown.
 func (s *Status) SetLag(messages int64) {
-	s.SetBacklog(messages, storage.OutboxRows{})
+	s.SetBacklog(messages, storage.OutboxTableRows{})
 }
 
 // SetBacklog is SetLag with the further figures of an outbox table.
-func (s *Status) SetBacklog(messages int64, rows storage.OutboxRows) {
+func (s *Status) SetBacklog(messages int64, rows storage.OutboxTableRows) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Node.Lag = messages
@@ -103,7 +103,7 @@ func (s *Status) SetBacklog(messages int64, rows storage.OutboxRows) {
 }
 
 // Outbox returns the figures of an outbox source, and false for another type.
-func (s *Status) Outbox() (storage.OutboxRows, bool) {
+func (s *Status) Outbox() (storage.OutboxTableRows, bool) {
 	r := s.snapshot()
 	return r.Node.Outbox, r.Type == TypeOutbox
 }

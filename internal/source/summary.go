@@ -16,7 +16,7 @@ type Summary struct {
 	State   State
 	Warning string
 	Lag     int64 // negative if unknown
-	Outbox  storage.OutboxRows
+	Outbox  storage.OutboxTableRows
 	Nodes   []NodeState
 	Unread  bool // it is an outbox source that no node has run for a while; Warning has the remedies
 }

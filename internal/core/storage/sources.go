@@ -94,14 +94,14 @@ type SourceNode struct {
 	Name    string // of its host
 	State   string
 	Warning string
-	Lag     int64        // negative if unknown
-	Outbox  OutboxRows   // zero unless the process reads an outbox table
-	Counts  SourceCounts // since the process started, without those that Refuse counted
-	Silent  bool         // set by List: the last report is older than nodeTimeout
+	Lag     int64           // negative if unknown
+	Outbox  OutboxTableRows // zero unless the process reads an outbox table
+	Counts  SourceCounts    // since the process started, without those that Refuse counted
+	Silent  bool            // set by List: the last report is older than nodeTimeout
 }
 
-// OutboxRows describes the rows of an application's outbox table.
-type OutboxRows struct {
+// OutboxTableRows describes the rows of an application's outbox table.
+type OutboxTableRows struct {
 	LagMillis int64 // the age of the first waiting row
 	Refused   int64 // rows with an error
 }

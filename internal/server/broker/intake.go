@@ -143,7 +143,7 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 		if err != nil {
 			in.opt.Status.SetLag(-1)
 		} else {
-			in.opt.Status.SetBacklog(report.Lag, storage.OutboxRows{LagMillis: report.LagAge.Milliseconds(), Refused: report.RefusedRows})
+			in.opt.Status.SetBacklog(report.Lag, storage.OutboxTableRows{LagMillis: report.LagAge.Milliseconds(), Refused: report.RefusedRows})
 			in.health.warn(report.Warning)
 			in.health.report(watching, report.Failure)
 		}

@@ -24,7 +24,7 @@ func (s *site) withRefusedRows() *outboxtest.Database {
 	db.CreateTable()
 	db.Insert(`{"data":1}`, `{"data":2}`, `{"data":3}`)
 	db.Exec("UPDATE surehook_outbox SET error = 'type: is required'")
-	table, err := source.ParseOutboxURL(db.URL)
+	table, err := source.ParseOutboxTable(db.URL)
 	if err != nil {
 		s.t.Fatal(err)
 	}

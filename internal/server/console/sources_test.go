@@ -53,13 +53,13 @@ func TestSourcesPages(t *testing.T) {
 
 func TestAnOutboxPageOpensWithoutItsDatabase(t *testing.T) {
 	s := lite(t)
-	table, err := source.ParseOutboxURL("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
+	table, err := source.ParseOutboxTable("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Capabilities.Sources,
 		Sources: []source.Config{{Name: "shop", Type: source.TypeOutbox, Outbox: table}}})
-	tracker.Statuses()["shop"].SetBacklog(4200, storage.OutboxRows{LagMillis: 42_000, Refused: 1234})
+	tracker.Statuses()["shop"].SetBacklog(4200, storage.OutboxTableRows{LagMillis: 42_000, Refused: 1234})
 	s.serveAPI(api.Options{Sources: tracker, RefusedRows: outbox.NewRefusals(1 << 20)})
 	b := s.signIn(adminKey)
 	b.sees(b.get("/console/"), http.StatusOK, "has refused rows (1234)")

@@ -144,7 +144,7 @@ func (s *Service) previewedSource(in *SourcePreviewInput) (config source.Config,
 }
 
 // previewedMessage also returns the key of a listed refusal. table is nil unless the source is an outbox.
-func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput, table *source.Outbox) (*source.Message, int64, error) {
+func (s *Service) previewedMessage(ctx context.Context, in *SourcePreviewInput, table *source.OutboxTable) (*source.Message, int64, error) {
 	switch {
 	case in.RefusalID == "" && in.Message == nil:
 		return nil, 0, surehook.Invalid("message", "is required unless refusal_id is given")

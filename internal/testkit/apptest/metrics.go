@@ -12,7 +12,7 @@ import (
 // StartWithEveryMetric is Start with the sources without which a server omits some metrics.
 func StartWithEveryMetric(t testing.TB) *app.App {
 	t.Helper()
-	table, err := source.ParseOutboxURL("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
+	table, err := source.ParseOutboxTable("sqlite:///" + filepath.Join(t.TempDir(), "absent.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ type connection interface {
 
 // dialect is what differs between the databases.
 type dialect struct {
-	connect func(context.Context, *source.Outbox) (connection, error)
+	connect func(context.Context, *source.OutboxTable) (connection, error)
 	schema  string
 	quote   string // around a name
 	// checks find mistakes in the setup. Their SQL and texts can use {table}, {name} and {schema}.

@@ -74,10 +74,10 @@ var mysqlSession = []string{
 type mysqlConn struct {
 	db   *sql.DB
 	conn *sql.Conn
-	cfg  *source.Outbox
+	cfg  *source.OutboxTable
 }
 
-func connectMySQL(ctx context.Context, o *source.Outbox) (connection, error) {
+func connectMySQL(ctx context.Context, o *source.OutboxTable) (connection, error) {
 	connector, err := driver.NewConnector(mysqlConfig(o))
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func connectMySQL(ctx context.Context, o *source.Outbox) (connection, error) {
 	return c, nil
 }
 
-func mysqlConfig(o *source.Outbox) *driver.Config {
+func mysqlConfig(o *source.OutboxTable) *driver.Config {
 	config := driver.NewConfig()
 	config.Net = "tcp"
 	if strings.HasPrefix(o.Address, "/") {

@@ -75,7 +75,7 @@ const postgresLockTimeout = 200 * time.Millisecond
 
 type postgresConn struct {
 	conn *pgconn.PgConn
-	cfg  *source.Outbox
+	cfg  *source.OutboxTable
 
 	comment string // starts each statement; see meet
 
@@ -83,7 +83,7 @@ type postgresConn struct {
 	policiesReadAt  time.Time
 }
 
-func connectPostgres(ctx context.Context, o *source.Outbox) (connection, error) {
+func connectPostgres(ctx context.Context, o *source.OutboxTable) (connection, error) {
 	pool, err := pgdsn.Parse(string(o.URL))
 	if err != nil {
 		return nil, fmt.Errorf("the URL %w", err)

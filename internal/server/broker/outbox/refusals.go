@@ -27,7 +27,7 @@ func NewRefusals(maxBytes int) *Refusals {
 }
 
 // use runs f on a connection, and shows the caller why the database failed.
-func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) error) error {
+func (r *Refusals) use(ctx context.Context, o *source.OutboxTable, f func(*table) error) error {
 	if err := r.requests.Acquire(ctx, 1); err != nil {
 		return surehook.Errorf(surehook.Unavailable, "other requests are still waiting for an application's database; try again")
 	}
@@ -44,7 +44,7 @@ func (r *Refusals) use(ctx context.Context, o *source.Outbox, f func(*table) err
 }
 
 // List implements source.RefusedRows.
-func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) ([]storage.SourceRefusal, error) {
+func (r *Refusals) List(ctx context.Context, o *source.OutboxTable, p surehook.Page) ([]storage.SourceRefusal, error) {
 	var rows []row
 	err := r.use(ctx, o, func(t *table) (err error) {
 		condition := `error IS NOT NULL`
@@ -71,7 +71,7 @@ func (r *Refusals) List(ctx context.Context, o *source.Outbox, p surehook.Page) 
 }
 
 // Message implements source.RefusedRows.
-func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*source.Message, error) {
+func (r *Refusals) Message(ctx context.Context, o *source.OutboxTable, id string) (*source.Message, error) {
 	rows, err := r.find(ctx, o, []string{id}, r.maxBytes, `1 = 1`) // a row that pauses the source has no error
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (r *Refusals) Message(ctx context.Context, o *source.Outbox, id string) (*s
 }
 
 // find returns the rows with some IDs, or an error unless all of them exist and meet a condition.
-func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, maxBytes int, condition string) ([]row, error) {
+func (r *Refusals) find(ctx context.Context, o *source.OutboxTable, ids []string, maxBytes int, condition string) ([]row, error) {
 	wanted := make([]row, len(ids))
 	for i, id := range ids {
 		wanted[i] = newRow(id, "")
@@ -109,7 +109,7 @@ func (r *Refusals) find(ctx context.Context, o *source.Outbox, ids []string, max
 }
 
 // Retry implements source.RefusedRows.
-func (r *Refusals) Retry(ctx context.Context, o *source.Outbox, ids []string) (retried int, err error) {
+func (r *Refusals) Retry(ctx context.Context, o *source.OutboxTable, ids []string) (retried int, err error) {
 	var rows []row
 	if len(ids) > 0 {
 		if rows, err = r.find(ctx, o, ids, 0, `error IS NOT NULL`); err != nil {

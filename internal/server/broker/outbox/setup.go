@@ -29,11 +29,11 @@ func missingDatabase(cause error) error {
 	return source.WithReason(source.ReasonNotFound, fmt.Errorf("%w; correct the database in the source's URL", cause))
 }
 
-func missingColumn(o *source.Outbox, cause error) error {
+func missingColumn(o *source.OutboxTable, cause error) error {
 	return source.WithReason(source.ReasonNotFound, fmt.Errorf(`%w; the table needs the columns that "surehook outbox schema %s" prints`, cause, o.Database))
 }
 
-func missingTable(o *source.Outbox, cause error) error {
+func missingTable(o *source.OutboxTable, cause error) error {
 	return source.WithReason(source.ReasonNotFound, fmt.Errorf(
 		`%w; add the SQL from "surehook outbox schema %s" to the application's migrations, or correct the source's URL or table`, cause, o.Database))
 }

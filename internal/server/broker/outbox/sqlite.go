@@ -49,12 +49,12 @@ var sqliteChecks = []check{
 type sqliteConn struct {
 	file *sqliteFile
 	conn *sqlite3.Conn // nil while the file is closed
-	cfg  *source.Outbox
+	cfg  *source.OutboxTable
 
 	directory *os.File // holds the marker; nil until there is one
 }
 
-func connectSQLite(_ context.Context, o *source.Outbox) (connection, error) {
+func connectSQLite(_ context.Context, o *source.OutboxTable) (connection, error) {
 	file, err := findSQLiteFile(o.Address)
 	if err != nil {
 		return nil, err

@@ -17,7 +17,7 @@ import (
 type table struct {
 	*dialect
 	conn connection
-	cfg  *source.Outbox
+	cfg  *source.OutboxTable
 
 	name    string // quoted
 	indexed string // name, with a hint to use the index of waiting rows
@@ -30,7 +30,7 @@ type table struct {
 }
 
 // openTable connects. Call verify before reading rows.
-func openTable(ctx context.Context, o *source.Outbox, maxBytes int) (*table, error) {
+func openTable(ctx context.Context, o *source.OutboxTable, maxBytes int) (*table, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	d := dialects[o.Database]
