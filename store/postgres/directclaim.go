@@ -35,7 +35,7 @@ func directClaimSQL(sel claim.Selection) string {
 		FROM (SELECT *, sum(size) FILTER (WHERE NOT blocked) OVER (ROWS UNBOUNDED PRECEDING) - size AS earlier_bytes FROM candidate) x
 		WHERE ` + pendingKey + ` AND (x.blocked OR x.earlier_bytes < $6) RETURNING p.*
 	)
-	SELECT coalesce(p.order_key, 0), ` + takenColumns + ` FROM changed p`
+	SELECT coalesce(p.order_key, 0), ` + claimedColumns + ` FROM changed p`
 }
 
 // suitsDirectClaim reports whether a request needs no decision between locking rows and taking them.
@@ -65,7 +65,7 @@ func (c *claimTx) runDirect(ctx context.Context) error {
 		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, p.bound.from, p.Limit, max(p.MaxBytes, 1)}
 		b.Queue(s.q(directClaimSQL(p.Selection)), args...).Query(func(rows pgx.Rows) error { return p.scanChanged(rows, r.Endpoint, events) })
 	}
-	b.Queue(s.q(takenEvents)).Query(events.scanEvents)
+	b.Queue(s.q(claimedEventsSQL)).Query(events.scanEvents)
 	c.queueNext(b)
 	c.committing = true
 	if err := c.tx.last(ctx, b); err != nil {

@@ -54,8 +54,8 @@ var stepSQL = `WITH t AS MATERIALIZED (
 		UPDATE surehook.pending p SET owner = CASE WHEN x.take THEN $1 END, due = least(p.due, (SELECT ms FROM t))
 		FROM locked x WHERE ` + pendingKey + ` AND (x.take OR p.due = ` + row.ParkedSQL + `) RETURNING x.n, p.*
 	)
-	SELECT p.n, true, p.attempt > 0 OR p.replayed > 0, ` + takenColumns + ` FROM changed p
-	UNION ALL SELECT n, continues, false, ` + nothingTaken + ` FROM (SELECT n, false AS continues FROM removed UNION ALL SELECT n, true FROM head) x`
+	SELECT p.n, true, p.attempt > 0 OR p.replayed > 0, ` + claimedColumns + ` FROM changed p
+	UNION ALL SELECT n, continues, false, ` + nothingClaimed + ` FROM (SELECT n, false AS continues FROM removed UNION ALL SELECT n, true FROM head) x`
 
 // stepper implements claim.Stepper.
 type stepper struct{ s *Store }
@@ -153,7 +153,7 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	s.queueFirstSuccesses(b, list)
 	events := claimedEvents{}
 	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, events) })
-	b.Queue(s.q(takenEvents)).Query(events.scanEvents)
+	b.Queue(s.q(claimedEventsSQL)).Query(events.scanEvents)
 	if t.withHealth {
 		if err := t.sendWithHealth(ctx, tx, b, list); err != nil {
 			return err

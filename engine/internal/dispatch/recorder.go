@@ -293,16 +293,16 @@ func (r *recorder) pause() {
 	}
 }
 
-// taken is the results that share a commit.
-type taken struct {
+// commitGroup is the results that share a commit.
+type commitGroup struct {
 	outcomes []result
 	urgent   int             // among outcomes
 	flushes  []chan struct{} // to close after the commit
 }
 
 // take returns first and the results that are queued or expected behind it. It reuses buffer.
-func (r *recorder) take(buffer []result, first result) taken {
-	b := taken{outcomes: buffer[:0]}
+func (r *recorder) take(buffer []result, first result) commitGroup {
+	b := commitGroup{outcomes: buffer[:0]}
 	for o := first; ; o = <-r.in {
 		switch {
 		case o.flushed != nil:

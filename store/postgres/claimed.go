@@ -10,28 +10,28 @@ import (
 )
 
 // A statement that claims rows by itself has them in a table named changed, and returns each row p with
-// takenColumns. A row that no epoch holds was only parked or unparked.
+// claimedColumns. A row that no epoch holds was only parked or unparked.
 //
 // Such a statement also adds the keys of the claimed events to a setting of the transaction, and
-// takenEvents reads those events in the same round trip. A join would prepare a scan of every day's
+// claimedEventsSQL reads those events in the same round trip. A join would prepare a scan of every day's
 // partition, whereas the server can exclude partitions by a setting before it starts.
 const (
-	takenColumns = `coalesce(p.owner, 0), p.event_key, p.endpoint_key, p.id, p.attempt, p.first_attempt, p.due, p.lost,
+	claimedColumns = `coalesce(p.owner, 0), p.event_key, p.endpoint_key, p.id, p.attempt, p.first_attempt, p.due, p.lost,
 		p.manual_attempt > p.attempt, p.last_attempt > p.attempt,
 		(SELECT set_config('surehook_claim.events', array_agg(key ORDER BY key)::text, true) IS NULL
-			FROM unnest(` + takenKeys + ` || ARRAY(SELECT event_key FROM changed WHERE owner IS NOT NULL)) key)`
-	nothingTaken = `0, 0, 0, 0, 0, 0, 0, 0, false, false, false`
+			FROM unnest(` + claimedKeys + ` || ARRAY(SELECT event_key FROM changed WHERE owner IS NOT NULL)) key)`
+	nothingClaimed = `0, 0, 0, 0, 0, 0, 0, 0, false, false, false`
 
-	takenKeys   = `(nullif(current_setting('surehook_claim.events', true), '')::bigint[])`
-	takenEvents = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e
-		WHERE e.key = ANY(` + takenKeys + `) AND e.key BETWEEN ` + takenKeys + `[1] AND ` + takenKeys + `[cardinality(` + takenKeys + `)] ORDER BY e.key`
+	claimedKeys      = `(nullif(current_setting('surehook_claim.events', true), '')::bigint[])`
+	claimedEventsSQL = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e
+		WHERE e.key = ANY(` + claimedKeys + `) AND e.key BETWEEN ` + claimedKeys + `[1] AND ` + claimedKeys + `[cardinality(` + claimedKeys + `)] ORDER BY e.key`
 )
 
 // claimedEvents has the events of the rows that a transaction's statements have claimed.
 type claimedEvents map[int64][]*surehook.Event
 
-// scan reads rows that have some leading columns and then takenColumns. It calls each for every
-// row, with nil if the row was not claimed. The event is complete once scanEvents has read takenEvents.
+// scan reads rows that have some leading columns and then claimedColumns. It calls each for every
+// row, with nil if the row was not claimed. The event is complete once scanEvents has read claimedEventsSQL.
 func (t claimedEvents) scan(rows pgx.Rows, leading []any, each func(*surehook.Claimed)) error {
 	var d surehook.Delivery
 	targets := slices.Concat(leading, []any{&d.Epoch, &d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, intoTime{&d.Due}, &d.Lost, &d.Manual, &d.Last, nil})
