@@ -100,7 +100,7 @@ func (w *lockedAppend) hurry() {
 }
 
 // storeAdmitted returns errOwnerLocked if a worker has found a locked owner, in any job of its batch.
-func (w *lockedAppend) storeAdmitted(free, suspects []lockKey) error {
+func (w *lockedAppend) storeAdmitted(free, backedOff []lockKey) error {
 	err := w.store(free, false)
 	if unexplainedLock(err) {
 		err = w.isolate(free)
@@ -108,7 +108,7 @@ func (w *lockedAppend) storeAdmitted(free, suspects []lockKey) error {
 	if err != nil {
 		return err
 	}
-	return w.isolate(suspects)
+	return w.isolate(backedOff)
 }
 
 // unexplainedLock reports whether a job met a lock other than that of an owner's row.
@@ -126,7 +126,7 @@ func (w *lockedAppend) isolate(keys []lockKey) error {
 		return err
 	}
 	if len(keys) == 1 {
-		w.a.locked.suspect(keys[0])
+		w.a.locked.backOff(keys[0])
 		return nil
 	}
 	if err := w.isolate(keys[:len(keys)/2]); err != nil {

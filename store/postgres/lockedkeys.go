@@ -16,8 +16,8 @@ import (
 
 const (
 	lockedPoll   = 100 * time.Millisecond // between checks of the locked owners
-	suspectPause = time.Second            // between tries of events that met any other lock
-	suspectLife  = 30 * time.Second       // after which such events are forgotten
+	backOffPause = time.Second            // between tries of events that met any other lock
+	backOffLife  = 30 * time.Second       // after which such events are forgotten
 )
 
 // lockKey names the events that wait for a lock together: those of an owner, which must
@@ -71,7 +71,7 @@ const (
 	retryLater
 )
 
-// admit lets only one caller per suspectPause try a key.
+// admit lets only one caller per backOffPause try a key.
 func (l *lockedKeys) admit(key lockKey) admission {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,12 +84,12 @@ func (l *lockedKeys) admit(key lockKey) admission {
 	case time.Now().Before(lock.retryAt):
 		return retryLater
 	}
-	l.locks[key] = keyLock{retryAt: time.Now().Add(suspectPause)}
+	l.locks[key] = keyLock{retryAt: time.Now().Add(backOffPause)}
 	return admitAlone
 }
 
-func (l *lockedKeys) suspect(key lockKey) {
-	l.edit(func() { l.locks[key] = keyLock{retryAt: time.Now().Add(suspectPause)} })
+func (l *lockedKeys) backOff(key lockKey) {
+	l.edit(func() { l.locks[key] = keyLock{retryAt: time.Now().Add(backOffPause)} })
 }
 
 func (l *lockedKeys) release(key lockKey) { l.edit(func() { delete(l.locks, key) }) }
@@ -203,7 +203,7 @@ func (l *lockedKeys) refresh() {
 				delete(l.locks, key)
 			}
 		}
-		maps.DeleteFunc(l.locks, func(_ lockKey, lock keyLock) bool { return lock.holder == 0 && time.Since(lock.retryAt) > suspectLife })
+		maps.DeleteFunc(l.locks, func(_ lockKey, lock keyLock) bool { return lock.holder == 0 && time.Since(lock.retryAt) > backOffLife })
 	})
 }
 
