@@ -30,14 +30,14 @@ type outboxPacer struct {
 	resting bool      // this node has marked the outbox as asleep, or left the mark to another
 }
 
-// outboxStep is what a node does after a read.
-type outboxStep struct {
+// pacerAction is what a node does after a read.
+type pacerAction struct {
 	mark int64         // to write
 	wait time.Duration // from the start of the read to the next; 0 leaves that to the slow poll
 }
 
 // next returns the step for the node with the given epoch.
-func (p *outboxPacer) next(read outboxRead, epoch int64) outboxStep {
+func (p *outboxPacer) next(read outboxRead, epoch int64) pacerAction {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(read.events) == 0 {
@@ -47,7 +47,7 @@ func (p *outboxPacer) next(read outboxRead, epoch int64) outboxStep {
 	p.oldest = read.events[0].ID
 	p.found = read.at
 	p.resting = read.poller != 0 && read.poller != epoch
-	var step outboxStep
+	var step pacerAction
 	if read.poller == 0 {
 		step.mark = -epoch
 	}
@@ -57,15 +57,15 @@ func (p *outboxPacer) next(read outboxRead, epoch int64) outboxStep {
 	return step
 }
 
-func (p *outboxPacer) afterEmpty(now time.Time) outboxStep {
+func (p *outboxPacer) afterEmpty(now time.Time) pacerAction {
 	if p.resting {
-		return outboxStep{}
+		return pacerAction{}
 	}
 	if quiet := now.Sub(p.found); quiet < sleepAfter {
-		return outboxStep{wait: max(quiet, quickPoll)}
+		return pacerAction{wait: max(quiet, quickPoll)}
 	}
 	p.resting = true
-	return outboxStep{mark: markAsleep}
+	return pacerAction{mark: markAsleep}
 }
 
 // markFailed has a later step write the mark again.

@@ -16,20 +16,20 @@ func TestOutboxPacer(t *testing.T) {
 		name           string
 		at             time.Duration
 		oldest, poller int64 // oldest is 0 for an empty read
-		want           outboxStep
+		want           pacerAction
 	}{
-		{"a new node marks an empty outbox", 0, 0, 0, outboxStep{mark: markAsleep}},
-		{"an idle node only polls slowly", 250 * ms, 0, 0, outboxStep{}},
-		{"the first event starts quick polls", 300 * ms, 1, 0, outboxStep{mark: -me, wait: quickPoll}},
-		{"later events need no mark", 340 * ms, 2, me, outboxStep{wait: quickPoll}},
-		{"one empty read keeps the pace", 380 * ms, 0, 0, outboxStep{wait: quickPoll}},
-		{"the wait doubles", 420 * ms, 0, 0, outboxStep{wait: 80 * ms}},
-		{"and again", 500 * ms, 0, 0, outboxStep{wait: 160 * ms}},
-		{"then the outbox sleeps", 660 * ms, 0, 0, outboxStep{mark: markAsleep}},
-		{"another node polls quickly", 700 * ms, 3, other, outboxStep{}},
-		{"and keeps its mark", 2000 * ms, 0, 0, outboxStep{}},
-		{"until it is gone", 2250 * ms, 4, 0, outboxStep{mark: -me, wait: quickPoll}},
-		{"a failed move is retried slowly", 2290 * ms, 4, me, outboxStep{}},
+		{"a new node marks an empty outbox", 0, 0, 0, pacerAction{mark: markAsleep}},
+		{"an idle node only polls slowly", 250 * ms, 0, 0, pacerAction{}},
+		{"the first event starts quick polls", 300 * ms, 1, 0, pacerAction{mark: -me, wait: quickPoll}},
+		{"later events need no mark", 340 * ms, 2, me, pacerAction{wait: quickPoll}},
+		{"one empty read keeps the pace", 380 * ms, 0, 0, pacerAction{wait: quickPoll}},
+		{"the wait doubles", 420 * ms, 0, 0, pacerAction{wait: 80 * ms}},
+		{"and again", 500 * ms, 0, 0, pacerAction{wait: 160 * ms}},
+		{"then the outbox sleeps", 660 * ms, 0, 0, pacerAction{mark: markAsleep}},
+		{"another node polls quickly", 700 * ms, 3, other, pacerAction{}},
+		{"and keeps its mark", 2000 * ms, 0, 0, pacerAction{}},
+		{"until it is gone", 2250 * ms, 4, 0, pacerAction{mark: -me, wait: quickPoll}},
+		{"a failed move is retried slowly", 2290 * ms, 4, me, pacerAction{}},
 	} {
 		read := outboxRead{at: start.Add(c.at), poller: c.poller}
 		if c.oldest != 0 {
