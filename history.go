@@ -31,21 +31,21 @@ type SentRequest struct {
 	Incomplete bool
 }
 
-// Retention removes what is old.
+// Retention deletes old events.
 type Retention interface {
-	// Prune removes, in one bounded step, some of the events that were accepted
-	// before a time, oldest first, with their ids, attempts and dead letters: about
-	// limit of them, or a whole day where a store keeps days apart. What is still
-	// to be delivered of them ends as event_unavailable; an event that is being
-	// delivered right now stays until that is over. more: another step would find
-	// something to do. A scheduled event counts as accepted at its DeliverAt.
+	// Prune deletes some of the events that were accepted before a time, oldest first, with their IDs,
+	// attempts and dead letters. One call deletes about limit events, or a whole day if the store
+	// partitions by day. more reports whether another call would find work.
 	//
-	// Events of tenants with EventsDays are left alone, for as long as those say: a
-	// day that holds some is not removed as a whole, and its others go one by one.
+	// Pending deliveries of these events end with event_unavailable. An event with a delivery in flight
+	// stays until that attempt ends. A scheduled event counts as accepted at its DeliverAt.
 	//
-	// An event of the outbox that the store has refused since before that time goes
-	// as well; the audit log tells of it. Others there stay: they are no events yet.
+	// Events of a tenant with EventsDays are kept for that many days instead. A day that has such events
+	// is not dropped as a whole; its other events are deleted one by one.
+	//
+	// Prune also deletes an outbox row that the store has been refusing since before that time, and
+	// records this in the audit log. Other outbox rows stay, because they are not events yet.
 	Prune(ctx context.Context, before time.Time, limit int) (events int64, more bool, err error)
-	// PruneTenant does the same with one tenant's events, at most limit of them.
+	// PruneTenant is Prune for one tenant. It deletes at most limit events.
 	PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (events int64, more bool, err error)
 }

@@ -11,7 +11,7 @@ type Tenant struct {
 	ID         string
 	Name       string
 	Partner    string
-	EventsDays int // how long its events are kept; 0: as everybody's
+	EventsDays int // how long its events are kept; 0: the engine's Retain applies
 	CreatedAt  time.Time
 
 	// Metadata is a pointer so that Tenant stays comparable. Saving nil keeps the

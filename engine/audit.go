@@ -9,7 +9,7 @@ import (
 
 // Actor identifies who asks for a change, for the audit log.
 type Actor struct {
-	ID        string // an API key's id; "" is "system"
+	ID        string // the ID of an API key; empty means "system"
 	RequestID string
 }
 

@@ -34,7 +34,7 @@ type Webhook struct {
 	Tenant, Partner string
 	URL             string
 	Description     string
-	EventTypes      []string // nil: every type
+	EventTypes      []string // nil: all types
 	Subjects        []string
 	Identities      []string
 	Profile         string // built-in or custom; empty: the default for a new endpoint, and no change for an existing one

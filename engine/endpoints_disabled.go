@@ -39,7 +39,7 @@ func (dn *disabledNotifier) event(ep *surehook.Endpoint, reason string, trigger 
 	mac := hmac.New(sha256.New, dn.idKey)
 	mac.Write([]byte("webhook.disabled:" + ep.ID + ":" + trigger.EventID + ":" + strconv.Itoa(trigger.Number)))
 	var id ulid.ULID
-	_ = id.SetTime(ulid.Timestamp(trigger.CreatedAt)) // before the year 10889
+	_ = id.SetTime(ulid.Timestamp(trigger.CreatedAt)) // fails only after the year 10889
 	copy(id[6:], mac.Sum(nil)[:10])
 	return &surehook.Event{ID: "evt_" + id.String(), Type: surehook.TypeDisabled, Tenant: ep.Tenant, Partner: dn.index.PartnerOf(ep), About: ep.ID,
 		OccurredAt: dn.now(), Data: fmt.Appendf(nil, `{"webhook_id":%q,"reason":%q}`, ep.ID, reason)}

@@ -54,7 +54,7 @@ func (l *idSource) next(t time.Time) ulid.ULID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ms := ulid.Timestamp(t)
-	if err := cmp.Or(l.id.SetTime(ms), l.src.MonotonicRead(ms, l.id[timeBytes:])); err != nil { // 2^80 ids in one millisecond
+	if err := cmp.Or(l.id.SetTime(ms), l.src.MonotonicRead(ms, l.id[timeBytes:])); err != nil { // fails only after 2^80 IDs in one millisecond
 		return ulid.MustNew(ms+1, l.src)
 	}
 	return l.id

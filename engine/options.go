@@ -31,8 +31,8 @@ type Options struct {
 	MasterKeys [][]byte // 32 bytes each; the first encrypts, and all decrypt
 	KeyLost    bool     // start although no key decrypts the store's secrets
 
-	Version   string   // for the User-Agent; "dev"
-	UserAgent string   // the profile's, "Surehook/<Version>"
+	Version   string   // the version in the User-Agent; "dev"
+	UserAgent string   // replaces the profile's User-Agent, which is usually "Surehook/<Version>"
 	OwnHosts  []string // the hosts of this server's API and console, which endpoints may not use
 
 	AllowNetworks      []netip.Prefix // development only: private networks that may be reached
@@ -40,11 +40,11 @@ type Options struct {
 	EgressProxy        *url.URL       // HTTP CONNECT or SOCKS5; the environment's proxies are ignored
 	RootCAs            *x509.CertPool
 	ClientCertificates []tls.Certificate
-	Resolver           egress.Resolver // the system's
-	// Dial opens connections to addresses that the guard accepted, in place of the
-	// kernel: for receivers in memory.
+	Resolver           egress.Resolver // looks up endpoints' host names; the system's resolver
+	// Dial replaces the network dialer for addresses that the address guard has accepted. Use it to
+	// connect to receivers in memory.
 	Dial     func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
-	DNSCache time.Duration // 5 s; negative: none
+	DNSCache time.Duration // how long DNS responses are cached; 5 s, negative: no cache
 
 	// EgressProxyCertificate returns the client certificate for each new connection to an https
 	// EgressProxy, like tls.Config.GetClientCertificate. Receivers never get that certificate.
@@ -70,20 +70,20 @@ type Options struct {
 	APIOnly       bool // only accept events; other nodes on the same store deliver them
 	MaxInFlight   int  // requests over all endpoints; 4096, or less if the open file limit requires it
 	MaxMemory     int  // bytes of events queued for delivery; 16 MiB. Requests in flight may hold four times as much
-	MaxEventBytes int  // of one event's data; 1 MiB
-	MaxSubjects   int  // of one event; 16
+	MaxEventBytes int  // the size limit of one event's data; 1 MiB
+	MaxSubjects   int  // the number of subjects that one event may have; 16
 	MaxWebhooks   int  // endpoints per scope; 20, negative: unlimited
 	MaxSentinels  int  // per scope, without those that have ended; 100,000, negative: unlimited
 	// KeepSentinels is how long a sentinel is kept after it or its session has ended and no
 	// delivery is pending; 7 days, negative: forever.
 	KeepSentinels time.Duration
-	SentinelQueue int // events that may wait for one sentinel's webhook, past which the oldest become dead letters; 0: any number
+	SentinelQueue int // pending deliveries per sentinel's webhook, beyond which the oldest become dead letters; 0: unlimited
 	// The limits of each pull inbox: 100,000 events and 256 MiB of their data; negative:
 	// unlimited. Beyond them, the oldest events become dead letters.
 	InboxEvents  int
 	InboxBytes   int64
-	SessionIdle  time.Duration // without a pull, after which a session ends; 1 h
-	APIVersion   string        // of events' pylota envelopes from now on; "2026-10-01"
+	SessionIdle  time.Duration // how long a session lasts without a pull; 1 h
+	APIVersion   string        // the api_version in the pylota envelopes of new events; "2026-10-01"
 	TextFields   []string      // fields of events' data whose texts are truncated, e.g. "extracted_text" or "message.text"
 	MaxTextBytes int           // the limit of those texts, unless the tenant has TextBytes; 16 KiB; at most 64 KiB
 	CarryTrace   bool          // send events' Trace and TraceState to receivers; set it on the nodes that accept events too
@@ -114,13 +114,13 @@ type Options struct {
 
 	Logger  *slog.Logger
 	Observe func(Try)                // called after each attempt, from many goroutines
-	Arrived func(Arrival)            // called with each delivery's first success, once it is recorded, by one goroutine that must not wait
+	Arrived func(Arrival)            // called with each delivery's first success after it is recorded, one call at a time; it must not block
 	Died    func(map[string]int)     // called likewise with the number of new dead letters, by their events' types; with the pylota profile, it overlaps Ended
 	Ended   func(surehook.Code, int) // called with the number of deliveries that became dead letters without an attempt, and why
-	Notify  func(Notice)             // called, in a goroutine of its own, when an endpoint was disabled
-	Now     func() time.Time         // time.Now
-	Random  func() float64           // jitter
-	Entropy io.Reader                // ids and secrets; crypto/rand
+	Notify  func(Notice)             // called in a new goroutine when an endpoint has been disabled
+	Now     func() time.Time         // the wall clock; time.Now
+	Random  func() float64           // the source of jitter
+	Entropy io.Reader                // the source of IDs and secrets; crypto/rand
 
 	monotonic func() time.Time // time.Now; tests replace it to let time pass
 }

@@ -27,7 +27,7 @@ import (
 
 const (
 	sentinelStep = 500
-	reapStep     = 100 // each is audited
+	reapStep     = 100 // smaller, because each removal writes an audit entry
 )
 
 var errNoSentinel = surehook.Errorf(surehook.NotFound, "no such sentinel")
@@ -69,7 +69,7 @@ func (sn *sentinels) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (
 	if s.Session == "" {
 		secret, err := signing.ParseSecret(s.Secret)
 		if err != nil {
-			return nil, err // it was parsed for the challenge
+			return nil, err // not expected: the challenge has parsed it already
 		}
 		if err := sn.secrets.Set(ep, secret.Bytes()); err != nil {
 			return nil, err
@@ -119,7 +119,7 @@ func (sn *sentinels) create(ctx context.Context, ep *surehook.Endpoint, by Actor
 		return nil, err
 	}
 	if ep.Sentinel.Until.Kind == surehook.UntilAt {
-		sn.wakeEnding() // it may be the next to end
+		sn.wakeEnding() // this sentinel may be the next to end
 	}
 	return ep, nil
 }

@@ -32,8 +32,7 @@ func TestTypeScript(t *testing.T) {
 	checkDrivers(t, dir, "drivers.mjs", []string{"node-postgres", "postgres.js", "Drizzle"}, "node")
 }
 
-// application makes the application's table and its role, and gives the address
-// under which it connects.
+// application creates the application's table and role, and returns the address with which it connects.
 func application(t *testing.T, dsn string) string {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), dsn)
@@ -66,7 +65,7 @@ func command(t *testing.T, dir string, env []string, name string, args ...string
 	return cmd
 }
 
-// run gives what a command prints, or fails the test.
+// run returns a command's output, or fails the test.
 func run(t *testing.T, dir string, env []string, name string, args ...string) string {
 	t.Helper()
 	var stderr bytes.Buffer

@@ -205,7 +205,7 @@ func (a *App) loadKeyPair(certFile, keyFile string, replacement bool) (tls.Certi
 	return pair, nil
 }
 
-// rootCAs are the authorities to trust; nil: the system's alone.
+// rootCAs returns the certificate authorities to trust, or nil for only the system's.
 func rootCAs(cfg config.Config) (*x509.CertPool, error) {
 	if cfg.CAFile == "" {
 		return nil, nil

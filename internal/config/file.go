@@ -60,8 +60,8 @@ func (l *loader) readFile() error {
 	return nil
 }
 
-// flat tells a value, or a list of values. Aliases are neither: a few of them
-// can stand for a million values.
+// flat reports whether a node is a scalar or a list of scalars. It rejects aliases, because a few of
+// them can expand to a million values.
 func flat(n *yaml.Node) bool {
 	if n.Kind == yaml.SequenceNode {
 		return !slices.ContainsFunc(n.Content, func(item *yaml.Node) bool { return item.Kind != yaml.ScalarNode })

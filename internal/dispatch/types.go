@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Try is one attempt as observers see it.
+// Try describes one attempt to an observer.
 type Try struct {
 	Endpoint *surehook.Endpoint
 	Event    *surehook.Event
@@ -24,34 +24,34 @@ type Try struct {
 // Arrival is a delivery's first success, after it was recorded.
 type Arrival struct {
 	Attempt    *surehook.Attempt
-	OccurredAt time.Time // of the event
+	OccurredAt time.Time // when the event occurred
 	DeliverAt  time.Time // zero unless the event was scheduled
 }
 
-// Latency is the time from the event to the receiver's answer.
+// Latency is the time from the event's occurrence to the receiver's response.
 func (a Arrival) Latency() time.Duration {
 	return max(a.Attempt.CreatedAt.Add(a.Attempt.Duration).Sub(a.OccurredAt), 0)
 }
 
-// Stats is where the lanes stand at one moment.
+// Stats is a snapshot of all lanes.
 type Stats struct {
 	Lanes    int
-	Queued   int   // rows that lanes hold
-	Bytes    int64 // of event data that they hold
+	Queued   int   // deliveries queued in lanes
+	Bytes    int64 // bytes of event data that lanes hold
 	InFlight int   // requests
 	Backlog  int   // outcomes that wait to be recorded
 
 	Closed, Open, HalfOpen int // lanes by the state of their breaker
 }
 
-// LaneStats is where one endpoint's lane stands.
+// LaneStats is a snapshot of one endpoint's lane.
 type LaneStats struct {
 	Endpoint *surehook.Endpoint
-	Queued   int       // rows that it holds
+	Queued   int       // deliveries queued in the lane
 	InFlight int       // requests
 	Breaker  string    // closed, open or half_open
-	Since    time.Time // when it opened
-	Until    time.Time // while it is open: of the next request
+	Since    time.Time // when the circuit breaker opened
+	Until    time.Time // while the circuit breaker is open, the time of the next request
 
 	Limit    int        // current concurrency limit on this node
 	Adaptive bool       // Limit follows the receiver's capacity instead of a configured cap

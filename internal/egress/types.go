@@ -7,8 +7,7 @@ import (
 	"net/netip"
 )
 
-// Resolver looks up one address family of a fully qualified name.
-// *net.Resolver is one.
+// Resolver looks up one address family of a fully qualified name. *net.Resolver implements it.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }

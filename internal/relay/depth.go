@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	depthAge     = 5 * time.Second // of a count that is given again
+	depthAge     = 5 * time.Second // how long a count is reused
 	depthTimeout = 2 * time.Second
 
 	// maxBacklog bounds the cost of counting one endpoint's pending deliveries.

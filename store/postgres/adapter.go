@@ -16,8 +16,7 @@ import (
 // sharedMethods lets Store embed admin.Store without exporting a field.
 type sharedMethods = admin.Store
 
-// CreateReplay implements surehook.Replays. It fills in Key and times, and
-// Total unless it is set.
+// CreateReplay implements surehook.Replays. It sets Key and the timestamps, and Total if that is not set.
 func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
 	return admin.CreateReplay(ctx, adminDB{s}, r, a)
 }

@@ -20,7 +20,7 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
 		}
-		// It may have been enabled again since the caller looked.
+		// The endpoint may have been enabled again since the caller checked.
 		var live bool
 		var now int64
 		if err := tx.QueryRow(ctx, s.q(`SELECT surehook.clock(), `+endpointLive),
@@ -68,9 +68,9 @@ func (t *adminTx) endByEndpoint(rows []surehook.Delivery, code surehook.Code, le
 	return nil
 }
 
-// end removes locked rows; with letters each leaves a dead letter, and an
-// attempt that tells why no request was made. Of the rows that waited for them,
-// about as many as more come due: of each sequence one at least.
+// end deletes locked rows. If letters is true, each leaves a dead letter, and an attempt that explains
+// why no request was made. It then unparks about more of the rows that were waiting for them, and at
+// least one in each sequence.
 func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []surehook.Delivery, code surehook.Code, now int64, letters bool, more int) error {
 	if len(rows) == 0 {
 		return nil

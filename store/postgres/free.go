@@ -109,6 +109,6 @@ func (s *Store) orphans(ctx context.Context) error {
 		return err
 	}
 	s.watch.tell(surehook.Change{Rows: true})
-	s.calls.add(anyone) // an endpoint may be another node's
+	s.calls.add(anyone) // another node may be the one that sends to the endpoint
 	return nil
 }

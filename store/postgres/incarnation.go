@@ -229,7 +229,7 @@ func (s *Store) retire(in *incarnation, epochs []int64) {
 	})
 	if err == nil {
 		s.watch.tell(surehook.Change{Rows: true})
-		s.calls.add(anyone) // an endpoint may be another node's
+		s.calls.add(anyone) // another node may be the one that sends to the endpoint
 		return
 	}
 	if s.ctx.Err() == nil {

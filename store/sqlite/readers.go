@@ -82,7 +82,7 @@ func (s *Store) spareReader() *conn {
 	return c
 }
 
-// closeReaders waits for the reads that run; none lasts longer than readLimit.
+// closeReaders waits for the running reads, which last at most readLimit.
 func (s *Store) closeReaders() error {
 	var err error
 	for range maxReaders {

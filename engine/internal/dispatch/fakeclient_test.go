@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 )
 
-// wire is a client whose receivers are functions.
+// wire is a fake HTTP client that calls a function for each receiver.
 type wire struct {
 	*egress.Guard
 	mu      sync.Mutex

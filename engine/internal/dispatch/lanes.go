@@ -195,7 +195,7 @@ func (d *Dispatcher) held(e *surehook.Endpoint) bool {
 	return endpointstate.OfSuspended(e, suspended).Has(endpointstate.Untested | endpointstate.Suspended | endpointstate.NoProfile | endpointstate.Damaged)
 }
 
-// Regate asks again which endpoints are held.
+// Regate calls Options.Held again for every endpoint.
 func (d *Dispatcher) Regate() {
 	d.mu.Lock()
 	d.noteDormantLocked()

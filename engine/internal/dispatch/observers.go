@@ -7,27 +7,27 @@ import (
 	released "github.com/surehook/surehook/internal/dispatch"
 )
 
-// Try is one attempt as observers see it.
+// Try describes one attempt to an observer.
 type Try = released.Try
 
 // Arrival is a delivery's first success, after it was recorded.
 type Arrival = released.Arrival
 
-// arrived tells of a first success.
+// arrived reports a delivery's first success.
 func (d *Dispatcher) arrived(a Arrival) {
 	if d.opt.Arrived != nil {
 		d.spare("of arrivals", func() { d.opt.Arrived(a) })
 	}
 }
 
-// died tells of dead letters, by the types of their events.
+// died reports new dead letters by event type.
 func (d *Dispatcher) died(byType map[string]int) {
 	if d.opt.Died != nil && len(byType) > 0 {
 		d.spare("of dead letters", func() { d.opt.Died(byType) })
 	}
 }
 
-// ended tells of dead letters that no attempt made.
+// ended reports deliveries that became dead letters without an attempt.
 func (d *Dispatcher) ended(why surehook.Code, ended storage.Ended) {
 	d.died(ended.ByType)
 	if d.opt.Ended != nil && ended.Total > 0 {
@@ -43,10 +43,10 @@ func (d *Dispatcher) counting(e *surehook.Endpoint) storage.Counting {
 	return storage.CountTotal
 }
 
-// observe tells the observer.
+// observe reports an attempt.
 func (d *Dispatcher) observe(t Try) { d.spare("of attempts", func() { d.opt.Observe(t) }) }
 
-// spare calls an observer. What it does wrong is no delivery's fault.
+// spare calls an observer, and recovers from its panic so that no delivery is affected.
 func (d *Dispatcher) spare(of string, f func()) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
-// recordGrace is the time for outcomes to be written when a drain is over.
+// recordGrace is how long outcomes may still be recorded after a drain has ended.
 const recordGrace = 3 * time.Second
 
 var (
@@ -57,7 +57,7 @@ func (d *Dispatcher) Stop(ctx context.Context) error {
 			<-drained
 			d.releaseQueues() // an event that was being stored at the drain had a place reserved
 			d.work.Wait()
-			close(d.recorder.stop) // every outcome was handed over
+			close(d.recorder.stop) // all outcomes are queued by now
 		}()
 		select {
 		case <-d.recorder.stop:

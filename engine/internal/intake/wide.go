@@ -197,7 +197,7 @@ func (w *Wide) writeParts(j *wideJob, event int64) error {
 		case err != nil:
 			return err
 		case ev.Key == j.Twin, ev.CreatedAt.Before(j.At.Add(-time.Second)):
-			return nil // an older event's twin, which was refused
+			return nil // the event was refused, because an older one has its ID
 		}
 		event = ev.Key
 	}
@@ -291,7 +291,7 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64,
 	for _, key := range endpoints {
 		ep := w.Index.Endpoint(key)
 		if ep == nil || ep.Sentinel == nil {
-			continue // removed meanwhile
+			continue // the endpoint was deleted in the meantime
 		}
 		what, ok := fanout.Sighting(ep, ev, terminal)
 		if !what.Sentinel {

@@ -82,7 +82,7 @@ func (c *Client) sendOnce(ctx context.Context, a *attempt, r *connRequest) error
 	} else {
 		stop := context.AfterFunc(ctx, cn.abort)
 		reusable, err = c.exchange(ctx, a, cn)
-		// Once abort has begun to run it may spoil the next request's deadline.
+		// If abort has started, it could overwrite the next request's deadline.
 		reusable = stop() && reusable
 	}
 	if err != nil {

@@ -2,7 +2,7 @@ package audit
 
 import "bytes"
 
-// mark is the member that only purple-wolf's lines have.
+// mark is a JSON member that only purple-wolf's lines have.
 const mark = "would_block_rules"
 
 // Mentions reports whether text has the mark, followed by a quote or a backslash.
@@ -37,7 +37,7 @@ func findEscape(text []byte) int {
 			return len(text)
 		}
 		end += i + len(escape)
-		if end == len(text) || text[end] >= '5' && text[end] <= '7' { // _ and the small letters
+		if end == len(text) || text[end] >= '5' && text[end] <= '7' { // the underscore and lowercase letters
 			return end
 		}
 	}

@@ -62,7 +62,7 @@ func (l *look) statuses(c commit) error {
 	})
 }
 
-// check is what is read of a check suite or a workflow's run.
+// check holds the needed fields of a check suite or a workflow run.
 type check struct {
 	ID      int64     `json:"id"`
 	Status  string    `json:"status"`
@@ -113,7 +113,7 @@ func (l *look) runs(h commit) error {
 	})
 }
 
-// done gives a check that has ended since the watch began, or nil.
+// done returns the check if it has completed since the watch began, and otherwise nil.
 func (l *look) done(h commit, raw json.RawMessage) (*check, error) {
 	var c check
 	if err := json.Unmarshal(raw, &c); err != nil || c.ID < 1 {
@@ -129,8 +129,8 @@ func (l *look) done(h commit, raw json.RawMessage) (*check, error) {
 	return &c, nil
 }
 
-// check adds a check's event. It is about this pull request even where GitHub
-// doesn't list it, as with one from a fork.
+// check adds a check's event. The event refers to this pull request even if GitHub does not list it
+// with the check, as happens for forks.
 func (l *look) check(kind, id string, raw json.RawMessage) error {
 	var all map[string]any
 	var repo any

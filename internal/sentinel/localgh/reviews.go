@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// reviews looks for those that were submitted. GitHub lists them by when they were
-// begun, so which ones were published is kept.
+// reviews finds newly submitted reviews. GitHub lists reviews by the time that they were started, so
+// the watch remembers which ones it has published.
 func (l *look) reviews() error {
 	return l.pages(l.t.pull()+"/reviews", "", func(raw json.RawMessage) error {
 		var r struct {
@@ -28,7 +28,7 @@ func (l *look) reviews() error {
 		if r.Submitted.Before(l.s.Start) || r.State == "PENDING" || slices.Contains(l.s.Reviews, r.ID) {
 			return nil
 		}
-		// Webhooks write states in small letters.
+		// GitHub's webhooks have states in lowercase.
 		var all map[string]any
 		if err := json.Unmarshal(raw, &all); err != nil {
 			return errAnswer

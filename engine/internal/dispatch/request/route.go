@@ -29,7 +29,7 @@ const secretTTL = 50 * time.Second
 type Route struct {
 	*surehook.Endpoint
 	profile     profiles.Profile
-	envelope    surehook.Envelope // of the body: the endpoint's, or the profile's own
+	envelope    surehook.Envelope // the endpoint's envelope, or the one that its profile requires
 	timeout     time.Duration
 	target      *egress.Target
 	builder     *wire.Builder
@@ -41,7 +41,7 @@ type Route struct {
 	computed    *expr.RequestParts // the request transform's value, likewise
 	verbatimIDs bool               // rebuilds a request of 1.0.0 or earlier, which derived no ULIDs
 	redactor    credential.Redactor
-	broken      surehook.Code // why no request can be made
+	broken      surehook.Code // if set, the reason why no request can be made
 	reason      string
 	fault       *engineparts.Fault // set if that is the operator's fault
 	expires     time.Time
@@ -139,7 +139,7 @@ func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 	return r
 }
 
-// userAgent is the operator's where one is set, else the profile's.
+// userAgent returns the operator's User-Agent if one is set, and otherwise the profile's.
 func (s *Sender) userAgent(r *Route) string {
 	if s.opt.UserAgent != "" {
 		return s.opt.UserAgent
@@ -147,8 +147,8 @@ func (s *Sender) userAgent(r *Route) string {
 	return r.profile.Agent(s.opt.Version)
 }
 
-// keys unseals the endpoint's secrets: the current one, then the previous
-// while the overlap lasts.
+// keys decrypts the endpoint's secrets: the current one, and the previous one during a
+// rotation's overlap.
 func (s *Sender) keys(r *Route) (*wire.Keys, error) {
 	current, err := s.key(r, seal.CurrentColumn, r.Secrets.Current, r.Signature)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	queueMin   = 8   // rows that a lane may hold while memory isn't far over its limit
-	queueStart = 32  // before the endpoint has shown what it takes
-	queueMax   = 512 // for an endpoint that empties its queue again and again
+	queueMin   = 8   // rows that a lane may hold unless memory is far over its limit
+	queueStart = 32  // until the endpoint's throughput is known
+	queueMax   = 512 // for an endpoint that keeps emptying its queue
 )
 
 // passFor is how long new rows may overtake due rows in the store. Without this

@@ -84,7 +84,7 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.faultEnded()
 	case Unreserve:
 		l.queue.first.reserved--
-		l.advanceIfWaiting() // a claim may have waited for the place
+		l.advanceIfWaiting() // a claim may have been waiting for the reserved space
 	case Stored:
 		l.stored(e.Class)
 	case Freed:
@@ -400,7 +400,7 @@ func (l *Lane) configure(e Configured) {
 	l.gate.breaker.SetSchedule(l.policy.serialSchedule)
 	if old.Limits.Rate != l.policy.Limits.Rate {
 		l.gate.rate = newRateLimiter(l.policy.Limits.Rate)
-		l.gate.pausedUntil = time.Time{} // the pause was the old rate's
+		l.gate.pausedUntil = time.Time{} // the pause was computed from the old rate
 	}
 	if old.Batch != l.policy.Batch && !l.draining() {
 		l.queue.releaseAll() // the queued rows were gathered for the old settings

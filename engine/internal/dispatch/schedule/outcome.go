@@ -169,7 +169,7 @@ func (p *Policy) feedback(a *surehook.Attempt, retryAfter time.Duration) feedbac
 	switch {
 	case a.Code == surehook.OK: // even a throttling status, if the endpoint counts it as success
 	case a.Code == surehook.Status410 && p.profile.Gone:
-		f.pause = maxPause // nothing more is sent while the disabling is written
+		f.pause = maxPause // send nothing more until the endpoint is recorded as disabled
 	case p.profile.Retry.HonourRetryAfter && p.profile.Throttles(a.HTTPStatus):
 		f.pause = min(retryAfter, maxPause)
 	}

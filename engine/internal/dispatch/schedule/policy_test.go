@@ -9,8 +9,7 @@ import (
 	"github.com/surehook/surehook/profile"
 )
 
-// What an endpoint doesn't say itself its profile says; its own waits bring their
-// own number of attempts.
+// An endpoint's unset limits come from its profile. Its own retry delays also set the number of attempts.
 func TestEffectiveLimits(t *testing.T) {
 	own := []time.Duration{time.Second, 2 * time.Second}
 	for _, c := range []struct {

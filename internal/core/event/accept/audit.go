@@ -8,8 +8,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
-// AuditData makes the data of an audit event: the purple-wolf envelope from its labels
-// on. labels are JSON, nil for none; the event's bytes are taken as they are.
+// AuditData builds the data of an audit event: the purple-wolf envelope from its labels onward. labels
+// is JSON, or nil for none. event is copied unchanged.
 func AuditData(labels []byte, middleware, router, entryPoint, instance string, event []byte) []byte {
 	b := make([]byte, 0, len(labels)+len(event)+len(middleware)+len(router)+len(entryPoint)+len(instance)+128)
 	b = append(b, '{')
@@ -24,8 +24,8 @@ func AuditData(labels []byte, middleware, router, entryPoint, instance string, e
 	return append(append(b, event...), '}')
 }
 
-// IsAuditData tells data that AuditData made, or that could be: anything else, of whatever
-// type, becomes the envelope's event as a whole.
+// IsAuditData reports whether data has the form that AuditData returns. Any other data, whatever the
+// event's type, becomes the envelope's member event.
 func IsAuditData(data []byte) bool {
 	if !bytes.HasPrefix(data, []byte(`{"source":{`)) && !bytes.HasPrefix(data, []byte(`{"labels":{`)) || data[len(data)-1] != '}' {
 		return false

@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// MatchesType tells whether a type is among the patterns of an endpoint.
+// MatchesType reports whether an event type matches one of an endpoint's patterns.
 func MatchesType(patterns []string, typ string) bool {
 	if surehook.IsOperational(typ) {
 		return slices.Contains(patterns, typ) // wildcards never match operational events

@@ -17,7 +17,7 @@ const (
 	maxPath     = 500 // bytes
 )
 
-// decoder collects what is wrong while it reads.
+// decoder collects the errors that it finds while reading.
 type decoder struct {
 	bad []Problem
 }
@@ -35,8 +35,7 @@ func (d *decoder) fault(n *yaml.Node, path, format string, args ...any) {
 
 func (d *decoder) full() bool { return len(d.bad) >= maxProblems }
 
-// Value is one place of the file: its node, nil where the file says nothing (a
-// null says as much), and its path.
+// Value is a position in the file: its path and its node. The node is nil if the value is absent or null.
 type Value struct {
 	d    *decoder
 	Node *yaml.Node
@@ -81,9 +80,8 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
-// Fields reads a mapping and refuses what isn't known in it. The function that
-// it gives finds a field by its name; all may be asked, also of a mapping that
-// isn't there.
+// Fields reads a mapping, and reports its unknown fields as errors. The returned function looks up a
+// field by name, and may be called even if the mapping is absent.
 func (v Value) Fields(known ...string) func(name string) Value {
 	found := map[string]Value{}
 	if v.Mapping() {
@@ -112,8 +110,7 @@ func (v Value) Mapping() bool {
 	return v.Given()
 }
 
-// Pairs gives a mapping's keys and values. A key that is no text, or comes twice,
-// is a fault.
+// Pairs iterates over a mapping's keys and values. A key that is not a string, or is repeated, is an error.
 func (v Value) Pairs() func(yield func(key, val *yaml.Node) bool) {
 	return func(yield func(key, val *yaml.Node) bool) {
 		seen := map[string]int{}
@@ -142,7 +139,7 @@ func (v Value) Pairs() func(yield func(key, val *yaml.Node) bool) {
 	}
 }
 
-// hint names the known field that was meant, where one is near.
+// hint suggests a known field with a similar name, if there is one.
 func hint(name string, known []string) string {
 	if best := parse.Closest(name, known); best != "" {
 		return "; did you mean " + best + "?"

@@ -19,7 +19,7 @@ import (
 
 // service is the part of a destination that depends on its type.
 type service struct {
-	name        string // for people
+	name        string // for messages
 	signingName string
 	action      string // the IAM permission that a delivery needs
 	urlForm     string // completes "the URL must be …"

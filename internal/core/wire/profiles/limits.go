@@ -17,7 +17,7 @@ func CheckLimits(l surehook.Limits) error {
 		return surehook.Invalid("limits.attempts", "must be 1 to 100")
 	case l.Timeout != 0 && (l.Timeout < 100*time.Millisecond || l.Timeout > time.Minute):
 		return surehook.Invalid("limits.timeout_ms", "must be 100 to 60000")
-	case l.Rate != 0 && !(l.Rate >= 0.001 && l.Rate <= 100_000): // NaN as well
+	case l.Rate != 0 && !(l.Rate >= 0.001 && l.Rate <= 100_000): // also rejects NaN
 		return surehook.Invalid("limits.rate_per_second", "must be 0.001 to 100000, or 0 for no limit")
 	case l.MaxWait != 0 && (l.MaxWait < time.Millisecond || l.MaxWait > 24*time.Hour):
 		return surehook.Invalid("limits.max_wait", "must be 1 ms to 24 h")
