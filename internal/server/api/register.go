@@ -20,9 +20,9 @@ type op struct {
 	exampleResponse   string // without it, the viewer derives one from the schema
 	summary, about    string
 	status            int
-	also              map[string]any // of a raw route: other media types that it takes
-	out               any            // the answer, where the handler writes its bytes itself
-	stream            bool           // with out: also as a stream
+	also              map[string]any // other media types that a raw route accepts
+	out               any            // the response's type, if the handler encodes the response itself
+	stream            bool           // out is also available as a stream
 	largeBody         bool           // up to maxLargeBody instead of maxBody
 }
 

@@ -26,7 +26,7 @@ type Message struct {
 	OccurredAt time.Time
 	// Partition groups the messages whose order matters. Different ones are stored concurrently.
 	Partition int32
-	Position  string // for people
+	Position  string // for display
 	Key       []byte
 	Headers   map[string]string
 	Body      []byte

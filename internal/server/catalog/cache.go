@@ -61,7 +61,7 @@ func (res *response) send(w http.ResponseWriter, r *http.Request) {
 			h.Set("Retry-After", "5")
 		}
 		w.WriteHeader(res.status)
-		_, _ = w.Write(res.body) // the reader may have gone
+		_, _ = w.Write(res.body) // the client may have disconnected
 		return
 	}
 	if res.media == jsonMedia {

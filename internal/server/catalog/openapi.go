@@ -67,11 +67,11 @@ func (c *Catalog) privateDocument(w http.ResponseWriter, r *http.Request) {
 		maps.Copy(w.Header(), problem.GetHeaders())
 		w.Header().Set("Content-Type", problem.ContentType(""))
 		w.WriteHeader(problem.Status)
-		_ = json.NewEncoder(w).Encode(problem) // the caller may have gone
+		_ = json.NewEncoder(w).Encode(problem) // the client may have disconnected
 		return
 	}
 	w.Header().Set("Content-Type", jsonMedia)
-	_, _ = w.Write(res.body) // the caller may have gone
+	_, _ = w.Write(res.body) // the client may have disconnected
 }
 
 func (c *Catalog) documentForKey(r *http.Request, requestID string) (*response, error) {

@@ -18,7 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/service/publish"
 )
 
-// Codes that only HTTP has.
+// Error codes that only the HTTP API uses.
 const (
 	CodeMethod      surehook.ErrorCode = "method_not_allowed"
 	CodeMedia       surehook.ErrorCode = "unsupported_media_type"
@@ -26,10 +26,10 @@ const (
 	CodeRateLimited surehook.ErrorCode = "rate_limited"
 )
 
-// retryAfter is what a 503 asks callers to wait, in seconds.
+// retryAfter is the Retry-After header of a 503 response, in seconds.
 const retryAfter = "1"
 
-// Problem is an error as RFC 9457 has it, with our code and fields.
+// Problem is an RFC 9457 problem, extended with Surehook's error code and fields.
 type Problem struct {
 	Type      string                `json:"type" doc:"A link to the explanation of the error code." example:"/docs#invalid_request"`
 	Title     string                `json:"title" doc:"The HTTP status text."`
@@ -43,7 +43,7 @@ type Problem struct {
 	retryAfter int // seconds, with status 429
 }
 
-// ProblemDetails is what some codes add.
+// ProblemDetails has the additional fields of some error codes.
 type ProblemDetails struct {
 	Required string   `json:"required,omitempty" doc:"For permission_denied, the missing permission."`
 	Scope    string   `json:"scope,omitempty" doc:"For permission_denied, set to platform if the operation requires a platform key."`
@@ -58,13 +58,13 @@ type ProblemDetails struct {
 
 func (p *Problem) Error() string { return p.Detail }
 
-// GetStatus tells huma the status.
+// GetStatus returns the response's status to huma.
 func (p *Problem) GetStatus() int { return p.Status }
 
-// ContentType tells huma the media type.
+// ContentType returns the response's media type to huma.
 func (p *Problem) ContentType(string) string { return "application/problem+json" }
 
-// GetHeaders tells huma what else the answer carries.
+// GetHeaders returns the response's other headers to huma.
 func (p *Problem) GetHeaders() http.Header {
 	h := http.Header{}
 	switch p.Status {
@@ -97,8 +97,8 @@ type Reporter struct {
 	Refused func(limit string) // called for each refusal by a rate limit; may be nil
 }
 
-// Report turns any error into what the caller sees. Its cause is logged under
-// the request's id and never returned.
+// Report converts any error to the problem that the caller sees. It logs the cause with the request's
+// ID, and never returns the cause.
 func (r Reporter) Report(requestID string, err error) *Problem {
 	p := r.describe(requestID, err)
 	if u, ok := errors.AsType[*publish.UnknownOutcomeError](err); ok && p.Code == surehook.Unavailable {
@@ -171,7 +171,7 @@ func Invalid(fields []surehook.FieldError) *Problem {
 	return New(surehook.InvalidRequest, "the request is invalid: "+f.Path+": "+f.Message, fields)
 }
 
-// challengeReason says why a callback wasn't verified, for programs.
+// challengeReason returns the machine-readable reason why a callback failed verification.
 func challengeReason(err error) string {
 	if r, ok := errors.AsType[*sentinel.CallbackError](err); ok {
 		return r.Reason

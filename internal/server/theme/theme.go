@@ -14,10 +14,10 @@ const DefaultName = "Webhooks"
 
 const maxLogo = 256 << 10
 
-// Theme is how tenants see their portal.
+// Theme is the portal's appearance.
 type Theme struct {
 	Name     string   // DefaultName if empty
-	Logo     string   // a file, PNG, JPEG, WebP or SVG; empty: none
+	Logo     string   // the path of a PNG, JPEG, WebP or SVG file; empty: no logo
 	DarkLogo string   // replaces Logo in dark mode; empty: none
 	Accent   string   // a color, #rrggbb; empty: ours
 	Frames   []string // origins that may show the portal in a frame; empty: none
@@ -48,7 +48,7 @@ func readLogo(path string) ([]byte, error) {
 	if len(b) > maxLogo {
 		return nil, fmt.Errorf("the portal logo is %d bytes; the limit is %d", len(b), maxLogo)
 	}
-	if LogoType(b) == "" { // whoever has the address may read it
+	if LogoType(b) == "" { // the logo is public, so any other kind of file must be rejected
 		return nil, errors.New("the portal logo must be a PNG, JPEG, WebP or SVG file")
 	}
 	return b, nil
@@ -60,7 +60,7 @@ func LogoType(b []byte) string {
 	case media == "image/png", media == "image/jpeg", media == "image/webp":
 		return media
 	case bytes.Contains(b, []byte("<svg")):
-		return "image/svg+xml" // which no page runs: it is shown as a picture alone
+		return "image/svg+xml" // pages show it only as an image, so its scripts never run
 	}
 	return ""
 }

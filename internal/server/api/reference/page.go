@@ -56,7 +56,7 @@ func (p Page) Handler() http.HandlerFunc {
 		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", policy)
-		_, _ = w.Write(body) // the caller may have gone
+		_, _ = w.Write(body) // the client may have disconnected
 	}
 }
 

@@ -20,7 +20,7 @@ type page struct{ tables.Page[entry] }
 // entry is one change.
 type entry history.AuditView
 
-// Said is what an entry adds, in words: "changed: url, paused · paused: true".
+// Said describes an entry's details, such as "changed: url, paused · paused: true".
 func (a entry) Said() string {
 	var x map[string]json.RawMessage
 	if json.Unmarshal(a.Details, &x) != nil {
@@ -39,7 +39,7 @@ func (a entry) Said() string {
 	return strings.Join(out, " · ")
 }
 
-// Link is the page of what was changed; empty: it has none.
+// Link returns the page of the changed resource, or "" if it has none.
 func (a entry) Link() string {
 	prefix, _, _ := strings.Cut(a.Target, "_")
 	if prefix == "evt" {

@@ -27,7 +27,7 @@ type page struct {
 	More    string
 	Outcome *outcome
 	Problem string
-	Chosen  []string // ticked before
+	Chosen  []string // the dead letters that were selected in the submitted form
 
 	Failing []display.Endpoint // some of the failing endpoints, if the list is empty
 }
@@ -42,8 +42,8 @@ func (p page) PendingPath() string {
 	return "/events?" + query.Encode()
 }
 
-// Filter is the page's own query. It has its question mark: a template would take
-// what follows one for a single value.
+// Filter returns the page's query string. It includes the question mark, because a template would
+// escape the text after a literal one as a single value.
 func (p page) Filter() string {
 	if len(p.Query) == 0 {
 		return ""
@@ -51,28 +51,28 @@ func (p page) Filter() string {
 	return "?" + p.Query.Encode()
 }
 
-// Ticked tells whether a dead letter was ticked before.
+// Ticked reports whether a dead letter was selected in the submitted form.
 func (p page) Ticked(id string) bool { return slices.Contains(p.Chosen, id) }
 
 // outcome is what became of those that were selected.
 type outcome struct {
 	Action  string // replay or discard
 	Done    int
-	Busy    int       // an attempt is being made right now
-	Refused []refusal // by earlier steps, too
-	Next    string    // all of the filter are meant, and there are more: where the next step goes on
+	Busy    int       // deliveries with an attempt in flight
+	Refused []refusal // including those of earlier steps
+	Next    string    // the cursor of the next step, if the action applies to the whole filter and more remain
 }
 
-// refusal is a group of dead letters that stay, and why. It goes along from step to step.
+// refusal is a group of dead letters that were left unchanged for one reason. Each step passes it to the next.
 type refusal struct {
 	Why   string `json:"why"`
 	Count int    `json:"count"`
-	Off   string `json:"off,omitempty"` // the endpoint that is disabled
+	Off   string `json:"off,omitempty"` // the disabled endpoint
 
 	Endpoint *display.Endpoint `json:"-"`
 }
 
-// Title sums it up.
+// Title summarizes the outcome.
 func (o *outcome) Title() string {
 	title, none := format.Plural(int64(o.Done), "delivery", "deliveries")+" queued for replay", "Nothing was replayed"
 	if o.Action == "discard" {
@@ -92,7 +92,7 @@ func (o *outcome) Title() string {
 	return none + ": the endpoint is disabled"
 }
 
-// Kept is a refusal as the next step gets it.
+// Kept encodes a refusal for the next step.
 func (r refusal) Kept() (string, error) {
 	b, err := json.Marshal(r)
 	return string(b), err
@@ -135,15 +135,14 @@ func refuse(v *session.Visit, why string) error {
 	return render(v, http.StatusBadRequest, page{Problem: why, Chosen: v.R.PostForm["ids"]})
 }
 
-// Bounds of one change of dead letters: a page must answer while somebody waits.
+// Limits of one change of dead letters, which keep the response fast.
 const (
-	maxSelected = 100 // what the API takes
+	maxSelected = 100 // the API's limit
 	stepSize    = 500
 	stepTime    = 3 * time.Second
 )
 
-// change replays or discards dead letters: those that were ticked, or all of
-// the filter.
+// change replays or discards the selected dead letters, or all that match the filter.
 func change(v *session.Visit) error {
 	action := v.R.PostForm.Get("action")
 	if action != "replay" && action != "discard" {
@@ -180,8 +179,8 @@ func change(v *session.Visit) error {
 	return render(v, http.StatusOK, page{Outcome: o})
 }
 
-// step does a part of all dead letters of the filter: the page shows how far it is,
-// and goes on by itself.
+// step processes some of the dead letters that match the filter. The page shows the progress, and
+// requests the next step automatically.
 func step(v *session.Visit, o *outcome) error {
 	for _, name := range filterNames {
 		if slices.Contains(v.R.URL.Query()[name], "") {
@@ -194,7 +193,7 @@ func step(v *session.Visit, o *outcome) error {
 	}
 	in.Cursor = v.R.PostForm.Get("from")
 	for name, to := range map[string]*int{"done": &o.Done, "busy": &o.Busy} {
-		*to, _ = strconv.Atoi(v.R.PostForm.Get(name)) // what a step before it has done; 0 for the first
+		*to, _ = strconv.Atoi(v.R.PostForm.Get(name)) // the count of the earlier steps; 0 in the first
 	}
 	for _, text := range v.R.PostForm["refused"] {
 		var r refusal
@@ -256,7 +255,7 @@ func discardMatching(v *session.Visit, o *outcome, in history.ListDeadLettersReq
 		}
 		if n >= stepSize || time.Now().After(end) || v.R.Context().Err() != nil {
 			o.Next = l.Next
-			return nil //nolint:nilerr // whoever looks again goes on there
+			return nil //nolint:nilerr // the next step continues at the cursor
 		}
 		in.Cursor = l.Next
 	}

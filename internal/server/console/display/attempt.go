@@ -37,20 +37,20 @@ func ListAttempts(v *session.Visit, in history.ListWebhookAttemptsRequest) (pagi
 // AsAttempt converts the service's view.
 func AsAttempt(a history.AttemptView) Attempt { return Attempt(a) }
 
-// phases are the parts of an attempt's time, in milliseconds.
+// phases are the parts of an attempt's duration, in milliseconds.
 type phases struct {
 	history.Phases
-	Mute bool // no answer came
+	Mute bool // there was no response
 }
 
-// phase is one of them.
+// phase is one part of an attempt's duration.
 type phase struct {
 	Name  string
 	Class string
 	MS    float64
 }
 
-// Said is the phase in words.
+// Said describes the phase.
 func (p phase) Said() string {
 	if p.Name == "" {
 		return "no response after " + format.Millis(p.MS)
@@ -76,7 +76,7 @@ func (p phases) Each() []phase {
 	return out
 }
 
-// Bar draws the phases by their share of the attempt's time.
+// Bar draws each phase in proportion to the attempt's duration.
 func (p phases) Bar() template.HTML {
 	sum := 0.0
 	for _, x := range p.Each() {
@@ -94,7 +94,7 @@ func (p phases) Bar() template.HTML {
 		at += w
 	}
 	s.WriteString(`</svg>`)
-	return template.HTML(s.String()) //nolint:gosec // numbers alone
+	return template.HTML(s.String()) //nolint:gosec // it contains only numbers
 }
 
 // ReplayLink returns the path of the form that delivers the attempt's event again.
@@ -105,11 +105,12 @@ func (a Attempt) ReplayLink() string {
 // Attempt is one request and its outcome.
 type Attempt history.AttemptView
 
-// Unsent tells that the delivery ended while it waited.
+// Unsent reports whether the delivery ended without a request.
 func (a Attempt) Unsent() bool { return a.Status == "dead" && a.DurationMS == 0 }
 
-// Where is the URL that a redirect leads to, which the message has: "answered 301 to
-// https://new.example/hook; redirects aren't followed". Empty: it was none, or says no URL.
+// Where returns a redirect's target, which it reads from a message such as "answered 301 to
+// https://new.example/hook; redirects aren't followed". It returns "" if there was no redirect, or the
+// message has no URL.
 func (a Attempt) Where() string {
 	if a.Error != "redirect" || a.hasDestinationMessage() {
 		return ""
@@ -119,7 +120,7 @@ func (a Attempt) Where() string {
 	return where
 }
 
-// Spent is where its time went.
+// Spent returns the attempt's phases.
 func (a Attempt) Spent() phases {
 	return phases{Phases: a.Phases, Mute: a.HTTPStatus == 0}
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// DeadLetter is a delivery that ended dead.
+// DeadLetter is a delivery that has failed permanently.
 type DeadLetter struct {
 	history.DeadLetterView
-	Endpoint *Endpoint // nil: it isn't there any more
+	Endpoint *Endpoint // nil if the endpoint no longer exists
 }
 
 // EventLink returns the path of the event's page.

@@ -72,7 +72,7 @@ func (e Endpoint) Active() bool {
 	return state.Queues && state.Sends()
 }
 
-// State is how the endpoint does, in one word.
+// State returns the endpoint's state in one word.
 func (e Endpoint) State() string {
 	switch state := e.Delivery(false); {
 	case !state.Replays:
@@ -92,10 +92,10 @@ func (e Endpoint) State() string {
 // Failures counts the failed requests and expressions since the last success.
 func (e Endpoint) Failures() int64 { return int64(e.ConsecutiveFailures + e.ExpressionFailures) }
 
-// Pulled tells an endpoint whose events wait in an inbox: it has no URL.
+// Pulled reports whether the endpoint's events wait in an inbox. Such an endpoint has no URL.
 func (e Endpoint) Pulled() bool { return e.Target == "pull" }
 
-// Host is the URL without what is long in it.
+// Host returns the URL's host, or a label for an inbox.
 func (e Endpoint) Host() string {
 	switch {
 	case e.SessionID != "":
@@ -143,12 +143,12 @@ func (e Endpoint) ShortSubscription() string {
 	return format.Join(e.EventTypes[:listedTypes]) + " and " + strconv.Itoa(len(e.EventTypes)-listedTypes) + " more"
 }
 
-// Session is the page of the session whose inbox it feeds.
+// Session returns the page of the session whose inbox receives the endpoint's events.
 func (e Endpoint) Session() string {
 	return SessionLink(string(e.SessionID), string(e.TenantID), string(e.PartnerID))
 }
 
-// Because says why it is disabled, and what ends that.
+// Because explains why the endpoint is disabled, and how to enable it.
 func (e Endpoint) Because() Explanation {
 	why := DisabledBecause[string(e.DisabledReason)]
 	if e.Delivery(false).Has(endpointstate.Untested) && e.Destination != nil {
@@ -184,11 +184,10 @@ func EndpointTenants(items []Endpoint) []string {
 // PresetTransform returns the expression of a chat preset.
 func PresetTransform(name string) string { return name + "(event)" }
 
-// mostNames bounds how many endpoints a page names; the others are shown by their ids.
+// mostNames limits the endpoints that a page shows by name. It shows the others by ID.
 const mostNames = 20
 
-// EndpointsByID finds the endpoints of some ids. One that is gone, or isn't for the caller to
-// see, has none.
+// EndpointsByID looks up endpoints. It omits those that are deleted or that the caller may not see.
 func EndpointsByID(v *session.Visit, ids ...string) map[string]*Endpoint {
 	out := map[string]*Endpoint{}
 	for _, id := range ids {
@@ -212,7 +211,7 @@ func EndpointsByID(v *session.Visit, ids ...string) map[string]*Endpoint {
 	return out
 }
 
-// Apart tells an endpoint from others at the same place.
+// Apart returns a label that distinguishes the endpoint from others with the same host.
 func (e Endpoint) Apart() string {
 	if e.Description != "" || !e.Pulled() {
 		return cmp.Or(e.Description, e.AWS().EventBus)

@@ -30,7 +30,7 @@ func tenantQuery(tenant string) string {
 	return "?tenant_id=" + url.QueryEscape(tenant)
 }
 
-// EventType is an entry of the catalogue.
+// EventType is an entry of the catalog.
 type EventType eventtypes.EventTypeView
 
 // EventTypes reads the catalog.

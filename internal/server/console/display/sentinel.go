@@ -35,10 +35,10 @@ func (w Sentinel) SessionLink() string {
 	return SessionLink(w.Target.SessionID, w.TenantID, w.PartnerID)
 }
 
-// Pulled tells that its events wait in a session's inbox.
+// Pulled reports whether the sentinel's events wait in a session's inbox.
 func (w Sentinel) Pulled() bool { return w.Target.Kind == "session" }
 
-// Name is what a person calls it.
+// Name returns the sentinel's display name.
 func (w Sentinel) Name() string {
 	if w.Label != "" {
 		return w.Label
@@ -52,16 +52,16 @@ func (w Sentinel) Name() string {
 	return w.Match[0].Subject
 }
 
-// Host is where a webhook's events go, without what is long in it.
+// Host returns the host of the sentinel's webhook.
 func (w Sentinel) Host() string { return Endpoint{URL: w.Target.URL}.Host() }
 
-// Address is the callback without secrets.
+// Address returns the callback URL without secrets.
 func (w Sentinel) Address() string { return Endpoint{URL: w.Target.URL}.Address() }
 
-// Because says what its status means, and what to do about it.
+// Because explains the sentinel's status, and what to do about it.
 func (w Sentinel) Because() Explanation { return sentinelStates[w.Status] }
 
-// Ended tells that nothing matches any more.
+// Ended reports whether the sentinel no longer matches events.
 func (w Sentinel) Ended() bool { return w.Status == "expired" || w.Status == "orphaned" }
 
 // SessionLink returns the path of a pull session's page.
@@ -78,8 +78,8 @@ func SessionLink(id, tenant, partner string) string {
 	return "/sessions/" + format.Segment(id) + "?" + q.Encode()
 }
 
-// PullCommand is how to pull, for a shell: nothing in a name means anything there. A
-// tenant is told the request alone: it has neither the key nor the address from here.
+// PullCommand returns a shell command that pulls events, with names escaped for the shell. The portal
+// shows only the request, because it gives a tenant neither a key nor the API's address.
 func PullCommand(v *session.Visit, collection, id string, q url.Values) string {
 	path := "/v1/" + collection + "/" + format.Segment(id) + "/events"
 	q = forms.Only(q, "tenant_id", "partner_id")

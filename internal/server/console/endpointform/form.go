@@ -28,12 +28,11 @@ func parseStatuses(text string) (apitypes.Optional[[]int], error) {
 	return forms.Set(statuses), nil
 }
 
-// endpointForm is what a person typed; it is shown again as it was when something in
-// it is refused.
+// endpointForm holds the submitted values, which are shown again unchanged if one is rejected.
 type endpointForm struct {
 	URL, Description        string
-	Types                   []string // ticked
-	Others                  string   // typed
+	Types                   []string // the selected event types
+	Others                  string   // event types from the text field
 	Subjects                string
 	Tenant, Partner         string
 	AllTenants              bool
@@ -53,12 +52,12 @@ type endpointForm struct {
 	Destination             destinationFields
 }
 
-// formPage shows the form.
+// formPage is the data of the form's page.
 type formPage struct {
-	ID          string // empty: a new endpoint
+	ID          string // empty for a new endpoint
 	Form        endpointForm
 	Problems    map[string]string // by field
-	Problem     string            // of the whole
+	Problem     string            // an error that concerns the whole form
 	Types       []display.EventType
 	Groups      []typeGroup
 	Operational []display.EventType // the types that the server itself publishes
@@ -67,7 +66,7 @@ type formPage struct {
 	destinationPart
 }
 
-// Ticked tells whether a type is chosen.
+// Ticked reports whether an event type is selected.
 func (p formPage) Ticked(name string) bool { return slices.Contains(p.Form.Types, name) }
 
 // basicFields are the fields outside the advanced settings, by the names of their problems.
@@ -114,7 +113,7 @@ func (f endpointForm) input() (endpoints.WebhookPatch, map[string]string) {
 	if subjects := forms.Split(f.Subjects); len(subjects) > 0 {
 		in.Subjects = forms.Set(subjects)
 	}
-	if f.Pull { // the rest is about requests
+	if f.Pull { // the remaining settings apply only to HTTP requests
 		return in, problems
 	}
 	in.URL = &f.URL

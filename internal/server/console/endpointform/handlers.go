@@ -57,7 +57,7 @@ func render(v *session.Visit, id string, f endpointForm, err error) error {
 	p.offerTypes(v, types)
 	p.proposeGroups()
 	if status == http.StatusOK && id != "" {
-		// Types that aren't in the catalogue go to the text field.
+		// Types that are not in the catalog go in the text field.
 		var others []string
 		for _, t := range f.Types {
 			if hiddenType(v, t) {
@@ -182,16 +182,16 @@ func save(v *session.Visit) error {
 		in.EventTypes = apitypes.Optional[[]string]{} // keeping a restricted type needs no permission
 	}
 	if f.URL == format.Inert(e.URL) {
-		in.URL = nil // it may be hidden in part, and the same one needs no test
+		in.URL = nil // the form may show it partly masked, and an unchanged URL needs no test
 	}
 	if f.Subjects == parse.Trim(format.Inert(format.Join(e.Subjects))) {
 		in.Subjects = apitypes.Optional[[]string]{} // a subject may contain the separators
 	}
 	if f.Envelope == e.Envelope {
-		in.Envelope = nil // a profile may have one of its own for the standard one
+		in.Envelope = nil // a profile may replace the standard envelope with its own
 	}
 	if in.Limits.Set && len(e.Limits.WaitsMS) > 0 {
-		in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form doesn't show them
+		in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form has no field for them
 	}
 	if in.Limits.Set && e.Legacy {
 		switch f.Requests {
@@ -212,7 +212,7 @@ func save(v *session.Visit) error {
 	return endpointpages.Render(v, http.StatusOK, p)
 }
 
-// checkURL judges a URL as it is typed.
+// checkURL validates a URL while the user types it.
 func checkURL(v *session.Visit) error {
 	given := strings.TrimSpace(v.R.PostForm.Get("url"))
 	if given == "" {

@@ -28,20 +28,20 @@ type Page struct {
 	History  historyPart
 	Tab      string
 	Tabs     []endpointTab
-	Tested   *display.Attempt // just now
-	Secret   string           // just made: shown this once
-	Again    bool             // it was made before, and shown then
+	Tested   *display.Attempt // the test that this request has sent
+	Secret   string           // a new secret, which is shown only once
+	Again    bool             // the request is a repeat, and the secret was shown the first time
 	Rotated  bool
 	Saved    bool // by this request
 	Policies *Policies
 	Warnings []string         // about the settings that were just saved
-	Latest   *display.Attempt // while it failed
+	Latest   *display.Attempt // the latest attempt, if the endpoint is failing
 	Lane     status.WebhookQueue
 	Pending  status.PendingCount
-	Inbox    *pull.InboxView // of an endpoint that has one of its own
-	Since    string          // from when on events may be missing there
-	Pulled   format.Time     // when events were acknowledged last
-	Command  string          // to pull with
+	Inbox    *pull.InboxView // set if the endpoint has its own inbox
+	Since    string          // the time from which the receiver may have missed events
+	Pulled   format.Time     // when events were last acknowledged
+	Command  string          // a command that pulls the events
 
 	SecondaryOffer string // set if a rotation left the old secret in the secondary signature
 
@@ -55,12 +55,12 @@ type Page struct {
 
 	now time.Time
 
-	Problem  string            // of the whole form that was sent
-	Problems map[string]string // by its field
-	Typed    url.Values        // as it was sent
+	Problem  string            // an error that concerns the whole submitted form
+	Problems map[string]string // by field
+	Typed    url.Values        // the submitted values
 }
 
-// In gives what was typed into a field, or else what stands there at first.
+// In returns a field's submitted value, or else its initial value.
 func (p Page) In(name, first string) string {
 	if p.Typed.Has(name) {
 		return p.Typed.Get(name)
@@ -77,10 +77,10 @@ func ShowRefused(v *session.Visit, err error) error {
 	return Render(v, p.Status, Page{Problem: p.Summary(), Problems: forms.FieldProblems(p), Typed: v.R.PostForm})
 }
 
-// Next is when the next request goes out; zero: at once, or nobody knows.
+// Next returns the time of the next request. It is zero if that is now, or unknown.
 func (p Page) Next() format.Time {
 	next := p.Pending.NextAt
-	if p.Lane.Until.Time().After(next.Time()) { // nothing goes past its breaker
+	if p.Lane.Until.Time().After(next.Time()) { // no request starts while the circuit breaker is open
 		next = p.Lane.Until
 	}
 	if !p.Endpoint.Active() || !p.Endpoint.Sends(p.Lane.Held) || !next.Time().After(p.now) {
@@ -91,7 +91,7 @@ func (p Page) Next() format.Time {
 
 func show(v *session.Visit) error {
 	if id := v.R.PathValue("id"); strings.HasPrefix(id, "sen_") {
-		return v.Redirect("/sentinels/" + format.Segment(id)) // its deliveries are listed as an endpoint's
+		return v.Redirect("/sentinels/" + format.Segment(id)) // a sentinel's deliveries are listed like an endpoint's
 	}
 	tested, err := testResult(v)
 	if err != nil {
@@ -100,7 +100,7 @@ func show(v *session.Visit) error {
 	return Render(v, http.StatusOK, Page{Tested: tested})
 }
 
-// pulled adds how full the endpoint's inbox is, and how to read it.
+// pulled adds the state of the endpoint's inbox, and how to read it.
 func (p *Page) pulled(v *session.Visit) error {
 	if !p.Endpoint.Pulled() || p.Endpoint.SessionID != "" || len(p.Filter) > 0 || v.R.URL.Query().Get("cursor") != "" {
 		return nil
@@ -130,7 +130,7 @@ func (p *Page) explainFormat(v *session.Visit) (err error) {
 	return err
 }
 
-// latest finds why the endpoint fails: once it has answered, what was before is no reason.
+// latest finds the attempt that explains why the endpoint is failing. It ignores failures before a success.
 func (p *Page) latest(v *session.Visit) {
 	if p.Endpoint.Failures() == 0 && p.Endpoint.Enabled || p.Tested != nil || len(p.Filter) > 0 || v.R.URL.Query().Get("cursor") != "" {
 		return

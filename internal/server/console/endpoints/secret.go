@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
-// rotate shows the new secret in its own answer: no URL and no other page has it.
+// rotate shows the new secret in its response, so that it appears in no URL and on no other page.
 func rotate(v *session.Visit) error {
 	hours, ok := forms.Number(v.R.PostForm.Get("overlap_hours"))
 	if !ok {

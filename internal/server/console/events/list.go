@@ -23,8 +23,8 @@ type listPage struct {
 	More    string
 	Types   []display.EventType
 	Problem string
-	Missed  bool // somebody asked for an event that isn't there
-	Days    int  // events are kept; 0: for ever, or nobody knows
+	Missed  bool // the requested event was not found
+	Days    int  // how long events are kept; 0: forever, or unknown
 
 	MoreTenants bool // more tenants share the ID than are listed
 	Elsewhere   *display.Elsewhere
@@ -52,7 +52,7 @@ func list(v *session.Visit) error {
 		status = http.StatusOK
 		p.List, err = display.ListEvents(v, in)
 		if refused, ok := errors.AsType[*forms.Problem](err); ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
-			p.Problem, status = refused.Detail, refused.Status // the latter of an endpoint
+			p.Problem, status = refused.Detail, refused.Status // 404 means an unknown endpoint
 		} else if err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func eventPath(id, tenant string) string {
 func showMissing(v *session.Visit) error {
 	of := v.R.URL.Query().Get("tenant_id")
 	p := listPage{Query: url.Values{"id": {v.R.PathValue("id")}, "tenant_id": {of}}, Missed: true}
-	if v.Platform() { // others aren't told how long theirs are kept
+	if v.Platform() { // only the platform's sessions see the retention period
 		p.Days = int(v.Settings.Retain.Hours() / 24)
 		if of != "" {
 			if t, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: of}); err == nil && t.EventsDays > 0 {

@@ -24,13 +24,13 @@ func byEvent(v *session.Visit) apitypes.ByEvent {
 	return apitypes.ByEvent{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id")}
 }
 
-// delivery is an event at an endpoint.
+// delivery is an event's delivery to one endpoint.
 type delivery struct {
 	history.DeliveryView
 
 	Tries    []display.Attempt   // oldest first
-	Endpoint *display.Endpoint   // nil: it isn't there any more
-	Lane     status.WebhookQueue // of one that is pending
+	Endpoint *display.Endpoint   // nil if the endpoint no longer exists
+	Lane     status.WebhookQueue // set for a pending delivery
 	Overdue  bool
 	Note     string // a later change of the endpoint
 }
@@ -39,7 +39,7 @@ type delivery struct {
 type page struct {
 	Event          display.Event
 	Data           string // as it is stored
-	Pretty         string // with line breaks; numbers as they are written
+	Pretty         string // indented, with numbers unchanged
 	Size           int
 	Cut            bool
 	Deliveries     []delivery
@@ -107,7 +107,7 @@ func show(v *session.Visit) error {
 			}
 		}
 		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
-			d.Lane, _ = session.Call(v, v.Service.Status.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // it may have gone meanwhile
+			d.Lane, _ = session.Call(v, v.Service.Status.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // the endpoint may have been deleted in the meantime
 			d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 		}
 	}
@@ -128,7 +128,7 @@ func (p *page) formatData() {
 	}
 }
 
-// eventData gives the stored bytes as a file: nothing opens it as a page.
+// eventData sends the stored bytes as a download, so that no browser renders them.
 func eventData(v *session.Visit) error {
 	e, _, err := eventOf(v)
 	if err != nil {

@@ -56,7 +56,7 @@ func sendDownload(w http.ResponseWriter, page typepage.Page) error {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+page.Query.Download+`.json"`)
-	_, _ = w.Write(file) // the reader may have gone
+	_, _ = w.Write(file) // the client may have disconnected
 	return nil
 }
 

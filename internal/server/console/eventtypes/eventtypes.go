@@ -16,14 +16,14 @@ import (
 	"github.com/surehook/surehook/internal/service/eventtypes"
 )
 
-// typeForm is an event type as somebody typed it.
+// typeForm holds the submitted values of an event type.
 type typeForm struct {
 	Name, Description, Example, Schema, Requires string
 	Validate                                     bool
 	Existing                                     bool // the form edits a stored type
 }
 
-// typesPage is the catalogue.
+// typesPage lists the catalog.
 type typesPage struct {
 	Total    int // in the catalog
 	List     template.HTML
@@ -103,7 +103,7 @@ func showType(v *session.Visit, status int, p typePage) error {
 	return v.ShowAs(status, "type.html", p)
 }
 
-// saveType makes or changes an event type.
+// saveType creates or updates an event type.
 func saveType(v *session.Visit) error {
 	q := v.R.PostForm
 	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),

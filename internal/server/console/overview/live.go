@@ -16,14 +16,14 @@ import (
 	"github.com/surehook/surehook/internal/service/status"
 )
 
-// How many pages show live numbers at once: in all, and those of one key, tenant or
-// person, so that nobody takes everybody's.
+// Limits on open streams of live numbers: in total, and for one key, tenant or person, so that nobody
+// can use them all.
 const (
 	streamsInAll = 256
 	streamsOfOne = 64
 )
 
-// places counts the streams that are open.
+// places counts the open streams.
 type places struct {
 	mu  sync.Mutex
 	all int
@@ -55,12 +55,12 @@ func (p *places) leave(who string) {
 
 const (
 	liveEvery = 2 * time.Second
-	liveBeat  = 20 * time.Second // proxies close streams on which nothing comes
-	liveWrite = 10 * time.Second // a reader that takes nothing for so long is gone
+	liveBeat  = 20 * time.Second // proxies close idle streams
+	liveWrite = 10 * time.Second // a client that reads nothing for this long is disconnected
 )
 
-// stream sends the overview's numbers whenever they change, until the reader goes,
-// its session ends, or the server stops.
+// stream sends the overview's numbers whenever they change, until the client disconnects, its session
+// ends, or the server stops.
 func (s *Streams) stream(v *session.Visit) error {
 	who := string(v.Session.KeyHash) + v.Session.Tenant + "\x00" + v.Session.Subject
 	if !s.places.take(who) {
@@ -86,7 +86,7 @@ func (s *Streams) stream(v *session.Visit) error {
 			text, err = last, nil // the next round may get its turn
 		}
 		if err != nil {
-			text = "event: over\ndata: \n\n" // the page looks for itself why
+			text = "event: over\ndata: \n\n" // the page finds out the reason itself
 		}
 		if text == last {
 			text = ""
@@ -126,7 +126,7 @@ func nextNumbers(v *session.Visit) (string, error) {
 	return liveNumbers(v)
 }
 
-// liveNumbers is the overview's part as an event.
+// liveNumbers renders the overview's numbers as a server-sent event.
 func liveNumbers(v *session.Visit) (string, error) {
 	st, err := session.Call(v, v.Service.Status.GetOverview, status.GetOverviewRequest{Age: int(liveEvery.Milliseconds() / 2)})
 	if err != nil {

@@ -14,22 +14,22 @@ import (
 // totals is how endpoints do, and what waits.
 type totals status.Overview
 
-// Endpoints is how many there are.
+// Endpoints returns the total number of endpoints.
 func (s totals) Endpoints() int64 {
 	return s.Webhooks.Healthy + s.Webhooks.Failing + s.Webhooks.Paused + s.Webhooks.Disabled
 }
 
-// overviewPage is what the first page shows.
+// overviewPage is the data of the console's first page.
 type overviewPage struct {
 	Problems []status.ServerProblem // only for the operator
 	Standing totals
 	Window   charts.Window
 	Chart    *charts.Attempts     // nil: fetched after the page
-	Failing  []display.Endpoint   // a few of those that fail, and then of those that are disabled
-	Letters  []display.DeadLetter // the latest
+	Failing  []display.Endpoint   // a few failing endpoints, followed by disabled ones
+	Letters  []display.DeadLetter // the latest dead letters
 }
 
-// shownFailing is how many of them there is room for; the numbers lead to all.
+// shownFailing is the number of failing endpoints that the page lists. The totals link to the full lists.
 const shownFailing = 5
 
 func show(v *session.Visit) error {

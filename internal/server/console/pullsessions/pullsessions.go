@@ -19,7 +19,7 @@ import (
 // pullSession is a session that pulls.
 type pullSession pull.PullSessionView
 
-// State is how the session does, in one word.
+// State returns the session's state in one word.
 func (r pullSession) State() string {
 	if r.Alive {
 		return "alive"
@@ -53,12 +53,12 @@ func bySession(v *session.Visit) pull.BySession {
 	return pull.BySession{ID: v.R.PathValue("id"), TenantID: v.Query("tenant_id"), PartnerID: v.Query("partner_id")}
 }
 
-// sessionPage is one session with what feeds it.
+// sessionPage shows one session and the sources of its events.
 type sessionPage struct {
 	Reader  pullSession
 	Hooks   []display.Endpoint
 	Watches []display.Sentinel
-	Command string // to pull with
+	Command string // a command that pulls the events
 	Query   string
 	Problem string
 }

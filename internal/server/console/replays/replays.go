@@ -18,7 +18,7 @@ import (
 // replay is a background job that delivers past events again.
 type replay struct {
 	history.ReplayView
-	Endpoint *display.Endpoint // nil: it isn't there any more
+	Endpoint *display.Endpoint // nil if the endpoint no longer exists
 }
 
 // Selection names the replay's status filter.
@@ -27,7 +27,7 @@ func (r replay) Selection() string {
 		"failed": "Deliveries whose last attempt failed", "succeeded": "Succeeded deliveries", "undelivered": "Undelivered events"}[r.Status]
 }
 
-// Running tells that there is progress to wait for.
+// Running reports whether the replay is still in progress.
 func (r replay) Running() bool { return r.State == "running" }
 
 // replaysPage lists replays.

@@ -32,12 +32,12 @@ func list(v *session.Visit) error {
 	return v.Show("sentinels.html", sentinelsPage{l, shown, tables.More(shown, l.Next)})
 }
 
-// sentinelPage is one sentinel with what became of its events.
+// sentinelPage shows one sentinel and the results of its deliveries.
 type sentinelPage struct {
 	Watch    display.Sentinel
 	Attempts paging.List[display.Attempt]
 	More     string
-	Problem  string            // of the form that was sent
+	Problem  string            // an error in the submitted form
 	Problems map[string]string // by field
 	Letters  bool              // it has dead letters
 }
@@ -55,8 +55,8 @@ func showSentinel(v *session.Visit, status int, p sentinelPage) error {
 	return v.ShowAs(status, "sentinel.html", p)
 }
 
-// patchSentinel changes a sentinel. A secret that is refused isn't shown again: it is
-// the one thing that has to be typed anew.
+// patchSentinel changes a sentinel. A rejected secret is not shown again, so it is the only value that
+// the user must retype.
 func patchSentinel(v *session.Visit, patch agents.SentinelPatch, note string) error {
 	id := format.Segment(v.R.PathValue("id"))
 	_, err := session.Call(v, v.Service.Agents.UpdateSentinel, agents.UpdateSentinelRequest{ByID: v.ByID(), Body: patch})

@@ -35,7 +35,7 @@ func WindowOf(name string) Window {
 	return windows[1]
 }
 
-// patience is how long a page counts: what it hasn't by then, it fetches afterwards.
+// patience is how long a page spends counting attempts. It fetches the remaining counts after it has loaded.
 const patience = 40 // milliseconds
 
 // Stats sums the attempts of an endpoint, or of all if the ID is empty.
@@ -63,7 +63,7 @@ func Load(v *session.Visit, endpoint string, w Window) (Attempts, error) {
 			c.Latest = b
 		}
 	}
-	for at := l.From.Time(); err == nil && at.After(since); { // the picture is of the whole window
+	for at := l.From.Time(); err == nil && at.After(since); { // pad the chart to the whole window
 		at = at.Add(-w.Step)
 		c.Buckets = append([]Bucket{{Start: format.Time(at)}}, c.Buckets...)
 	}

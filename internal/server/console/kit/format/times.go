@@ -7,8 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// ReadTime reads what a field for date and time sends; a zone may follow, UTC by
-// default.
+// ReadTime parses the value of a date and time field. The time zone is optional, and defaults to UTC.
 func ReadTime(text string) (time.Time, error) { return parse.TimeUTC(text) }
 
 // unixMilli converts a sentinel's time. 0 means none.
@@ -19,8 +18,8 @@ func unixMilli(ms int64) Time {
 	return Time(time.UnixMilli(ms))
 }
 
-// typed is a time as a field for date and time has it, in UTC; the page's script turns
-// it into the viewer's zone, and back. What is no time stays as it was typed.
+// typed formats a time in UTC for a date and time field. The page's script converts it to the viewer's
+// time zone and back. Text that is not a time is returned unchanged.
 func typed(text string) string {
 	t, err := ReadTime(text)
 	switch {
@@ -32,7 +31,7 @@ func typed(text string) string {
 	return t.UTC().Format("2006-01-02T15:04")
 }
 
-// whenTyped shows a time that somebody typed as other times are shown.
+// whenTyped displays a submitted time in the console's usual format.
 func whenTyped(text string) template.HTML {
 	t, err := ReadTime(text)
 	if err != nil {
@@ -41,7 +40,7 @@ func whenTyped(text string) template.HTML {
 	return at(Time(t))
 }
 
-// after says how long after one time another was.
+// after describes the interval between two times.
 func after(from, to Time) string {
 	if d := to.Time().Sub(from.Time()); d >= time.Minute {
 		return "+" + Duration(d)

@@ -23,8 +23,8 @@ func (p *Problem) Summary() string {
 	return p.Detail
 }
 
-// schemaMessages are the beginnings of what the API's schemas say, and the same for who fills
-// in a form. A number may follow, in place of %s.
+// schemaMessages maps prefixes of the API's validation messages to wording for forms. A number after
+// the prefix replaces %s.
 var schemaMessages = []struct{ says, means string }{
 	{"expected number >= ", "must be at least %s"},
 	{"expected number <= ", "must be at most %s"},
@@ -33,7 +33,7 @@ var schemaMessages = []struct{ says, means string }{
 	{"expected array length <= ", "must have at most %s items"},
 	{"expected array length >= ", "must have at least one item"},
 	{"expected value to be one of ", "must be one of %s"},
-	{"must be 100 to 60000", "must be 0.1 to 60"}, // of a timeout, which forms have in seconds
+	{"must be 100 to 60000", "must be 0.1 to 60"}, // a timeout, which forms show in seconds
 	{"expected ", "is invalid"},
 }
 

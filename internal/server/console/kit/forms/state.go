@@ -9,20 +9,20 @@ import (
 
 // State is the state of that form.
 type State struct {
-	Form     url.Values // as it was typed
+	Form     url.Values // the submitted values
 	Problems map[string]string
 	Problem  string
-	Secret   string // a key or a link that was made just now
-	For      string // whose
-	Within   string // how long a link is good for
-	Again    bool   // it was made before, and shown then
-	Unsure   bool   // something was to end for good, and its box wasn't ticked
+	Secret   string // a key or a link that this request has created
+	For      string // whom Secret is for
+	Within   string // how long a link is valid
+	Again    bool   // the request is a repeat, and Secret was shown the first time
+	Unsure   bool   // the confirmation checkbox of an irreversible action was not selected
 }
 
-// In gives what was typed into a field.
+// In returns a field's submitted value.
 func (p State) In(name string) string { return p.Form.Get(name) }
 
-// Chosen tells whether a box was ticked.
+// Chosen reports whether a checkbox was selected.
 func (p State) Chosen(name, value string) bool {
 	for _, x := range p.Form[name] {
 		if x == value {

@@ -57,7 +57,7 @@ func ServeStatic(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Get("v") == versions[name] {
 		w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
-	_, _ = w.Write(b) // the reader may have gone
+	_, _ = w.Write(b) // the client may have disconnected
 }
 
 // ServeEmbed serves the module that mounts the portal. A page of any origin may import it.

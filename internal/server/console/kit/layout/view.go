@@ -67,9 +67,9 @@ type View struct {
 	Return  string // the portal link's return URL
 	Version string
 	Path    string
-	Form    string // the token that goes with each form
+	Form    string // the CSRF token that each form includes
 	Key     *surehook.APIKey
-	Live    bool // a session is there
+	Live    bool // the request has a session
 	Posted  bool // the page is the response to a form of the portal
 	Done    string
 	Data    any
@@ -82,24 +82,24 @@ type View struct {
 	TenantLabels map[string]string // labels by ID
 }
 
-// Section tells the menu where a page belongs.
+// Section returns the menu section that the page belongs to.
 func (v View) Section() string {
 	section, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(v.Path, v.Root), "/"), "/")
 	return section
 }
 
-// Static is the address of one of our own files.
+// Static returns the URL of a static file.
 func (v View) Static(name string) string {
 	return v.Root + "/static/" + name + "?v=" + versions[name]
 }
 
-// May tells whether the session's key has a permission.
+// May reports whether the session's key has a permission.
 func (v View) May(perm string) bool { return v.Key != nil && slices.Contains(v.Key.Permissions, perm) }
 
-// Platform tells a session that sees everybody's.
+// Platform reports whether the session sees all tenants and partners.
 func (v View) Platform() bool { return v.Key != nil && v.Key.Tenant == "" && v.Key.Partner == "" }
 
-// Admin tells a session that manages the platform.
+// Admin reports whether the session may administer the platform.
 func (v View) Admin() bool { return v.Platform() && v.May(surehook.PermAdmin) }
 
 // EditsCatalog reports whether the session may change event types.
@@ -140,7 +140,7 @@ func (v View) allowed(op *operation.Spec) bool {
 // Manage reports whether the session has all of webhooks:manage. An app token can have only parts of it.
 func (v View) Manage() bool { return v.May(surehook.PermWebhooksManage) }
 
-// Supplier is who gives tenants what the portal has not.
+// Supplier names the party that tenants must ask for anything that the portal lacks.
 func (v View) Supplier() string {
 	if v.Theme.Name == theme.DefaultName {
 		return "the platform"
@@ -148,7 +148,7 @@ func (v View) Supplier() string {
 	return v.Theme.Name
 }
 
-// With is the view of a part of a page.
+// With returns a copy of the view with other data, for a part of the page.
 func (v View) With(data any) View {
 	v.Data = data
 	return v

@@ -14,8 +14,8 @@ import (
 	"github.com/surehook/surehook/internal/server/httperror"
 )
 
-// kept is a form that can't be taken now, as it was sent. Browsers don't keep the page
-// that it came from, so what was typed there is nowhere else.
+// kept is a submitted form that cannot be processed now. Browsers do not cache the page that it came
+// from, so this is the only copy of the user's input.
 type kept struct {
 	To     string
 	Fields []keptField
@@ -23,9 +23,9 @@ type kept struct {
 
 type keptField struct{ Name, Value string }
 
-// keep gives a request's form back, for its sender to send it again; nil: there is
-// nothing in it that anybody typed. It must have come from a page of ours: nobody else
-// may choose what one is asked to send.
+// keep returns a request's form so that the user can submit it again, or nil if it has no input to
+// keep. The form must come from this site, because another site must not choose what the user is asked
+// to submit.
 func (s *Site) keep(r *http.Request) *kept {
 	ours := r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") == "same-origin"
 	if r.Method != http.MethodPost || !ours || s.Origin.Check(r) != nil || r.Header.Get("HX-Request") != "" || r.ParseForm() != nil {
@@ -34,9 +34,9 @@ func (s *Site) keep(r *http.Request) *kept {
 	k, typed := &kept{To: s.LinkBase(r) + strings.TrimPrefix(r.URL.RequestURI(), s.Base)}, false
 	for _, name := range slices.Sorted(maps.Keys(r.PostForm)) {
 		switch name {
-		case "form": // the session's own
+		case "form": // the session's CSRF token
 			continue
-		case "secret", "key", "token", "client_secret", "password", "private_key": // no page holds them
+		case "secret", "key", "token", "client_secret", "password", "private_key": // no page may contain these
 			return nil
 		case "header_value", "new_secret", "access_key_id", "secret_access_key":
 			if strings.Join(r.PostForm[name], "") != "" {
@@ -56,8 +56,8 @@ func (s *Site) keep(r *http.Request) *kept {
 	return k
 }
 
-// later answers who sent a form after the session's end; false: there is nothing to
-// keep. In a portal the next session may be another tenant's.
+// later responds to a form that was submitted after its session ended, and returns false if there is
+// nothing to keep. A portal keeps nothing, because its next session may be another tenant's.
 func (s *Site) later(w http.ResponseWriter, r *http.Request) bool {
 	if s.Portal() {
 		return false
@@ -107,8 +107,7 @@ func (s *Site) Render(w http.ResponseWriter, r *http.Request, status int, name s
 	}
 }
 
-// write makes the whole page before its first byte goes out: half a page would hide
-// that something went wrong.
+// write renders the whole page before it sends any of it, because a partial page would hide the error.
 func (s *Site) write(w http.ResponseWriter, status int, page, name string, x layout.View) error {
 	var b bytes.Buffer
 	if err := s.Pages.Execute(&b, page, name, x); err != nil {
@@ -116,21 +115,21 @@ func (s *Site) write(w http.ResponseWriter, status int, page, name string, x lay
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write(b.Bytes()) // the reader may have gone
+	_, _ = w.Write(b.Bytes()) // the client may have disconnected
 	return nil
 }
 
-// errorPage is what a failed request shows.
+// errorPage is the data of a failed request's page.
 type errorPage struct {
 	Status    int
 	Title     string
 	Detail    string
 	RequestID string
-	Kept      *kept // the form that was sent, if it is worth sending again
-	SignIn    bool  // that needs a session first
+	Kept      *kept // the submitted form, if it can be submitted again
+	SignIn    bool  // the user must sign in before submitting it
 }
 
-// fail answers with an error.
+// fail responds with an error.
 func (v *Visit) fail(err error) {
 	if errors.Is(err, ErrGone) {
 		return

@@ -61,8 +61,8 @@ type Server struct {
 	Origin   *http.CrossOriginProtection
 }
 
-// secure sets the headers of every answer. Nothing runs or is loaded but our own
-// files; nobody frames the console, and the portal only those that may.
+// secure sets the security headers of every response. Pages may load and run only the server's own
+// files. No site may frame the console, and only the configured origins may frame the portal.
 func (c *Server) secure(w http.ResponseWriter, r *http.Request) {
 	frames := "'none'"
 	if strings.HasPrefix(r.URL.Path, c.Settings.Prefix+"/portal") && len(c.Settings.Theme.Frames) > 0 {
@@ -74,7 +74,7 @@ func (c *Server) secure(w http.ResponseWriter, r *http.Request) {
 		h.Set("X-Frame-Options", "DENY")
 	}
 	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Referrer-Policy", "same-origin") // with "no-referrer" forms would come from "null": without TLS nothing else says whose they are
+	h.Set("Referrer-Policy", "same-origin") // with "no-referrer", forms would have the Origin "null", and without TLS no other header shows their origin
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Permissions-Policy", "camera=(), geolocation=(), microphone=(), payment=(), usb=()")

@@ -24,8 +24,8 @@ type Site struct {
 // Portal reports whether the site is the portal.
 func (s *Site) Portal() bool { return s.kind == surehook.SessionPortal }
 
-// outside answers who has no session, or none any more: who asked for a page is
-// asked to sign in, and comes back to it.
+// outside responds to a request without a valid session. A request for a page leads to the sign-in
+// page, and then back.
 func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errSessionReplaced) {
 		s.replaced(w, r)
@@ -38,7 +38,7 @@ func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 	if r.Header.Get("HX-Request") != "" || strings.HasSuffix(r.URL.Path, "/live") {
-		w.Header().Set("HX-Refresh", "true") // the page that asks goes to sign in
+		w.Header().Set("HX-Refresh", "true") // reloading leads the page to sign-in
 		w.WriteHeader(http.StatusUnauthorized)
 		return
 	}
@@ -111,7 +111,7 @@ func (s *Site) logoFile(logo []byte) http.HandlerFunc {
 		}
 		w.Header().Set("Content-Type", theme.LogoType(logo))
 		w.Header().Set("Cache-Control", "max-age=3600")
-		_, _ = w.Write(logo) // the reader may have gone
+		_, _ = w.Write(logo) // the client may have disconnected
 	}
 }
 

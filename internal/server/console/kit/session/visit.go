@@ -38,12 +38,12 @@ type Visit struct {
 	W        http.ResponseWriter
 	R        *http.Request
 	Session  *surehook.Session
-	token    string // the cookie's
+	token    string // from the session's cookie
 	form     string // the token that its forms must have
 	tagged   bool   // the request's path named the session's tenant
 	Key      *surehook.APIKey
 	caller   *access.Principal
-	Repeated bool // what was asked for was done before: the page was reloaded
+	Repeated bool // the request repeats a completed one, because the page was reloaded
 }
 
 // May reports whether the session's key has a permission.
@@ -55,7 +55,7 @@ func (v *Visit) Allowed(op *operation.Spec) bool { return v.caller.Allowed(op) }
 // Allows reports whether the session may use a feature that a portal link can turn off.
 func (v *Visit) Allows(f access.Feature) bool { return v.caller.Allows(f) }
 
-// Platform tells a session that sees everybody's.
+// Platform reports whether the session sees all tenants and partners.
 func (v *Visit) Platform() bool { return v.Key.Tenant == "" && v.Key.Partner == "" }
 
 // Redirect leads to a page of this site.
@@ -75,14 +75,14 @@ func (v *Visit) Refresh() error {
 	return v.authenticate()
 }
 
-// Once makes a form that is sent twice, by a reload, count once. Whoever goes back,
-// changes something and sends it again means another request.
+// Once makes a form idempotent when a reload submits it again. If the user goes back and changes a
+// value, the form counts as a new request.
 func (v *Visit) Once() apitypes.Idempotency {
 	if v.R.PostForm.Get("once") == "" {
 		return apitypes.Idempotency{}
 	}
 	typed := maps.Clone(v.R.PostForm)
-	typed.Del("form") // after signing in anew it is still the same request
+	typed.Del("form") // the CSRF token changes at each sign-in, but the request stays the same
 	sum := sha256.Sum256([]byte(typed.Encode()))
 	return apitypes.Idempotency{IdempotencyKey: base64.RawURLEncoding.EncodeToString(sum[:])}
 }
@@ -102,5 +102,5 @@ func (v *Visit) Download(name string, content []byte) {
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
-	_, _ = v.W.Write(content) // the reader may have gone
+	_, _ = v.W.Write(content) // the client may have disconnected
 }
