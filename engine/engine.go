@@ -114,6 +114,7 @@ func (e *Engine) Start(ctx context.Context) error {
 }
 
 func (e *Engine) start(ctx context.Context) error {
+	e.logStoreKind()
 	var err error
 	if err := e.member.Join(ctx); err != nil {
 		return err
@@ -144,6 +145,18 @@ func (e *Engine) start(ctx context.Context) error {
 	}
 	e.jobs.runner.Start(e.gate.Context(), e.gate)
 	return nil
+}
+
+// logStoreKind reports the result of storage.Resolve. A wrapper that replaces the context makes
+// a built-in store look like a custom one, and nothing else tells its author so.
+func (e *Engine) logStoreKind() {
+	storeType := fmt.Sprintf("%T", e.store)
+	if e.caps.IsBuiltIn() {
+		e.log.Debug("using a built-in store", "store_type", storeType)
+		return
+	}
+	e.log.Info("using a custom store, which lacks some features and protections; "+
+		"a wrapper around the SQLite or PostgreSQL store must pass each call's context on", "store_type", storeType)
 }
 
 // Stop refuses new events, waits for the attempts in flight until ctx ends, cancels the

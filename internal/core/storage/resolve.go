@@ -52,6 +52,11 @@ func Resolve(store surehook.Store) *Capabilities {
 	return &capabilities
 }
 
+// IsBuiltIn reports whether Resolve has reached a built-in store, directly or through a wrapper.
+func (c *Capabilities) IsBuiltIn() bool {
+	return c.Applications != nil // both built-in stores have it, and no custom store can
+}
+
 // AnswerProbe reports whether a call of Tombstone came from Resolve, and responds if so.
 func AnswerProbe(ctx context.Context, describe func() BuiltIn) bool {
 	found, isProbe := ctx.Value(probeKey{}).(chan BuiltIn)
