@@ -1,12 +1,3 @@
-// Package surehook is the vocabulary of the product: events, endpoints,
-// deliveries, attempts and dead letters, the codes that errors and outcomes
-// carry, and the contract that a store keeps. It has no behaviour of its own
-// and depends on the standard library alone.
-//
-// The promise that every part keeps: an event whose append was answered is
-// delivered at least once to each endpoint that matched, or ends as a dead
-// letter that a person can replay. Crashes may repeat a request, under the
-// same webhook-id; they never lose one.
 package surehook
 
 import (

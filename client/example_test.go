@@ -134,3 +134,19 @@ func ExampleClient_WebhookAttempts() {
 	}
 	// Output: order.paid: attempt 1 succeeded with 200
 }
+
+// An error response of the server is a *Problem, whose Code is stable.
+func ExampleProblem() {
+	server := startExampleServer()
+	defer server.Close()
+	c, err := client.New(server.URL, server.APIKey)
+	if err != nil {
+		panic(err)
+	}
+
+	_, err = c.Publish(context.Background(), client.Event{TenantID: "acme", Type: "not a type", Data: []byte(`{}`)})
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
+		fmt.Println(problem.Status, problem.Code, problem.Errors[0].Path)
+	}
+	// Output: 400 invalid_request type
+}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -133,4 +134,70 @@ func ExampleEngine_Store_attempts() {
 		fmt.Printf("%s: attempt %d got %d\n", attempt.EventType, attempt.Number, attempt.HTTPStatus)
 	}
 	// Output: order.paid: attempt 1 got 200
+}
+
+// A rejected event's error has a code, and names the invalid fields.
+func ExampleEngine_Publish_errors() {
+	ctx := context.Background()
+	e, _, stop := startExample(engine.Options{})
+	defer stop()
+
+	_, err := e.Publish(ctx, surehook.Event{Tenant: "acme", Data: []byte(`{"order":"A-17"}`)})
+	if rejected, ok := errors.AsType[*surehook.Error](err); ok {
+		fmt.Println(rejected.Code, rejected.Fields[0].Path)
+	}
+
+	// An ID can be repeated only with the same content.
+	event := surehook.Event{ID: "order-17-paid", Tenant: "acme", Type: "order.paid", Data: []byte(`{"total":10}`)}
+	if _, err := e.Publish(ctx, event); err != nil {
+		panic(err)
+	}
+	event.Data = []byte(`{"total":20}`)
+	_, err = e.Publish(ctx, event)
+	fmt.Println(surehook.CodeOf(err))
+	// Output:
+	// invalid_request type
+	// conflict
+}
+
+// A delivery that has used up its attempts becomes a dead letter. Replay it when the receiver works again.
+func ExampleEngine_ReplayDeadLetters() {
+	ctx := context.Background()
+	var repaired atomic.Bool
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !repaired.Load() {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	defer receiver.Close()
+	failed := make(chan struct{}, 1)
+	delivered := make(chan engine.Arrival, 1)
+	e, _, stop := startExample(engine.Options{
+		Died:    func(map[string]int) { failed <- struct{}{} },
+		Arrived: func(a engine.Arrival) { delivered <- a },
+	})
+	defer stop()
+
+	webhook := engine.Webhook{Tenant: "acme", URL: receiver.URL, Limits: surehook.Limits{Attempts: 1}}
+	if _, _, err := e.CreateWebhook(ctx, webhook, engine.Actor{}); err != nil {
+		panic(err)
+	}
+	if _, err := e.Publish(ctx, surehook.Event{ID: "order-17-paid", Tenant: "acme", Type: "order.paid", Data: []byte(`{}`)}); err != nil {
+		panic(err)
+	}
+	<-failed
+	letters, err := e.Store().ListDeadLetters(ctx, surehook.DeadLetterFilter{Tenant: "acme"}, surehook.Page{Limit: 100})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(letters[0].EventID, "failed with", letters[0].HTTPStatus)
+
+	repaired.Store(true)
+	if _, err := e.ReplayDeadLetters(ctx, letters, nil, engine.Actor{}); err != nil {
+		panic(err)
+	}
+	fmt.Println("the replay got", (<-delivered).Attempt.HTTPStatus)
+	// Output:
+	// order-17-paid failed with 500
+	// the replay got 200
 }
