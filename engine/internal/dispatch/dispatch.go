@@ -1,12 +1,3 @@
-// Package dispatch runs deliveries: it has the locks, timers and workers, makes the claims
-// and records the outcomes. Package schedule makes the decisions, and package request
-// builds and sends the requests.
-//
-// Guarantee: a row that a lane holds is attempted, freed, or comes free with
-// this process's lease; an outcome is written down before its row can be
-// attempted again by anyone who asks the store. There is one attempt path for
-// first try, retry, replay and test. Memory is bounded by the options, whatever
-// the backlog.
 package dispatch
 
 import (
