@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -65,16 +64,6 @@ reported, and affect the exit code only if --prune removes them.`,
 		return c.runPlan(ctx, api, set)
 	})
 	return cc
-}
-
-// lookup returns a variable unchanged, because it may be a secret.
-func (e Env) lookup(name string) (string, bool) {
-	for _, entry := range e.Environ {
-		if value, ok := strings.CutPrefix(entry, name+"="); ok {
-			return value, true
-		}
-	}
-	return "", false
 }
 
 func (c *cmd) exportCmd() *cobra.Command {

@@ -1,12 +1,9 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/base64"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,38 +13,6 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
-
-// applyFixture runs commands against a server, with the variable SECRET.
-type applyFixture struct {
-	*importFixture
-	path   string
-	secret string
-}
-
-func newApplyFixture(t *testing.T, dsn string) *applyFixture {
-	return &applyFixture{importFixture: newImportFixture(t, dsn), path: filepath.Join(t.TempDir(), "file.yaml")}
-}
-
-// command checks the exit code, and that the output has each wanted text but not the secret.
-func (f *applyFixture) command(args string, code int, want ...string) (stdout, stderr string) {
-	f.t.Helper()
-	var out, errs bytes.Buffer
-	got := Main(f.t.Context(), Env{Args: strings.Fields(args), Stdout: &out, Stderr: &errs,
-		Environ: []string{"SUREHOOK_URL=" + f.url, "SUREHOOK_KEY=" + f.key, "SECRET=" + f.secret}})
-	all := out.String() + errs.String()
-	leaked := f.secret != "" && strings.Contains(all, f.secret)
-	if got != code || leaked || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(all, text) }) {
-		f.t.Fatalf("%s: want exit code %d and %q, got %d and\n%s", args, code, want, got, all)
-	}
-	return out.String(), errs.String()
-}
-
-func (f *applyFixture) apply(file, flags string, code int, want ...string) (stderr string) {
-	f.t.Helper()
-	f.check(os.WriteFile(f.path, []byte(file), 0o600))
-	_, stderr = f.command("apply -f "+f.path+" "+flags, code, want...)
-	return stderr
-}
 
 func (f *applyFixture) signsWith(uid, secret string) bool {
 	f.t.Helper()
@@ -188,16 +153,6 @@ func TestApplyKeepsAnAutomaticDisabling(t *testing.T) {
 			}
 		}
 	})
-}
-
-func (f *applyFixture) disable(id, reason string) {
-	f.t.Helper()
-	_, err := f.engine.Store().UpdateEndpoint(f.t.Context(), id, func(ep *surehook.Endpoint) error {
-		ep.Enabled = false
-		ep.DisabledReason = reason
-		return nil
-	}, nil)
-	f.check(err)
 }
 
 func TestUnlistedTypesAreReported(t *testing.T) {

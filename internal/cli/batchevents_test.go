@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -87,32 +86,4 @@ func TestListenFailsAndForwardsBatchesByEventID(t *testing.T) {
 	}
 	records(t, out.Bytes(), 3)
 	wantOutput(t, out.String(), `{"id":"e2","type":"order.paid","tenant":"acme","sequence":1,"seen":1}`)
-}
-
-func TestVerifyBatchesAndForms(t *testing.T) {
-	run := func(stdin string, args ...string) (string, int) {
-		var out bytes.Buffer
-		code := Main(t.Context(), Env{Args: append(args, "--secret", listenSecret), Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
-		return out.String(), code
-	}
-	batch := batchOf("e1", "e2")
-	const size = "Surehook-Batch-Size: 2\n"
-	for _, c := range []struct {
-		signed, header, id, body, want string
-		code                           int
-	}{
-		{batch, size, "batch_1", batch, "event 2 of 2  e2", exitOK},
-		{batch, "", "batch_1", batch, "Surehook-Batch-Size is missing", exitOK},
-		{batch, size, "batch_1", `{"id":"e1"}`, "the signature covers the whole array", exitRefused},
-		{batch, size, "e1", batch, "with its own webhook-id", exitRefused},
-		{`[1,2]`, size, "batch_1", `[1,2]`, "element 1: not a JSON object", exitRefused},
-		{"a=x+y&b=%2B", "", "batch_1", "b=%2b&a=x%20y", "the form was parsed and encoded again", exitRefused},
-	} {
-		headers, _ := run(c.signed, "sign", "--id", "batch_1")
-		out, code := run("PATCH /hook\n"+c.header+strings.Replace(headers, "batch_1", c.id, 1)+"\n"+c.body, "verify", "-")
-		wantOutput(t, out, c.want)
-		if code != c.code || code == exitOK && strings.Contains(out, "rejected") || strings.Contains(out, "--tolerance") {
-			t.Errorf("exit code %d, want %d:\n%s", code, c.code, out)
-		}
-	}
 }

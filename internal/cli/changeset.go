@@ -11,10 +11,7 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
-const (
-	nothingChanged = "nothing was changed"
-	maxFieldErrors = 20 // in one response
-)
+const maxFieldErrors = 20 // in one response
 
 // changeSet is the work of apply or event-types import. A nil request is skipped.
 type changeSet struct {

@@ -21,15 +21,6 @@ import (
 
 const defaultURL = "http://127.0.0.1:8080"
 
-// clientCmds are the commands that go through the API.
-func (c *cmd) clientCmds() []*cobra.Command {
-	cmds := []*cobra.Command{c.eventsCmd(), c.endpointsCmd(), c.webhooksCmd(), c.profilesCmd(), c.pullCmd(), c.forwardCmd(), c.deliveriesCmd(), c.deadLettersCmd(), c.replaysCmd(), c.keysCmd(), c.portalLinksCmd(), c.tenantsCmd(), c.partnersCmd(), c.eventTypesCmd(), c.applyCmd(), c.exportCmd(), c.sourcesCmd(), c.usageCmd(), c.auditCmd(), c.sentinelCmd(), c.importCmd()}
-	for _, sub := range cmds {
-		sub.PersistentFlags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
-	}
-	return cmds
-}
-
 // server is the address of the server.
 func (c *cmd) server() string { return cmp.Or(c.url, c.env.getenv("SUREHOOK_URL"), defaultURL) }
 
@@ -66,10 +57,10 @@ func (c *cmd) through(f func(ctx context.Context, api *client.Client, args []str
 
 // listing is how a listing is shown.
 type listing[T any] struct {
-	limit int // rows at most; 0: all
-	head  []string
-	row   func(T) []cell
-	none  string // what to say when there is nothing
+	limit int            // rows at most; 0: all
+	head  []string       // the column names
+	row   func(T) []cell // formats one item
+	none  string         // the message for an empty list
 }
 
 // list prints a listing: JSON lines or a table. That there is nothing is said

@@ -17,7 +17,7 @@ import (
 )
 
 func (c *cmd) compactCmd() *cobra.Command {
-	var data string
+	var data dataLocation
 	compact := &cobra.Command{
 		Use:   "compact",
 		Short: "Return the space of erased and deleted events to the file system",
@@ -37,11 +37,11 @@ deliveries wait while a table that they need is rewritten.`,
 			return c.compact(ctx, data)
 		},
 	}
-	c.dataFlags(compact, &data, nil)
+	dataFlags(compact, &data, nil)
 	return compact
 }
 
-func (c *cmd) compact(ctx context.Context, data string) error {
+func (c *cmd) compact(ctx context.Context, data dataLocation) error {
 	cfg, err := c.dataConfig(data, "")
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (c *cmd) compact(ctx context.Context, data string) error {
 	}
 	path := filepath.Join(cfg.Data, app.StoreFile)
 	if err := sqlite.CompactFile(ctx, path); err != nil {
-		return c.local(err)
+		return local(err)
 	}
 	info, err := os.Stat(path)
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *cmd) compact(ctx context.Context, data string) error {
 func (c *cmd) compactPostgres(ctx context.Context, cfg config.Config) error {
 	result, err := postgres.Compact(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema})
 	if err != nil {
-		return c.local(err)
+		return local(err)
 	}
 	if len(result.Skipped) > 0 {
 		c.warn("these tables keep their free space, because they were locked or the disk has no room for a copy: " + strings.Join(result.Skipped, ", "))

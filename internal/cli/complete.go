@@ -26,3 +26,6 @@ func offer(cc *cobra.Command, flag string, values ...string) {
 		return out, cobra.ShellCompDirectiveNoFileComp
 	})
 }
+
+// choicesAnnotation holds the values that offer registered for a flag.
+const choicesAnnotation = "surehook_choices"

@@ -135,7 +135,7 @@ const lettersPerRequest = 100
 
 // each100 does something to the dead letters that are named, or to all that are
 // selected, in steps of what one request may name.
-func (c *cmd) each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
+func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
 	switch {
 	case len(ids) > 0 && d.any():
 		return usage("specify either dead letter IDs or filter flags, not both")
@@ -202,7 +202,7 @@ first, and reports the others by reason. With IDs, it queues all of them or none
 			slices.SortFunc(args, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
 		}
 		var sum client.Queued
-		err := c.each100(ctx, api, &d, args, func(ids []string) error {
+		err := each100(ctx, api, &d, args, func(ids []string) error {
 			q, err := api.ReplayDeadLetters(ctx, ids)
 			sum.Queued, sum.InProgress = sum.Queued+q.Queued, sum.InProgress+q.InProgress
 			sum.Filtered += q.Filtered
@@ -266,7 +266,7 @@ func (c *cmd) deadDiscardCmd() *cobra.Command {
 	discard := &cobra.Command{Use: "discard ID…", Short: "Discard dead letters by ID or filter, keeping their attempts"}
 	discard.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
 		gone := 0
-		err := c.each100(ctx, api, &d, args, func(ids []string) error {
+		err := each100(ctx, api, &d, args, func(ids []string) error {
 			n, err := api.DiscardDeadLetters(ctx, ids)
 			gone += n
 			return err

@@ -208,7 +208,9 @@ func (c *cmd) replaysCmd() *cobra.Command {
 	}
 	replays.AddCommand(all, one("get", "Show a background replay", show((*client.Client).GetReplay)),
 		one("cancel", "Cancel a background replay, keeping deliveries already queued", show((*client.Client).CancelReplay)),
-		one("wait", "Wait for a background replay to finish", c.watch))
+		one("wait", "Wait for a background replay to finish", func(ctx context.Context, api *client.Client, id string) error {
+			return c.watch(ctx, api, id)
+		}))
 	return replays
 }
 
@@ -238,41 +240,4 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 	offer(cc, "status", "pending", "succeeded", "dead")
 	limitFlag(cc, &limit, 50)
 	return cc
-}
-
-// oneHook shows an endpoint and, to people, how much waits for it.
-func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error {
-	w, err := api.Webhook(ctx, id)
-	if err != nil {
-		return err
-	}
-	if c.json {
-		return c.hook(w)
-	}
-	p, err := api.Pending(ctx, id)
-	if err != nil {
-		return err
-	}
-	waits := ""
-	switch {
-	case p.More:
-		waits = fmt.Sprintf("more than %d", p.Deliveries)
-	case p.Deliveries > 0:
-		waits = strconv.Itoa(p.Deliveries)
-	}
-	if next := moment(deref(p.NextAttemptAt)); next != "" {
-		waits += ", next attempt at " + next
-	}
-	lane, err := api.Lane(ctx, id)
-	if err != nil {
-		return err
-	}
-	var limit, reason string
-	if lane.ConcurrencyLimit > 0 {
-		limit = fmt.Sprintf("%d on this node, %d in flight", lane.ConcurrencyLimit, lane.InFlight)
-	}
-	if p.Deliveries > 0 {
-		reason = deref(lane.WaitingReason)
-	}
-	return c.hook(w, "current limit", limit, "pending", waits, "waiting", reason)
 }

@@ -138,7 +138,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 	cfg := config.Default()
 	cfg.Listen, cfg.Data, cfg.ShutdownGrace = "127.0.0.1:0", d.dir, 5*time.Second
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	if d.app, err = app.Start(ctx, cfg, app.Options{Version: version(), Log: d.log}); err != nil {
+	if d.app, err = app.Start(ctx, cfg, app.Options{Version: d.c.version, Log: d.log}); err != nil {
 		return err
 	}
 	if d.api, err = client.New("http://"+d.app.Addr.String(), d.app.AdminKey); err != nil {

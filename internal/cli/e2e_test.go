@@ -1,214 +1,22 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"encoding/json"
 	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/testkit/apptest"
 )
-
-// run runs a command in this process.
-func run(t *testing.T, environ []string, stdin string, args ...string) (code int, stdout, stderr string) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	code = Main(t.Context(), Env{Args: args, Environ: environ, Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs})
-	return code, out.String(), errs.String()
-}
-
-func TestDemo(t *testing.T) {
-	testkit.Slow(t)
-	testkit.SkipUnderRace(t, "the demo has deadlines in real time")
-	start := time.Now()
-	code, out, errs := run(t, []string{"TMPDIR=" + t.TempDir()}, "", "demo")
-	if code != 0 {
-		t.Fatalf("exit code %d\n%s%s", code, out, errs)
-	}
-	if took := time.Since(start); testkit.Full() && took > 30*time.Second {
-		t.Errorf("took %v", took)
-	}
-	for _, want := range []string{"events    241 of 33 types", "ENDPOINT", "SIGNATURE FAILURES", "OK  241 events accepted, 241 accounted for, 0 lost",
-		"received every event unchanged"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("misses %q in\n%s", want, out)
-		}
-	}
-	if !strings.Contains(errs, "published 241 of 241") {
-		t.Errorf("no progress: %s", errs)
-	}
-	if s := out + errs; strings.Contains(s, "shk_") || strings.Contains(s, "whsec_") {
-		t.Error("prints a secret without --keep")
-	}
-}
-
-func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
-	testkit.Slow(t)
-	lines := `{"any":"thing", "n": 1e400}` + "\n\n" + `{"type":"order.paid","data":[1,2 , 3]}` + "\n\"text\"\n"
-	code, out, errs := run(t, nil, lines, "demo", "--json", "--events", "-")
-	if code != 0 || errs != "" {
-		t.Fatalf("exit code %d\n%s%s", code, out, errs)
-	}
-	var r struct {
-		Events    int
-		OK        bool
-		Endpoints []row
-	}
-	if err := json.Unmarshal([]byte(out), &r); err != nil || !r.OK || r.Events != 3 || len(r.Endpoints) != 4 || r.Endpoints[0].Delivered != 4 {
-		t.Errorf("%v: %s", err, out)
-	}
-	if code, _, errs := run(t, nil, "nonsense\n", "demo", "--events", "-"); code != exitUsage || !strings.Contains(errs, "standard input line 1") {
-		t.Error(code, errs)
-	}
-	if code, _, errs := run(t, nil, "", "demo", "--events", "-"); code != exitUsage || !strings.Contains(errs, "no events") {
-		t.Error(code, errs)
-	}
-}
-
-// A demo that is kept has a console to look at, until it is interrupted.
-func TestDemoKeeps(t *testing.T) {
-	testkit.Slow(t)
-	ctx, interrupt := context.WithCancel(t.Context())
-	defer interrupt()
-	var out journal
-	ended := make(chan int, 1)
-	go func() {
-		ended <- Main(ctx, Env{Args: []string{"demo", "--keep", "--json", "--events", "-"}, Stdin: strings.NewReader("1"), Stdout: &out, Stderr: io.Discard})
-	}()
-	out.wait(t, `"console"`, 0)
-	address := regexp.MustCompile(`"console": *"([^"]+)"`).FindStringSubmatch(out.String())
-	res, err := http.Get(address[1])
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	if page, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(page), "Sign in") {
-		t.Errorf("%v: %s", err, page)
-	}
-	interrupt()
-	if code := <-ended; code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-}
-
-// server is a process of its own: this test's binary, as the surehook command.
-type server struct {
-	t      *testing.T
-	cmd    *exec.Cmd
-	url    string
-	output journal
-	ended  chan struct{}
-}
-
-// journal is what a process has written so far.
-type journal struct{ testkit.Buffer }
-
-// wait waits until the text holds a phrase more than n times.
-func (j *journal) wait(t *testing.T, phrase string, n int) {
-	t.Helper()
-	if !testkit.Eventually(time.Minute, func() bool { return strings.Count(j.String(), phrase) > n }) {
-		t.Fatalf("waited a minute for %q:\n%s", phrase, j)
-	}
-}
-
-var listens = regexp.MustCompile(`listens on (http://\S+),`)
-
-// serve starts a server and waits until it listens.
-func serve(t *testing.T, data string, environ []string, args ...string) *server {
-	t.Helper()
-	return spawn(t, environ, append([]string{"serve", "--listen", "127.0.0.1:0", "--data", data, "--allow-networks", "127.0.0.1/32"}, args...)...)
-}
-
-// spawn starts a command that listens, and waits until it does.
-func spawn(t *testing.T, environ []string, args ...string) *server {
-	t.Helper()
-	bin, err := exec.LookPath("surehook") // testscript puts it into the path
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &server{t: t, ended: make(chan struct{})}
-	s.cmd = exec.Command(bin, args...)
-	s.cmd.Env = append(os.Environ(), environ...)
-	pipe, err := s.cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.cmd.Process.Kill() }) // it has ended, if all went well
-	lines := bufio.NewReader(pipe)
-	for s.url == "" {
-		line, err := lines.ReadString('\n')
-		_, _ = io.WriteString(&s.output, line)
-		if err != nil {
-			t.Fatalf("it ended before it listened:\n%s", &s.output)
-		}
-		if m := listens.FindStringSubmatch(line); m != nil {
-			s.url = m[1]
-		}
-	}
-	go func() {
-		defer close(s.ended)
-		_, _ = io.Copy(&s.output, lines)
-	}()
-	return s
-}
-
-// stop sends signals and returns the exit code.
-func (s *server) stop(signals ...os.Signal) int {
-	s.t.Helper()
-	for _, sig := range signals {
-		if err := s.cmd.Process.Signal(sig); err != nil {
-			s.t.Fatal(err)
-		}
-	}
-	select {
-	case <-s.ended:
-	case <-time.After(2 * time.Minute):
-		s.t.Errorf("the server did not stop:\n%s", &s.output)
-		return -1
-	}
-	err := s.cmd.Wait()
-	if err != nil && s.cmd.ProcessState.ExitCode() < 0 {
-		s.t.Fatal(err)
-	}
-	return s.cmd.ProcessState.ExitCode()
-}
-
-func (s *server) post(key, path, body string) (int, map[string]any) {
-	s.t.Helper()
-	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.url+path, strings.NewReader(body))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+key)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	var v map[string]any
-	if err := json.NewDecoder(resp.Body).Decode(&v); err != nil {
-		s.t.Fatal(err)
-	}
-	return resp.StatusCode, v
-}
-
-const testAdmin = "planted-admin-key-0123456789"
 
 func TestSIGTERMDrains(t *testing.T) {
 	arrived, release := make(chan struct{}, 8), make(chan struct{})
@@ -379,5 +187,27 @@ func TestANodeWithoutTheAPISaysSo(t *testing.T) {
 	}
 	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Error(code, &s.output)
+	}
+}
+
+// The demo's expectations rest on a server whose metrics can be closed, too.
+func TestMetricsCanBeClosed(t *testing.T) {
+	cfg := config.Default()
+	cfg.MetricsAuth = "key"
+	a := apptest.Start(t, cfg, app.Options{})
+	for key, want := range map[string]int{"": http.StatusUnauthorized, a.AdminKey: http.StatusOK} {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.Addr.String()+"/metrics", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Authorization", "Bearer "+key)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("%d, not %d", resp.StatusCode, want)
+		}
 	}
 }

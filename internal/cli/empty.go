@@ -6,8 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // readOnlyCommands change no stored data, so an empty filter may mean "no filter".
@@ -63,8 +61,6 @@ func refuseEmpty(cc *cobra.Command, args []string) (err error) {
 	})
 	return err
 }
-
-func isBlank(s string) bool { return parse.Trim(s) == "" }
 
 // commandName is the command's path without the program's name.
 func commandName(cc *cobra.Command) string {

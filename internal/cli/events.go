@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -120,18 +117,6 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 	return nil
 }
 
-func plural[T int | int64](n T, single, many string) string {
-	return fmt.Sprintf("%d %s", n, one(n, single, many))
-}
-
-// one chooses the words for one thing or for more.
-func one[T int | int64](n T, single, many string) string {
-	if n == 1 {
-		return single
-	}
-	return many
-}
-
 func (c *cmd) eventListCmd() *cobra.Command {
 	var f client.EventFilter
 	var since, until when
@@ -239,29 +224,12 @@ func (c *cmd) showEvent(ctx context.Context, api *client.Client, tenant, id stri
 	return c.showEventEndpoints(ctx, api, tenant, id)
 }
 
-// headerList returns an event's forwarded headers on one line, ordered by name.
-func headerList(headers map[string]string) string {
-	var fields []string
-	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		fields = append(fields, name+": "+headers[name])
-	}
-	return printable(strings.Join(fields, "; "))
-}
-
 // erasedWord says that an event's data is gone.
 func erasedWord(erased bool) string {
 	if erased {
 		return "yes, permanently"
 	}
 	return ""
-}
-
-// ordinal is a place in a sequence; 0 is none.
-func ordinal(n int64) string {
-	if n == 0 {
-		return ""
-	}
-	return strconv.FormatInt(n, 10)
 }
 
 // fate says in words what became of an event.
@@ -281,31 +249,4 @@ func fate(f *client.Fate) string {
 		}
 	}
 	return strings.Join(out, ", ")
-}
-
-func deliveries(limit int, none string) listing[client.Delivery] {
-	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
-}
-
-func attempts(limit int, none string) listing[client.Attempt] {
-	return listing[client.Attempt]{limit: limit, none: none, row: attemptRow,
-		head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "ID", "MESSAGE"}}
-}
-
-func deliveryRow(d client.Delivery) []cell {
-	return []cell{text(d.EventID), text(d.EventType), text(d.WebhookID), state(d.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt),
-		optional(deref(d.WaitingReason))}
-}
-
-func attemptRow(a client.Attempt) []cell {
-	return []cell{stamp(&a.CreatedAt), text(a.EventID), text(a.WebhookID), count(a.Attempt), state(a.Status), answer(a.HTTPStatus, a.Error),
-		{text: fmt.Sprintf("%.1f ms", a.DurationMS), right: true}, text(a.ID), optional(printable(deref(a.Message)))}
-}
-
-// answer shows what a receiver said, or why it said nothing.
-func answer(status int, code *string) cell {
-	if status != 0 {
-		return text(strconv.Itoa(status))
-	}
-	return optional(deref(code))
 }

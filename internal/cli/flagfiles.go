@@ -11,6 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
+const maxBody = 64 << 20
+
 // flagFiles reads the files that a command's flags name, and keeps the first error.
 type flagFiles struct {
 	c     *cmd

@@ -13,9 +13,6 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// choicesAnnotation holds the values that offer registered for a flag.
-const choicesAnnotation = "surehook_choices"
-
 // trimmedFlags hold an identifier or an address, so white space around them is accidental.
 var trimmedFlags = []string{"tenant", "partner", "identity", "webhook", "event", "session", "type", "server", "forward", "addr", "http"}
 

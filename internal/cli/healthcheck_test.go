@@ -7,17 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/surehook/surehook/internal/testkit"
 )
-
-func expectHealth(t *testing.T, want int, says string, environ []string, args ...string) {
-	t.Helper()
-	code, out, errs := run(t, environ, "", append([]string{"healthcheck"}, args...)...)
-	if code != want || !strings.Contains(out+errs, says) || strings.Contains(errs, "hunter2") {
-		t.Errorf("%v %v: exit %d, want %d and %q\n%s%s", environ, args, code, want, says, out, errs)
-	}
-}
 
 func TestHealthcheckFindsTheServer(t *testing.T) {
 	s := serve(t, t.TempDir(), nil)
@@ -63,22 +53,4 @@ func TestHealthcheckSkipsVerificationOnlyForItsOwnListener(t *testing.T) {
 	environ := []string{"SUREHOOK_LISTEN=" + s.Listener.Addr().String(), "SUREHOOK_TLS_CERT=tls.crt", "SUREHOOK_TLS_KEY=tls.key"}
 	expectHealth(t, 0, "ready", environ)
 	expectHealth(t, 1, "certificate", environ, s.URL)
-}
-
-func TestHealthcheckFindsTheRelayOfItsDataDirectory(t *testing.T) {
-	b := newRelayBed(t)
-	b.file(`id: siem, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET`)
-	b.start()
-	data := "SUREHOOK_DATA=" + filepath.Join(b.dir, "data")
-	unused := testkit.FreeAddr(t)
-	expectHealth(t, 0, "ready", []string{data, "SUREHOOK_LISTEN=" + unused})
-
-	unready := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}))
-	defer unready.Close()
-	expectHealth(t, 1, "status 503", []string{data, "SUREHOOK_LISTEN=" + unready.Listener.Addr().String()})
-
-	b.end()
-	expectHealth(t, 1, unused, []string{data, "SUREHOOK_LISTEN=" + unused})
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -285,60 +284,6 @@ func TestListenConforms(t *testing.T) {
 		}
 		if report.Failed != 0 || report.Skipped != 0 || report.Passed < 30 {
 			t.Errorf("%s: %+v", c.scheme, report)
-		}
-	}
-}
-
-// The command says which cases failed, what they risk, and ends with 1.
-func TestConformanceCommand(t *testing.T) {
-	bad := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
-	defer bad.Close()
-	good, _, _ := listening(t, true, func(l *listener) { trusting(t, l, listenSecret) })
-	for _, c := range []struct {
-		args []string
-		code int
-		want []string
-	}{
-		{[]string{"conformance", good, "--secret", listenSecret}, exitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--json"}, exitOK, []string{`"failed":0`}},
-		{[]string{"conformance", bad.URL, "--secret", listenSecret}, exitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
-		{[]string{"conformance", bad.URL, "--secret", listenSecret, "--json"}, exitFailed, []string{`"pass":false`, `"risk":"anyone`}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--retired-secret-file", "/nowhere"}, exitUsage, []string{"--retired-secret-file"}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--effects", "echo 7"}, exitFailed, []string{"effect count 0, expected 1"}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--effects", "echo x"}, exitUsage, []string{"must print one number"}},
-		{[]string{"conformance", good, "--secret", listenSecret, "--profile", "pigeon"}, exitUsage, []string{"unknown profile"}},
-		{[]string{"conformance", "http://127.0.0.1:1", "--secret", listenSecret}, exitUnavailable, []string{"cannot be reached"}},
-	} {
-		var out, errs bytes.Buffer
-		code := Main(t.Context(), Env{Args: c.args, Stdout: &out, Stderr: &errs})
-		for _, want := range c.want {
-			if !strings.Contains(out.String()+errs.String(), want) {
-				t.Errorf("%v: %q isn't in\n%s%s", c.args, want, &out, &errs)
-			}
-		}
-		if code != c.code || strings.Contains(out.String()+errs.String(), "MfKQ") {
-			t.Errorf("%v: %d\n%s", c.args, code, &errs)
-		}
-		if c.args[len(c.args)-1] == "--json" && !json.Valid(out.Bytes()) {
-			t.Errorf("%s", &out)
-		}
-	}
-}
-
-func TestListenRefusesItsFlags(t *testing.T) {
-	for name, args := range map[string][]string{
-		"--status":   {"--status", "99"},
-		"--fail":     {"--fail", "200:1"},
-		"--delay":    {"--delay", "-1s"},
-		"--forward":  {"--forward", "localhost:3000"},
-		"--replay":   {"--replay", "/nowhere"},
-		"sign-again": {"--sign-again"},
-		"scheme":     {"--scheme", "pigeon", "--secret", "x"},
-		"secret":     {"--secret", "whsec_!"},
-	} {
-		var errs bytes.Buffer
-		if code := Main(t.Context(), Env{Args: append([]string{"listen", "--addr", "127.0.0.1:0"}, args...), Stdout: io.Discard, Stderr: &errs}); code != exitUsage || !strings.Contains(errs.String(), name) {
-			t.Error(fmt.Sprint(name, ": ", code, " ", errs.String()))
 		}
 	}
 }

@@ -50,7 +50,7 @@ Authorization: Bearer KEY. Put a TLS proxy in front of it.`,
 		}
 		ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		opt := mcp.Options{URL: c.server(), Version: version(), Session: session, Logger: slog.New(slog.NewTextHandler(c.env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+		opt := mcp.Options{URL: c.server(), Version: c.version, Session: session, Logger: slog.New(slog.NewTextHandler(c.env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 		opt.Dialect = mcpevents.Dialect(dialect)
 		if listen != "" {
 			return c.mcpHTTP(ctx, opt, listen)

@@ -166,7 +166,7 @@ func (c *cmd) abandon(ctx context.Context, cfg config.Config, f moveFlags) error
 	case surehook.CodeOf(err) == surehook.NotFound:
 		return fail(exitNotFound, sourceHint, "%w", err)
 	case err != nil:
-		return c.local(err)
+		return local(err)
 	case c.json:
 		return c.out.value(map[string]string{"file": path})
 	}

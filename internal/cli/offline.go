@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"syscall"
 
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook"
@@ -19,45 +17,30 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-// bar makes a progress bar on a terminal, and a line now and then elsewhere.
-func (c *cmd) bar(what string) (show func(done, total int), end func()) {
-	if !c.env.StderrTerminal || c.json {
-		p := c.progress()
-		return func(done, total int) { p.show("", fmt.Sprintf("%s: %d of %d", what, done, total)) }, p.end
-	}
-	var b *progressbar.ProgressBar
-	return func(done, total int) {
-			if b == nil {
-				b = progressbar.NewOptions(total, progressbar.OptionSetWriter(c.env.Stderr), progressbar.OptionSetDescription(what),
-					progressbar.OptionShowCount(), progressbar.OptionSetWidth(30), progressbar.OptionClearOnFinish())
-			}
-			b.ChangeMax(total)
-			_ = b.Set(done) // a bar that can't be drawn is no reason to stop
-		}, func() {
-			if b != nil {
-				_ = b.Finish()
-			}
-		}
+// dataLocation holds the flags that find a server's store.
+type dataLocation struct {
+	dir        string // --data
+	configFile string // --config
 }
 
 // dataFlags are the settings that tools on files share with the server.
-func (c *cmd) dataFlags(cc *cobra.Command, data, keyFile *string) {
-	cc.Flags().StringVar(&c.configFile, "config", "", "the server's configuration file [SUREHOOK_CONFIG]")
-	cc.Flags().StringVar(data, "data", "", "data directory of the server [SUREHOOK_DATA]")
+func dataFlags(cc *cobra.Command, data *dataLocation, keyFile *string) {
+	cc.Flags().StringVar(&data.configFile, "config", "", "the server's configuration file [SUREHOOK_CONFIG]")
+	cc.Flags().StringVar(&data.dir, "data", "", "data directory of the server [SUREHOOK_DATA]")
 	if keyFile != nil {
 		cc.Flags().StringVar(keyFile, "master-key-file", "", "the server's master key file [SUREHOOK_MASTER_KEY_FILE]")
 	}
 }
 
-func (c *cmd) dataConfig(data, keyFile string) (config.Config, error) {
+func (c *cmd) dataConfig(data dataLocation, keyFile string) (config.Config, error) {
 	environ := c.env.Environ
-	if data != "" {
-		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_DATA="+data)
+	if data.dir != "" {
+		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_DATA="+data.dir)
 	}
 	if keyFile != "" {
 		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_MASTER_KEY_FILE="+keyFile)
 	}
-	cfg, err := config.Load(config.Source{File: cmp.Or(c.configFile, c.env.getenv("SUREHOOK_CONFIG")), Environ: environ, Warn: c.warn})
+	cfg, err := config.Load(config.Source{File: cmp.Or(data.configFile, c.env.getenv("SUREHOOK_CONFIG")), Environ: environ, Warn: c.warn})
 	if err != nil {
 		return cfg, fail(exitUsage, "", "%w", err)
 	}
@@ -65,7 +48,7 @@ func (c *cmd) dataConfig(data, keyFile string) (config.Config, error) {
 }
 
 func (c *cmd) backupCmd() *cobra.Command {
-	var data string
+	var data dataLocation
 	backup := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Back up the SQLite database, even while the server is running",
@@ -82,13 +65,13 @@ The backup does not include the master key. Back up the key separately.`,
 			return c.backup(ctx, data, args[0])
 		},
 	}
-	c.dataFlags(backup, &data, nil)
+	dataFlags(backup, &data, nil)
 	return backup
 }
 
 // fileConfig is the configuration of a tool that works on the SQLite file. With
 // a database the file would be another node's past, or nothing at all.
-func (c *cmd) fileConfig(data, instead string) (config.Config, error) {
+func (c *cmd) fileConfig(data dataLocation, instead string) (config.Config, error) {
 	cfg, err := c.dataConfig(data, "")
 	if err == nil && cfg.Database != "" {
 		err = fail(exitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
@@ -97,7 +80,7 @@ func (c *cmd) fileConfig(data, instead string) (config.Config, error) {
 	return cfg, err
 }
 
-func (c *cmd) backup(ctx context.Context, data, to string) error {
+func (c *cmd) backup(ctx context.Context, data dataLocation, to string) error {
 	cfg, err := c.fileConfig(data, "pg_dump --schema=%s")
 	if err != nil {
 		return err
@@ -106,7 +89,7 @@ func (c *cmd) backup(ctx context.Context, data, to string) error {
 	err = sqlite.BackupFile(ctx, filepath.Join(cfg.Data, app.StoreFile), to, show)
 	end()
 	if err != nil {
-		return c.local(err)
+		return local(err)
 	}
 	info, err := os.Stat(to)
 	if err != nil {
@@ -120,7 +103,7 @@ func (c *cmd) backup(ctx context.Context, data, to string) error {
 }
 
 // local gives an error of the engine's packages its exit code.
-func (c *cmd) local(err error) error {
+func local(err error) error {
 	e, ok := errors.AsType[*surehook.Error](err)
 	if !ok {
 		return err
@@ -139,7 +122,8 @@ func (c *cmd) local(err error) error {
 
 func (c *cmd) secretsCmd() *cobra.Command {
 	secrets := &cobra.Command{Use: "secrets", Short: "Manage the encryption of stored secrets", RunE: group}
-	var data, keyFile string
+	var data dataLocation
+	var keyFile string
 	var online bool
 	rotate := &cobra.Command{
 		Use:   "rotate-master",
@@ -162,13 +146,13 @@ Existing backups need the old key. Keep it for as long as you keep them.`,
 			return c.rotateMaster(ctx, data, keyFile, online)
 		},
 	}
-	c.dataFlags(rotate, &data, &keyFile)
+	dataFlags(rotate, &data, &keyFile)
 	rotate.Flags().BoolVar(&online, "online", false, "PostgreSQL: rotate while nodes are running; each must have both keys, new key first")
 	secrets.AddCommand(rotate)
 	return secrets
 }
 
-func (c *cmd) rotateMaster(ctx context.Context, data, keyFile string, online bool) error {
+func (c *cmd) rotateMaster(ctx context.Context, data dataLocation, keyFile string, online bool) error {
 	cfg, err := c.dataConfig(data, keyFile)
 	if err != nil {
 		return err
@@ -180,7 +164,7 @@ func (c *cmd) rotateMaster(ctx context.Context, data, keyFile string, online boo
 	case err != nil && ctx.Err() != nil:
 		return fail(exitFailed, "run the command again to resume", "interrupted after %s; both keys stay in use", plural(r.Resealed, "secret", "secrets"))
 	case err != nil:
-		return c.local(err)
+		return local(err)
 	}
 	if c.json {
 		return c.out.value(r)

@@ -52,6 +52,7 @@ func (o *output) jsonText(text []byte) string {
 
 type colour string
 
+// The colours and styles of text on a terminal.
 const (
 	plain  colour = ""
 	bold   colour = "\x1b[1m"
@@ -75,7 +76,7 @@ func (o *output) tint(c colour, s string) string {
 type cell struct {
 	text   string
 	colour colour
-	right  bool // numbers
+	right  bool // aligned right, as numbers are
 }
 
 func text(s string) cell { return cell{text: s} }

@@ -2,12 +2,10 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"os"
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 )
@@ -36,7 +34,7 @@ func TestPastedValuesAndWindowsFiles(t *testing.T) {
 		if err := os.WriteFile("secret", []byte(encode("whsec_"+strings.Repeat("A", 32)+"\r\n  \r\n")), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		expect("1 accepted", encode(sampleEvent), "events", "publish", "--lines", "-")
+		expect("1 accepted", encode(`{"type":"a.b","data":1.0}`), "events", "publish", "--lines", "-")
 		expect("accepted", encode("{}\r\n"), "events", "publish", "--type", "a.b", "--occurred-at", "2020-01-02 10:00:00+0000")
 		headers := expect("v1,", "{}", "sign", "--id", "x", "--secret-file", "secret")
 		expect("the signature matches", encode(headers+"\n{}"), "verify", "--secret-file", "secret")
@@ -52,18 +50,4 @@ func TestPastedValuesAndWindowsFiles(t *testing.T) {
 	expect("nothing was changed\n", "", "webhooks", "create", "http://127.0.0.1:1/a#b")
 	expect("name     Acme\n         Globex\n", "", "tenants", "put", "a", "--name", "Acme\nGlobex")
 	expect(`Acme\nGlobex`, "", "tenants", "list")
-}
-
-func TestControlsInJSONAreEscapedOnlyOnATerminal(t *testing.T) {
-	const body = "\"\u009b\u202e\U000e0041\""
-	for terminal, want := range map[bool]string{false: body, true: `"\u009b\u202e\udb40\udc41"`} {
-		for _, asJSON := range []bool{false, true} {
-			var out bytes.Buffer
-			c := &cmd{env: Env{Stdout: &out, StdoutTerminal: terminal}, json: asJSON}
-			c.out = c.output()
-			if err := c.printPulled(client.Pulled{Body: json.RawMessage(body)}); err != nil || !strings.Contains(out.String(), want) {
-				t.Errorf("terminal %v: %q, %v", terminal, &out, err)
-			}
-		}
-	}
 }

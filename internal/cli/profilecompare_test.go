@@ -41,7 +41,7 @@ func oldSignature(secret, body string, at time.Time) string {
 func oldRecord(t *testing.T, tenant, host, path, secret string, headers ...string) string {
 	t.Helper()
 	const body = `{"n": 1}`
-	r := received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
+	r := Received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
 	r.Header = http.Header{"user-agent": {"Old/1"}, "content-type": {"application/json"}, "x-id": {"e1"}, "x-account": {tenant}, "x-signature": {oldSignature(secret, body, r.Time)}}
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
@@ -71,17 +71,17 @@ type migration struct {
 
 func startMigration(t *testing.T, database string) *migration {
 	cfg := config.Default()
-	cfg.AdminKey = settingsKey
+	cfg.AdminKey = testAdmin
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	if database != "" {
 		cfg.Database = database
 	}
 	url := "http://" + apptest.Start(t, cfg, app.Options{}).Addr.String()
-	api, err := client.New(url, settingsKey)
+	api, err := client.New(url, testAdmin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &migration{T: t, api: api, environ: []string{"SUREHOOK_URL=" + url, "SUREHOOK_KEY=" + settingsKey}}
+	m := &migration{T: t, api: api, environ: []string{"SUREHOOK_URL=" + url, "SUREHOOK_KEY=" + testAdmin}}
 	m.expect(oldProfile, "profiles put old -f -", exitOK)
 	return m
 }
@@ -166,8 +166,8 @@ func TestCompareReportsEveryLine(t *testing.T) {
 func TestCompareUsesTheSecretAsADraftWouldGetIt(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t, "")
-	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: listenSecret})
-	record := oldRecord(t, "a", "", "/hook", listenSecret)
+	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: ListenSecret})
+	record := oldRecord(t, "a", "", "/hook", ListenSecret)
 	m.expect(record, "profiles compare -", exitFailed, "the endpoint has a built-in profile")
 	m.expect(record, "profiles compare - --profile old", exitOK)
 	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), exitOK)
@@ -187,7 +187,7 @@ func TestSurehooksOwnRequestsMatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = recording.Close() })
-	url, _, _ := listening(t, false, func(l *listener) { l.record = recording })
+	url := StartRecording(t, recording)
 	envelopes := []surehook.Envelope{"standard", "payload", "thin", "cloudevents", "pylota"}
 	for _, envelope := range envelopes {
 		d := surehook.ProfileDefinition{Envelope: envelope, Headers: map[string]string{"X-All": "{endpoint} {type}.{id} {attempt_id} {timestamp_rfc3339} {retry}", "X-Token": "{secret}"},
@@ -277,7 +277,7 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
+	if got := Records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
 		t.Errorf("recorded %+v", got)
 	}
 

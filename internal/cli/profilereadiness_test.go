@@ -35,7 +35,7 @@ func startTopicMigration(t *testing.T) *migration {
 func (m *migration) record(path, body string, header http.Header) string {
 	m.Helper()
 	header.Set("Content-Type", "application/json")
-	line, err := json.Marshal(received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
+	line, err := json.Marshal(Received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
 	if err != nil {
 		m.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
-	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 func (c *cmd) profilesCmd() *cobra.Command {
@@ -51,16 +50,8 @@ func (c *cmd) profilesCmd() *cobra.Command {
 			return c.did(args[0], "deleted")
 		}),
 	}
-	cc.AddCommand(c.profilePutCmd(), get, all, remove, c.profileCompareCmd())
+	cc.AddCommand(c.profilePutCmd(), get, all, remove)
 	return cc
-}
-
-// profileLabel names the profile of an endpoint that was read by itself, not in a list.
-func profileLabel(w client.Webhook) string {
-	if profiles.IsCustom(w.Profile) && w.ProfileDefinition == nil {
-		return w.Profile + " (missing; deliveries are held until you store it again)"
-	}
-	return w.Profile
 }
 
 func profileRow(p client.Profile) []cell {

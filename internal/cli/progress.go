@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"sync"
 	"time"
+
+	"github.com/schollz/progressbar/v3"
 )
 
 // progress is one line that keeps changing on a terminal, and a line now and
@@ -70,4 +73,25 @@ func (p progress) end() {
 		p.write(s.line + "\n")
 	}
 	s.dirty, s.printed = false, s.last
+}
+
+// bar makes a progress bar on a terminal, and a line now and then elsewhere.
+func (c *cmd) bar(what string) (show func(done, total int), end func()) {
+	if !c.env.StderrTerminal || c.json {
+		p := c.progress()
+		return func(done, total int) { p.show("", fmt.Sprintf("%s: %d of %d", what, done, total)) }, p.end
+	}
+	var b *progressbar.ProgressBar
+	return func(done, total int) {
+			if b == nil {
+				b = progressbar.NewOptions(total, progressbar.OptionSetWriter(c.env.Stderr), progressbar.OptionSetDescription(what),
+					progressbar.OptionShowCount(), progressbar.OptionSetWidth(30), progressbar.OptionClearOnFinish())
+			}
+			b.ChangeMax(total)
+			_ = b.Set(done) // a bar that can't be drawn is no reason to stop
+		}, func() {
+			if b != nil {
+				_ = b.Finish()
+			}
+		}
 }

@@ -30,7 +30,7 @@ first. On PostgreSQL, nodes may keep running.`,
 		case surehook.CodeOf(err) == surehook.NotFound:
 			return fail(exitNotFound, "use the server's --config, --data, or --database and --database-schema", "%w", err)
 		case err != nil:
-			return c.local(err)
+			return local(err)
 		case c.json:
 			return c.out.value(map[string]string{"id": id, "key": key})
 		}

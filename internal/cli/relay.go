@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -61,7 +60,7 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 			var secretNames []string
 			parsed, err := relayconfig.Load(file, func(name string) (string, bool) {
 				secretNames = append(secretNames, name)
-				return c.lookup(name)
+				return c.env.lookup(name)
 			})
 			if err != nil {
 				return fail(exitUsage, "nothing was started", "%w", err)
@@ -118,16 +117,6 @@ func (c *cmd) relaySettings(cc *cobra.Command, adminAddr string, secretNames []s
 	return cfg, err
 }
 
-// lookup finds an environment variable.
-func (c *cmd) lookup(name string) (string, bool) {
-	for _, kv := range c.env.Environ {
-		if k, v, ok := strings.Cut(kv, "="); ok && k == name {
-			return v, true
-		}
-	}
-	return "", false
-}
-
 func (c *cmd) relayIsValid(file string, r *relayconfig.Config) error {
 	if c.json {
 		return c.out.value(map[string]any{"valid": true, "sources": len(r.Sources), "subscribers": len(r.Subscribers), "enrichments": len(r.Enrichments)})
@@ -146,14 +135,14 @@ func (c *cmd) relay(cc *cobra.Command, cfg config.Config, parsed *relayconfig.Co
 		}
 		where = "PostgreSQL at " + place
 	}
-	opt := app.Options{Version: version(), Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: func(line string) { c.say("%s", line) },
-		Environ: func() []string { return c.env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.lookup, Stdin: c.env.Stdin}}
+	opt := app.Options{Version: c.version, Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: func(line string) { c.say("%s", line) },
+		Environ: func() []string { return c.env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.env.lookup, Stdin: c.env.Stdin}}
 	addressFile := filepath.Join(cfg.Data, relayAddressFile)
 	recorded := false
 	err := app.Run(cc.Context(), cfg, opt, func(a *app.App) {
 		// A failure is no error, because a relay on PostgreSQL needs no data directory.
 		recorded = os.WriteFile(addressFile, []byte(a.Addr.String()), 0o600) == nil
-		c.say("surehook relay %s listens on http://%s, data in %s", version(), a.Addr, where)
+		c.say("surehook relay %s listens on http://%s, data in %s", c.version, a.Addr, where)
 	})
 	if recorded {
 		_ = os.Remove(addressFile) // nothing listens at a leftover address

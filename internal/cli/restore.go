@@ -17,7 +17,7 @@ import (
 )
 
 func (c *cmd) restoreCmd() *cobra.Command {
-	var data string
+	var data dataLocation
 	var force bool
 	restore := &cobra.Command{
 		Use:   "restore FILE",
@@ -38,12 +38,12 @@ Events accepted after the backup are missing: publish them again with their orig
 			return c.restore(ctx, data, args[0], force)
 		},
 	}
-	c.dataFlags(restore, &data, nil)
+	dataFlags(restore, &data, nil)
 	restore.Flags().BoolVar(&force, "force", false, "replace an existing database, keeping it under a timestamped name")
 	return restore
 }
 
-func (c *cmd) restore(ctx context.Context, data, from string, force bool) error {
+func (c *cmd) restore(ctx context.Context, data dataLocation, from string, force bool) error {
 	cfg, err := c.fileConfig(data, "pg_restore with a backup from pg_dump --format=custom --schema=%s")
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (c *cmd) restore(ctx context.Context, data, from string, force bool) error 
 	case code == surehook.Conflict && !force:
 		return fail(exitFailed, "stop the server and use --force to replace its database; the old file is kept", "%w", err)
 	default:
-		return c.local(err)
+		return local(err)
 	}
 	info, err := os.Stat(to)
 	if err != nil {

@@ -25,12 +25,9 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
-func TestMain(m *testing.M) {
-	testscript.Main(pgserver.Suite{M: m}, map[string]func(){"surehook": func() { os.Exit(Main(context.Background(), Process())) }})
-}
+func TestMain(m *testing.M) { runTests(m) }
 
 // Scripts that need no server.
 func TestScripts(t *testing.T) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,3 +36,7 @@ func splitSecrets(text string, commas bool) []string {
 	}
 	return slices.DeleteFunc(list, isBlank)
 }
+
+func isBlank(s string) bool { return parse.Trim(s) == "" }
+
+var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)

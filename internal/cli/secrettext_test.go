@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -31,7 +30,7 @@ func sentToOlderServer(t *testing.T, profile, stdin, command string) secretReque
 	}))
 	defer server.Close()
 	var out bytes.Buffer
-	Main(t.Context(), Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + settingsKey},
+	Main(t.Context(), Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin},
 		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
 	if len(posted) == 0 {
 		t.Fatalf("%s with %q: %s", command, stdin, &out)
@@ -63,23 +62,6 @@ func TestTheDefaultOverlapSuitsAnOlderServer(t *testing.T) {
 	for profile, want := range map[string]float64{"standard": 24, "purple-wolf": 0, "unknown": 24} {
 		if got := sentToOlderServer(t, profile, "", "webhooks rotate-secret whk_1").OverlapHours; got != want {
 			t.Errorf("%s: %g hours, want %g", profile, got, want)
-		}
-	}
-}
-
-func TestSplitSecrets(t *testing.T) {
-	for _, c := range []struct {
-		text   string
-		commas bool
-		want   []string
-	}{
-		{" a \n", true, []string{" a "}},
-		{"a, b", true, []string{"a", "b"}},
-		{"a, b \r\n \r\nc", false, []string{"a, b ", "c"}},
-		{" whsec_A, whsec_B \n whsk_C\n", false, []string{"whsec_A", "whsec_B", "whsk_C"}},
-	} {
-		if got := splitSecrets(c.text, c.commas); !slices.Equal(got, c.want) {
-			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
 	}
 }

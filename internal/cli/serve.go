@@ -91,7 +91,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
 		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. For production, set --public-url to the portal's https:// URL.")
 	}
-	opt := app.Options{Version: version(), Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: say,
+	opt := app.Options{Version: c.version, Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: say,
 		Environ: func() []string { return c.env.Environ }}
 	where := cfg.Data
 	if cfg.Database != "" {
@@ -106,7 +106,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		scheme = "https://"
 	}
 	return app.Run(cc.Context(), cfg, opt, func(a *app.App) {
-		say("surehook " + version() + " listens on " + scheme + a.Addr.String() + ", data in " + where)
+		say("surehook " + c.version + " listens on " + scheme + a.Addr.String() + ", data in " + where)
 		if a.ConsoleAddr != nil {
 			say("console: " + scheme + a.ConsoleAddr.String() + cfg.PathPrefix() + "/console/")
 		}

@@ -35,10 +35,7 @@ type settingSample struct {
 	except  string        // the words that name the routes without this setting
 }
 
-const (
-	sampleSecret = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz"
-	settingsKey  = "test-admin-key-0123456789"
-)
+const sampleSecret = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz"
 
 // settingSamples has a sample for each row of the table of settings. secretFile holds sampleSecret.
 func settingSamples(url, secretFile string) map[string]settingSample {
@@ -163,9 +160,9 @@ func TestNoRouteLosesASetting(t *testing.T) {
 	server := httptest.NewServer(api.New(api.Options{Engine: e, Version: "test"}))
 	defer server.Close()
 	base := settingTrial{T: t, engine: e, server: server.URL, url: server.URL + "/123456789012/queue"} // no event is published
-	_, _, err := api.EnsureAdminKey(t.Context(), e, settingsKey)
+	_, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin)
 	base.check(err)
-	base.client, err = client.New(server.URL, settingsKey)
+	base.client, err = client.New(server.URL, testAdmin)
 	base.check(err)
 	samples := settingSamples(base.url, base.file([]byte(sampleSecret)))
 	for _, name := range endpointsettings.Names() {
@@ -304,7 +301,7 @@ func (x *settingTrial) deleteAll() {
 func (x *settingTrial) request(method, path string, body []byte) (response map[string]any) {
 	req, err := http.NewRequestWithContext(x.Context(), method, x.server+"/v1/webhooks"+path, bytes.NewReader(body))
 	x.check(err)
-	req.Header.Set("Authorization", "Bearer "+settingsKey)
+	req.Header.Set("Authorization", "Bearer "+testAdmin)
 	req.Header.Set("Content-Type", "application/json")
 	res, err := http.DefaultClient.Do(req)
 	x.check(err)
@@ -318,7 +315,7 @@ func (x *settingTrial) request(method, path string, body []byte) (response map[s
 
 func (x *settingTrial) run(command string) []byte {
 	var stdout, stderr bytes.Buffer
-	env := Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + x.server, "SUREHOOK_KEY=" + settingsKey, "SECRET=" + sampleSecret},
+	env := Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + x.server, "SUREHOOK_KEY=" + testAdmin, "SECRET=" + sampleSecret},
 		Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr}
 	if code := Main(x.Context(), env); code != 0 {
 		x.Fatalf("%s: exit code %d: %s", command, code, &stderr)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,10 +15,6 @@ import (
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/signing"
 )
-
-const maxBody = 64 << 20 // of a body to be signed or verified
-
-var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)
 
 // secretFlags is where a secret comes from: not only the command line, which
 // other users of the machine can read.

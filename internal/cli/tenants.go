@@ -34,7 +34,7 @@ An application of the Svix API keeps its record, without its partner, retention 
 			return c.did(args[0], "deleted")
 		}),
 	}
-	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), c.tenantOffboardCmd(), c.tenantCopyCmd(), remove)
+	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), c.tenantOffboardCmd(), remove)
 	return tenants
 }
 

@@ -110,7 +110,7 @@ var externalReference = regexp.MustCompile(`"\$ref"\s*:\s*"[^#]`)
 
 // schemaInput is input for a schema. It converts a YAML file, and bundles the files that
 // a file refers to. Any other schema is sent as it is written.
-func (c *cmd) schemaInput(flag, value string) ([]byte, error) {
+func schemaInput(c *cmd, flag, value string) ([]byte, error) {
 	path, isFile := strings.CutPrefix(value, "@")
 	if !isFile {
 		return c.input(flag, value)

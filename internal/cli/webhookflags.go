@@ -114,22 +114,6 @@ func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Lim
 
 func (h *hookFlags) headersOf() (map[string]string, error) { return parseHeaders(h.headers) }
 
-// parseHeaders reads the values of --header.
-func parseHeaders(flags []string) (map[string]string, error) {
-	if len(flags) == 0 {
-		return nil, nil
-	}
-	out := make(map[string]string, len(flags))
-	for _, s := range flags {
-		name, value, ok := strings.Cut(s, ":")
-		if !ok {
-			return nil, usage("--header must be 'Name: value'")
-		}
-		out[strings.TrimSpace(name)] = strings.TrimSpace(value)
-	}
-	return out, nil
-}
-
 // patch holds the flags that were given.
 func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
 	texts := map[string]struct {

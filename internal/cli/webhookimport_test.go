@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -18,68 +17,11 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/server/api"
 	usecase "github.com/surehook/surehook/internal/service/migration"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
-
-// importFixture is a server with the custom profiles old and corrected.
-type importFixture struct {
-	t      testing.TB
-	engine *engine.Engine
-	url    string
-	key    string
-	api    *client.Client
-}
-
-func newImportFixture(t testing.TB, dsn string) *importFixture {
-	f := &importFixture{t: t, engine: enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})}
-	server := httptest.NewServer(api.New(api.Options{Engine: f.engine, Version: "test"}))
-	t.Cleanup(server.Close)
-	f.url = server.URL
-	var err error
-	f.key, _, err = api.EnsureAdminKey(t.Context(), f.engine, "")
-	f.check(err)
-	f.api, err = client.New(f.url, f.key)
-	f.check(err)
-	for _, name := range []string{"old", "corrected"} {
-		definition := surehook.ProfileDefinition{Signatures: []surehook.ProfileSignature{{Header: "X-" + name}}}
-		_, err := f.engine.PutProfile(t.Context(), name, definition, nil, engine.Actor{})
-		f.check(err)
-	}
-	return f
-}
-
-func (f *importFixture) check(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-// run imports a file, and checks the exit code and that the output has each wanted text. Every
-// secret in these tests contains HUSH.
-func (f *importFixture) run(file, flags string, code int, want ...string) (stdout string) {
-	f.t.Helper()
-	var out, errs bytes.Buffer
-	got := Main(f.t.Context(), Env{Args: strings.Fields("webhooks import - " + flags), Stdin: strings.NewReader(file), Stdout: &out, Stderr: &errs,
-		Environ: []string{"SUREHOOK_URL=" + f.url, "SUREHOOK_KEY=" + f.key}})
-	all := out.String() + errs.String()
-	if got != code || strings.Contains(all, "HUSH") || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(all, text) }) {
-		f.t.Fatalf("%s: want exit code %d and %q, got %d and\n%s", flags, code, want, got, all)
-	}
-	return out.String()
-}
-
-func (f *importFixture) endpoint(tenant, uid string) *surehook.Endpoint {
-	f.t.Helper()
-	found, err := engineparts.Of(f.engine).Capabilities.EndpointBatches.Find(f.t.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
-	f.check(err)
-	return found[0]
-}
 
 func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
@@ -210,7 +152,7 @@ func TestImportRouteValidatesEachEndpointSeparately(t *testing.T) {
 	results, err := f.api.ImportWebhooks(t.Context(), request)
 	f.check(err)
 	for i, reason := range want {
-		if got := results[i]; !strings.HasPrefix(got.Reason, reason) || (got.Action == importCreate) != (reason == "") {
+		if got := results[i]; !strings.HasPrefix(got.Reason, reason) || (got.Action == ImportCreate) != (reason == "") {
 			t.Errorf("want %q, got %+v", reason, got)
 		}
 	}
@@ -234,10 +176,10 @@ func TestImportDryRunPredictsTheEndpointLimitAcrossBatches(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		f := newImportFixture(t, dsn)
 		f.run("uid,tenant_id,url\nearlier,t0,https://example.com/", "", 0)
-		file := manyEndpoints(2*importBatchRows+12, 25)
+		file := manyEndpoints(2*ImportBatchRows+12, 25)
 		refused := func(flags string) (lines []int) {
 			for text := range strings.Lines(f.run(file, "--json --profile old "+flags, 1)) {
-				var row importedRow
+				var row ImportedRow
 				f.check(json.Unmarshal([]byte(text), &row))
 				if row.Code == string(surehook.LimitReached) {
 					lines = append(lines, row.Line)

@@ -116,7 +116,7 @@ func TestImportListsAbsentEndpoints(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		f := newImportFixture(t, dsn)
 		f.run("uid,tenant_id,url\nleft,t0,https://example.com/\nlast,acme,https://example.com/\nbad,t0,https://example.com/", "", 0)
-		file := manyEndpoints(importBatchRows+1, 50)
+		file := manyEndpoints(ImportBatchRows+1, 50)
 		f.run(file+"bad,t0,invalid,,a.b,", "--sync --profile old", 1, "(t0, uid left), still enabled", "(acme, uid last)", "2 endpoints are not in the file")
 		for _, text := range []string{file, "uid,tenant_id\n", ""} {
 			f.run(text, "--sync --tenant acme --json", 0, `{"action":"absent"`, `"uid":"last"`, "1 endpoint is not in the file")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 func (c *cmd) endpointsCmd() *cobra.Command {
@@ -28,7 +30,7 @@ func (c *cmd) endpointGroup(name, short string) *cobra.Command {
 	hooks := &cobra.Command{Use: name, Short: short, RunE: group}
 	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
 		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookCheckCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
-		c.hookDestinationSetupCmd(), c.hookImportCmd())
+		c.hookDestinationSetupCmd())
 	return hooks
 }
 
@@ -425,4 +427,49 @@ func rotateSecret(ctx context.Context, api *client.Client, id string, overlap ti
 	r, err := api.RotateSecretTo(ctx, id, secret, overlap)
 	r.Secret = ""
 	return r, err
+}
+
+// oneHook shows an endpoint and, to people, how much waits for it.
+func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error {
+	w, err := api.Webhook(ctx, id)
+	if err != nil {
+		return err
+	}
+	if c.json {
+		return c.hook(w)
+	}
+	p, err := api.Pending(ctx, id)
+	if err != nil {
+		return err
+	}
+	waits := ""
+	switch {
+	case p.More:
+		waits = fmt.Sprintf("more than %d", p.Deliveries)
+	case p.Deliveries > 0:
+		waits = strconv.Itoa(p.Deliveries)
+	}
+	if next := moment(deref(p.NextAttemptAt)); next != "" {
+		waits += ", next attempt at " + next
+	}
+	lane, err := api.Lane(ctx, id)
+	if err != nil {
+		return err
+	}
+	var limit, reason string
+	if lane.ConcurrencyLimit > 0 {
+		limit = fmt.Sprintf("%d on this node, %d in flight", lane.ConcurrencyLimit, lane.InFlight)
+	}
+	if p.Deliveries > 0 {
+		reason = deref(lane.WaitingReason)
+	}
+	return c.hook(w, "current limit", limit, "pending", waits, "waiting", reason)
+}
+
+// profileLabel names the profile of an endpoint that was read by itself, not in a list.
+func profileLabel(w client.Webhook) string {
+	if profiles.IsCustom(w.Profile) && w.ProfileDefinition == nil {
+		return w.Profile + " (missing; deliveries are held until you store it again)"
+	}
+	return w.Profile
 }

@@ -70,15 +70,3 @@ func said(status int) string {
 	}
 	return "HTTP status"
 }
-
-// parseExampleHeaders returns nil to keep the stored headers, and an empty map to remove them.
-func parseExampleHeaders(flags []string) (map[string]string, error) {
-	if len(flags) == 1 && flags[0] == "" {
-		return map[string]string{}, nil
-	}
-	headers, err := parseHeaders(flags)
-	if err != nil {
-		return nil, usage("--example-header must be 'Name: value'")
-	}
-	return headers, nil
-}

@@ -1,0 +1,4 @@
+package cli
+
+// Row is for the tests that decode the output of demo --json.
+type Row = row

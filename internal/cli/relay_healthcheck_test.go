@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
+)
+
+func TestHealthcheckFindsTheRelayOfItsDataDirectory(t *testing.T) {
+	b := newRelayBed(t)
+	b.file(`id: siem, url: "http://127.0.0.1:9/", secret_env: WOLF_SECRET`)
+	b.start()
+	data := "SUREHOOK_DATA=" + filepath.Join(b.dir, "data")
+	unused := testkit.FreeAddr(t)
+	expectHealth(t, 0, "ready", []string{data, "SUREHOOK_LISTEN=" + unused})
+
+	unready := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer unready.Close()
+	expectHealth(t, 1, "status 503", []string{data, "SUREHOOK_LISTEN=" + unready.Listener.Addr().String()})
+
+	b.end()
+	expectHealth(t, 1, unused, []string{data, "SUREHOOK_LISTEN=" + unused})
+}

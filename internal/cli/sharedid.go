@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook/client"
+)
+
+// refuseSharedID fails if an ID without a tenant could mean several events.
+func refuseSharedID(ctx context.Context, api *client.Client, tenant, id string) error {
+	if tenant != "" {
+		return nil
+	}
+	ev, err := api.Event(ctx, id)
+	if err != nil {
+		return err
+	}
+	return sharedIDError(ev, id, chooseTenant)
+}
+
+const chooseTenant = "choose one with --tenant"
+
+// refuseSharedIDAt fails if an ID could mean several events at an endpoint, which may be
+// empty. It ignores a failed lookup: the key may lack the permission to read, and the
+// command's own request reports an unknown ID.
+func refuseSharedIDAt(ctx context.Context, api *client.Client, endpoint, id, hint string) error {
+	if endpoint != "" {
+		if w, err := api.Webhook(ctx, endpoint); err != nil || w.TenantID != nil {
+			return nil //nolint:nilerr // see above
+		}
+	}
+	ev, err := api.Event(ctx, id)
+	if err != nil {
+		return nil //nolint:nilerr // see above
+	}
+	return sharedIDError(ev, id, hint)
+}
+
+// sharedIDError names the tenants that use id, if ev is only one of their events.
+func sharedIDError(ev client.Event, id, hint string) error {
+	// An alias is unique, and an event without a tenant has no other name.
+	unique := ev.ID != id || ev.TenantID == ""
+	if unique || len(ev.OtherTenants) == 0 {
+		return nil
+	}
+	tenants := append([]string{ev.TenantID}, ev.OtherTenants...)
+	slices.Sort(tenants)
+	const mostOtherTenants = 20 // that the API lists
+	if len(ev.OtherTenants) == mostOtherTenants {
+		tenants = append(tenants, "and possibly more")
+	}
+	return fail(exitRefused, hint, "several tenants have an event with this ID: %s", strings.Join(tenants, ", "))
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/text/parse"
+)
+
+// urlHint adds to the refusal of an endpoint's URL how a private address can be
+// delivered to.
+func urlHint(ctx context.Context, err error, raw string) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if !ok || p.Status != 400 || len(p.Errors) == 0 || p.Errors[0].Path != "url" {
+		return err
+	}
+	raw = parse.Trim(raw)
+	anywhere := []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+	if _, malformed := egress.NewGuard(anywhere, nil).ParseURL(raw); malformed != nil {
+		return err // allowing a network would not help
+	}
+	network := private(ctx, raw)
+	if network == "" {
+		return err
+	}
+	if strings.Contains(p.Error(), "--allow-networks") { // it has some, and they must stay
+		return fail(exitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
+	}
+	return fail(exitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
+}
+
+// private gives the network of a URL's host, if that is no public address. The
+// server's word is only a text, so it is judged again, as this machine sees it.
+func private(ctx context.Context, raw string) string {
+	u, err := url.Parse(raw)
+	if err != nil || u.Hostname() == "" {
+		return ""
+	}
+	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	if a, err := netip.ParseAddr(host); err == nil {
+		return network(a)
+	}
+	if host == "localhost" || strings.HasSuffix(host, ".localhost") {
+		return "127.0.0.0/8,::1"
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // what can't be found can't be judged
+	for _, a := range addrs {
+		if n := network(a.Unmap()); n != "" {
+			return n
+		}
+	}
+	return ""
+}
+
+// network is what --allow-networks would have to name for an address; empty: it
+// is public.
+func network(a netip.Addr) string {
+	switch {
+	case egress.IsPublic(a):
+		return ""
+	case a.Is4() && a.IsLoopback():
+		return "127.0.0.0/8"
+	}
+	return a.WithZone("").String()
+}
