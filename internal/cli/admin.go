@@ -9,25 +9,26 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) eventTypesCmd() *cobra.Command {
-	types := &cobra.Command{Use: "event-types", Short: "Manage the event type catalog", RunE: group}
+func eventTypesCmd(c *kit.CLI) *cobra.Command {
+	types := &cobra.Command{Use: "event-types", Short: "Manage the event type catalog", RunE: kit.Group}
 	show := func(t client.EventType) error {
-		if c.json {
-			return c.out.value(t)
+		if c.JSON {
+			return c.Out.Value(t)
 		}
 		validated := ""
 		if t.Validate {
 			validated = "yes"
 		}
-		return c.out.fields("name", t.Name, "description", printable(cmp.Or(t.FullDescription, t.Description)), "example", printableJSON(t.Example),
-			"example headers", printable(headerList(t.ExampleHeaders)), "schema", printableJSON(t.Schema), "validated", validated, "requires", t.Requires,
-			"group", printable(deref(t.Group)), "tags", printable(strings.Join(t.Tags, ", ")), "status", typeStatus(&t), "updated", moment(t.UpdatedAt))
+		return c.Out.Fields("name", t.Name, "description", kit.Printable(cmp.Or(t.FullDescription, t.Description)), "example", kit.PrintableJSON(t.Example),
+			"example headers", kit.Printable(kit.HeaderList(t.ExampleHeaders)), "schema", kit.PrintableJSON(t.Schema), "validated", validated, "requires", t.Requires,
+			"group", kit.Printable(kit.Deref(t.Group)), "tags", kit.Printable(strings.Join(t.Tags, ", ")), "status", typeStatus(&t), "updated", kit.Moment(t.UpdatedAt))
 	}
 	get := &cobra.Command{
-		Use: "get NAME", Short: "Show an event type", Args: exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "get NAME", Short: "Show an event type", Args: kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			t, err := api.EventType(ctx, args[0])
 			if err != nil {
 				return err
@@ -36,36 +37,36 @@ func (c *cmd) eventTypesCmd() *cobra.Command {
 		}),
 	}
 	all := &cobra.Command{
-		Use: "list", Short: "List event types", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Use: "list", Short: "List event types", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			found, err := api.EventTypes(ctx)
 			if err != nil {
 				return err
 			}
-			return list(c, each(found), listing[client.EventType]{none: "no event types in the catalog; add one with surehook event-types put (optional for publishing)",
-				head: []string{"NAME", "VALIDATED", "DESCRIPTION"}, row: func(t client.EventType) []cell {
+			return kit.List(c, kit.Each(found), kit.Listing[client.EventType]{None: "no event types in the catalog; add one with surehook event-types put (optional for publishing)",
+				Head: []string{"NAME", "VALIDATED", "DESCRIPTION"}, Row: func(t client.EventType) []kit.Cell {
 					validated := "–"
 					if t.Validate {
 						validated = "yes"
 					}
-					return []cell{text(t.Name), text(validated), optional(printable(t.Description))}
+					return []kit.Cell{kit.Text(t.Name), kit.Text(validated), kit.Optional(kit.Printable(t.Description))}
 				}})
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete NAME", Short: "Remove an event type from the catalog", Args: exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			if err := api.DeleteEventType(client.WithWarnings(ctx, c.warn), args[0]); err != nil {
+		Use: "delete NAME", Short: "Remove an event type from the catalog", Args: kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			if err := api.DeleteEventType(client.WithWarnings(ctx, c.Warn), args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "deleted")
+			return c.Did(args[0], "deleted")
 		}),
 	}
-	types.AddCommand(c.typePutCmd(show), c.typeImportCmd(), get, all, remove)
+	types.AddCommand(typePutCmd(c, show), typeImportCmd(c), get, all, remove)
 	return types
 }
 
-func (c *cmd) typePutCmd(show func(client.EventType) error) *cobra.Command {
+func typePutCmd(c *kit.CLI, show func(client.EventType) error) *cobra.Command {
 	var t client.EventType
 	var example, schema string
 	var headers []string
@@ -76,7 +77,7 @@ func (c *cmd) typePutCmd(show func(client.EventType) error) *cobra.Command {
 --schema or --example clears that field. With --validate, events whose data does not
 match the schema are rejected.`,
 		Example: "  surehook event-types put order.paid --description 'An order was paid' --schema @order.json --validate",
-		Args:    exactly("NAME"),
+		Args:    kit.Exactly("NAME"),
 	}
 	f := put.Flags()
 	f.StringVar(&t.Description, "description", "", "description shown in the catalog")
@@ -85,22 +86,22 @@ match the schema are rejected.`,
 	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE in JSON or YAML, or - for standard input")
 	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
 	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
-	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		stored, err := stored(f, []string{"description", "example", "schema", "validate", "requires"}, func() (client.EventType, error) { return api.EventType(ctx, args[0]) })
+	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+		stored, err := kit.Stored(f, []string{"description", "example", "schema", "validate", "requires"}, func() (client.EventType, error) { return api.EventType(ctx, args[0]) })
 		if err != nil {
 			return err
 		}
 		t.Name = args[0]
-		keep(f, "description", &t.Description, stored.Description)
-		keep(f, "validate", &t.Validate, stored.Validate)
-		keep(f, "requires", &t.Requires, stored.Requires)
+		kit.Keep(f, "description", &t.Description, stored.Description)
+		kit.Keep(f, "validate", &t.Validate, stored.Validate)
+		kit.Keep(f, "requires", &t.Requires, stored.Requires)
 		for _, x := range []struct {
 			flag, from string
 			to         *json.RawMessage
 			stored     json.RawMessage
-			read       func(c *cmd, flag, value string) ([]byte, error)
-		}{{"example", example, &t.Example, stored.Example, (*cmd).input}, {"schema", schema, &t.Schema, stored.Schema, schemaInput}} {
-			keep(f, x.flag, x.to, x.stored)
+			read       func(c *kit.CLI, flag, value string) ([]byte, error)
+		}{{"example", example, &t.Example, stored.Example, (*kit.CLI).Input}, {"schema", schema, &t.Schema, stored.Schema, schemaInput}} {
+			kit.Keep(f, x.flag, x.to, x.stored)
 			if x.from == "" {
 				continue
 			}
@@ -115,7 +116,7 @@ match the schema are rejected.`,
 		if err != nil {
 			return err
 		}
-		c.warnAll(made.Warnings)
+		c.WarnAll(made.Warnings)
 		return show(made)
 	})
 	return put
@@ -126,9 +127,9 @@ func parseExampleHeaders(flags []string) (map[string]string, error) {
 	if len(flags) == 1 && flags[0] == "" {
 		return map[string]string{}, nil
 	}
-	headers, err := parseHeaders(flags)
+	headers, err := kit.ParseHeaders(flags)
 	if err != nil {
-		return nil, usage("--example-header must be 'Name: value'")
+		return nil, kit.Usage("--example-header must be 'Name: value'")
 	}
 	return headers, nil
 }

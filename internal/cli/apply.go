@@ -8,9 +8,10 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) applyCmd() *cobra.Command {
+func applyCmd(c *kit.CLI) *cobra.Command {
 	var path string
 	var dryRun, prune, yes, allowBreaking, allowOldSecrets bool
 	cc := &cobra.Command{
@@ -25,7 +26,7 @@ needs --allow-breaking or --allow-old-secrets. Entries that only the server has 
 reported, and affect the exit code only if --prune removes them.`,
 		Example: `  surehook apply -f surehook.yaml --dry-run
   surehook apply -f surehook.yaml --prune --yes`,
-		Args: exactly(),
+		Args: kit.Exactly(),
 	}
 	f := cc.Flags()
 	f.StringVarP(&path, "file", "f", "", "file to apply (required)")
@@ -35,20 +36,20 @@ reported, and affect the exit code only if --prune removes them.`,
 	f.BoolVar(&allowBreaking, "allow-breaking", false, "make changes that can break receivers")
 	f.BoolVar(&allowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
 	_ = cc.MarkFlagRequired("file") // it is declared above
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 		if prune && !yes && !dryRun {
-			return usage("--prune cannot be undone; review it with --dry-run, and add --yes to confirm")
+			return kit.Usage("--prune cannot be undone; review it with --dry-run, and add --yes to confirm")
 		}
 		documents := applyfile.NewDocuments(ctx, api)
-		file, err := applyfile.Read(path, c.env.lookup, documents)
+		file, err := applyfile.Read(path, c.Env.Lookup, documents)
 		if documents.Err != nil {
 			return documents.Err
 		}
 		if err != nil {
-			return fail(exitUsage, nothingChanged, "%w", err)
+			return kit.Fail(kit.ExitUsage, kit.NothingChanged, "%w", err)
 		}
 		for _, warning := range file.Warnings {
-			c.warn(warning)
+			c.Warn(warning)
 		}
 		set := &changeSet{typePlaces: file.TypePlaces, profilePlaces: file.ProfilePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
 		set.hasProfiles = file.Profiles != nil
@@ -61,12 +62,12 @@ reported, and affect the exit code only if --prune removes them.`,
 		} else if file.Profiles != nil {
 			set.endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
 		}
-		return c.runPlan(ctx, api, set)
+		return runPlan(ctx, c, api, set)
 	})
 	return cc
 }
 
-func (c *cmd) exportCmd() *cobra.Command {
+func exportCmd(c *kit.CLI) *cobra.Command {
 	var only string
 	cc := &cobra.Command{
 		Use:   "export",
@@ -75,14 +76,14 @@ func (c *cmd) exportCmd() *cobra.Command {
 that apply created to standard output, as YAML. Customers' endpoints and signing secrets
 are left out. Other credentials become the placeholder [hidden], which keeps the stored value.`,
 		Example: "  surehook export > surehook.yaml",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 	}
 	cc.Flags().StringVar(&only, "only", "", "write one section: event_types, profiles or endpoints")
 	sections := []string{"event_types", "profiles", "endpoints"}
-	offer(cc, "only", sections...)
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) (err error) {
+	kit.Offer(cc, "only", sections...)
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, _ []string) (err error) {
 		if only != "" && !slices.Contains(sections, only) {
-			return usage("--only must be event_types, profiles or endpoints")
+			return kit.Usage("--only must be event_types, profiles or endpoints")
 		}
 		var types []client.EventType
 		var endpoints client.WebhookExport
@@ -103,17 +104,17 @@ are left out. Other credentials become the placeholder [hidden], which keeps the
 			endpoints.Profiles = nil
 		}
 		if endpoints.Omitted > 0 {
-			c.hint("left out %s that apply does not manage, such as customers' own", plural(endpoints.Omitted, "endpoint", "endpoints"))
+			c.Hint("left out %s that apply does not manage, such as customers' own", kit.Plural(endpoints.Omitted, "endpoint", "endpoints"))
 		}
 		file, err := applyfile.Export(types, endpoints.Endpoints)
 		if err != nil {
 			return err
 		}
 		file.Profiles = endpoints.Profiles
-		if c.json {
-			return c.out.value(file)
+		if c.JSON {
+			return c.Out.Value(file)
 		}
-		return file.WriteYAML(c.env.Stdout)
+		return file.WriteYAML(c.Env.Stdout)
 	})
 	return cc
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -64,15 +65,15 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 			f.check(err)
 			c.replace(created.ID)
 			file := hookFile(uid, "secret_env: SECRET")
-			f.apply(file, "--dry-run", exitBreaking, "old secret: secret was replaced earlier")
-			f.apply(file, "--allow-breaking", exitBreaking, "--allow-old-secrets")
+			f.apply(file, "--dry-run", kit.ExitBreaking, "old secret: secret was replaced earlier")
+			f.apply(file, "--allow-breaking", kit.ExitBreaking, "--allow-old-secrets")
 			if f.signsWith(uid, f.secret) {
 				t.Errorf("%s: the old secret signs again", uid)
 			}
 			f.secret = numberedSecret(2)
 			f.apply(file, "", 0, "1 updated")
 			f.secret = numberedSecret(1)
-			f.apply(file, "", exitBreaking)
+			f.apply(file, "", kit.ExitBreaking)
 			f.apply(file, "--allow-old-secrets", 0, "1 updated")
 			f.apply(file, "", 0, "no changes")
 		}
@@ -110,7 +111,7 @@ func TestApplyDoesNotRestoreASecondarySecret(t *testing.T) {
 		f.apply(file, "", 0)
 		_, err := f.api.UpdateWebhook(t.Context(), f.endpoint("", "a").ID, client.WebhookPatch{SecondarySignature: &client.SecondarySignature{Format: "github", Secret: "other"}})
 		f.check(err)
-		f.apply(file, "", exitBreaking, "secondary_signature.secret was replaced")
+		f.apply(file, "", kit.ExitBreaking, "secondary_signature.secret was replaced")
 		f.secret = "HUSH-new"
 		f.apply(file, "", 0, "1 updated")
 		f.apply(file, "", 0, "no changes")
@@ -129,7 +130,7 @@ func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
 		f.check(err)
 		f.apply(file, "", 0, "no changes")
 		f.secret = numberedSecret(2)
-		f.apply(file, "", exitBreaking, "no record")
+		f.apply(file, "", kit.ExitBreaking, "no record")
 		f.apply(file, "--allow-old-secrets", 0)
 		f.secret = numberedSecret(3)
 		f.apply(file, "", 0, "1 updated")

@@ -9,17 +9,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) hookAttemptsCmd() *cobra.Command {
+func hookAttemptsCmd(c *kit.CLI) *cobra.Command {
 	var f client.AttemptFilter
-	var since, until when
+	var since, until kit.When
 	cc := &cobra.Command{
-		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: exactly("ID"),
+		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: kit.Exactly("ID"),
 		Long: `List an endpoint's attempts, newest first. To see an attempt's request and response,
 pass its EVENT and ID columns to surehook events attempt.`,
 		Example: "  surehook endpoints attempts whk_… --outcome failed --since 1h\n  surehook endpoints attempts whk_… --type 'order.*' --http-status 500",
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.EventID != "" && f.TenantID == "" {
 				if err := refuseSharedIDAt(ctx, api, args[0], f.EventID, chooseTenant); err != nil {
 					return err
@@ -30,7 +31,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
-			return list(c, api.SearchAttempts(ctx, args[0], f), attempts(f.Limit, none))
+			return kit.List(c, api.SearchAttempts(ctx, args[0], f), attempts(f.Limit, none))
 		}),
 	}
 	fl := cc.Flags()
@@ -43,21 +44,21 @@ pass its EVENT and ID columns to surehook events attempt.`,
 	fl.StringVar(&f.TenantID, "tenant", "", "with --event: the event's tenant, if several tenants use that ID")
 	fl.Var(&since, "since", "attempted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "attempted before this time, date or duration ago")
-	offer(cc, "outcome", "succeeded", "failed")
-	offer(cc, "status", "succeeded", "failed", "dead")
-	limitFlag(cc, &f.Limit, 50)
+	kit.Offer(cc, "outcome", "succeeded", "failed")
+	kit.Offer(cc, "status", "succeeded", "failed", "dead")
+	kit.LimitFlag(cc, &f.Limit, 50)
 	return cc
 }
 
-func (c *cmd) eventAttemptCmd() *cobra.Command {
+func eventAttemptCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	cc := &cobra.Command{
-		Use: "attempt EVENT_ID ATTEMPT_ID", Short: "Show an attempt's request and response", Args: exactly("EVENT_ID", "ATTEMPT_ID"),
+		Use: "attempt EVENT_ID ATTEMPT_ID", Short: "Show an attempt's request and response", Args: kit.Exactly("EVENT_ID", "ATTEMPT_ID"),
 		Long: `Show the request that was sent and the receiver's response. Signatures and credentials
 are hidden, and long responses are truncated.
 
 Find attempt IDs with surehook endpoints attempts or surehook events get --attempts.`,
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			a, err := api.TenantAttempt(ctx, tenant, args[0], args[1])
 			if err != nil && tenant == "" { // the attempt may belong to another tenant's event
 				return cmp.Or(refuseSharedIDAt(ctx, api, "", args[0], chooseTenant), err)
@@ -65,11 +66,11 @@ Find attempt IDs with surehook endpoints attempts or surehook events get --attem
 			if err != nil {
 				return err
 			}
-			if c.json {
-				return c.out.value(a)
+			if c.JSON {
+				return c.Out.Value(a)
 			}
-			return c.out.fields("id", a.ID, "event", a.EventID, "endpoint", a.WebhookID, "attempt", strconv.Itoa(a.Attempt.Attempt),
-				"time", moment(a.CreatedAt), "result", a.Status, "error", deref(a.Error), "message", deref(a.Message),
+			return c.Out.Fields("id", a.ID, "event", a.EventID, "endpoint", a.WebhookID, "attempt", strconv.Itoa(a.Attempt.Attempt),
+				"time", kit.Moment(a.CreatedAt), "result", a.Status, "error", kit.Deref(a.Error), "message", kit.Deref(a.Message),
 				"duration", fmt.Sprintf("%.1f ms", a.DurationMS), "request", formatRequest(a.HTTPRequest), "response", formatResponse(a.HTTPResponse))
 		}),
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // batchEvent is an event of a batch, as listen and verify print it.
@@ -33,7 +34,7 @@ func batchEvents(scheme string, h http.Header, body []byte) ([]batchEvent, error
 }
 
 // printBatchEvent prints the heading of the event at index i.
-func (c *cmd) printBatchEvent(events []batchEvent, i int) {
+func printBatchEvent(c *kit.CLI, events []batchEvent, i int) {
 	e := events[i]
 	text := e.ID + "  " + e.Type
 	if e.Tenant != "" {
@@ -43,9 +44,9 @@ func (c *cmd) printBatchEvent(events []batchEvent, i int) {
 		text += fmt.Sprintf(", sequence %d", e.Sequence)
 	}
 	if e.Seen > 0 {
-		text += fmt.Sprintf(", seen %s before", plural(e.Seen, "time", "times"))
+		text += fmt.Sprintf(", seen %s before", kit.Plural(e.Seen, "time", "times"))
 	}
-	c.out.line("  event %d of %d  %s", i+1, len(events), oneLine(text))
+	c.Out.Line("  event %d of %d  %s", i+1, len(events), kit.OneLine(text))
 }
 
 // missingBatchHeaderNote warns that a receiver would take a batch for a single event.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 const maxFieldErrors = 20 // in one response
@@ -27,43 +28,43 @@ type changeSet struct {
 }
 
 // runPlan validates everything with dry runs and prints the plan, before it changes anything.
-func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) error {
+func runPlan(ctx context.Context, c *kit.CLI, api *client.Client, set *changeSet) error {
 	planned, err := set.send(ctx, api, true)
 	if err != nil {
 		return err
 	}
 	refusal := set.refusal(planned)
-	if !c.json {
-		planned.print(c.out)
+	if !c.JSON {
+		planned.print(c.Out)
 	}
-	c.warnAll(planned.warnings())
-	c.warnAll(planned.unlistedWarnings(set.reportsDrift))
+	c.WarnAll(planned.warnings())
+	c.WarnAll(planned.unlistedWarnings(set.reportsDrift))
 	if !set.dryRun && refusal == nil && planned.hasChanges() {
 		if planned, err = set.send(ctx, api, false); err != nil {
-			c.say("some changes may have been made; repeat the command to complete them")
+			c.Say("some changes may have been made; repeat the command to complete them")
 			return err
 		}
 		planned.Applied = true
 		for _, endpoint := range planned.Endpoints { // a dry run does not check subscriptions
 			for _, warning := range endpoint.Warnings {
-				c.warn("endpoint " + endpoint.UID + ": " + warning)
+				c.Warn("endpoint " + endpoint.UID + ": " + warning)
 			}
 		}
 	}
-	if c.json {
-		if err := c.out.value(planned); err != nil {
+	if c.JSON {
+		if err := c.Out.Value(planned); err != nil {
 			return err
 		}
 	} else {
-		c.out.line("%s", planned.summary())
+		c.Out.Line("%s", planned.summary())
 	}
 	switch {
 	case refusal != nil:
 		return refusal
 	case planned.Applied:
-		c.adviseOnSecrets(set, planned)
+		adviseOnSecrets(c, set, planned)
 	case set.reportsDrift && planned.hasChanges():
-		return &exitError{code: exitDrift, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitDrift, Err: kit.ErrSilent}
 	}
 	return nil
 }
@@ -72,9 +73,9 @@ func (c *cmd) runPlan(ctx context.Context, api *client.Client, set *changeSet) e
 func (set *changeSet) refusal(planned *plan) error {
 	switch {
 	case planned.hasOldSecrets() && !set.endpoints.AllowOldSecrets:
-		return fail(exitBreaking, nothingChanged+"; give the current secret or a new one, or add --allow-old-secrets", "the file would undo the rotation of a signing secret")
+		return kit.Fail(kit.ExitBreaking, kit.NothingChanged+"; give the current secret or a new one, or add --allow-old-secrets", "the file would undo the rotation of a signing secret")
 	case planned.Breaking && !set.types.AllowBreaking:
-		return fail(exitBreaking, nothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
+		return kit.Fail(kit.ExitBreaking, kit.NothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
 	}
 	return nil
 }
@@ -150,17 +151,17 @@ func (set *changeSet) locate(err error) error {
 	if len(lines) == maxFieldErrors {
 		lines = append(lines, "there may be more problems")
 	}
-	return fail(exitUsage, nothingChanged, "%s", strings.Join(lines, "\n  "))
+	return kit.Fail(kit.ExitUsage, kit.NothingChanged, "%s", strings.Join(lines, "\n  "))
 }
 
 // adviseOnSecrets names the new endpoints whose generated secret nobody has seen.
-func (c *cmd) adviseOnSecrets(set *changeSet, applied *plan) {
+func adviseOnSecrets(c *kit.CLI, set *changeSet, applied *plan) {
 	for i, endpoint := range applied.Endpoints {
 		if endpoint.Action != "create" {
 			continue
 		}
 		if in := set.endpoints.Endpoints[i]; in.Secret == "" && in.Target != "pull" && in.Destination == nil {
-			c.hint("%s has a generated signing secret; set secret_env, or get a new one with surehook endpoints rotate-secret %s", endpoint.UID, endpoint.ID)
+			c.Hint("%s has a generated signing secret; set secret_env, or get a new one with surehook endpoints rotate-secret %s", endpoint.UID, endpoint.ID)
 		}
 	}
 }

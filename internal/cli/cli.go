@@ -20,10 +20,14 @@ import (
 	"golang.org/x/term"
 
 	"github.com/surehook/surehook/internal/buildinfo"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // Version replaces the source's version if the linker sets it, as for a prerelease.
 var Version = ""
+
+// Env is the arguments, environment variables and streams of one run.
+type Env = kit.Env
 
 // Process is the real one.
 func Process() Env {
@@ -34,41 +38,41 @@ func Process() Env {
 
 // Main runs one command and gives its exit code.
 func Main(ctx context.Context, env Env) int {
-	c := &cmd{env: env, version: cmp.Or(Version, buildinfo.Read().Version)}
-	root := c.root() //nolint:contextcheck // commands get theirs when they run
+	c := &kit.CLI{Env: env, Version: cmp.Or(Version, buildinfo.Read().Version)}
+	root := root(c) //nolint:contextcheck // commands get theirs when they run
 	root.SetArgs(env.Args)
 	root.SetIn(env.Stdin)
 	root.SetOut(env.Stdout)
 	root.SetErr(env.Stderr)
 	ran, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return exitOK
+		return kit.ExitOK
 	}
-	return c.report(ran, err)
+	return report(c, ran, err)
 }
 
 // report says what went wrong, and what to do next.
-func (c *cmd) report(ran *cobra.Command, err error) int {
-	code, hint := exitFailed, ""
-	if e, ok := errors.AsType[*exitError](err); ok {
-		code, hint = e.code, e.hint
+func report(c *kit.CLI, ran *cobra.Command, err error) int {
+	code, hint := kit.ExitFailed, ""
+	if e, ok := errors.AsType[*kit.ExitError](err); ok {
+		code, hint = e.Code, e.Hint
 	} else if strings.HasPrefix(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "required flag") || strings.HasPrefix(err.Error(), "if any flags in the group") {
-		code = exitUsage // cobra's own errors carry no code
+		code = kit.ExitUsage // cobra's own errors carry no code
 	}
-	if errors.Is(err, errSilent) && err.Error() == "" {
+	if errors.Is(err, kit.ErrSilent) && err.Error() == "" {
 		return code
 	}
-	if code == exitUsage && hint == "" {
+	if code == kit.ExitUsage && hint == "" {
 		hint = "see " + ran.CommandPath() + " --help"
 	}
-	c.say("surehook: %s", strings.TrimSpace(err.Error()))
+	c.Say("surehook: %s", strings.TrimSpace(err.Error()))
 	if hint != "" {
-		c.say("  %s", hint)
+		c.Say("  %s", hint)
 	}
 	return code
 }
 
-func (c *cmd) root() *cobra.Command {
+func root(c *kit.CLI) *cobra.Command {
 	var showVersion bool
 	root := &cobra.Command{
 		Use:   "surehook",
@@ -88,27 +92,27 @@ Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 7 a change needs --allow-breaking or --allow-old-secrets.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
-			c.out = c.output()
-			if c.json && cc.HasParent() && cc.Parent().Name() == "completion" {
-				return usage("completion scripts do not support --json")
+			c.Out = c.Output()
+			if c.JSON && cc.HasParent() && cc.Parent().Name() == "completion" {
+				return kit.Usage("completion scripts do not support --json")
 			}
 			return refuseEmpty(cc, args)
 		},
 		RunE: func(cc *cobra.Command, args []string) error {
 			if showVersion && len(args) == 0 {
-				return c.printVersion()
+				return printVersion(c)
 			}
-			return group(cc, args)
+			return kit.Group(cc, args)
 		},
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usage("%s", err) })
-	root.PersistentFlags().BoolVar(&c.json, "json", false, "print one JSON value per line")
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return kit.Usage("%s", err) })
+	root.PersistentFlags().BoolVar(&c.JSON, "json", false, "print one JSON value per line")
 	root.AddGroup(&cobra.Group{ID: "run", Title: "Server commands:"}, &cobra.Group{ID: "client", Title: "API commands (SUREHOOK_URL, SUREHOOK_KEY):"},
 		&cobra.Group{ID: "tools", Title: "Tools:"})
-	add(root, "run", c.serverCmds()...)
-	add(root, "client", c.clientCmds()...)
-	add(root, "tools", c.toolCmds()...)
+	add(root, "run", serverCmds(c)...)
+	add(root, "client", clientCmds(c)...)
+	add(root, "tools", toolCmds(c)...)
 	root.SetCompletionCommandGroupID("tools")
 	root.SetHelpCommandGroupID("tools")
 	wrapFlags(root)
@@ -122,17 +126,17 @@ func add(root *cobra.Command, group string, cmds ...*cobra.Command) {
 	}
 }
 
-func (c *cmd) versionCmd() *cobra.Command {
-	return &cobra.Command{Use: "version", Short: "Print the version and commit", Args: exactly(),
-		RunE: func(*cobra.Command, []string) error { return c.printVersion() }}
+func versionCmd(c *kit.CLI) *cobra.Command {
+	return &cobra.Command{Use: "version", Short: "Print the version and commit", Args: kit.Exactly(),
+		RunE: func(*cobra.Command, []string) error { return printVersion(c) }}
 }
 
-func (c *cmd) printVersion() error {
+func printVersion(c *kit.CLI) error {
 	info := buildinfo.Read()
-	info.Version = c.version
-	if c.json {
-		return c.out.value(info)
+	info.Version = c.Version
+	if c.JSON {
+		return c.Out.Value(info)
 	}
-	c.out.line("surehook %s", info.String())
+	c.Out.Line("surehook %s", info.String())
 	return nil
 }

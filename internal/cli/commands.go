@@ -1,66 +1,70 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/internal/cli/kit"
+)
 
 // serverCmds lists the commands that run a server or work on its store.
-func (c *cmd) serverCmds() []*cobra.Command {
+func serverCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
-		c.serveCmd(),
-		c.healthcheckCmd(),
-		c.relayCmd(),
-		c.demoCmd(),
-		c.listenCmd(),
-		c.mcpCmd(),
-		c.backupCmd(),
-		c.restoreCmd(),
-		c.compactCmd(),
-		c.migrateStoreCmd(),
-		c.secretsCmd(),
-		c.recoverAdminKeyCmd(),
+		serveCmd(c),
+		healthcheckCmd(c),
+		relayCmd(c),
+		demoCmd(c),
+		listenCmd(c),
+		mcpCmd(c),
+		backupCmd(c),
+		restoreCmd(c),
+		compactCmd(c),
+		migrateStoreCmd(c),
+		secretsCmd(c),
+		recoverAdminKeyCmd(c),
 	}
 }
 
 // clientCmds lists the commands that call the API, and gives each the --server flag.
-func (c *cmd) clientCmds() []*cobra.Command {
+func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
-		c.eventsCmd(),
-		with(c.endpointsCmd(), c.hookImportCmd()),
-		with(c.webhooksCmd(), c.hookImportCmd()),
-		with(c.profilesCmd(), c.profileCompareCmd()),
-		c.pullCmd(),
-		c.forwardCmd(),
-		c.deliveriesCmd(),
-		c.deadLettersCmd(),
-		c.replaysCmd(),
-		c.keysCmd(),
-		c.portalLinksCmd(),
-		with(c.tenantsCmd(), c.tenantCopyCmd()),
-		c.partnersCmd(),
-		c.eventTypesCmd(),
-		c.applyCmd(),
-		c.exportCmd(),
-		c.sourcesCmd(),
-		c.usageCmd(),
-		c.auditCmd(),
-		c.sentinelCmd(),
-		c.importCmd(),
+		eventsCmd(c),
+		with(endpointsCmd(c), hookImportCmd(c)),
+		with(webhooksCmd(c), hookImportCmd(c)),
+		with(profilesCmd(c), profileCompareCmd(c)),
+		pullCmd(c),
+		forwardCmd(c),
+		deliveriesCmd(c),
+		deadLettersCmd(c),
+		replaysCmd(c),
+		keysCmd(c),
+		portalLinksCmd(c),
+		with(tenantsCmd(c), tenantCopyCmd(c)),
+		partnersCmd(c),
+		eventTypesCmd(c),
+		applyCmd(c),
+		exportCmd(c),
+		sourcesCmd(c),
+		usageCmd(c),
+		auditCmd(c),
+		sentinelCmd(c),
+		importCmd(c),
 	}
 	for _, sub := range cmds {
-		sub.PersistentFlags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
+		sub.PersistentFlags().StringVar(&c.URL, "server", "", "server URL [SUREHOOK_URL] (default "+kit.DefaultURL+")")
 	}
 	return cmds
 }
 
 // toolCmds lists the remaining commands.
-func (c *cmd) toolCmds() []*cobra.Command {
+func toolCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
-		c.outboxCmd(),
-		c.signCmd(),
-		c.verifyCmd(),
-		c.conformanceCmd(),
-		c.guardCmd(),
-		c.emailCmd(),
-		c.versionCmd(),
+		outboxCmd(c),
+		signCmd(c),
+		verifyCmd(c),
+		conformanceCmd(c),
+		guardCmd(c),
+		emailCmd(c),
+		versionCmd(c),
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // The command says which cases failed, what they risk, and ends with 1.
@@ -21,15 +23,15 @@ func TestConformanceCommand(t *testing.T) {
 		code int
 		want []string
 	}{
-		{[]string{"conformance", good, "--secret", ListenSecret}, exitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--json"}, exitOK, []string{`"failed":0`}},
-		{[]string{"conformance", bad.URL, "--secret", ListenSecret}, exitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
-		{[]string{"conformance", bad.URL, "--secret", ListenSecret, "--json"}, exitFailed, []string{`"pass":false`, `"risk":"anyone`}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--retired-secret-file", "/nowhere"}, exitUsage, []string{"--retired-secret-file"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo 7"}, exitFailed, []string{"effect count 0, expected 1"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo x"}, exitUsage, []string{"must print one number"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--profile", "pigeon"}, exitUsage, []string{"unknown profile"}},
-		{[]string{"conformance", "http://127.0.0.1:1", "--secret", ListenSecret}, exitUnavailable, []string{"cannot be reached"}},
+		{[]string{"conformance", good, "--secret", ListenSecret}, kit.ExitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
+		{[]string{"conformance", good, "--secret", ListenSecret, "--json"}, kit.ExitOK, []string{`"failed":0`}},
+		{[]string{"conformance", bad.URL, "--secret", ListenSecret}, kit.ExitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
+		{[]string{"conformance", bad.URL, "--secret", ListenSecret, "--json"}, kit.ExitFailed, []string{`"pass":false`, `"risk":"anyone`}},
+		{[]string{"conformance", good, "--secret", ListenSecret, "--retired-secret-file", "/nowhere"}, kit.ExitUsage, []string{"--retired-secret-file"}},
+		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo 7"}, kit.ExitFailed, []string{"effect count 0, expected 1"}},
+		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo x"}, kit.ExitUsage, []string{"must print one number"}},
+		{[]string{"conformance", good, "--secret", ListenSecret, "--profile", "pigeon"}, kit.ExitUsage, []string{"unknown profile"}},
+		{[]string{"conformance", "http://127.0.0.1:1", "--secret", ListenSecret}, kit.ExitUnavailable, []string{"cannot be reached"}},
 	} {
 		var out, errs bytes.Buffer
 		code := Main(t.Context(), Env{Args: c.args, Stdout: &out, Stderr: &errs})
@@ -59,7 +61,7 @@ func TestListenRefusesItsFlags(t *testing.T) {
 		"secret":     {"--secret", "whsec_!"},
 	} {
 		var errs bytes.Buffer
-		if code := Main(t.Context(), Env{Args: append([]string{"listen", "--addr", "127.0.0.1:0"}, args...), Stdout: io.Discard, Stderr: &errs}); code != exitUsage || !strings.Contains(errs.String(), name) {
+		if code := Main(t.Context(), Env{Args: append([]string{"listen", "--addr", "127.0.0.1:0"}, args...), Stdout: io.Discard, Stderr: &errs}); code != kit.ExitUsage || !strings.Contains(errs.String(), name) {
 			t.Error(fmt.Sprint(name, ": ", code, " ", errs.String()))
 		}
 	}
@@ -77,17 +79,17 @@ func TestVerifyBatchesAndForms(t *testing.T) {
 		signed, header, id, body, want string
 		code                           int
 	}{
-		{batch, size, "batch_1", batch, "event 2 of 2  e2", exitOK},
-		{batch, "", "batch_1", batch, "Surehook-Batch-Size is missing", exitOK},
-		{batch, size, "batch_1", `{"id":"e1"}`, "the signature covers the whole array", exitRefused},
-		{batch, size, "e1", batch, "with its own webhook-id", exitRefused},
-		{`[1,2]`, size, "batch_1", `[1,2]`, "element 1: not a JSON object", exitRefused},
-		{"a=x+y&b=%2B", "", "batch_1", "b=%2b&a=x%20y", "the form was parsed and encoded again", exitRefused},
+		{batch, size, "batch_1", batch, "event 2 of 2  e2", kit.ExitOK},
+		{batch, "", "batch_1", batch, "Surehook-Batch-Size is missing", kit.ExitOK},
+		{batch, size, "batch_1", `{"id":"e1"}`, "the signature covers the whole array", kit.ExitRefused},
+		{batch, size, "e1", batch, "with its own webhook-id", kit.ExitRefused},
+		{`[1,2]`, size, "batch_1", `[1,2]`, "element 1: not a JSON object", kit.ExitRefused},
+		{"a=x+y&b=%2B", "", "batch_1", "b=%2b&a=x%20y", "the form was parsed and encoded again", kit.ExitRefused},
 	} {
 		headers, _ := run(c.signed, "sign", "--id", "batch_1")
 		out, code := run("PATCH /hook\n"+c.header+strings.Replace(headers, "batch_1", c.id, 1)+"\n"+c.body, "verify", "-")
 		WantOutput(t, out, c.want)
-		if code != c.code || code == exitOK && strings.Contains(out, "rejected") || strings.Contains(out, "--tolerance") {
+		if code != c.code || code == kit.ExitOK && strings.Contains(out, "rejected") || strings.Contains(out, "--tolerance") {
 			t.Errorf("exit code %d, want %d:\n%s", code, c.code, out)
 		}
 	}

@@ -11,12 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-func (c *cmd) compactCmd() *cobra.Command {
+func compactCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	compact := &cobra.Command{
 		Use:   "compact",
@@ -30,24 +31,24 @@ data. The file is replaced atomically.
 On PostgreSQL, nodes may keep running, and the disk may be nearly full. Publishing and
 deliveries wait while a table that they need is rewritten.`,
 		Example: "  surehook compact --data /var/lib/surehook",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return c.compact(ctx, data)
+			return compact(ctx, c, data)
 		},
 	}
 	dataFlags(compact, &data, nil)
 	return compact
 }
 
-func (c *cmd) compact(ctx context.Context, data dataLocation) error {
-	cfg, err := c.dataConfig(data, "")
+func compact(ctx context.Context, c *kit.CLI, data dataLocation) error {
+	cfg, err := dataConfig(c, data, "")
 	if err != nil {
 		return err
 	}
 	if cfg.Database != "" {
-		return c.compactPostgres(ctx, cfg)
+		return compactPostgres(ctx, c, cfg)
 	}
 	path := filepath.Join(cfg.Data, app.StoreFile)
 	if err := sqlite.CompactFile(ctx, path); err != nil {
@@ -57,25 +58,25 @@ func (c *cmd) compact(ctx context.Context, data dataLocation) error {
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.out.value(map[string]any{"file": path, "bytes": info.Size()})
+	if c.JSON {
+		return c.Out.Value(map[string]any{"file": path, "bytes": info.Size()})
 	}
-	c.out.line("compacted %s to %d bytes", path, info.Size())
+	c.Out.Line("compacted %s to %d bytes", path, info.Size())
 	return nil
 }
 
-func (c *cmd) compactPostgres(ctx context.Context, cfg config.Config) error {
+func compactPostgres(ctx context.Context, c *kit.CLI, cfg config.Config) error {
 	result, err := postgres.Compact(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema})
 	if err != nil {
 		return local(err)
 	}
 	if len(result.Skipped) > 0 {
-		c.warn("these tables keep their free space, because they were locked or the disk has no room for a copy: " + strings.Join(result.Skipped, ", "))
+		c.Warn("these tables keep their free space, because they were locked or the disk has no room for a copy: " + strings.Join(result.Skipped, ", "))
 	}
-	if c.json {
-		return c.out.value(map[string]any{"schema": cfg.DatabaseSchema, "bytes": result.After, "bytes_before": result.Before,
+	if c.JSON {
+		return c.Out.Value(map[string]any{"schema": cfg.DatabaseSchema, "bytes": result.After, "bytes_before": result.Before,
 			"skipped": append([]string{}, result.Skipped...)})
 	}
-	c.out.line("compacted the events and deliveries in the schema %s from %d to %d bytes", cfg.DatabaseSchema, result.Before, result.After)
+	c.Out.Line("compacted the events and deliveries in the schema %s from %d to %d bytes", cfg.DatabaseSchema, result.Before, result.After)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -18,12 +19,12 @@ func TestCompact(t *testing.T) {
 			t.Errorf("exit %d, want %d and %q:\n%s%s", code, wantCode, wantText, out, errs)
 		}
 	}
-	compact(exitNotFound, "there is no store")
+	compact(kit.ExitNotFound, "there is no store")
 	store, err := sqlite.Open(t.Context(), filepath.Join(data, app.StoreFile), sqlite.Options{FreeFloor: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	compact(exitFailed, "stop that process first")
+	compact(kit.ExitFailed, "stop that process first")
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}

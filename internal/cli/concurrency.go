@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
@@ -47,7 +48,7 @@ func describeConcurrency(w client.Webhook) string {
 	return n
 }
 
-func (c *cmd) hookConcurrencyCmd() *cobra.Command {
+func hookConcurrencyCmd(c *kit.CLI) *cobra.Command {
 	var all, overwrite bool
 	cc := &cobra.Command{
 		Use:   "concurrency adaptive|N (ID... | --all)",
@@ -66,32 +67,32 @@ If the command is interrupted, run it again.`,
 	var value concurrencyFlag
 	cc.Args = func(_ *cobra.Command, args []string) (err error) {
 		if len(args) == 0 {
-			return usage("missing concurrency: adaptive, or a number from 1 to 256")
+			return kit.Usage("missing concurrency: adaptive, or a number from 1 to 256")
 		}
 		switch err = value.Set(args[0]); {
 		case err != nil:
-			return usage("concurrency %q %v", args[0], err)
+			return kit.Usage("concurrency %q %v", args[0], err)
 		case all == (len(args) > 1):
-			return usage("give either endpoint IDs or --all")
+			return kit.Usage("give either endpoint IDs or --all")
 		case overwrite && !all:
-			return usage("--overwrite requires --all")
+			return kit.Usage("--overwrite requires --all")
 		}
 		return nil
 	}
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 		ids := args[1:]
 		if all {
-			if ids, err = c.endpointsToSwitch(ctx, api, value.limit, overwrite); err != nil {
+			if ids, err = endpointsToSwitch(ctx, c, api, value.limit, overwrite); err != nil {
 				return err
 			}
 		}
-		return c.setConcurrency(ctx, api, ids, value.limit)
+		return setConcurrency(ctx, c, api, ids, value.limit)
 	})
 	return cc
 }
 
 // endpointsToSwitch returns the IDs of the endpoints that --all changes.
-func (c *cmd) endpointsToSwitch(ctx context.Context, api *client.Client, limit int, overwrite bool) ([]string, error) {
+func endpointsToSwitch(ctx context.Context, c *kit.CLI, api *client.Client, limit int, overwrite bool) ([]string, error) {
 	var ids []string
 	kept := 0
 	for w, err := range api.Webhooks(ctx, client.WebhookFilter{}) {
@@ -106,22 +107,24 @@ func (c *cmd) endpointsToSwitch(ctx context.Context, api *client.Client, limit i
 		}
 	}
 	if kept > 0 {
-		c.hint("Endpoints that keep an explicitly set cap: %d. Add --overwrite to change them too.", kept)
+		c.Hint("Endpoints that keep an explicitly set cap: %d. Add --overwrite to change them too.", kept)
 	}
 	return ids, nil
 }
 
 // setConcurrency updates the endpoints in order and stops at the first error.
-func (c *cmd) setConcurrency(ctx context.Context, api *client.Client, ids []string, limit int) error {
+func setConcurrency(ctx context.Context, c *kit.CLI, api *client.Client, ids []string, limit int) error {
 	var changed []client.Webhook
 	for _, id := range ids {
 		w, err := api.UpdateWebhook(ctx, id, client.WebhookPatch{Concurrency: &limit})
 		if err != nil {
-			c.hint("Stopped at %s after changing %d of %d endpoints.", id, len(changed), len(ids))
+			c.Hint("Stopped at %s after changing %d of %d endpoints.", id, len(changed), len(ids))
 			return fmt.Errorf("%s: %w", id, err)
 		}
 		changed = append(changed, w)
 	}
-	return list(c, each(changed), listing[client.Webhook]{none: "no endpoints to change", head: []string{"ID", "CONCURRENCY", "URL"},
-		row: func(w client.Webhook) []cell { return []cell{text(w.ID), text(describeConcurrency(w)), text(w.URL)} }})
+	return kit.List(c, kit.Each(changed), kit.Listing[client.Webhook]{None: "no endpoints to change", Head: []string{"ID", "CONCURRENCY", "URL"},
+		Row: func(w client.Webhook) []kit.Cell {
+			return []kit.Cell{kit.Text(w.ID), kit.Text(describeConcurrency(w)), kit.Text(w.URL)}
+		}})
 }

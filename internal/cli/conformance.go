@@ -15,11 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/conformance"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
-func (c *cmd) conformanceCmd() *cobra.Command {
+func conformanceCmd(c *kit.CLI) *cobra.Command {
 	var secret secretFlags
 	var o conformance.Options
 	var effects, retired string
@@ -39,7 +40,7 @@ receiver has stored. This also detects a receiver that responds before storing a
 Exits with 1 if any case fails.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook conformance http://127.0.0.1:3000/hooks\n" +
 			"  surehook conformance https://dev.example.com/hooks --secret-file s.txt --profile purple-wolf --effects \"sqlite3 inbox.db 'SELECT count(*) FROM inbox'\"",
-		Args: exactly("URL"),
+		Args: kit.Exactly("URL"),
 		RunE: func(cc *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -51,25 +52,25 @@ Exits with 1 if any case fails.`,
 			if retired != "" {
 				text, err := usertext.ReadFile(retired, usertext.MaxSecret)
 				if err != nil {
-					return fail(exitUsage, "", "--retired-secret-file: %w", err)
+					return kit.Fail(kit.ExitUsage, "", "--retired-secret-file: %w", err)
 				}
-				o.Retired = secretInFile(string(text))
-				if isBlank(o.Retired) {
-					return usage("--retired-secret-file is empty")
+				o.Retired = kit.SecretInFile(string(text))
+				if kit.IsBlank(o.Retired) {
+					return kit.Usage("--retired-secret-file is empty")
 				}
 			}
 			if effects != "" {
 				o.Effects = counted(effects)
 			}
-			return c.conformance(ctx, o)
+			return runConformance(ctx, c, o)
 		},
 	}
 	secret.add(run.Flags())
 	f := run.Flags()
 	f.StringVar(&o.Profile, "profile", "standard", "delivery profile that the receiver expects")
-	offer(run, "profile", conformance.Profiles()...)
+	kit.Offer(run, "profile", conformance.Profiles()...)
 	f.StringVar(&o.Method, "method", "POST", "HTTP method that the receiver expects: POST, PUT, PATCH or DELETE")
-	offer(run, "method", conformance.Methods()...)
+	kit.Offer(run, "method", conformance.Methods()...)
 	f.BoolVar(&o.Batch, "batch", false, "send batches, and test deduplication by each event's ID")
 	f.DurationVar(&o.Timeout, "timeout", 15*time.Second, "timeout for each request")
 	f.StringVar(&retired, "retired-secret-file", "", "file with an expired secret that the receiver must reject")
@@ -92,65 +93,65 @@ func counted(command string) func(context.Context) (int, error) {
 	}
 }
 
-func (c *cmd) conformance(ctx context.Context, o conformance.Options) error {
-	p := c.progress()
+func runConformance(ctx context.Context, c *kit.CLI, o conformance.Options) error {
+	p := c.Progress()
 	n := 0
-	o.Each = func(conformance.Result) { n++; p.show("", plural(n, "case", "cases")) }
+	o.Each = func(conformance.Result) { n++; p.Show("", kit.Plural(n, "case", "cases")) }
 	report, err := conformance.Run(ctx, o)
-	p.end()
+	p.End()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fail(exitFailed, "", "interrupted")
+		return kit.Fail(kit.ExitFailed, "", "interrupted")
 	case err != nil && strings.Contains(err.Error(), "reached"):
-		return fail(exitUnavailable, "check the URL and that the receiver is running", "%w", err)
+		return kit.Fail(kit.ExitUnavailable, "check the URL and that the receiver is running", "%w", err)
 	case err != nil:
-		return usage("%s", err)
+		return kit.Usage("%s", err)
 	}
-	if c.json {
-		if err := c.out.value(report); err != nil {
+	if c.JSON {
+		if err := c.Out.Value(report); err != nil {
 			return err
 		}
-	} else if err := c.conformed(report); err != nil {
+	} else if err := conformed(c, report); err != nil {
 		return err
 	}
 	if report.Failed > 0 {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }
 
 // conformed writes the table, and then what the failures risk.
-func (c *cmd) conformed(report *conformance.Report) error {
-	rows := make([][]cell, 0, len(report.Results))
+func conformed(c *kit.CLI, report *conformance.Report) error {
+	rows := make([][]kit.Cell, 0, len(report.Results))
 	for _, r := range report.Results {
-		verdict := cell{text: "pass", colour: green}
+		verdict := kit.Cell{Text: "pass", Colour: kit.Green}
 		got := r.Got
 		switch {
 		case r.Skipped != "":
-			verdict, got = cell{text: "skipped", colour: yellow}, r.Skipped
+			verdict, got = kit.Cell{Text: "skipped", Colour: kit.Yellow}, r.Skipped
 		case !r.Pass:
-			verdict = cell{text: "FAIL", colour: red}
+			verdict = kit.Cell{Text: "FAIL", Colour: kit.Red}
 		}
-		rows = append(rows, []cell{verdict, text(r.Name), text(r.Want), text(printable(got))})
+		rows = append(rows, []kit.Cell{verdict, kit.Text(r.Name), kit.Text(r.Want), kit.Text(kit.Printable(got))})
 	}
-	if err := c.out.table([]string{"", "CASE", "EXPECTED", "ACTUAL"}, rows); err != nil {
+	if err := c.Out.Table([]string{"", "CASE", "EXPECTED", "ACTUAL"}, rows); err != nil {
 		return err
 	}
 	for _, r := range report.Results {
 		if !r.Pass && r.Skipped == "" {
-			c.out.line("\n%s  %s\n  expected %s; got %s\n  risk: %s", c.out.paint(red, r.Name), r.What, r.Want, printable(r.Got), c.out.paint(bold, r.Risk))
+			c.Out.Line("\n%s  %s\n  expected %s; got %s\n  risk: %s", c.Out.Paint(kit.Red, r.Name), r.What, r.Want, kit.Printable(r.Got), c.Out.Paint(kit.Bold, r.Risk))
 		}
 	}
 	sum := fmt.Sprintf("%d passed, %d failed", report.Passed, report.Failed)
 	if report.Skipped > 0 {
 		sum += fmt.Sprintf(", %d skipped", report.Skipped)
 	}
-	c.out.line("\n%s", sum)
+	c.Out.Line("\n%s", sum)
 	if report.Late > 0 {
-		c.hint("%s counted only after the 2xx response. Either --effects counts background work, or the receiver responds before storing the event and could lose it in a crash.", plural(report.Late, "event was", "events were"))
+		c.Hint("%s counted only after the 2xx response. Either --effects counts background work, or the receiver responds before storing the event and could lose it in a crash.", kit.Plural(report.Late, "event was", "events were"))
 	}
 	if !report.Effects {
-		c.hint("Duplicates were checked by response status only. Use --effects to check that each event is processed once.")
+		c.Hint("Duplicates were checked by response status only. Use --effects to check that each event is processed once.")
 	}
 	return nil
 }

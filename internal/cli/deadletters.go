@@ -11,15 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) deadLettersCmd() *cobra.Command {
-	dead := &cobra.Command{Use: "dead-letters", Short: "List, replay and discard failed deliveries", RunE: group,
+func deadLettersCmd(c *kit.CLI) *cobra.Command {
+	dead := &cobra.Command{Use: "dead-letters", Short: "List, replay and discard failed deliveries", RunE: kit.Group,
 		Long: `A dead letter is a failed delivery that will not be retried automatically.
 
 For a relay, use --subscriber. Unless --server or SUREHOOK_URL is set, the command then
 connects to ` + relayURL + `. Set SUREHOOK_KEY to the relay's admin token.`}
-	dead.AddCommand(c.deadListCmd(), c.deadGetCmd(), c.deadExportCmd(), c.deadReplayCmd(), c.deadDiscardCmd())
+	dead.AddCommand(deadListCmd(c), deadGetCmd(c), deadExportCmd(c), deadReplayCmd(c), deadDiscardCmd(c))
 	return dead
 }
 
@@ -30,7 +31,7 @@ const relayURL = "http://127.0.0.1:9464"
 type deadFlags struct {
 	f            client.DeadLetterFilter
 	subscriber   string
-	since, until when
+	since, until kit.When
 }
 
 func (d *deadFlags) add(cc *cobra.Command) {
@@ -59,12 +60,12 @@ func (d *deadFlags) filter() client.DeadLetterFilter {
 
 // throughRelay is through, at the relay's own address if a subscriber is named and
 // no server is.
-func (c *cmd) throughRelay(d *deadFlags, f func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
+func throughRelay(c *kit.CLI, d *deadFlags, f func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cc *cobra.Command, args []string) error {
-		if d.subscriber != "" && c.url == "" && c.env.getenv("SUREHOOK_URL") == "" {
-			c.url = relayURL
+		if d.subscriber != "" && c.URL == "" && c.Env.Getenv("SUREHOOK_URL") == "" {
+			c.URL = relayURL
 		}
-		return c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		return c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			return d.refused(f(ctx, api, args))
 		})(cc, args)
 	}
@@ -77,18 +78,18 @@ func (d *deadFlags) refused(err error) error {
 	case !ok || d.subscriber == "":
 		return err
 	case p.Status == http.StatusNotFound && p.Code != "":
-		return fail(exitNotFound, "use the subscriber's id from the relay configuration, or ID@v2 for schema version 2", "no such subscriber")
+		return kit.Fail(kit.ExitNotFound, "use the subscriber's id from the relay configuration, or ID@v2 for schema version 2", "no such subscriber")
 	case p.Status == http.StatusForbidden:
-		return fail(exitRefused, "", "%s", p.Detail)
+		return kit.Fail(kit.ExitRefused, "", "%s", p.Detail)
 	}
 	return err
 }
 
-func (c *cmd) deadListCmd() *cobra.Command {
+func deadListCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	var limit int
-	all := &cobra.Command{Use: "list", Short: "List dead letters, newest first", Args: exactly()}
-	all.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, _ []string) error {
+	all := &cobra.Command{Use: "list", Short: "List dead letters, newest first", Args: kit.Exactly()}
+	all.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, _ []string) error {
 		f := d.filter()
 		f.Limit = limit
 		none := "no dead letters"
@@ -98,30 +99,30 @@ func (c *cmd) deadListCmd() *cobra.Command {
 		if d.subscriber == "" {
 			none += "; for deliveries that are still being retried, run surehook events list --status pending"
 		}
-		return list(c, api.DeadLetters(ctx, f), listing[client.DeadLetter]{limit: limit, none: none,
-			head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT", "TENANT"}, row: func(d client.DeadLetter) []cell {
-				return []cell{text(d.ID), text(d.EventID), text(d.EventType), text(d.WebhookID), optional(deref(d.Error)), count(d.Attempts), stamp(&d.CreatedAt), optional(d.TenantID)}
+		return kit.List(c, api.DeadLetters(ctx, f), kit.Listing[client.DeadLetter]{Limit: limit, None: none,
+			Head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT", "TENANT"}, Row: func(d client.DeadLetter) []kit.Cell {
+				return []kit.Cell{kit.Text(d.ID), kit.Text(d.EventID), kit.Text(d.EventType), kit.Text(d.WebhookID), kit.Optional(kit.Deref(d.Error)), kit.Count(d.Attempts), kit.Stamp(&d.CreatedAt), kit.Optional(d.TenantID)}
 			}})
 	})
 	d.add(all)
-	limitFlag(all, &limit, 50)
+	kit.LimitFlag(all, &limit, 50)
 	return all
 }
 
-func (c *cmd) deadExportCmd() *cobra.Command {
+func deadExportCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	export := &cobra.Command{
-		Use: "export", Short: "Export dead letters and their event data as JSON lines", Args: exactly(),
+		Use: "export", Short: "Export dead letters and their event data as JSON lines", Args: kit.Exactly(),
 		Example: "  surehook dead-letters export --subscriber siem > siem.jsonl",
 	}
-	export.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, _ []string) error {
+	export.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, _ []string) error {
 		f := d.filter()
 		f.Data = true
 		for letter, err := range api.DeadLetters(ctx, f) {
 			if err != nil {
 				return err
 			}
-			if err := c.out.value(letter); err != nil {
+			if err := c.Out.Value(letter); err != nil {
 				return err
 			}
 		}
@@ -138,9 +139,9 @@ const lettersPerRequest = 100
 func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
 	switch {
 	case len(ids) > 0 && d.any():
-		return usage("specify either dead letter IDs or filter flags, not both")
+		return kit.Usage("specify either dead letter IDs or filter flags, not both")
 	case len(ids) == 0 && !d.any():
-		return usage("specify dead letter IDs or a filter, such as --webhook ID (or --subscriber ID for a relay)")
+		return kit.Usage("specify dead letter IDs or a filter, such as --webhook ID (or --subscriber ID for a relay)")
 	case len(ids) > 0:
 		for chunk := range slices.Chunk(ids, lettersPerRequest) {
 			if err := do(chunk); err != nil {
@@ -166,37 +167,37 @@ func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string
 	return do(ids)
 }
 
-func (c *cmd) deadGetCmd() *cobra.Command {
+func deadGetCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "get ID", Short: "Show a dead letter", Args: exactly("ID"),
+		Use: "get ID", Short: "Show a dead letter", Args: kit.Exactly("ID"),
 		Example: "  surehook dead-letters get ded_…\n  surehook events get EVENT --attempts    # list the event's attempts",
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			d, err := api.DeadLetter(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			if c.json {
-				return c.out.value(d)
+			if c.JSON {
+				return c.Out.Value(d)
 			}
 			status := ""
 			if d.HTTPStatus != 0 {
 				status = strconv.Itoa(d.HTTPStatus)
 			}
-			return c.out.fields("id", d.ID, "event", d.EventID, "tenant", d.TenantID, "type", d.EventType, "endpoint", d.WebhookID, "error", deref(d.Error), "HTTP status", status,
-				"attempts", strconv.Itoa(d.Attempts), "failed at", moment(d.CreatedAt))
+			return c.Out.Fields("id", d.ID, "event", d.EventID, "tenant", d.TenantID, "type", d.EventType, "endpoint", d.WebhookID, "error", kit.Deref(d.Error), "HTTP status", status,
+				"attempts", strconv.Itoa(d.Attempts), "failed at", kit.Moment(d.CreatedAt))
 		}),
 	}
 }
 
-func (c *cmd) deadReplayCmd() *cobra.Command {
+func deadReplayCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	replay := &cobra.Command{Use: "replay ID…", Short: "Replay dead letters by ID or filter",
 		Long: `Replay dead letters. With a filter, the command queues all that it can, oldest event
 first, and reports the others by reason. With IDs, it queues all of them or none.`,
 		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --webhook whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
-	replay.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
+	replay.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
 		if len(args) == 0 && d.any() {
-			return c.replayMatching(ctx, api, d.filter())
+			return replayMatching(ctx, c, api, d.filter())
 		}
 		if len(args) > lettersPerRequest { // oldest first, for ordered endpoints
 			slices.SortFunc(args, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
@@ -211,12 +212,12 @@ first, and reports the others by reason. With IDs, it queues all of them or none
 		if err != nil {
 			return err
 		}
-		if c.json {
-			return c.out.value(sum)
+		if c.JSON {
+			return c.Out.Value(sum)
 		}
-		c.out.line("%s queued", plural(sum.Queued, "delivery", "deliveries"))
+		c.Out.Line("%s queued", kit.Plural(sum.Queued, "delivery", "deliveries"))
 		if sum.Filtered > 0 {
-			c.out.line("%s not replayed: rejected by the endpoint's filter", plural(sum.Filtered, "dead letter", "dead letters"))
+			c.Out.Line("%s not replayed: rejected by the endpoint's filter", kit.Plural(sum.Filtered, "dead letter", "dead letters"))
 		}
 		return nil
 	})
@@ -225,7 +226,7 @@ first, and reports the others by reason. With IDs, it queues all of them or none
 }
 
 // replayMatching fails only if disabled endpoints kept it from queuing anything.
-func (c *cmd) replayMatching(ctx context.Context, api *client.Client, f client.DeadLetterFilter) error {
+func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f client.DeadLetterFilter) error {
 	result, err := api.ReplayMatchingDeadLetters(ctx, f)
 	if err != nil {
 		return err
@@ -240,31 +241,31 @@ func (c *cmd) replayMatching(ctx context.Context, api *client.Client, f client.D
 			disabled = s.WebhookID
 		}
 	}
-	if c.json {
-		err = c.out.value(struct {
+	if c.JSON {
+		err = c.Out.Value(struct {
 			client.BulkReplay
 			Filtered int `json:"filtered,omitempty"`
 		}{result, filtered})
 	} else {
-		c.out.line("%s queued", plural(result.Queued, "delivery", "deliveries"))
+		c.Out.Line("%s queued", kit.Plural(result.Queued, "delivery", "deliveries"))
 		for _, s := range result.Skipped {
 			reason := s.Message
 			if s.WebhookID != "" {
 				reason += " (" + s.WebhookID + ")"
 			}
-			c.out.line("%s not replayed: %s", plural(s.Count, "dead letter", "dead letters"), reason)
+			c.Out.Line("%s not replayed: %s", kit.Plural(s.Count, "dead letter", "dead letters"), reason)
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
-		return fail(exitFailed, "surehook endpoints update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
 	}
 	return err
 }
 
-func (c *cmd) deadDiscardCmd() *cobra.Command {
+func deadDiscardCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	discard := &cobra.Command{Use: "discard ID…", Short: "Discard dead letters by ID or filter, keeping their attempts"}
-	discard.RunE = c.throughRelay(&d, func(ctx context.Context, api *client.Client, args []string) error {
+	discard.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
 		gone := 0
 		err := each100(ctx, api, &d, args, func(ids []string) error {
 			n, err := api.DiscardDeadLetters(ctx, ids)
@@ -274,10 +275,10 @@ func (c *cmd) deadDiscardCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if c.json {
-			return c.out.value(map[string]int{"discarded": gone})
+		if c.JSON {
+			return c.Out.Value(map[string]int{"discarded": gone})
 		}
-		c.out.line("%s discarded", plural(gone, "dead letter", "dead letters"))
+		c.Out.Line("%s discarded", kit.Plural(gone, "dead letter", "dead letters"))
 		return nil
 	})
 	d.add(discard)

@@ -9,25 +9,26 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) hookStatsCmd() *cobra.Command {
-	var since, until when
+func hookStatsCmd(c *kit.CLI) *cobra.Command {
+	var since, until kit.When
 	var step time.Duration
 	cc := &cobra.Command{
-		Use: "stats ID", Short: "Show an endpoint's attempt counts and latency over time", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "stats ID", Short: "Show an endpoint's attempt counts and latency over time", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			buckets, err := api.Stats(ctx, args[0], since.Time, until.Time, step)
 			if err != nil {
 				return err
 			}
-			return list(c, each(buckets), listing[client.StatsBucket]{none: "no attempts in this period; try an earlier --since",
-				head: []string{"FROM", "ATTEMPTS", "SUCCEEDED", "FAILED", "DEAD", "P50", "P99"}, row: func(b client.StatsBucket) []cell {
+			return kit.List(c, kit.Each(buckets), kit.Listing[client.StatsBucket]{None: "no attempts in this period; try an earlier --since",
+				Head: []string{"FROM", "ATTEMPTS", "SUCCEEDED", "FAILED", "DEAD", "P50", "P99"}, Row: func(b client.StatsBucket) []kit.Cell {
 					p50, p99 := "–", "–"
 					if b.Attempts > 0 {
-						p50, p99 = ms(time.Duration(b.P50MS*1e6)), ms(time.Duration(b.P99MS*1e6))
+						p50, p99 = kit.Duration(time.Duration(b.P50MS*1e6)), kit.Duration(time.Duration(b.P99MS*1e6))
 					}
-					return []cell{stamp(&b.Start), count(b.Attempts), count(b.Succeeded), count(b.Failed), count(b.Dead), {text: p50, right: true}, {text: p99, right: true}}
+					return []kit.Cell{kit.Stamp(&b.Start), kit.Count(b.Attempts), kit.Count(b.Succeeded), kit.Count(b.Failed), kit.Count(b.Dead), {Text: p50, Right: true}, {Text: p99, Right: true}}
 				}})
 		}),
 	}
@@ -40,12 +41,12 @@ func (c *cmd) hookStatsCmd() *cobra.Command {
 // replayFlags say which events to deliver again.
 type replayFlags struct {
 	in           client.ReplayInput
-	since, until when
+	since, until kit.When
 	wait         bool
-	accepted     when
+	accepted     kit.When
 }
 
-func (c *cmd) hookReplayCmd() *cobra.Command {
+func hookReplayCmd(c *kit.CLI) *cobra.Command {
 	var f replayFlags
 	cc := &cobra.Command{
 		Use:   "replay ID",
@@ -57,9 +58,9 @@ After an outage, --status undelivered sends everything that has not arrived.
 Replaying more than 1,000 events requires --background, which starts a job that
 survives restarts. --wait shows the job's progress until it finishes.`,
 		Example: "  surehook endpoints replay whk_… --event evt_…\n  surehook endpoints replay whk_… --since 24h --status dead --background --wait",
-		Args:    exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			return c.replay(ctx, api, args[0], f)
+		Args:    kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			return replay(ctx, c, api, args[0], f)
 		}),
 	}
 	fl := cc.Flags()
@@ -70,13 +71,13 @@ survives restarts. --wait shows the job's progress until it finishes.`,
 	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (dead letter, never succeeded), failed (latest attempt failed), succeeded (at least once) or undelivered (pending, dead or skipped; takes no time range)")
 	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
 	fl.BoolVar(&f.wait, "wait", false, "run as a background job and wait until it has queued all deliveries")
-	offer(cc, "status", "missed", "dead", "failed", "succeeded", "undelivered")
+	kit.Offer(cc, "status", "missed", "dead", "failed", "succeeded", "undelivered")
 	return cc
 }
 
-func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f replayFlags) error {
+func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f replayFlags) error {
 	for _, t := range []struct {
-		from *when
+		from *kit.When
 		to   **time.Time
 	}{{&f.since, &f.in.Since}, {&f.until, &f.in.Until}, {&f.accepted, &f.in.AcceptedSince}} {
 		if !t.from.IsZero() {
@@ -84,10 +85,10 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 		}
 	}
 	if len(f.in.IDs) == 0 && f.in.Since == nil && f.in.AcceptedSince == nil && f.in.Status != "undelivered" {
-		return usage("specify the events to replay with --event ID or --since TIME")
+		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
 	for _, event := range f.in.IDs {
-		hint := "choose one with surehook events replay " + printable(event) + " --webhook " + id + " --tenant TENANT"
+		hint := "choose one with surehook events replay " + kit.Printable(event) + " --webhook " + id + " --tenant TENANT"
 		if err := refuseSharedIDAt(ctx, api, id, event, hint); err != nil {
 			return err
 		}
@@ -99,34 +100,34 @@ func (c *cmd) replay(ctx context.Context, api *client.Client, id string, f repla
 	}
 	if q.Replay != nil {
 		if f.wait {
-			return c.watch(ctx, api, q.Replay.ID)
+			return watch(ctx, c, api, q.Replay.ID)
 		}
-		return c.job(*q.Replay)
+		return job(c, *q.Replay)
 	}
 	if q.Warning != "" {
-		c.warn(q.Warning)
+		c.Warn(q.Warning)
 	}
-	if c.json {
-		return c.out.value(q)
+	if c.JSON {
+		return c.Out.Value(q)
 	}
-	c.out.line("%s queued", plural(q.Queued, "delivery", "deliveries"))
+	c.Out.Line("%s queued", kit.Plural(q.Queued, "delivery", "deliveries"))
 	if q.InProgress > 0 {
-		c.out.line("%s already in progress and %s skipped", plural(q.InProgress, "is", "are"), one(q.InProgress, "was", "were"))
+		c.Out.Line("%s already in progress and %s skipped", kit.Plural(q.InProgress, "is", "are"), kit.One(q.InProgress, "was", "were"))
 	}
 	if q.Waiting != nil {
-		c.out.line("%s", printable(q.Waiting.Message))
+		c.Out.Line("%s", kit.Printable(q.Waiting.Message))
 	}
 	if q.Skipped != nil {
 		for _, event := range *q.Skipped {
-			c.out.line("skipped %s: %s", printable(event.ID), printable(event.Reason))
+			c.Out.Line("skipped %s: %s", kit.Printable(event.ID), kit.Printable(event.Reason))
 		}
 	}
 	return nil
 }
 
 // watch stays with a background replay until it ends.
-func (c *cmd) watch(ctx context.Context, api *client.Client, id string) error {
-	show, end := c.bar("events scanned")
+func watch(ctx context.Context, c *kit.CLI, api *client.Client, id string) error {
+	show, end := c.Bar("events scanned")
 	defer end()
 	poll := time.NewTicker(200 * time.Millisecond)
 	defer poll.Stop()
@@ -141,61 +142,61 @@ func (c *cmd) watch(ctx context.Context, api *client.Client, id string) error {
 		show(int(r.Scanned), int(max(r.Total, r.Scanned)))
 		if r.State != "running" {
 			end()
-			if err := c.job(r); err != nil {
+			if err := job(c, r); err != nil {
 				return err
 			}
 			if r.State == "failed" {
-				return &exitError{code: exitFailed, err: errSilent}
+				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 			}
 			return nil
 		}
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return fail(exitFailed, "follow it with surehook replays wait "+id+" or stop it with surehook replays cancel "+id, "interrupted; the replay is still running")
+			return kit.Fail(kit.ExitFailed, "follow it with surehook replays wait "+id+" or stop it with surehook replays cancel "+id, "interrupted; the replay is still running")
 		}
 	}
 }
 
 // job shows one background replay.
-func (c *cmd) job(r client.Replay) error {
-	if c.json {
-		return c.out.value(r)
+func job(c *kit.CLI, r client.Replay) error {
+	if c.JSON {
+		return c.Out.Value(r)
 	}
 	looked := strconv.FormatInt(r.Scanned, 10)
 	if r.State != "done" { // the sum is a guess, of all events in that time
 		looked = fmt.Sprintf("%d of about %d", r.Scanned, max(r.Total, r.Scanned))
 	}
 	if r.State == "done" && r.Queued == 0 {
-		c.hint("Nothing was queued: %s.", emptyReplayReason(r))
+		c.Hint("Nothing was queued: %s.", emptyReplayReason(r))
 	}
-	return c.out.fields("id", r.ID, "endpoint", r.WebhookID, "state", r.State, "since", moment(deref(r.Since)), "until", moment(deref(r.Until)),
-		"status", deref(r.Status), "scanned", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", deref(r.Error))
+	return c.Out.Fields("id", r.ID, "endpoint", r.WebhookID, "state", r.State, "since", kit.Moment(kit.Deref(r.Since)), "until", kit.Moment(kit.Deref(r.Until)),
+		"status", kit.Deref(r.Status), "scanned", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", kit.Deref(r.Error))
 }
 
 func emptyReplayReason(r client.Replay) string {
-	if deref(r.Status) == "undelivered" {
+	if kit.Deref(r.Status) == "undelivered" {
 		return "this endpoint has no undelivered events"
 	}
 	return "no events match this endpoint and period, or their deliveries are already pending"
 }
 
-func (c *cmd) replaysCmd() *cobra.Command {
-	replays := &cobra.Command{Use: "replays", Short: "Manage background replays", RunE: group}
+func replaysCmd(c *kit.CLI) *cobra.Command {
+	replays := &cobra.Command{Use: "replays", Short: "Manage background replays", RunE: kit.Group}
 	var hook string
 	all := &cobra.Command{
-		Use: "list", Short: "List background replays, newest first", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Replays(ctx, hook), listing[client.Replay]{none: "no background replays; start one with surehook endpoints replay --background",
-				head: []string{"ID", "ENDPOINT", "STATE", "SCANNED", "QUEUED", "STARTED"}, row: func(r client.Replay) []cell {
-					return []cell{text(r.ID), text(r.WebhookID), state(r.State), count(r.Scanned), count(r.Queued), stamp(&r.CreatedAt)}
+		Use: "list", Short: "List background replays, newest first", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
+			return kit.List(c, api.Replays(ctx, hook), kit.Listing[client.Replay]{None: "no background replays; start one with surehook endpoints replay --background",
+				Head: []string{"ID", "ENDPOINT", "STATE", "SCANNED", "QUEUED", "STARTED"}, Row: func(r client.Replay) []kit.Cell {
+					return []kit.Cell{kit.Text(r.ID), kit.Text(r.WebhookID), kit.State(r.State), kit.Count(r.Scanned), kit.Count(r.Queued), kit.Stamp(&r.CreatedAt)}
 				}})
 		}),
 	}
 	all.Flags().StringVar(&hook, "webhook", "", "filter by endpoint ID")
 	one := func(use, short string, do func(context.Context, *client.Client, string) error) *cobra.Command {
-		return &cobra.Command{Use: use + " ID", Short: short, Args: exactly("ID"),
-			RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error { return do(ctx, api, args[0]) })}
+		return &cobra.Command{Use: use + " ID", Short: short, Args: kit.Exactly("ID"),
+			RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error { return do(ctx, api, args[0]) })}
 	}
 	show := func(get func(*client.Client, context.Context, string) (client.Replay, error)) func(context.Context, *client.Client, string) error {
 		return func(ctx context.Context, api *client.Client, id string) error {
@@ -203,31 +204,31 @@ func (c *cmd) replaysCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.job(r)
+			return job(c, r)
 		}
 	}
 	replays.AddCommand(all, one("get", "Show a background replay", show((*client.Client).GetReplay)),
 		one("cancel", "Cancel a background replay, keeping deliveries already queued", show((*client.Client).CancelReplay)),
 		one("wait", "Wait for a background replay to finish", func(ctx context.Context, api *client.Client, id string) error {
-			return c.watch(ctx, api, id)
+			return watch(ctx, c, api, id)
 		}))
 	return replays
 }
 
-func (c *cmd) deliveriesCmd() *cobra.Command {
+func deliveriesCmd(c *kit.CLI) *cobra.Command {
 	var hook, event, tenant, status string
 	var limit int
 	cc := &cobra.Command{
-		Use: "deliveries", Short: "List the deliveries of an endpoint or event", Args: exactly(),
+		Use: "deliveries", Short: "List the deliveries of an endpoint or event", Args: kit.Exactly(),
 		Example: "  surehook deliveries --webhook whk_… --status dead\n  surehook deliveries --event evt_…",
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
-				return c.showEventDeliveries(ctx, api, tenant, event, limit)
+				return showEventDeliveries(ctx, c, api, tenant, event, limit)
 			case hook != "":
-				return list(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
+				return kit.List(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
 			}
-			return usage("specify --webhook ID or --event ID")
+			return kit.Usage("specify --webhook ID or --event ID")
 		}),
 	}
 	cc.Flags().StringVar(&hook, "webhook", "", "list deliveries to this endpoint")
@@ -237,7 +238,7 @@ func (c *cmd) deliveriesCmd() *cobra.Command {
 	cc.MarkFlagsMutuallyExclusive("webhook", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
 	cc.MarkFlagsMutuallyExclusive("webhook", "tenant")
-	offer(cc, "status", "pending", "succeeded", "dead")
-	limitFlag(cc, &limit, 50)
+	kit.Offer(cc, "status", "pending", "succeeded", "dead")
+	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }

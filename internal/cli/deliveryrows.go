@@ -5,31 +5,32 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func deliveries(limit int, none string) listing[client.Delivery] {
-	return listing[client.Delivery]{limit: limit, none: none, head: []string{"EVENT", "TYPE", "ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, row: deliveryRow}
+func deliveries(limit int, none string) kit.Listing[client.Delivery] {
+	return kit.Listing[client.Delivery]{Limit: limit, None: none, Head: []string{"EVENT", "TYPE", "ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "WAITING"}, Row: deliveryRow}
 }
 
-func attempts(limit int, none string) listing[client.Attempt] {
-	return listing[client.Attempt]{limit: limit, none: none, row: attemptRow,
-		head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "ID", "MESSAGE"}}
+func attempts(limit int, none string) kit.Listing[client.Attempt] {
+	return kit.Listing[client.Attempt]{Limit: limit, None: none, Row: attemptRow,
+		Head: []string{"TIME", "EVENT", "ENDPOINT", "ATTEMPT", "STATUS", "RESPONSE", "DURATION", "ID", "MESSAGE"}}
 }
 
-func deliveryRow(d client.Delivery) []cell {
-	return []cell{text(d.EventID), text(d.EventType), text(d.WebhookID), state(d.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt),
-		optional(deref(d.WaitingReason))}
+func deliveryRow(d client.Delivery) []kit.Cell {
+	return []kit.Cell{kit.Text(d.EventID), kit.Text(d.EventType), kit.Text(d.WebhookID), kit.State(d.Status), kit.Count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), kit.Stamp(d.NextAttemptAt),
+		kit.Optional(kit.Deref(d.WaitingReason))}
 }
 
-func attemptRow(a client.Attempt) []cell {
-	return []cell{stamp(&a.CreatedAt), text(a.EventID), text(a.WebhookID), count(a.Attempt), state(a.Status), answer(a.HTTPStatus, a.Error),
-		{text: fmt.Sprintf("%.1f ms", a.DurationMS), right: true}, text(a.ID), optional(printable(deref(a.Message)))}
+func attemptRow(a client.Attempt) []kit.Cell {
+	return []kit.Cell{kit.Stamp(&a.CreatedAt), kit.Text(a.EventID), kit.Text(a.WebhookID), kit.Count(a.Attempt), kit.State(a.Status), answer(a.HTTPStatus, a.Error),
+		{Text: fmt.Sprintf("%.1f ms", a.DurationMS), Right: true}, kit.Text(a.ID), kit.Optional(kit.Printable(kit.Deref(a.Message)))}
 }
 
 // answer shows what a receiver said, or why it said nothing.
-func answer(status int, code *string) cell {
+func answer(status int, code *string) kit.Cell {
 	if status != 0 {
-		return text(strconv.Itoa(status))
+		return kit.Text(strconv.Itoa(status))
 	}
-	return optional(deref(code))
+	return kit.Optional(kit.Deref(code))
 }

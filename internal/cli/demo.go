@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 )
 
@@ -31,7 +32,7 @@ const (
 
 var demoWaits = []int{200, 400, 800} // ms; so 4 attempts
 
-func (c *cmd) demoCmd() *cobra.Command {
+func demoCmd(c *kit.CLI) *cobra.Command {
 	var keep bool
 	var file string
 	demo := &cobra.Command{
@@ -46,7 +47,7 @@ Use --events to publish your own JSON lines, JSON array or indented JSON. An obj
 with "type" and "data" is sent to POST /v1/events as is. Any other value becomes the
 data of a "demo.event".`,
 		Example: "  surehook demo\n  surehook demo --events mine.jsonl\n  surehook demo --keep",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -61,7 +62,7 @@ data of a "demo.event".`,
 
 // demo is one run.
 type demo struct {
-	c    *cmd
+	c    *kit.CLI
 	keep bool
 
 	events []demoEvent
@@ -71,7 +72,7 @@ type demo struct {
 	api    *client.Client
 	rs     *receivers
 	hooks  []*demoHook
-	shown  progress
+	shown  kit.Progress
 
 	mu        sync.Mutex
 	published map[string]publication // by event id
@@ -94,11 +95,11 @@ type publication struct {
 }
 
 func (d *demo) run(ctx context.Context, file string) (err error) {
-	if d.events, err = d.c.demoEvents(file); err != nil {
+	if d.events, err = demoEvents(d.c, file); err != nil {
 		return err
 	}
 	d.published = make(map[string]publication, len(d.events))
-	d.shown = d.c.progress()
+	d.shown = d.c.Progress()
 	if err := d.start(ctx); err != nil {
 		return errors.Join(err, d.stop()) //nolint:contextcheck // the end has its own bound
 	}
@@ -108,7 +109,7 @@ func (d *demo) run(ctx context.Context, file string) (err error) {
 		return err
 	}
 	r, err := d.wait(ctx)
-	d.shown.end()
+	d.shown.End()
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (d *demo) run(ctx context.Context, file string) (err error) {
 		d.stay(ctx)
 	}
 	if !r.OK {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }
@@ -138,7 +139,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 	cfg := config.Default()
 	cfg.Listen, cfg.Data, cfg.ShutdownGrace = "127.0.0.1:0", d.dir, 5*time.Second
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	if d.app, err = app.Start(ctx, cfg, app.Options{Version: d.c.version, Log: d.log}); err != nil {
+	if d.app, err = app.Start(ctx, cfg, app.Options{Version: d.c.Version, Log: d.log}); err != nil {
 		return err
 	}
 	if d.api, err = client.New("http://"+d.app.Addr.String(), d.app.AdminKey); err != nil {
@@ -156,7 +157,7 @@ func (d *demo) start(ctx context.Context) (err error) {
 
 // stop takes everything down again; a part that never came up is nil.
 func (d *demo) stop() error {
-	d.shown.end()
+	d.shown.End()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	var errs []error
@@ -262,7 +263,7 @@ func (d *demo) progress() {
 		c := h.counts()
 		delivered, retried = delivered+c.delivered, retried+c.retried
 	}
-	d.shown.show(fmt.Sprintf("%4.1f s  ", time.Since(d.began).Seconds()),
+	d.shown.Show(fmt.Sprintf("%4.1f s  ", time.Since(d.began).Seconds()),
 		fmt.Sprintf("published %d of %d, delivered %d, retries %d", published, len(d.events), delivered, retried))
 }
 
@@ -283,49 +284,49 @@ func (d *demo) wait(ctx context.Context) (*result, error) {
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return nil, fail(exitFailed, "", "interrupted before the demo finished")
+			return nil, kit.Fail(kit.ExitFailed, "", "interrupted before the demo finished")
 		}
 	}
 }
 
 func (d *demo) intro() {
-	o := d.c.out
-	if d.c.json {
+	o := d.c.Out
+	if d.c.JSON {
 		return
 	}
 	types := map[string]bool{}
 	for _, ev := range d.events {
 		types[ev.Type] = true
 	}
-	o.line("%s", o.paint(bold, "surehook demo"))
-	o.line("server    http://%s, temporary SQLite database, synced to disk on every publish", d.app.Addr)
-	o.line("receiver  http://%s, verifies every signature independently", d.rs.addr)
-	o.line("events    %d of %s, through POST /v1/events", len(d.events), plural(len(types), "type", "types"))
-	o.line("")
+	o.Line("%s", o.Paint(kit.Bold, "surehook demo"))
+	o.Line("server    http://%s, temporary SQLite database, synced to disk on every publish", d.app.Addr)
+	o.Line("receiver  http://%s, verifies every signature independently", d.rs.addr)
+	o.Line("events    %d of %s, through POST /v1/events", len(d.events), kit.Plural(len(types), "type", "types"))
+	o.Line("")
 }
 
 // stay leaves everything running until a signal.
 func (d *demo) stay(ctx context.Context) {
-	base, o := "http://"+d.app.Addr.String(), d.c.out
-	if d.c.json {
-		_ = o.value(map[string]string{"url": base, "console": base + "/console/", "key": d.app.AdminKey, "receiver": "http://" + d.rs.addr, "log": d.log.Name()}) // the verdict is out
+	base, o := "http://"+d.app.Addr.String(), d.c.Out
+	if d.c.JSON {
+		_ = o.Value(map[string]string{"url": base, "console": base + "/console/", "key": d.app.AdminKey, "receiver": "http://" + d.rs.addr, "log": d.log.Name()}) // the verdict is out
 	} else {
-		o.line("")
-		o.line("Still running. Press Ctrl-C to stop and delete the temporary data.")
-		o.line("  console    %s/console/    sign in with the API key", base)
-		o.line("  API key    %s", d.app.AdminKey)
-		o.line("  API        %s    documentation %s/docs", base, base)
-		o.line("  receiver   http://%s/good", d.rs.addr)
-		o.line("  log        %s", d.log.Name())
-		o.line("Try:")
+		o.Line("")
+		o.Line("Still running. Press Ctrl-C to stop and delete the temporary data.")
+		o.Line("  console    %s/console/    sign in with the API key", base)
+		o.Line("  API key    %s", d.app.AdminKey)
+		o.Line("  API        %s    documentation %s/docs", base, base)
+		o.Line("  receiver   http://%s/good", d.rs.addr)
+		o.Line("  log        %s", d.log.Name())
+		o.Line("Try:")
 		auth := "-H 'Authorization: Bearer " + d.app.AdminKey + "'"
-		o.line(`  curl -s %s/v1/events %s -H 'Content-Type: application/json' -d '{"type":"order.paid","data":{"total":"42.00"}}'`, base, auth)
-		o.line("  curl -s %s/v1/webhooks %s", base, auth)
-		o.line("  curl -s %s/v1/dead-letters %s", base, auth)
+		o.Line(`  curl -s %s/v1/events %s -H 'Content-Type: application/json' -d '{"type":"order.paid","data":{"total":"42.00"}}'`, base, auth)
+		o.Line("  curl -s %s/v1/webhooks %s", base, auth)
+		o.Line("  curl -s %s/v1/dead-letters %s", base, auth)
 	}
 	select {
 	case <-ctx.Done():
 	case err := <-d.app.Failed():
-		d.c.say("surehook: %s", err)
+		d.c.Say("surehook: %s", err)
 	}
 }

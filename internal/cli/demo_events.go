@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	examples "github.com/surehook/surehook/examples/events"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // demoEvent is an event and where it came from.
@@ -27,14 +28,14 @@ const (
 
 // demoEvents reads the events: the built-in ones, a file's, or standard
 // input's. The first few are marked for the black hole.
-func (c *cmd) demoEvents(file string) ([]demoEvent, error) {
+func demoEvents(c *kit.CLI, file string) ([]demoEvent, error) {
 	var events []demoEvent
 	var err error
 	switch file {
 	case "":
 		events, err = exampleEvents()
 	case "-":
-		events, err = readEvents(c.env.Stdin, "standard input")
+		events, err = readEvents(c.Env.Stdin, "standard input")
 	default:
 		f, ferr := os.Open(file)
 		if ferr != nil {
@@ -47,7 +48,7 @@ func (c *cmd) demoEvents(file string) ([]demoEvent, error) {
 		return nil, err
 	}
 	if len(events) == 0 {
-		return nil, usage("no events to publish: provide one JSON value per line")
+		return nil, kit.Usage("no events to publish: provide one JSON value per line")
 	}
 	for i, marked := 0, 0; i < len(events) && marked < holeEvents; i++ {
 		if len(events[i].Subjects) < maxSubjects {
@@ -80,7 +81,7 @@ func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 	var events []demoEvent
 	file, err := openEventFile(r)
 	if err != nil {
-		return nil, usage("%s: %s", name, err)
+		return nil, kit.Usage("%s: %s", name, err)
 	}
 	lines := bufio.NewScanner(file)
 	lines.Buffer(make([]byte, 64<<10), maxEventLine)
@@ -92,7 +93,7 @@ func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 		from := fmt.Sprintf("%s %s %d", name, file.unit, n)
 		ev, err := parseEvent(bytes.Clone(line))
 		if err != nil {
-			return nil, usage("%s: %s", from, err)
+			return nil, kit.Usage("%s: %s", from, err)
 		}
 		events = append(events, demoEvent{ev, from})
 	}

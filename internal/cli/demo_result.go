@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // row is one endpoint's line of the demo's table. What the API says and what
@@ -101,14 +102,14 @@ func (d *demo) row(ctx context.Context, h *demoHook, r *result) (row, error) {
 		return out, err
 	}
 	if !hook.Enabled {
-		out.Disabled = deref(hook.DisabledReason)
+		out.Disabled = kit.Deref(hook.DisabledReason)
 	}
 	attempts := 0
 	for a, err := range d.api.WebhookAttempts(ctx, h.id, client.Page{Limit: 1000}) {
 		if err != nil {
 			return out, err
 		}
-		if deref(a.Error) != string(surehook.EndpointDisabled) { // such a one tells why no request was made
+		if kit.Deref(a.Error) != string(surehook.EndpointDisabled) { // such a one tells why no request was made
 			attempts++
 		}
 		if a.Status == "succeeded" {
@@ -187,45 +188,45 @@ func (d *demo) exact(r *result) {
 
 // report prints the table and the verdict.
 func (d *demo) report(r *result) error {
-	o := d.c.out
-	if d.c.json {
-		return o.value(struct {
+	o := d.c.Out
+	if d.c.JSON {
+		return o.Value(struct {
 			*result
 			Wrong []string `json:"wrong"`
 		}{r, append(append([]string{}, r.refused...), r.wrong...)})
 	}
-	o.line("")
-	var rows [][]cell
+	o.Line("")
+	var rows [][]kit.Cell
 	for _, x := range r.Rows {
-		p50, p99, disabled := "–", "–", text("–")
+		p50, p99, disabled := "–", "–", kit.Text("–")
 		if x.Delivered > 0 {
-			p50, p99 = ms(time.Duration(x.P50*1e6)), ms(time.Duration(x.P99*1e6))
+			p50, p99 = kit.Duration(time.Duration(x.P50*1e6)), kit.Duration(time.Duration(x.P99*1e6))
 		}
 		if x.Disabled != "" {
-			disabled = cell{text: x.Disabled, colour: yellow}
+			disabled = kit.Cell{Text: x.Disabled, Colour: kit.Yellow}
 		}
-		signatures := count(x.BadSignature)
+		signatures := kit.Count(x.BadSignature)
 		if x.BadSignature > 0 {
-			signatures.colour = red
+			signatures.Colour = kit.Red
 		}
-		rows = append(rows, []cell{text(x.Endpoint), count(x.Delivered), count(x.Retried), count(x.Dead), disabled,
-			{text: p50, right: true}, {text: p99, right: true}, signatures})
+		rows = append(rows, []kit.Cell{kit.Text(x.Endpoint), kit.Count(x.Delivered), kit.Count(x.Retried), kit.Count(x.Dead), disabled,
+			{Text: p50, Right: true}, {Text: p99, Right: true}, signatures})
 	}
-	if err := o.table([]string{"ENDPOINT", "DELIVERED", "RETRIED", "DEAD", "DISABLED", "P50", "P99", "SIGNATURE FAILURES"}, rows); err != nil {
+	if err := o.Table([]string{"ENDPOINT", "DELIVERED", "RETRIED", "DEAD", "DISABLED", "P50", "P99", "SIGNATURE FAILURES"}, rows); err != nil {
 		return err
 	}
-	o.line("")
+	o.Line("")
 	if !r.OK {
-		o.line("%s  after %.1f s", o.paint(red, "FAILED"), r.Seconds)
+		o.Line("%s  after %.1f s", o.Paint(kit.Red, "FAILED"), r.Seconds)
 		d.list("unexpected results:", r.wrong)
 		d.list("rejected by the API:", r.refused)
 		return nil
 	}
-	o.line("%s  %s accepted, %d accounted for, 0 lost, in %.1f s", o.paint(green, "OK"), plural(r.Events, "event", "events"), r.Events, r.Seconds)
-	o.line("good and flaky received every event unchanged, with a valid signature. flaky needed retries.")
-	o.line("gone responded with 410 and was disabled, which sent one extra event (webhook.disabled) to good and flaky.")
-	o.line("black-hole never responded, and did not delay the other endpoints.")
-	o.line("It was sent %s. Its failed deliveries are kept as dead letters, which you can replay.", plural(r.Rows[len(r.Rows)-1].Dead, "event", "events"))
+	o.Line("%s  %s accepted, %d accounted for, 0 lost, in %.1f s", o.Paint(kit.Green, "OK"), kit.Plural(r.Events, "event", "events"), r.Events, r.Seconds)
+	o.Line("good and flaky received every event unchanged, with a valid signature. flaky needed retries.")
+	o.Line("gone responded with 410 and was disabled, which sent one extra event (webhook.disabled) to good and flaky.")
+	o.Line("black-hole never responded, and did not delay the other endpoints.")
+	o.Line("It was sent %s. Its failed deliveries are kept as dead letters, which you can replay.", kit.Plural(r.Rows[len(r.Rows)-1].Dead, "event", "events"))
 	return nil
 }
 
@@ -235,11 +236,11 @@ func (d *demo) list(title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
-	d.c.out.line("%s", title)
+	d.c.Out.Line("%s", title)
 	for _, l := range lines[:min(len(lines), most)] {
-		d.c.out.line("  %s", l)
+		d.c.Out.Line("  %s", l)
 	}
 	if len(lines) > most {
-		d.c.out.line("  and %d more", len(lines)-most)
+		d.c.Out.Line("  and %d more", len(lines)-most)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -53,10 +54,10 @@ func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &r); err != nil || !r.OK || r.Events != 3 || len(r.Endpoints) != 4 || r.Endpoints[0].Delivered != 4 {
 		t.Errorf("%v: %s", err, out)
 	}
-	if code, _, errs := run(t, nil, "nonsense\n", "demo", "--events", "-"); code != exitUsage || !strings.Contains(errs, "standard input line 1") {
+	if code, _, errs := run(t, nil, "nonsense\n", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "standard input line 1") {
 		t.Error(code, errs)
 	}
-	if code, _, errs := run(t, nil, "", "demo", "--events", "-"); code != exitUsage || !strings.Contains(errs, "no events") {
+	if code, _, errs := run(t, nil, "", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "no events") {
 		t.Error(code, errs)
 	}
 }

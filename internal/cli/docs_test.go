@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestCommandsAreDocumented(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| Command | Description |\n|---|---|\n")
-	for _, command := range new(cmd).root().Commands() {
+	for _, command := range root(new(kit.CLI)).Commands() {
 		description := command.Short
 		if command.HasSubCommands() && command.Name() != "webhooks" { // it repeats endpoints
 			description += ": " + strings.Join(subcommandNames(command, ""), ", ")

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 )
@@ -182,7 +183,7 @@ func TestANodeWithoutTheAPISaysSo(t *testing.T) {
 		t.Error(code, v)
 	}
 	code, out, errs := run(t, []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + testAdmin}, "", "webhooks", "list")
-	if code != exitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
+	if code != kit.ExitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
 		t.Error(code, out, errs)
 	}
 	if code := s.stop(syscall.SIGTERM); code != 0 {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // readOnlyCommands change no stored data, so an empty filter may mean "no filter".
@@ -46,17 +48,17 @@ func refuseEmpty(cc *cobra.Command, args []string) (err error) {
 		return nil
 	}
 	const hint = "nothing was changed; give a value or leave it out, and check for an unset shell variable"
-	if i := slices.IndexFunc(args, isBlank); i >= 0 {
-		return fail(exitUsage, hint, "argument %d is empty", i+1)
+	if i := slices.IndexFunc(args, kit.IsBlank); i >= 0 {
+		return kit.Fail(kit.ExitUsage, hint, "argument %d is empty", i+1)
 	}
 	exempt := mayBeEmpty[commandName(cc)]
 	cc.Flags().Visit(func(f *pflag.Flag) {
 		switch v, ok := f.Value.(*flagValue); {
 		case !ok, slices.Contains(exempt, f.Name):
-		case slices.ContainsFunc(v.given, isBlank):
-			err = fail(exitUsage, hint, "--%s is empty", f.Name)
-		case slices.ContainsFunc(v.items(), isBlank):
-			err = fail(exitUsage, hint, "--%s has an empty element", f.Name)
+		case slices.ContainsFunc(v.given, kit.IsBlank):
+			err = kit.Fail(kit.ExitUsage, hint, "--%s is empty", f.Name)
+		case slices.ContainsFunc(v.items(), kit.IsBlank):
+			err = kit.Fail(kit.ExitUsage, hint, "--%s has an empty element", f.Name)
 		}
 	})
 	return err

@@ -6,9 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) eraseCmd() *cobra.Command {
+func eraseCmd(c *kit.CLI) *cobra.Command {
 	var e client.Erasure
 	var yes bool
 	cc := &cobra.Command{
@@ -26,23 +27,23 @@ contain the data.`,
 	f.StringVar(&e.IdentityID, "identity", "", "erase this identity's events; without --tenant, only events that have no tenant")
 	f.BoolVar(&e.Delete, "delete", false, "also delete the tenant's events themselves and their delivery history, to free space")
 	f.BoolVar(&yes, "yes", false, "confirm the erasure, which cannot be undone")
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		if len(args) > 0 { // the server refuses an empty list
 			e.IDs = args
 		}
 		switch {
 		case len(args) == 0 && e.TenantID == "" && e.IdentityID == "":
-			return usage("specify event IDs, --identity or --tenant")
+			return kit.Usage("specify event IDs, --identity or --tenant")
 		case !yes:
-			return usage("erasing cannot be undone; add --yes to confirm")
+			return kit.Usage("erasing cannot be undone; add --yes to confirm")
 		}
-		return c.erase(ctx, api, e)
+		return erase(ctx, c, api, e)
 	})
 	return cc
 }
 
 // erase goes on until all is done. Interrupted, it can be repeated.
-func (c *cmd) erase(ctx context.Context, api *client.Client, e client.Erasure) error {
+func erase(ctx context.Context, c *kit.CLI, api *client.Client, e client.Erasure) error {
 	var sum client.Erased
 	for {
 		got, err := api.Erase(ctx, e)
@@ -54,9 +55,9 @@ func (c *cmd) erase(ctx context.Context, api *client.Client, e client.Erasure) e
 			break
 		}
 	}
-	if c.json {
-		return c.out.value(sum)
+	if c.JSON {
+		return c.Out.Value(sum)
 	}
-	c.out.line("%s erased, %s canceled", plural(sum.Events, "event", "events"), plural(sum.Deliveries, "delivery", "deliveries"))
+	c.Out.Line("%s erased, %s canceled", kit.Plural(sum.Events, "event", "events"), kit.Plural(sum.Deliveries, "delivery", "deliveries"))
 	return nil
 }

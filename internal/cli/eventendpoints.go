@@ -5,15 +5,16 @@ import (
 	"context"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 const noEndpoints = "no deliveries: there is no endpoint in this event's scope"
 
 // showEventEndpoints lists an event's result at each endpoint in its scope, and then why some got nothing.
-func (c *cmd) showEventEndpoints(ctx context.Context, api *client.Client, tenant, id string) error {
+func showEventEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string) error {
 	var explained []client.EventEndpoint
-	err := list(c, api.EventEndpoints(ctx, tenant, id), listing[client.EventEndpoint]{none: noEndpoints,
-		head: []string{"ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "REASON", "URL"}, row: func(e client.EventEndpoint) []cell {
+	err := kit.List(c, api.EventEndpoints(ctx, tenant, id), kit.Listing[client.EventEndpoint]{None: noEndpoints,
+		Head: []string{"ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "REASON", "URL"}, Row: func(e client.EventEndpoint) []kit.Cell {
 			if e.Message != nil {
 				explained = append(explained, e)
 			}
@@ -21,25 +22,25 @@ func (c *cmd) showEventEndpoints(ctx context.Context, api *client.Client, tenant
 			if d == nil {
 				d = &client.Delivery{}
 			}
-			return []cell{text(e.WebhookID), state(e.Status), count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), stamp(d.NextAttemptAt),
-				optional(cmp.Or(deref(e.Reason), deref(d.WaitingReason))), optional(printable(e.URL))}
+			return []kit.Cell{kit.Text(e.WebhookID), kit.State(e.Status), kit.Count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), kit.Stamp(d.NextAttemptAt),
+				kit.Optional(cmp.Or(kit.Deref(e.Reason), kit.Deref(d.WaitingReason))), kit.Optional(kit.Printable(e.URL))}
 		}})
 	if err != nil || len(explained) == 0 {
 		return err
 	}
-	c.out.line("")
+	c.Out.Line("")
 	for _, e := range explained {
-		c.out.line("%s: %s", e.WebhookID, printable(deref(e.Message)))
+		c.Out.Line("%s: %s", e.WebhookID, kit.Printable(kit.Deref(e.Message)))
 	}
 	return nil
 }
 
 // showEventDeliveries lists an event's deliveries, and tells people which endpoints have none.
-func (c *cmd) showEventDeliveries(ctx context.Context, api *client.Client, tenant, id string, limit int) error {
+func showEventDeliveries(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string, limit int) error {
 	if err := refuseSharedID(ctx, api, tenant, id); err != nil {
 		return err
 	}
-	if err := list(c, api.TenantEventDeliveries(ctx, tenant, id), deliveries(limit, "no deliveries for this event")); err != nil || c.json {
+	if err := kit.List(c, api.TenantEventDeliveries(ctx, tenant, id), deliveries(limit, "no deliveries for this event")); err != nil || c.JSON {
 		return err
 	}
 	for e, err := range api.EventEndpoints(ctx, tenant, id) {
@@ -48,9 +49,9 @@ func (c *cmd) showEventDeliveries(ctx context.Context, api *client.Client, tenan
 		}
 		switch {
 		case e.Delivery == nil:
-			c.say("%s got nothing. %s", e.WebhookID, printable(deref(e.Message)))
+			c.Say("%s got nothing. %s", e.WebhookID, kit.Printable(kit.Deref(e.Message)))
 		case e.Message != nil:
-			c.say("%s: %s", e.WebhookID, printable(*e.Message))
+			c.Say("%s: %s", e.WebhookID, kit.Printable(*e.Message))
 		}
 	}
 	return nil

@@ -5,24 +5,25 @@ import (
 	"io"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-// event prints an event as one line of JSON. encoding/json would compact the data, and
+// printEvent prints an event as one line of JSON. encoding/json would compact the data, and
 // a server does not recognize the result as a duplicate of the event.
-func (o *output) event(ev client.Event) error {
+func printEvent(o *kit.Output, ev client.Event) error {
 	data := ev.Data
 	if len(data) == 0 || bytes.ContainsAny(data, "\r\n") {
-		return o.value(ev)
+		return o.Value(ev)
 	}
 	ev.Data = nil
 	var fields bytes.Buffer
-	if err := (&output{w: &fields}).value(ev); err != nil {
+	if err := (&kit.Output{W: &fields}).Value(ev); err != nil {
 		return err
 	}
 	line := bytes.TrimSuffix(fields.Bytes(), []byte("}\n"))
 	line = append(line, `,"data":`...)
 	line = append(line, data...)
 	line = append(line, "}\n"...)
-	_, err := io.WriteString(o.w, o.jsonText(line))
+	_, err := io.WriteString(o.W, o.JSONText(line))
 	return err
 }

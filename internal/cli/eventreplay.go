@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // replayedDelivery is the result of events replay at one endpoint.
@@ -15,7 +16,7 @@ type replayedDelivery struct {
 	client.Queued
 }
 
-func (c *cmd) eventReplayCmd() *cobra.Command {
+func eventReplayCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	var endpoints []string
 	cc := &cobra.Command{
@@ -29,8 +30,8 @@ the output says so.
 If an endpoint refuses the replay, for example because it is disabled, the others still get
 the event, and the exit code is not 0.`,
 		Example: "  surehook events replay evt_…\n  surehook events replay evt_… --webhook whk_…",
-		Args:    exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args:    kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
 				return err
 			}
@@ -43,9 +44,9 @@ the event, and the exit code is not 0.`,
 				}
 			}
 			if len(endpoints) == 0 {
-				return fail(exitFailed, "choose an endpoint with --webhook ID", "the event has no deliveries")
+				return kit.Fail(kit.ExitFailed, "choose an endpoint with --webhook ID", "the event has no deliveries")
 			}
-			return c.replayEvent(ctx, api, tenant, args[0], endpoints)
+			return replayEvent(ctx, c, api, tenant, args[0], endpoints)
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
@@ -53,12 +54,12 @@ the event, and the exit code is not 0.`,
 	return cc
 }
 
-func (c *cmd) replayEvent(ctx context.Context, api *client.Client, tenant, event string, endpoints []string) error {
+func replayEvent(ctx context.Context, c *kit.CLI, api *client.Client, tenant, event string, endpoints []string) error {
 	refused := 0
 	for _, id := range endpoints {
 		q, err := api.TenantReplayDelivery(ctx, tenant, id, event)
 		if len(endpoints) > 1 && concernsOneEndpoint(err) {
-			c.say("surehook: %s: %s", id, err)
+			c.Say("surehook: %s: %s", id, err)
 			refused++
 			continue
 		}
@@ -66,20 +67,20 @@ func (c *cmd) replayEvent(ctx context.Context, api *client.Client, tenant, event
 			return err
 		}
 		switch {
-		case c.json:
-			if err := c.out.value(replayedDelivery{WebhookID: id, Queued: q}); err != nil {
+		case c.JSON:
+			if err := c.Out.Value(replayedDelivery{WebhookID: id, Queued: q}); err != nil {
 				return err
 			}
 		case q.Waiting != nil:
-			c.out.line("%s queued. %s", id, printable(q.Waiting.Message))
+			c.Out.Line("%s queued. %s", id, kit.Printable(q.Waiting.Message))
 		case q.Queued == 0:
-			c.out.line("%s skipped: an attempt is in progress", id)
+			c.Out.Line("%s skipped: an attempt is in progress", id)
 		default:
-			c.out.line("%s queued", id)
+			c.Out.Line("%s queued", id)
 		}
 	}
 	if refused > 0 {
-		return fail(exitFailed, "", "the event was not replayed to %d of %d endpoints", refused, len(endpoints))
+		return kit.Fail(kit.ExitFailed, "", "the event was not replayed to %d of %d endpoints", refused, len(endpoints))
 	}
 	return nil
 }

@@ -10,16 +10,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-func (c *cmd) eventsCmd() *cobra.Command {
-	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: group}
-	events.AddCommand(c.publishCmd(), c.eventListCmd(), c.eventGetCmd(), c.eventAttemptCmd(), c.eventReplayCmd(), c.eventCancelCmd(), c.eraseCmd())
+func eventsCmd(c *kit.CLI) *cobra.Command {
+	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: kit.Group}
+	events.AddCommand(publishCmd(c), eventListCmd(c), eventGetCmd(c), eventAttemptCmd(c), eventReplayCmd(c), eventCancelCmd(c), eraseCmd(c))
 	return events
 }
 
-func (c *cmd) publishCmd() *cobra.Command {
+func publishCmd(c *kit.CLI) *cobra.Command {
 	var ev client.Event
 	var data, lines string
 	var terminal bool
@@ -39,16 +40,16 @@ deduplicated, so it is safe to publish them again.
 The file may also be a JSON array of events or indented JSON, up to 64 MiB. Reported
 positions then count events, and an event that spans lines loses its indentation.`,
 		Example: "  surehook events publish --type order.paid --data '{\"total\":\"42.00\"}'\n  surehook events publish --type order.paid --tenant acme < body.json\n  surehook events publish --lines events.jsonl",
-		Args:    exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Args:    kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			if lines != "" {
-				return c.publishLines(ctx, api, lines)
+				return publishLines(ctx, c, api, lines)
 			}
 			var err error
-			if ev.Headers, err = parseHeaders(headers); err != nil {
+			if ev.Headers, err = kit.ParseHeaders(headers); err != nil {
 				return err
 			}
-			return c.publish(ctx, api, ev, data, terminal)
+			return publish(ctx, c, api, ev, data, terminal)
 		}),
 	}
 	f := publish.Flags()
@@ -74,24 +75,24 @@ positions then count events, and an event that spans lines loses its indentation
 	return publish
 }
 
-func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, data string, terminal bool) error {
+func publish(ctx context.Context, c *kit.CLI, api *client.Client, ev client.Event, data string, terminal bool) error {
 	if ev.Type == "" {
-		return usage("--type is required")
+		return kit.Usage("--type is required")
 	}
 	send := api.Publish
 	if terminal {
 		if len(ev.Subjects) == 0 {
-			return usage("--terminal requires --subject")
+			return kit.Usage("--terminal requires --subject")
 		}
 		send = api.PublishTerminal
 	}
-	if data == "-" && c.env.StdinTerminal {
-		return usage("missing event data: use --data or pipe it to standard input")
+	if data == "-" && c.Env.StdinTerminal {
+		return kit.Usage("missing event data: use --data or pipe it to standard input")
 	}
 	if ev.OccurredAt != "" {
 		at, err := parse.Time(ev.OccurredAt)
 		if err != nil {
-			return usage("--occurred-at %s", err)
+			return kit.Usage("--occurred-at %s", err)
 		}
 		ev.OccurredAt = at.Format(time.RFC3339Nano)
 	}
@@ -99,31 +100,31 @@ func (c *cmd) publish(ctx context.Context, api *client.Client, ev client.Event, 
 	if ev.DeliverAt, err = deliveryTime(ev.DeliverAt, time.Now()); err != nil {
 		return err
 	}
-	if ev.Data, err = c.input("data", data); err != nil {
+	if ev.Data, err = c.Input("data", data); err != nil {
 		return err
 	}
 	r, err := send(ctx, ev)
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.out.value(r)
+	if c.JSON {
+		return c.Out.Value(r)
 	}
 	if r.Duplicate {
-		c.out.line("%s was already published%s", r.ID, storedSchedule(r))
+		c.Out.Line("%s was already published%s", r.ID, storedSchedule(r))
 		return nil
 	}
-	c.out.line("%s accepted, %s", r.ID, plural(r.Deliveries, "delivery", "deliveries"))
+	c.Out.Line("%s accepted, %s", r.ID, kit.Plural(r.Deliveries, "delivery", "deliveries"))
 	return nil
 }
 
-func (c *cmd) eventListCmd() *cobra.Command {
+func eventListCmd(c *kit.CLI) *cobra.Command {
 	var f client.EventFilter
-	var since, until when
+	var since, until kit.When
 	var limit int
 	cc := &cobra.Command{
-		Use: "list", Short: "List events, newest first", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Use: "list", Short: "List events, newest first", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			f.Since, f.Until, f.Limit = since.Time, until.Time, limit
 			none := "no events; publish one with surehook events publish"
 			if f != (client.EventFilter{Page: f.Page}) {
@@ -132,10 +133,10 @@ func (c *cmd) eventListCmd() *cobra.Command {
 			if f.TenantID != "" && f.Search != "" {
 				none += "; to find an event with another tenant or none, search without --tenant"
 			}
-			return list(c, api.Events(ctx, f), listing[client.Event]{limit: limit, none: none,
-				head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, row: func(e client.Event) []cell {
-					return []cell{text(e.ID), text(e.Type), optional(e.TenantID), stamp(&e.CreatedAt), optional(cmp.Or(scheduleSummary(e), fate(e.Deliveries))),
-						optional(e.Owner), optional(e.IdentityID)}
+			return kit.List(c, api.Events(ctx, f), kit.Listing[client.Event]{Limit: limit, None: none,
+				Head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, Row: func(e client.Event) []kit.Cell {
+					return []kit.Cell{kit.Text(e.ID), kit.Text(e.Type), kit.Optional(e.TenantID), kit.Stamp(&e.CreatedAt), kit.Optional(cmp.Or(scheduleSummary(e), fate(e.Deliveries))),
+						kit.Optional(e.Owner), kit.Optional(e.IdentityID)}
 				}})
 		}),
 	}
@@ -148,30 +149,30 @@ func (c *cmd) eventListCmd() *cobra.Command {
 	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or dead), or list scheduled or canceled events")
 	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "accepted before this time, date or duration ago")
-	offer(cc, "status", "pending", "succeeded", "dead", "scheduled", "canceled")
-	limitFlag(cc, &limit, 50)
+	kit.Offer(cc, "status", "pending", "succeeded", "dead", "scheduled", "canceled")
+	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }
 
-func (c *cmd) eventGetCmd() *cobra.Command {
+func eventGetCmd(c *kit.CLI) *cobra.Command {
 	var showDeliveries, showAttempts, showEndpoints bool
 	var tenant string
 	get := func(ctx context.Context, api *client.Client, id string) error {
 		if showDeliveries {
-			return c.showEventDeliveries(ctx, api, tenant, id, 0)
+			return showEventDeliveries(ctx, c, api, tenant, id, 0)
 		}
-		if showAttempts || showEndpoints || !c.json { // the event's JSON lists the other tenants itself
+		if showAttempts || showEndpoints || !c.JSON { // the event's JSON lists the other tenants itself
 			if err := refuseSharedID(ctx, api, tenant, id); err != nil {
 				return err
 			}
 		}
 		switch {
 		case showEndpoints:
-			return c.showEventEndpoints(ctx, api, tenant, id)
+			return showEventEndpoints(ctx, c, api, tenant, id)
 		case showAttempts:
-			return list(c, api.TenantEventAttempts(ctx, tenant, id), attempts(0, "no attempts for this event yet; see --deliveries"))
+			return kit.List(c, api.TenantEventAttempts(ctx, tenant, id), attempts(0, "no attempts for this event yet; see --deliveries"))
 		}
-		return c.showEvent(ctx, api, tenant, id)
+		return showEvent(ctx, c, api, tenant, id)
 	}
 	cc := &cobra.Command{
 		Use: "get ID...", Short: "Show an event, and which endpoints got it",
@@ -180,15 +181,15 @@ at the first error.
 
 --json prints one line for each event, which events publish --lines accepts. The data
 is preserved byte for byte, except that data that spans lines is compacted.`,
-		Args: func(cc *cobra.Command, args []string) error { return exactly("ID")(cc, args[:min(len(args), 1)]) },
-		RunE: c.through(func(ctx context.Context, api *client.Client, ids []string) error {
+		Args: func(cc *cobra.Command, args []string) error { return kit.Exactly("ID")(cc, args[:min(len(args), 1)]) },
+		RunE: c.Through(func(ctx context.Context, api *client.Client, ids []string) error {
 			for i, id := range ids {
-				if i > 0 && !c.json {
-					c.out.line("")
+				if i > 0 && !c.JSON {
+					c.Out.Line("")
 				}
 				if err := get(ctx, api, id); err != nil {
 					if len(ids) > 1 {
-						c.say("Stopped at ID %d of %d.", i+1, len(ids))
+						c.Say("Stopped at ID %d of %d.", i+1, len(ids))
 					}
 					return err
 				}
@@ -204,24 +205,24 @@ is preserved byte for byte, except that data that spans lines is compacted.`,
 	return cc
 }
 
-func (c *cmd) showEvent(ctx context.Context, api *client.Client, tenant, id string) error {
+func showEvent(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string) error {
 	ev, err := api.TenantEvent(ctx, tenant, id)
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.out.event(ev)
+	if c.JSON {
+		return printEvent(c.Out, ev)
 	}
-	err = c.out.fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
-		"identity", ev.IdentityID, "owner", ev.Owner, "sequence", ordinal(ev.Sequence),
-		"subjects", printable(strings.Join(ev.Subjects, ", ")), "occurred", moment(ev.OccurredAt), "accepted", moment(ev.CreatedAt),
-		"status", ev.Status, "deliver at", moment(ev.DeliverAt), "canceled", moment(ev.CanceledAt), "headers", headerList(ev.Headers),
-		"only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data), "erased", erasedWord(ev.Erased))
+	err = c.Out.Fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
+		"identity", ev.IdentityID, "owner", ev.Owner, "sequence", kit.Ordinal(ev.Sequence),
+		"subjects", kit.Printable(strings.Join(ev.Subjects, ", ")), "occurred", kit.Moment(ev.OccurredAt), "accepted", kit.Moment(ev.CreatedAt),
+		"status", ev.Status, "deliver at", kit.Moment(ev.DeliverAt), "canceled", kit.Moment(ev.CanceledAt), "headers", kit.HeaderList(ev.Headers),
+		"only for", strings.Join(ev.WebhookIDs, ", "), "data", kit.PrintableJSON(ev.Data), "erased", erasedWord(ev.Erased))
 	if err != nil || ev.Status == "canceled" {
 		return err
 	}
-	c.out.line("")
-	return c.showEventEndpoints(ctx, api, tenant, id)
+	c.Out.Line("")
+	return showEventEndpoints(ctx, c, api, tenant, id)
 }
 
 // erasedWord says that an event's data is gone.

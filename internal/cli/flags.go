@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
@@ -106,7 +107,7 @@ func (v *flagValue) items() []string {
 
 // choice returns the offered value that s names in any letter case, or else s.
 func (v *flagValue) choice(s string) string {
-	if choice, err := parse.Choice(s, v.flag.Annotations[choicesAnnotation]...); err == nil {
+	if choice, err := parse.Choice(s, v.flag.Annotations[kit.ChoicesAnnotation]...); err == nil {
 		return choice
 	}
 	return s

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 func walkCommands(cc *cobra.Command, visit func(*cobra.Command)) {
@@ -35,11 +37,11 @@ func TestEveryChangingCommandRefusesEmptyValues(t *testing.T) {
 	refused := func(want string, args []string) {
 		var out bytes.Buffer
 		code := Main(t.Context(), Env{Args: args, Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=k"}, Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out})
-		if code != exitUsage || !strings.Contains(out.String(), want) {
+		if code != kit.ExitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("%q: exit %d, %s", args, code, &out)
 		}
 	}
-	walkCommands(new(cmd).root(), func(cc *cobra.Command) {
+	walkCommands(root(new(kit.CLI)), func(cc *cobra.Command) {
 		if slices.Contains(slices.Concat(readOnlyCommands, serverCommands), cc.Name()) {
 			return
 		}
@@ -63,12 +65,12 @@ func TestEveryChangingCommandRefusesEmptyValues(t *testing.T) {
 }
 
 func TestEveryFlagAcceptsDaysAndAnyLetterCase(t *testing.T) {
-	walkCommands(new(cmd).root(), func(cc *cobra.Command) {
+	walkCommands(root(new(kit.CLI)), func(cc *cobra.Command) {
 		cc.Flags().VisitAll(func(f *pflag.Flag) {
 			if slices.Contains([]string{"duration", "time"}, f.Value.Type()) && f.Value.Set("2d") != nil {
 				t.Errorf("%s --%s refuses 2d", commandName(cc), f.Name)
 			}
-			for _, choice := range f.Annotations[choicesAnnotation] {
+			for _, choice := range f.Annotations[kit.ChoicesAnnotation] {
 				if err := f.Value.Set(strings.ToUpper(choice) + " "); err != nil || !strings.Contains(f.Value.String(), choice) {
 					t.Errorf("%s --%s %s: %s, %v", commandName(cc), f.Name, choice, f.Value, err)
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/forward"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/signing"
 )
@@ -33,7 +34,7 @@ type forwardFlags struct {
 	timeout     time.Duration
 }
 
-func (c *cmd) forwardCmd() *cobra.Command {
+func forwardCmd(c *kit.CLI) *cobra.Command {
 	var f forwardFlags
 	cc := &cobra.Command{
 		Use:   "forward URL",
@@ -51,17 +52,17 @@ redirects are not followed.`,
 		Example: "  surehook forward http://localhost:3000/hook --type 'order.*'\n  export WEBHOOK_SECRET=$(surehook forward --print-secret)",
 		Args: func(cc *cobra.Command, args []string) error {
 			if f.printSecret {
-				return upTo(1)(cc, args)
+				return kit.UpTo(1)(cc, args)
 			}
-			return exactly("URL")(cc, args)
+			return kit.Exactly("URL")(cc, args)
 		},
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			secret, derived, err := c.forwardSecret(f.secret)
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			secret, derived, err := forwardSecret(c, f.secret)
 			if err != nil {
 				return err
 			}
 			if f.printSecret {
-				return c.printForwardSecret(secret)
+				return printForwardSecret(c, secret)
 			}
 			target, err := f.check(args[0])
 			if err != nil {
@@ -76,9 +77,9 @@ redirects are not followed.`,
 			local := *forwarder
 			local.Timeout = 0 // Run sets one for each request
 			opt := forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Profile: f.profile, Like: f.like, Timeout: f.timeout,
-				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.say("%s", oneLine(message)) }}
+				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.Say("%s", kit.OneLine(message)) }}
 			if isProfileFile(f.profile) {
-				if opt.Draft, err = c.readDefinition(ctx, f.profile); err != nil {
+				if opt.Draft, err = readDefinition(ctx, c, f.profile); err != nil {
 					return err
 				}
 			}
@@ -108,9 +109,9 @@ func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 // check validates the flags and parses the URL.
 func (f *forwardFlags) check(rawURL string) (*url.URL, error) {
 	if f.timeout < 0 || f.timeout > maxForwardTimeout {
-		return nil, usage("--timeout must be between 0 and 30m")
+		return nil, kit.Usage("--timeout must be between 0 and 30m")
 	}
-	invalid := usage("URL must begin with http:// or https:// and name a host, such as http://localhost:3000/hook")
+	invalid := kit.Usage("URL must begin with http:// or https:// and name a host, such as http://localhost:3000/hook")
 	target, err := url.Parse(rawURL)
 	if err != nil {
 		return nil, invalid
@@ -120,16 +121,16 @@ func (f *forwardFlags) check(rawURL string) (*url.URL, error) {
 	}
 	if port := target.Port(); port != "" {
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
-			return nil, usage("the URL's port must be at most 65535")
+			return nil, kit.Usage("the URL's port must be at most 65535")
 		}
 	}
 	return target, nil
 }
 
 // forwardSecret returns the user's own secret, or else the one derived from the API key.
-func (c *cmd) forwardSecret(own secretFlags) (secret string, derived bool, err error) {
-	if own == (secretFlags{}) && c.env.getenv("SUREHOOK_SECRET") == "" {
-		return forward.Secret(c.env.getenv("SUREHOOK_KEY")), true, nil
+func forwardSecret(c *kit.CLI, own secretFlags) (secret string, derived bool, err error) {
+	if own == (secretFlags{}) && c.Env.Getenv("SUREHOOK_SECRET") == "" {
+		return forward.Secret(c.Env.Getenv("SUREHOOK_KEY")), true, nil
 	}
 	own.wholeText = true
 	list, err := own.read(c)
@@ -137,16 +138,16 @@ func (c *cmd) forwardSecret(own secretFlags) (secret string, derived bool, err e
 		return "", false, err
 	}
 	if len(list) > 1 {
-		return "", false, usage("forward takes one signing secret, but %d are set", len(list))
+		return "", false, kit.Usage("forward takes one signing secret, but %d are set", len(list))
 	}
 	return list[0], false, nil
 }
 
-func (c *cmd) printForwardSecret(secret string) error {
-	if c.json {
-		return c.out.value(map[string]string{"secret": secret})
+func printForwardSecret(c *kit.CLI, secret string) error {
+	if c.JSON {
+		return c.Out.Value(map[string]string{"secret": secret})
 	}
-	c.out.line("%s", secret)
+	c.Out.Line("%s", secret)
 	return nil
 }
 
@@ -156,31 +157,31 @@ func explainForward(err error) error {
 		return badSecret(err)
 	}
 	if _, ok := errors.AsType[*hmacsig.KeyError](err); ok {
-		return fail(exitUsage, "set SUREHOOK_SECRET to such a secret, for example the output of: openssl rand -hex 32", "%w", err)
+		return kit.Fail(kit.ExitUsage, "set SUREHOOK_SECRET to such a secret, for example the output of: openssl rand -hex 32", "%w", err)
 	}
 	if _, ok := errors.AsType[*forward.UnsupportedError](err); ok {
-		return fail(exitUsage, "use --profile instead", "%w", err)
+		return kit.Fail(kit.ExitUsage, "use --profile instead", "%w", err)
 	}
 	p, ok := errors.AsType[*client.Problem](err)
 	switch {
 	case !ok:
 		return err
 	case p.Details.Required == surehook.PermEventsPull, p.Details.Required == surehook.PermWebhooksManage:
-		return fail(exitRefused, "forward needs the events:pull and webhooks:manage permissions; an admin can create such a key with "+
+		return kit.Fail(kit.ExitRefused, "forward needs the events:pull and webhooks:manage permissions; an admin can create such a key with "+
 			"surehook keys create --tenant TENANT --permission events:pull --permission webhooks:manage --permission read", "%w", err)
 	case p.Details.Required == surehook.PermRead:
-		return fail(exitRefused, "--like needs the read permission", "%w", err)
+		return kit.Fail(kit.ExitRefused, "--like needs the read permission", "%w", err)
 	case p.Details.Required != "":
-		return fail(exitRefused, "use --type to select only event types that this key may receive", "%w", err)
+		return kit.Fail(kit.ExitRefused, "use --type to select only event types that this key may receive", "%w", err)
 	case p.Code == string(surehook.LimitReached):
-		return fail(exitFailed, "forward needs one endpoint while it runs; find an unused one with surehook endpoints list, and delete it", "%w", err)
+		return kit.Fail(kit.ExitFailed, "forward needs one endpoint while it runs; find an unused one with surehook endpoints list, and delete it", "%w", err)
 	}
 	return err
 }
 
 // forwardView prints the progress of forward.
 type forwardView struct {
-	c      *cmd
+	c      *kit.CLI
 	url    string
 	secret string // empty if it is the user's own, which is not printed
 	hinted bool   // the command that resends an event was shown for this inbox
@@ -209,22 +210,22 @@ type forwardResponse struct {
 
 func (v *forwardView) ready(in forward.Inbox) {
 	v.hinted = false
-	out := v.c.out
-	if v.c.json {
-		_ = out.value(forwardReady{Kind: "ready", URL: v.url, WebhookID: in.WebhookID, Profile: in.Profile, Secret: v.secret}) // as in output.line
+	out := v.c.Out
+	if v.c.JSON {
+		_ = out.Value(forwardReady{Kind: "ready", URL: v.url, WebhookID: in.WebhookID, Profile: in.Profile, Secret: v.secret}) // as in output.line
 		return
 	}
-	out.line("Forwarding to %s with the %s profile. Press Ctrl-C to stop.", v.url, in.Profile)
+	out.Line("Forwarding to %s with the %s profile. Press Ctrl-C to stop.", v.url, in.Profile)
 	if v.secret == "" {
-		out.line("Signing with your own secret.")
+		out.Line("Signing with your own secret.")
 		return
 	}
-	out.line("Signing secret: %s", out.paint(bold, v.secret))
+	out.Line("Signing secret: %s", out.Paint(kit.Bold, v.secret))
 }
 
 func (v *forwardView) responded(r forward.Response) {
-	out := v.c.out
-	line := forwardResponse{Kind: "response", Time: clock(r.Time), ID: r.Event.ID, Type: r.Event.Type, Status: r.Status,
+	out := v.c.Out
+	line := forwardResponse{Kind: "response", Time: kit.Clock(r.Time), ID: r.Event.ID, Type: r.Event.Type, Status: r.Status,
 		DurationMS: r.Duration.Milliseconds(), Location: r.Location, Body: strings.ToValidUTF8(string(r.Body), "�")}
 	status := strconv.Itoa(r.Status)
 	detail := strings.TrimSpace(line.Body)
@@ -236,21 +237,21 @@ func (v *forwardView) responded(r forward.Response) {
 	case r.Location != "" && r.Status < http.StatusBadRequest:
 		detail = "the redirect to " + r.Location + " was not followed"
 	}
-	if v.c.json {
-		_ = out.value(line) // as in output.line
+	if v.c.JSON {
+		_ = out.Value(line) // as in output.line
 		return
 	}
 	const row = "%s  %s  %7s  %s  %s"
 	if r.Status >= http.StatusOK && r.Status < http.StatusMultipleChoices {
-		out.line(row, line.Time, out.paint(green, status), ms(r.Duration), line.Type, line.ID)
+		out.Line(row, line.Time, out.Paint(kit.Green, status), kit.Duration(r.Duration), line.Type, line.ID)
 		return
 	}
-	out.line(row, line.Time, out.paint(red, status), ms(r.Duration), line.Type, line.ID)
+	out.Line(row, line.Time, out.Paint(kit.Red, status), kit.Duration(r.Duration), line.Type, line.ID)
 	if detail != "" {
-		out.line("  %s", detail)
+		out.Line("  %s", detail)
 	}
 	if !v.hinted {
 		v.hinted = true
-		v.c.hint("Failed events are not retried. To send one again, run: surehook endpoints replay %s --event ID", oneLine(r.Event.WebhookID))
+		v.c.Hint("Failed events are not retried. To send one again, run: surehook endpoints replay %s --event ID", kit.OneLine(r.Event.WebhookID))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/text/usertext"
@@ -17,8 +18,8 @@ import (
 
 const maxGuardLine = 1 << 20
 
-func (c *cmd) guardCmd() *cobra.Command {
-	guard := &cobra.Command{Use: "guard", Short: "Inspect the SSRF guard", RunE: group}
+func guardCmd(c *kit.CLI) *cobra.Command {
+	guard := &cobra.Command{Use: "guard", Short: "Inspect the SSRF guard", RunE: kit.Group}
 	var ip, lexical bool
 	var networks, own string
 	check := &cobra.Command{
@@ -36,7 +37,7 @@ Exits with 4 if an argument is blocked. Blocked lines on standard input do not a
 the exit code.`,
 		Example: "  surehook guard check https://hooks.example.com/in\n  surehook guard check --ip 169.254.169.254\n  surehook guard check --no-resolve --json < urls.txt",
 		RunE: func(cc *cobra.Command, args []string) error {
-			client, err := c.guardClient(networks, own)
+			client, err := guardClient(c, networks, own)
 			if err != nil {
 				return err
 			}
@@ -47,7 +48,7 @@ the exit code.`,
 				}
 				return client.Check(ctx, input, !lexical)
 			}
-			return c.check(cc.Context(), args, judge)
+			return check(cc.Context(), c, args, judge)
 		},
 	}
 	f := check.Flags()
@@ -60,52 +61,52 @@ the exit code.`,
 }
 
 // guardClient makes the client that a server with these settings would have.
-func (c *cmd) guardClient(networks, own string) (*egress.Client, error) {
-	environ := []string{"SUREHOOK_ALLOW_NETWORKS=" + c.env.getenv("SUREHOOK_ALLOW_NETWORKS"), "SUREHOOK_OWN_HOSTS=" + c.env.getenv("SUREHOOK_OWN_HOSTS")}
+func guardClient(c *kit.CLI, networks, own string) (*egress.Client, error) {
+	environ := []string{"SUREHOOK_ALLOW_NETWORKS=" + c.Env.Getenv("SUREHOOK_ALLOW_NETWORKS"), "SUREHOOK_OWN_HOSTS=" + c.Env.Getenv("SUREHOOK_OWN_HOSTS")}
 	if networks != "" {
 		environ[0] = "SUREHOOK_ALLOW_NETWORKS=" + networks
 	}
 	if own != "" {
 		environ[1] = "SUREHOOK_OWN_HOSTS=" + own
 	}
-	if allow := c.env.getenv("SUREHOOK_ALLOW_HTTP"); allow != "" {
+	if allow := c.Env.Getenv("SUREHOOK_ALLOW_HTTP"); allow != "" {
 		environ = append(environ, "SUREHOOK_ALLOW_HTTP="+allow)
 	}
 	cfg, err := config.Load(config.Source{Environ: environ})
 	if err != nil {
-		return nil, usage("%s", err)
+		return nil, kit.Usage("%s", err)
 	}
 	return egress.New(egress.Config{AllowNetworks: cfg.AllowNetworks, AllowHTTP: cfg.AllowHTTP, OwnHosts: cfg.OwnHosts, DNSCache: egress.DefaultDNSCache})
 }
 
 // check judges the arguments, or each line of standard input.
-func (c *cmd) check(ctx context.Context, args []string, judge func(context.Context, string) egress.Verdict) error {
+func check(ctx context.Context, c *kit.CLI, args []string, judge func(context.Context, string) egress.Verdict) error {
 	if len(args) > 0 {
 		blocked := false
 		for _, input := range args {
 			v := judge(ctx, input)
 			blocked = blocked || v.Verdict != "allow"
-			if err := c.verdict(v); err != nil {
+			if err := verdict(c, v); err != nil {
 				return err
 			}
 		}
 		if blocked {
-			return &exitError{code: exitRefused, err: errSilent}
+			return &kit.ExitError{Code: kit.ExitRefused, Err: kit.ErrSilent}
 		}
 		return nil
 	}
-	if c.env.StdinTerminal {
-		return usage("nothing to check: pass a URL, or one per line on standard input")
+	if c.Env.StdinTerminal {
+		return kit.Usage("nothing to check: pass a URL, or one per line on standard input")
 	}
-	in := bufio.NewReaderSize(usertext.NewReader(c.env.Stdin), 64<<10)
+	in := bufio.NewReaderSize(usertext.NewReader(c.Env.Stdin), 64<<10)
 	for {
 		line, err := in.ReadString('\n')
 		if len(line) > maxGuardLine {
-			return fail(exitFailed, "", "an input line exceeds %d bytes", maxGuardLine)
+			return kit.Fail(kit.ExitFailed, "", "an input line exceeds %d bytes", maxGuardLine)
 		}
 		ended := strings.HasSuffix(line, "\n")
 		if line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r"); line != "" || ended {
-			if err := c.verdict(judge(ctx, line)); err != nil {
+			if err := verdict(c, judge(ctx, line)); err != nil {
 				return err
 			}
 		}
@@ -118,14 +119,14 @@ func (c *cmd) check(ctx context.Context, args []string, judge func(context.Conte
 	}
 }
 
-func (c *cmd) verdict(v egress.Verdict) error {
-	if c.json {
-		return c.out.value(v)
+func verdict(c *kit.CLI, v egress.Verdict) error {
+	if c.JSON {
+		return c.Out.Value(v)
 	}
 	if v.Verdict == "allow" {
-		c.out.line("%s  %s", c.out.paint(green, "allow"), v.Input)
+		c.Out.Line("%s  %s", c.Out.Paint(kit.Green, "allow"), v.Input)
 		return nil
 	}
-	c.out.line("%s  %s  %s: %s", c.out.paint(red, "block"), v.Input, v.Code, v.Reason)
+	c.Out.Line("%s  %s  %s: %s", c.Out.Paint(kit.Red, "block"), v.Input, v.Code, v.Reason)
 	return nil
 }

@@ -14,13 +14,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 const healthTimeout = 3 * time.Second
 
-func (c *cmd) healthcheckCmd() *cobra.Command {
+func healthcheckCmd(c *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "healthcheck [URL]",
 		Short: "Exit 0 if the server is ready, and 1 if it is not",
@@ -34,17 +35,17 @@ listens there, the relay that uses the data directory is asked instead.
 
 A URL without a path gets /readyz appended. Its certificate is verified.`,
 		Example: "  surehook healthcheck\n  surehook healthcheck http://127.0.0.1:9000/healthz",
-		Args:    upTo(1),
+		Args:    kit.UpTo(1),
 	}
-	load := c.serverFlags(command, "listen", "tls-cert", "tls-key", "data")
+	load := serverFlags(c, command, "listen", "tls-cert", "tls-key", "data")
 	command.RunE = func(cc *cobra.Command, args []string) error {
 		if err := checkHealth(cc.Context(), args, load); err != nil {
 			return err // not a usage error: Docker reserves exit code 2
 		}
-		if c.json {
-			return c.out.value(map[string]string{"status": "ready"})
+		if c.JSON {
+			return c.Out.Value(map[string]string{"status": "ready"})
 		}
-		c.out.line("ready")
+		c.Out.Line("ready")
 		return nil
 	}
 	return command

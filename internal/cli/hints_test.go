@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 func TestErrorsSuggestAFix(t *testing.T) {
@@ -19,12 +21,12 @@ func TestErrorsSuggestAFix(t *testing.T) {
 		name, args, want string
 		code             int
 	}{
-		{"untrusted certificate", list + withTLS.URL, "SSL_CERT_FILE", exitUnavailable},
-		{"wrong host name", list + strings.Replace(withTLS.URL, "127.0.0.1", "localhost", 1), "certificate covers", exitUnavailable},
-		{"HTTP to HTTPS", list + "http://" + withTLS.Listener.Addr().String(), "use https://", exitUsage},
-		{"HTTPS to HTTP", list + "https://" + withoutTLS.Listener.Addr().String(), "use http://", exitUnavailable},
-		{"extra argument", "version no", `unexpected argument "no"`, exitUsage},
-		{"extra argument with a password", "version postgres://u:hunter2@db/app", "unexpected argument at position 1", exitUsage},
+		{"untrusted certificate", list + withTLS.URL, "SSL_CERT_FILE", kit.ExitUnavailable},
+		{"wrong host name", list + strings.Replace(withTLS.URL, "127.0.0.1", "localhost", 1), "certificate covers", kit.ExitUnavailable},
+		{"HTTP to HTTPS", list + "http://" + withTLS.Listener.Addr().String(), "use https://", kit.ExitUsage},
+		{"HTTPS to HTTP", list + "https://" + withoutTLS.Listener.Addr().String(), "use http://", kit.ExitUnavailable},
+		{"extra argument", "version no", `unexpected argument "no"`, kit.ExitUsage},
+		{"extra argument with a password", "version postgres://u:hunter2@db/app", "unexpected argument at position 1", kit.ExitUsage},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.name == "wrong host name" && runtime.GOOS != "linux" {
@@ -48,7 +50,7 @@ func TestPublishingDoesNotWaitForAnUnreachableServer(t *testing.T) {
 	defer server.Close()
 	args := strings.Fields("events publish --type a.b --data 1 --server " + server.URL)
 	code := Main(t.Context(), Env{Args: args, Environ: []string{"SUREHOOK_KEY=key"}, Stdout: io.Discard, Stderr: io.Discard})
-	if code != exitUnavailable || requests.Load() != 1 {
-		t.Errorf("exit %d after %d requests, want %d after one", code, requests.Load(), exitUnavailable)
+	if code != kit.ExitUnavailable || requests.Load() != 1 {
+		t.Errorf("exit %d after %d requests, want %d after one", code, requests.Load(), kit.ExitUnavailable)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // imported counts what became of the lines of a file.
@@ -15,8 +16,8 @@ type imported struct {
 }
 
 // publishLines imports a file; refused lines don't stop it.
-func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string) error {
-	in, total, err := c.lines(file)
+func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file string) error {
+	in, total, err := lines(c, file)
 	if err != nil {
 		return err
 	}
@@ -24,13 +25,13 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 	read := &meter{r: in}
 	events, err := openEventFile(read)
 	if err != nil {
-		return fail(exitUsage, "nothing was published", "--lines: %w", err)
+		return kit.Fail(kit.ExitUsage, "nothing was published", "--lines: %w", err)
 	}
 	sum := imported{unit: events.unit}
-	show, end := c.bar("bytes read")
+	show, end := c.Bar("bytes read")
 	err = api.PublishLines(ctx, events, func(lines []client.Line) error {
 		for _, l := range lines {
-			if err := c.imported(&sum, l); err != nil {
+			if err := countImported(c, &sum, l); err != nil {
 				return err
 			}
 		}
@@ -40,32 +41,32 @@ func (c *cmd) publishLines(ctx context.Context, api *client.Client, file string)
 		return nil
 	})
 	end()
-	say := c.out.line
-	if c.json {
-		say = c.say // standard output is for the lines' own objects
+	say := c.Out.Line
+	if c.JSON {
+		say = c.Say // standard output is for the lines' own objects
 	}
 	say("%d accepted, %d already published, %d rejected", sum.accepted, sum.duplicates, sum.refused)
 	switch {
 	case err != nil:
-		c.say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
+		c.Say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
 		return err
 	case sum.refused > 0:
-		return fail(exitFailed, "fix the causes above and publish the rejected "+sum.unit+"s again", "%s rejected", plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
+		return kit.Fail(kit.ExitFailed, "fix the causes above and publish the rejected "+sum.unit+"s again", "%s rejected", kit.Plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
 	}
 	return nil
 }
 
 // lines opens the file, and tells its size where it has one.
-func (c *cmd) lines(file string) (io.ReadCloser, int64, error) {
+func lines(c *kit.CLI, file string) (io.ReadCloser, int64, error) {
 	if file == "-" {
-		if c.env.StdinTerminal {
-			return nil, 0, usage("nothing to publish: pass a file or pipe events to standard input")
+		if c.Env.StdinTerminal {
+			return nil, 0, kit.Usage("nothing to publish: pass a file or pipe events to standard input")
 		}
-		return io.NopCloser(c.env.Stdin), 0, nil
+		return io.NopCloser(c.Env.Stdin), 0, nil
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, 0, fail(exitUsage, "", "--lines: %w", err)
+		return nil, 0, kit.Fail(kit.ExitUsage, "", "--lines: %w", err)
 	}
 	if info, err := f.Stat(); err == nil {
 		return f, info.Size(), nil
@@ -73,20 +74,20 @@ func (c *cmd) lines(file string) (io.ReadCloser, int64, error) {
 	return f, 0, nil
 }
 
-// imported counts a line, and tells of one that was refused.
-func (c *cmd) imported(sum *imported, l client.Line) error {
+// countImported counts a line, and tells of one that was refused.
+func countImported(c *kit.CLI, sum *imported, l client.Line) error {
 	sum.last = l.N
 	switch {
 	case l.Error != nil:
 		sum.refused++
-		c.say("%s %d rejected: %s", sum.unit, l.N, oneLine(l.Error.Message))
+		c.Say("%s %d rejected: %s", sum.unit, l.N, kit.OneLine(l.Error.Message))
 	case l.Duplicate:
 		sum.duplicates++
 	default:
 		sum.accepted++
 	}
-	if c.json {
-		return c.out.value(l)
+	if c.JSON {
+		return c.Out.Value(l)
 	}
 	return nil
 }

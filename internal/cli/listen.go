@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )
@@ -29,7 +30,7 @@ const (
 
 // listener is a receiver for people: it verifies and prints.
 type listener struct {
-	c       *cmd
+	c       *kit.CLI
 	scheme  string
 	secrets []string           // empty: nothing is verified
 	rc      *receiver.Receiver // nil with it
@@ -86,7 +87,7 @@ type listenFlags struct {
 	again                         bool
 }
 
-func (c *cmd) listenCmd() *cobra.Command {
+func listenCmd(c *kit.CLI) *cobra.Command {
 	var fl listenFlags
 	l := &listener{c: c, now: time.Now, done: make(chan struct{}), seen: map[string]int{}}
 	listen := &cobra.Command{
@@ -107,7 +108,7 @@ response. --record saves requests as JSON lines. --replay prints a recording, or
 it to --forward. Add --sign-again to replace expired timestamps and signatures.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook listen --addr 127.0.0.1:9000\n  surehook listen --fail 500:3 --delay 2s\n" +
 			"  surehook listen --forward http://localhost:3000/hook --record got.jsonl\n  surehook listen --replay got.jsonl --forward http://localhost:3000/hook --sign-again",
-		Args: exactly(),
+		Args: kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
@@ -118,12 +119,12 @@ it to --forward. Add --sign-again to replace expired timestamps and signatures.`
 	f := listen.Flags()
 	f.StringVar(&fl.addr, "addr", "127.0.0.1:9000", "address to listen on")
 	f.StringVar(&l.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
-	offer(listen, "scheme", diagnose.Schemes()...)
+	kit.Offer(listen, "scheme", diagnose.Schemes()...)
 	fl.profile.add(listen)
 	f.IntVar(&l.status, "status", 200, "HTTP status to respond with")
-	offer(listen, "status", "200", "204", "400", "410", "429", "500", "503")
+	kit.Offer(listen, "status", "200", "204", "400", "410", "429", "500", "503")
 	f.Var(&l.fail, "fail", "fail the first N requests for each event with this status, such as 500:3")
-	offer(listen, "fail", "500:3", "503:1", "429:2")
+	kit.Offer(listen, "fail", "500:3", "503:1", "429:2")
 	f.DurationVar(&l.delay, "delay", 0, "delay before each response")
 	f.StringVar(&fl.forward, "forward", "", "forward accepted requests to this URL and return its response")
 	f.StringVar(&fl.record, "record", "", "append each request to this file as a JSON line")
@@ -138,10 +139,10 @@ it to --forward. Add --sign-again to replace expired timestamps and signatures.`
 // start checks the flags, and listens or replays.
 func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 	if l.status < 200 || l.status > 599 {
-		return usage("--status must be 200 to 599")
+		return kit.Usage("--status must be 200 to 599")
 	}
 	if l.delay < 0 {
-		return usage("--delay must not be negative")
+		return kit.Usage("--delay must not be negative")
 	}
 	format, err := fl.profile.load(ctx, l.c, &l.scheme)
 	if err != nil {
@@ -151,7 +152,7 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		l.custom = &listenedProfile{format: format, receiver: fl.profile.receiver}
 		l.scheme = fl.profile.profile
 	}
-	if fl.secret.text != "" || fl.secret.file != "" || l.c.env.getenv("SUREHOOK_SECRET") != "" {
+	if fl.secret.text != "" || fl.secret.file != "" || l.c.Env.Getenv("SUREHOOK_SECRET") != "" {
 		fl.secret.wholeText = format != nil
 		list, err := fl.secret.read(l.c)
 		if err != nil {
@@ -164,7 +165,7 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 	if fl.forward != "" {
 		u, err := url.Parse(fl.forward)
 		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-			return usage("--forward must be a URL that begins with http:// or https://")
+			return kit.Usage("--forward must be a URL that begins with http:// or https://")
 		}
 		l.forward = u
 	}
@@ -172,10 +173,10 @@ func (l *listener) start(ctx context.Context, fl *listenFlags) error {
 		return l.replay(ctx, fl)
 	}
 	if fl.again {
-		return usage("--sign-again requires --replay and --forward")
+		return kit.Usage("--sign-again requires --replay and --forward")
 	}
 	if fl.record != "" {
-		f, err := l.c.openRecording(fl.record, format != nil && format.Profile().SendsSecret())
+		f, err := openRecording(l.c, fl.record, format != nil && format.Profile().SendsSecret())
 		if err != nil {
 			return err
 		}
@@ -190,7 +191,7 @@ func (l *listener) trust(list []string) error {
 	if l.custom != nil {
 		l.secrets = list
 		if !l.custom.format.Authenticates() {
-			return usage("%s", diagnose.ErrNothingSigned)
+			return kit.Usage("%s", diagnose.ErrNothingSigned)
 		}
 		return l.custom.checkSecrets(list)
 	}
@@ -222,13 +223,13 @@ func receiving(name string, secrets []string) (receiver.Scheme, error) {
 	case "slack":
 		return receiver.Slack(secrets...), nil
 	}
-	return receiver.Scheme{}, usage("unknown scheme; use one of %s", strings.Join(diagnose.Schemes(), ", "))
+	return receiver.Scheme{}, kit.Usage("unknown scheme; use one of %s", strings.Join(diagnose.Schemes(), ", "))
 }
 
 func (l *listener) run(ctx context.Context, addr string) error {
 	sock, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr)
 	if err != nil {
-		return fail(exitFailed, "choose another --addr", "cannot listen: %w", err)
+		return kit.Fail(kit.ExitFailed, "choose another --addr", "cannot listen: %w", err)
 	}
 	srv := &http.Server{Handler: l, ConnContext: withHead, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute}
 	failed := make(chan error, 1)
@@ -240,7 +241,7 @@ func (l *listener) run(ctx context.Context, addr string) error {
 	if l.forward != nil {
 		how += ", forwarding to " + l.forward.Scheme + "://" + l.forward.Host
 	}
-	l.c.say("listening on http://%s, %s", sock.Addr(), how)
+	l.c.Say("listening on http://%s, %s", sock.Addr(), how)
 	select {
 	case <-ctx.Done():
 	case <-l.done:

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -68,13 +69,13 @@ func (l *listener) sendOn(w http.ResponseWriter, in *http.Request, r *received) 
 	r.Status = http.StatusBadGateway
 	req, err := onward(in.Context(), l.forward, r)
 	if err != nil {
-		l.c.say("surehook: --forward: %s", err)
+		l.c.Say("surehook: --forward: %s", err)
 		w.WriteHeader(r.Status)
 		return
 	}
 	resp, err := forwarder.Do(req)
 	if err != nil {
-		l.c.say("surehook: no response from the --forward URL: %s", unreached(err))
+		l.c.Say("surehook: no response from the --forward URL: %s", unreached(err))
 		w.WriteHeader(r.Status)
 		return
 	}
@@ -109,11 +110,11 @@ func unreached(err error) error {
 // replay goes through a recorded file.
 func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 	if fl.again && (l.forward == nil || len(l.secrets) == 0) {
-		return usage("--sign-again requires --forward and a signing secret")
+		return kit.Usage("--sign-again requires --forward and a signing secret")
 	}
 	f, err := os.Open(fl.replay)
 	if err != nil {
-		return fail(exitUsage, "", "--replay: %w", err)
+		return kit.Fail(kit.ExitUsage, "", "--replay: %w", err)
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	if fl.again && l.custom != nil && l.custom.receiver.URL == "" {
@@ -127,10 +128,10 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 			break
 		}
 		if bad, ok := errors.AsType[*badRecordError](err); ok {
-			return fail(exitUsage, "use a file written by --record", "line %d of --replay %w", in.line, bad)
+			return kit.Fail(kit.ExitUsage, "use a file written by --record", "line %d of --replay %w", in.line, bad)
 		}
 		if err != nil {
-			return fail(exitFailed, "", "--replay: %w", err)
+			return kit.Fail(kit.ExitFailed, "", "--replay: %w", err)
 		}
 		if err := l.replayed(ctx, r, fl.again); err != nil {
 			return err
@@ -147,7 +148,7 @@ func (l *listener) replay(ctx context.Context, fl *listenFlags) error {
 		}
 	}
 	if failed > 0 && l.forward != nil {
-		return fail(exitFailed, "", "%s a 2xx response", plural(failed, "request did not get", "requests did not get"))
+		return kit.Fail(kit.ExitFailed, "", "%s a 2xx response", kit.Plural(failed, "request did not get", "requests did not get"))
 	}
 	return nil
 }
@@ -169,11 +170,11 @@ func (l *listener) replayed(ctx context.Context, r *received, again bool) error 
 	l.judge(r)
 	req, err := onward(ctx, l.forward, r)
 	if err != nil {
-		return fail(exitUsage, "", "--forward: %w", err)
+		return kit.Fail(kit.ExitUsage, "", "--forward: %w", err)
 	}
 	resp, err := forwarder.Do(req)
 	if err != nil {
-		return fail(exitUnavailable, "check that your application is running", "no response from the --forward URL: %w", unreached(err))
+		return kit.Fail(kit.ExitUnavailable, "check that your application is running", "no response from the --forward URL: %w", unreached(err))
 	}
 	_ = resp.Body.Close()
 	r.Status = resp.StatusCode
@@ -211,7 +212,7 @@ func (l *listener) signAgain(r *received) error {
 		r.Header.Set(signing.PurpleWolfTimestamp, strconv.FormatInt(now, 10))
 		r.Header.Set(signing.PurpleWolfSignature, signer.Sign("", now, r.body()))
 	default:
-		return usage("--sign-again supports only the standard and purple-wolf schemes, and --profile")
+		return kit.Usage("--sign-again supports only the standard and purple-wolf schemes, and --profile")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
@@ -57,7 +58,7 @@ func (p *listenedProfile) signAgain(r *received, secret string, now time.Time) e
 	}
 	request := r.request()
 	if err := p.format.SignAgain(request, p.receiver, keys, now); err != nil {
-		return usage("--sign-again: %s", err)
+		return kit.Usage("--sign-again: %s", err)
 	}
 	r.setBody(request.Body)
 	return nil

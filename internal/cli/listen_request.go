@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )
@@ -70,7 +71,7 @@ func (l *listener) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 			status = http.StatusRequestEntityTooLarge
 		}
-		l.c.say("cannot read the request body, responded %d: %s", status, err)
+		l.c.Say("cannot read the request body, responded %d: %s", status, err)
 		http.Error(w, "cannot read the request body", status)
 		return
 	}
@@ -216,14 +217,14 @@ func (l *listener) print(r *received) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.record != nil {
-		if err := (&output{w: l.record}).value(r); err != nil {
-			l.c.say("surehook: cannot record the request: %s", err)
+		if err := (&kit.Output{W: l.record}).Value(r); err != nil {
+			l.c.Say("surehook: cannot record the request: %s", err)
 		}
 	}
 	r = l.custom.shown(r)
-	if l.c.json {
-		if err := l.c.out.value(r); err != nil {
-			l.c.say("surehook: %s", err)
+	if l.c.JSON {
+		if err := l.c.Out.Value(r); err != nil {
+			l.c.Say("surehook: %s", err)
 		}
 	} else {
 		l.text(r)
@@ -236,38 +237,38 @@ func (l *listener) print(r *received) {
 }
 
 func (l *listener) text(r *received) {
-	o := l.c.out
-	mark := o.paint(yellow, r.Signature)
+	o := l.c.Out
+	mark := o.Paint(kit.Yellow, r.Signature)
 	switch {
 	case r.Signature == "valid":
-		mark = o.paint(green, "valid signature")
+		mark = o.Paint(kit.Green, "valid signature")
 	case len(l.secrets) > 0:
-		mark = o.paint(red, "rejected: "+r.Signature)
+		mark = o.Paint(kit.Red, "rejected: "+r.Signature)
 	}
 	again := ""
 	if r.Attempt > 1 {
 		again = fmt.Sprintf(", attempt %d", r.Attempt)
 	}
 	if r.Seen > 0 && r.ID != "" {
-		again += fmt.Sprintf(", seen %s before", plural(r.Seen, "time", "times"))
+		again += fmt.Sprintf(", seen %s before", kit.Plural(r.Seen, "time", "times"))
 	}
-	o.line("%s  %s %s  %s%s  %s  %s, responded %d", clock(r.Time), printable(r.Method), printable(r.Path), printable(r.ID), again, mark, plural(r.Bytes, "byte", "bytes"), r.Status)
-	l.c.causes(r.Causes)
+	o.Line("%s  %s %s  %s%s  %s  %s, responded %d", kit.Clock(r.Time), kit.Printable(r.Method), kit.Printable(r.Path), kit.Printable(r.ID), again, mark, kit.Plural(r.Bytes, "byte", "bytes"), r.Status)
+	causes(l.c, r.Causes)
 	l.headers(r.Header)
 	l.printBody(r)
 }
 
 // printBody shows a batch event by event, and a form field by field, unless --raw is set.
 func (l *listener) printBody(r *received) {
-	o := l.c.out
+	o := l.c.Out
 	body := r.body()
 	if note := missingBatchHeaderNote(r.Header, body); note != "" {
-		o.line("  %s", note)
+		o.Line("  %s", note)
 	}
 	for i, e := range r.Events {
-		l.c.printBatchEvent(r.Events, i)
+		printBatchEvent(l.c, r.Events, i)
 		if !l.raw {
-			o.line("    %s", indentLines(l.shown(e.body), 4))
+			o.Line("    %s", kit.IndentLines(l.shown(e.body), 4))
 		}
 	}
 	if r.Events != nil && !l.raw {
@@ -277,7 +278,7 @@ func (l *listener) printBody(r *received) {
 		body = formLines(body)
 	}
 	if shown := l.shown(body); shown != "" {
-		o.line("  %s", indentLines(shown, 2))
+		o.Line("  %s", kit.IndentLines(shown, 2))
 	}
 }
 
@@ -297,7 +298,7 @@ func formLines(body []byte) []byte {
 		if err != nil {
 			return body
 		}
-		lines = append(lines, oneLine(line)+"\n"...)
+		lines = append(lines, kit.OneLine(line)+"\n"...)
 	}
 	return lines
 }
@@ -315,7 +316,7 @@ func (l *listener) headers(h http.Header) {
 	slices.Sort(names)
 	for _, name := range names {
 		for _, value := range h[name] {
-			l.c.out.line("  %s %s", l.c.out.paint(dim, printable(name)+":"), printable(value))
+			l.c.Out.Line("  %s %s", l.c.Out.Paint(kit.Dim, kit.Printable(name)+":"), kit.Printable(value))
 		}
 	}
 }
@@ -334,5 +335,5 @@ func (l *listener) shown(body []byte) string {
 	for len(cut) > 0 && !utf8.RuneStart(body[len(cut)]) {
 		cut = cut[:len(cut)-1]
 	}
-	return fmt.Sprintf("%s … and %s", cut, plural(len(body)-len(cut), "more byte", "more bytes"))
+	return fmt.Sprintf("%s … and %s", cut, kit.Plural(len(body)-len(cut), "more byte", "more bytes"))
 }

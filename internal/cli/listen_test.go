@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/cli/conformance"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -24,8 +25,8 @@ const listenSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 func listening(t *testing.T, asJSON bool, change func(l *listener)) (addr string, l *listener, out *bytes.Buffer) {
 	t.Helper()
 	out = &bytes.Buffer{}
-	c := &cmd{env: Env{Stdout: out, Stderr: out}, json: asJSON}
-	c.out = c.output()
+	c := &kit.CLI{Env: Env{Stdout: out, Stderr: out}, JSON: asJSON}
+	c.Out = c.Output()
 	l = &listener{c: c, scheme: "standard", status: 200, now: time.Now, done: make(chan struct{}), seen: map[string]int{}}
 	if change != nil {
 		change(l)

@@ -15,11 +15,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/server/mcp"
 )
 
-func (c *cmd) mcpCmd() *cobra.Command {
+func mcpCmd(c *kit.CLI) *cobra.Command {
 	var session, listen, dialect string
 	cc := &cobra.Command{
 		Use:   "mcp",
@@ -33,32 +34,32 @@ By default it serves one agent over standard input and output, using SUREHOOK_KE
 With --http it serves streamable HTTP on any path, and each request must send
 Authorization: Bearer KEY. Put a TLS proxy in front of it.`,
 		Example: "  SUREHOOK_KEY=shk_… surehook mcp --session s1\n  surehook mcp --http 127.0.0.1:8090",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 	}
 	cc.Flags().StringVar(&session, "session", "", "default session ID for tool calls ["+sessionEnv+"]")
 	cc.Flags().StringVar(&listen, "http", "", "serve streamable HTTP at this address, host:port")
-	cc.Flags().StringVar(&c.url, "server", "", "server URL [SUREHOOK_URL] (default "+defaultURL+")")
+	cc.Flags().StringVar(&c.URL, "server", "", "server URL [SUREHOOK_URL] (default "+kit.DefaultURL+")")
 	dialects := []string{string(mcpevents.SEP), string(mcpevents.Sketch)}
 	cc.Flags().StringVar(&dialect, "dialect", dialects[0], "MCP Events dialect for clients that name none: sep-3415 or sketch")
-	offer(cc, "dialect", dialects...)
+	kit.Offer(cc, "dialect", dialects...)
 	cc.RunE = func(cc *cobra.Command, _ []string) error {
 		if !slices.Contains(dialects, dialect) {
-			return usage("--dialect must be sep-3415 or sketch")
+			return kit.Usage("--dialect must be sep-3415 or sketch")
 		}
 		if session == "" {
-			session = c.env.getenv(sessionEnv)
+			session = c.Env.Getenv(sessionEnv)
 		}
 		ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		opt := mcp.Options{URL: c.server(), Version: c.version, Session: session, Logger: slog.New(slog.NewTextHandler(c.env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
+		opt := mcp.Options{URL: c.Server(), Version: c.Version, Session: session, Logger: slog.New(slog.NewTextHandler(c.Env.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 		opt.Dialect = mcpevents.Dialect(dialect)
 		if listen != "" {
-			return c.mcpHTTP(ctx, opt, listen)
+			return mcpHTTP(ctx, c, opt, listen)
 		}
-		if _, err := c.api(); err != nil {
+		if _, err := c.API(); err != nil {
 			return err
 		}
-		return mcp.Stdio(ctx, opt, c.env.getenv("SUREHOOK_KEY"), io.NopCloser(c.env.Stdin), unclosed{c.env.Stdout})
+		return mcp.Stdio(ctx, opt, c.Env.Getenv("SUREHOOK_KEY"), io.NopCloser(c.Env.Stdin), unclosed{c.Env.Stdout})
 	}
 	return cc
 }
@@ -69,16 +70,16 @@ type unclosed struct{ io.Writer }
 func (unclosed) Close() error { return nil }
 
 // mcpHTTP serves until ctx ends.
-func (c *cmd) mcpHTTP(ctx context.Context, opt mcp.Options, listen string) error {
+func mcpHTTP(ctx context.Context, c *kit.CLI, opt mcp.Options, listen string) error {
 	h, err := mcp.Handler(opt)
 	if err != nil {
-		return usage("%s", err)
+		return kit.Usage("%s", err)
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", listen)
 	if err != nil {
-		return fail(exitFailed, "--http takes host:port, e.g. 127.0.0.1:8090", "cannot listen: %w", err)
+		return kit.Fail(kit.ExitFailed, "--http takes host:port, e.g. 127.0.0.1:8090", "cannot listen: %w", err)
 	}
-	c.say("serving the Model Context Protocol at http://%s/", l.Addr())
+	c.Say("serving the Model Context Protocol at http://%s/", l.Addr())
 	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 2 * time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10}
 	context.AfterFunc(ctx, func() {
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 	"github.com/surehook/surehook/internal/move"
@@ -26,7 +27,7 @@ type moveFlags struct {
 	abandon          bool
 }
 
-func (c *cmd) migrateStoreCmd() *cobra.Command {
+func migrateStoreCmd(c *kit.CLI) *cobra.Command {
 	var f moveFlags
 	cc := &cobra.Command{
 		Use:   "migrate-store",
@@ -46,11 +47,11 @@ The master key is not copied. Give the new nodes the key from the data directory
 		Example: `  SUREHOOK_DATABASE=postgres://surehook:…@db:5432/app surehook migrate-store --from sqlite:/var/lib/surehook
   surehook migrate-store --from sqlite:/var/lib/surehook --to postgres://surehook@db:5432/app
   surehook migrate-store --from sqlite:/var/lib/surehook --abandon`,
-		Args: exactly(),
+		Args: kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return c.migrateStore(ctx, f)
+			return migrateStore(ctx, c, f)
 		},
 	}
 	cc.Flags().StringVar(&f.from, "from", "", "source data directory, as sqlite:DIR [SUREHOOK_DATA]")
@@ -60,60 +61,60 @@ The master key is not copied. Give the new nodes the key from the data directory
 	return cc
 }
 
-func (c *cmd) moveConfig(f moveFlags) (config.Config, error) {
+func moveConfig(c *kit.CLI, f moveFlags) (config.Config, error) {
 	if f.to != "" {
 		if _, err := pgdsn.Parse(f.to); err != nil {
-			return config.Config{}, usage("--to %s", err)
+			return config.Config{}, kit.Usage("--to %s", err)
 		}
 	}
-	environ := c.env.Environ
+	environ := c.Env.Environ
 	for name, v := range map[string]string{"SUREHOOK_DATABASE": f.to, "SUREHOOK_DATABASE_SCHEMA": f.schema} {
 		if v != "" {
 			environ = append(environ[:len(environ):len(environ)], name+"="+v)
 		}
 	}
-	cfg, err := config.Load(config.Source{File: c.env.getenv("SUREHOOK_CONFIG"), Environ: environ, Warn: c.warn})
+	cfg, err := config.Load(config.Source{File: c.Env.Getenv("SUREHOOK_CONFIG"), Environ: environ, Warn: c.Warn})
 	if err != nil {
-		return cfg, fail(exitUsage, "", "%w", err)
+		return cfg, kit.Fail(kit.ExitUsage, "", "%w", err)
 	}
 	return cfg, nil
 }
 
-func (c *cmd) migrateStore(ctx context.Context, f moveFlags) error {
-	cfg, err := c.moveConfig(f)
+func migrateStore(ctx context.Context, c *kit.CLI, f moveFlags) error {
+	cfg, err := moveConfig(c, f)
 	if err != nil {
 		return err
 	}
 	if f.abandon {
-		return c.abandon(ctx, cfg, f)
+		return abandon(ctx, c, cfg, f)
 	}
-	p, start := c.progress(), time.Now()
+	p, start := c.Progress(), time.Now()
 	m, err := app.Move(ctx, cfg, f.from, pace(p))
-	p.end()
+	p.End()
 	if err == nil {
-		return c.moved(m, time.Since(start))
+		return moved(c, m, time.Since(start))
 	}
 	if m.Tables != nil {
-		if e := c.compared(m); e != nil {
+		if e := compared(c, m); e != nil {
 			return e
 		}
 	}
 	switch code := surehook.CodeOf(err); {
 	case ctx.Err() != nil:
-		return fail(exitFailed, "run the command again to resume", "interrupted after %s", plural(m.Rows, "row", "rows"))
+		return kit.Fail(kit.ExitFailed, "run the command again to resume", "interrupted after %s", kit.Plural(m.Rows, "row", "rows"))
 	case code == surehook.NotFound:
-		return fail(exitNotFound, sourceHint, "%w", err)
+		return kit.Fail(kit.ExitNotFound, sourceHint, "%w", err)
 	case code == surehook.InvalidRequest:
-		return usage("%w", err)
+		return kit.Usage("%w", err)
 	case code == surehook.Unavailable:
-		return fail(exitUnavailable, "run the command again to resume", "%w", err)
+		return kit.Fail(kit.ExitUnavailable, "run the command again to resume", "%w", err)
 	}
-	return fail(exitFailed, "", "%w", err)
+	return kit.Fail(kit.ExitFailed, "", "%w", err)
 }
 
 // pace shows rows and how many a second; a step that goes on from an earlier call
 // counts its own.
-func pace(p progress) move.Progress {
+func pace(p kit.Progress) move.Progress {
 	var start time.Time
 	var first int64
 	return func(step, table string, done, total int64) {
@@ -122,55 +123,55 @@ func pace(p progress) move.Progress {
 			return
 		}
 		rate := int64(float64(done-first) / max(time.Since(start).Seconds(), 0.001))
-		p.show("", fmt.Sprintf("%s %s: %d of %d rows, %d/s", step, table, done, total, rate))
+		p.Show("", fmt.Sprintf("%s %s: %d of %d rows, %d/s", step, table, done, total, rate))
 	}
 }
 
 // compared prints what each side holds.
-func (c *cmd) compared(m app.Moved) error {
-	if c.json {
-		return c.out.value(m)
+func compared(c *kit.CLI, m app.Moved) error {
+	if c.JSON {
+		return c.Out.Value(m)
 	}
-	rows := make([][]cell, 0, len(m.Tables))
+	rows := make([][]kit.Cell, 0, len(m.Tables))
 	for _, t := range m.Tables {
-		verdict := cell{text: "same", colour: green}
+		verdict := kit.Cell{Text: "same", Colour: kit.Green}
 		if !t.Equal {
-			verdict = cell{text: "DIFFERS", colour: red}
+			verdict = kit.Cell{Text: "DIFFERS", Colour: kit.Red}
 		}
-		rows = append(rows, []cell{text(t.Table), count(t.Rows), text(t.Checksum), count(t.There), text(t.SumThere), verdict})
+		rows = append(rows, []kit.Cell{kit.Text(t.Table), kit.Count(t.Rows), kit.Text(t.Checksum), kit.Count(t.There), kit.Text(t.SumThere), verdict})
 	}
-	return c.out.table([]string{"TABLE", "ROWS", "CHECKSUM", "TARGET ROWS", "CHECKSUM", ""}, rows)
+	return c.Out.Table([]string{"TABLE", "ROWS", "CHECKSUM", "TARGET ROWS", "CHECKSUM", ""}, rows)
 }
 
-func (c *cmd) moved(m app.Moved, took time.Duration) error {
-	if c.json || !m.Already {
-		if err := c.compared(m); err != nil || c.json {
+func moved(c *kit.CLI, m app.Moved, took time.Duration) error {
+	if c.JSON || !m.Already {
+		if err := compared(c, m); err != nil || c.JSON {
 			return err
 		}
 	}
 	if m.Already {
-		c.out.line("nothing to do: %s was already moved to %s", m.From, m.To)
+		c.Out.Line("nothing to do: %s was already moved to %s", m.From, m.To)
 		return nil
 	}
-	c.out.line("moved %s from %s to %s in %s; row counts and checksums match", plural(m.Rows, "row", "rows"), m.From, m.To, took.Round(time.Second/10))
-	c.out.line("next: configure every node with this database and the master key in %s, then run surehook serve", filepath.Join(filepath.Dir(m.From), app.KeyFile))
-	c.out.line("%s is no longer used; keep it until you have verified the new deployment", m.From)
+	c.Out.Line("moved %s from %s to %s in %s; row counts and checksums match", kit.Plural(m.Rows, "row", "rows"), m.From, m.To, took.Round(time.Second/10))
+	c.Out.Line("next: configure every node with this database and the master key in %s, then run surehook serve", filepath.Join(filepath.Dir(m.From), app.KeyFile))
+	c.Out.Line("%s is no longer used; keep it until you have verified the new deployment", m.From)
 	return nil
 }
 
-func (c *cmd) abandon(ctx context.Context, cfg config.Config, f moveFlags) error {
+func abandon(ctx context.Context, c *kit.CLI, cfg config.Config, f moveFlags) error {
 	path, err := app.Abandon(ctx, cfg, f.from)
 	switch {
 	case surehook.CodeOf(err) == surehook.InvalidRequest:
-		return usage("%w", err)
+		return kit.Usage("%w", err)
 	case surehook.CodeOf(err) == surehook.NotFound:
-		return fail(exitNotFound, sourceHint, "%w", err)
+		return kit.Fail(kit.ExitNotFound, sourceHint, "%w", err)
 	case err != nil:
 		return local(err)
-	case c.json:
-		return c.out.value(map[string]string{"file": path})
+	case c.JSON:
+		return c.Out.Value(map[string]string{"file": path})
 	}
-	c.out.line("%s is usable again; empty the target schema before another migration", path)
-	c.out.line("do not run servers on both databases: each would send the deliveries that were pending at migration")
+	c.Out.Line("%s is usable again; empty the target schema before another migration", path)
+	c.Out.Line("do not run servers on both databases: each would send the deliveries that were pending at migration")
 	return nil
 }

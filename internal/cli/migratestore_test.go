@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -32,7 +33,7 @@ func TestMigrateStore(t *testing.T) {
 		}
 		return out, errs
 	}
-	migrate(exitNotFound, "there is no store in")
+	migrate(kit.ExitNotFound, "there is no store in")
 	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin})
 	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
 		t.Fatal(code, v)
@@ -41,7 +42,7 @@ func TestMigrateStore(t *testing.T) {
 		t.Fatal(code, v)
 	}
 	<-arrived
-	migrate(exitFailed, "another surehook process")
+	migrate(kit.ExitFailed, "another surehook process")
 	if err := s.cmd.Process.Kill(); err != nil { // the request is never answered
 		t.Fatal(err)
 	}
@@ -81,9 +82,9 @@ func TestMigrateStore(t *testing.T) {
 	s = serve(t, data, nil)
 	<-arrived
 	s.stop(syscall.SIGTERM)
-	migrate(exitFailed, "a different source")
+	migrate(kit.ExitFailed, "a different source")
 	for _, args := range [][]string{{"--from", "mysql:x"}, {"--to", "mysql://x"}, {"--from", "sqlite:"}} {
-		migrate(exitUsage, "must be", args...)
+		migrate(kit.ExitUsage, "must be", args...)
 	}
 }
 

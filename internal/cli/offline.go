@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -32,22 +33,22 @@ func dataFlags(cc *cobra.Command, data *dataLocation, keyFile *string) {
 	}
 }
 
-func (c *cmd) dataConfig(data dataLocation, keyFile string) (config.Config, error) {
-	environ := c.env.Environ
+func dataConfig(c *kit.CLI, data dataLocation, keyFile string) (config.Config, error) {
+	environ := c.Env.Environ
 	if data.dir != "" {
 		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_DATA="+data.dir)
 	}
 	if keyFile != "" {
 		environ = append(environ[:len(environ):len(environ)], "SUREHOOK_MASTER_KEY_FILE="+keyFile)
 	}
-	cfg, err := config.Load(config.Source{File: cmp.Or(data.configFile, c.env.getenv("SUREHOOK_CONFIG")), Environ: environ, Warn: c.warn})
+	cfg, err := config.Load(config.Source{File: cmp.Or(data.configFile, c.Env.Getenv("SUREHOOK_CONFIG")), Environ: environ, Warn: c.Warn})
 	if err != nil {
-		return cfg, fail(exitUsage, "", "%w", err)
+		return cfg, kit.Fail(kit.ExitUsage, "", "%w", err)
 	}
 	return cfg, nil
 }
 
-func (c *cmd) backupCmd() *cobra.Command {
+func backupCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	backup := &cobra.Command{
 		Use:   "backup FILE",
@@ -58,11 +59,11 @@ PostgreSQL, use pg_dump.
 
 The backup does not include the master key. Back up the key separately.`,
 		Example: "  surehook backup --data /var/lib/surehook /backup/surehook-2026-01-14.db",
-		Args:    exactly("FILE"),
+		Args:    kit.Exactly("FILE"),
 		RunE: func(cc *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return c.backup(ctx, data, args[0])
+			return backup(ctx, c, data, args[0])
 		},
 	}
 	dataFlags(backup, &data, nil)
@@ -71,21 +72,21 @@ The backup does not include the master key. Back up the key separately.`,
 
 // fileConfig is the configuration of a tool that works on the SQLite file. With
 // a database the file would be another node's past, or nothing at all.
-func (c *cmd) fileConfig(data dataLocation, instead string) (config.Config, error) {
-	cfg, err := c.dataConfig(data, "")
+func fileConfig(c *kit.CLI, data dataLocation, instead string) (config.Config, error) {
+	cfg, err := dataConfig(c, data, "")
 	if err == nil && cfg.Database != "" {
-		err = fail(exitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
+		err = kit.Fail(kit.ExitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
 			"this store is in PostgreSQL: use "+instead, cfg.DatabaseSchema)
 	}
 	return cfg, err
 }
 
-func (c *cmd) backup(ctx context.Context, data dataLocation, to string) error {
-	cfg, err := c.fileConfig(data, "pg_dump --schema=%s")
+func backup(ctx context.Context, c *kit.CLI, data dataLocation, to string) error {
+	cfg, err := fileConfig(c, data, "pg_dump --schema=%s")
 	if err != nil {
 		return err
 	}
-	show, end := c.bar("pages copied")
+	show, end := c.Bar("pages copied")
 	err = sqlite.BackupFile(ctx, filepath.Join(cfg.Data, app.StoreFile), to, show)
 	end()
 	if err != nil {
@@ -95,10 +96,10 @@ func (c *cmd) backup(ctx context.Context, data dataLocation, to string) error {
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.out.value(map[string]any{"file": to, "bytes": info.Size()})
+	if c.JSON {
+		return c.Out.Value(map[string]any{"file": to, "bytes": info.Size()})
 	}
-	c.out.line("backed up to %s (%d bytes)", to, info.Size())
+	c.Out.Line("backed up to %s (%d bytes)", to, info.Size())
 	return nil
 }
 
@@ -110,18 +111,18 @@ func local(err error) error {
 	}
 	switch e.Code {
 	case surehook.NotFound:
-		return fail(exitNotFound, "set --data or SUREHOOK_DATA to the server's data directory", "%s", e.Message)
+		return kit.Fail(kit.ExitNotFound, "set --data or SUREHOOK_DATA to the server's data directory", "%s", e.Message)
 	case surehook.Conflict:
-		return fail(exitFailed, "", "%s", e.Message)
+		return kit.Fail(kit.ExitFailed, "", "%s", e.Message)
 	case surehook.Unavailable:
-		return fail(exitUnavailable, "", "%w", err)
+		return kit.Fail(kit.ExitUnavailable, "", "%w", err)
 	default:
 		return err
 	}
 }
 
-func (c *cmd) secretsCmd() *cobra.Command {
-	secrets := &cobra.Command{Use: "secrets", Short: "Manage the encryption of stored secrets", RunE: group}
+func secretsCmd(c *kit.CLI) *cobra.Command {
+	secrets := &cobra.Command{Use: "secrets", Short: "Manage the encryption of stored secrets", RunE: kit.Group}
 	var data dataLocation
 	var keyFile string
 	var online bool
@@ -139,11 +140,11 @@ Only then restart every node with "new, old". Run this command with those keys a
 --online, which generates no key. Finally, remove the old key from each node.
 
 Existing backups need the old key. Keep it for as long as you keep them.`,
-		Args: exactly(),
+		Args: kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return c.rotateMaster(ctx, data, keyFile, online)
+			return rotateMaster(ctx, c, data, keyFile, online)
 		},
 	}
 	dataFlags(rotate, &data, &keyFile)
@@ -152,32 +153,32 @@ Existing backups need the old key. Keep it for as long as you keep them.`,
 	return secrets
 }
 
-func (c *cmd) rotateMaster(ctx context.Context, data dataLocation, keyFile string, online bool) error {
-	cfg, err := c.dataConfig(data, keyFile)
+func rotateMaster(ctx context.Context, c *kit.CLI, data dataLocation, keyFile string, online bool) error {
+	cfg, err := dataConfig(c, data, keyFile)
 	if err != nil {
 		return err
 	}
-	show, end := c.bar("secrets re-encrypted")
+	show, end := c.Bar("secrets re-encrypted")
 	r, err := app.RotateMaster(ctx, cfg, online, nil, show)
 	end()
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return fail(exitFailed, "run the command again to resume", "interrupted after %s; both keys stay in use", plural(r.Resealed, "secret", "secrets"))
+		return kit.Fail(kit.ExitFailed, "run the command again to resume", "interrupted after %s; both keys stay in use", kit.Plural(r.Resealed, "secret", "secrets"))
 	case err != nil:
 		return local(err)
 	}
-	if c.json {
-		return c.out.value(r)
+	if c.JSON {
+		return c.Out.Value(r)
 	}
-	c.out.line("%s re-encrypted, %s already up to date", plural(r.Resealed, "secret", "secrets"), plural(r.Current, "was", "were"))
+	c.Out.Line("%s re-encrypted, %s already up to date", kit.Plural(r.Resealed, "secret", "secrets"), kit.Plural(r.Current, "was", "were"))
 	switch {
 	case r.FromEnv && r.Kept == 0:
-		c.out.line("the older keys are no longer used; remove them from SUREHOOK_MASTER_KEY, after a day if clients send Idempotency-Key")
+		c.Out.Line("the older keys are no longer used; remove them from SUREHOOK_MASTER_KEY, after a day if clients send Idempotency-Key")
 	case r.Removed > 0:
-		c.out.line("%s removed from the key file; back up the new key separately from the data", plural(r.Removed, "old key was", "old keys were"))
+		c.Out.Line("%s removed from the key file; back up the new key separately from the data", kit.Plural(r.Removed, "old key was", "old keys were"))
 	}
 	if r.Lost > 0 {
-		c.out.line("%s cannot be decrypted with any master key: rotate %s", plural(r.Lost, "secret", "secrets"), one(r.Lost, "that endpoint's secret", "those endpoints' secrets"))
+		c.Out.Line("%s cannot be decrypted with any master key: rotate %s", kit.Plural(r.Lost, "secret", "secrets"), kit.One(r.Lost, "that endpoint's secret", "those endpoints' secrets"))
 	}
 	return nil
 }

@@ -5,13 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/source"
 )
 
-func (c *cmd) outboxCmd() *cobra.Command {
-	parent := &cobra.Command{Use: "outbox", Short: "Set up the outbox table in an application's database", RunE: group}
+func outboxCmd(c *kit.CLI) *cobra.Command {
+	parent := &cobra.Command{Use: "outbox", Short: "Set up the outbox table in an application's database", RunE: kit.Group}
 	var table string
 	schema := &cobra.Command{
 		Use:   "schema DATABASE",
@@ -21,20 +22,20 @@ DATABASE is postgres, mysql (also for MariaDB) or sqlite. It needs no running se
 Then give the database's URL to serve, with --outbox or in the sources file.
 Whoever can insert into the table can publish events for every tenant.`,
 		Example: "  surehook outbox schema postgres\n  surehook outbox schema mysql --table billing_outbox",
-		Args:    exactly("DATABASE"),
+		Args:    kit.Exactly("DATABASE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			database, err := parse.Choice(args[0], source.Postgres, "postgresql", source.MySQL, "mariadb", source.SQLite)
 			if err != nil {
-				return usage("DATABASE %s", err)
+				return kit.Usage("DATABASE %s", err)
 			}
 			sql, err := outbox.Schema(source.DatabaseNames[database], table)
 			if err != nil {
-				return usage("%s", err)
+				return kit.Usage("%s", err)
 			}
-			if c.json {
-				return c.out.value(map[string]string{"sql": sql})
+			if c.JSON {
+				return c.Out.Value(map[string]string{"sql": sql})
 			}
-			_, err = io.WriteString(c.out.w, sql)
+			_, err = io.WriteString(c.Out.W, sql)
 			return err
 		},
 	}

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 func TestOutboxSchema(t *testing.T) {
@@ -11,15 +13,15 @@ func TestOutboxSchema(t *testing.T) {
 		code int
 		want string
 	}{
-		{"postgres", exitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
-		{"MariaDB --table shop.order", exitOK, "CREATE TABLE `shop`.`order` ("},
-		{"sqlite --json", exitOK, `for every tenant.\nCREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
-		{"postgres --table app.Events", exitOK, `--   REVOKE ALL ON "app"."Events" FROM PUBLIC, anon, authenticated`},
-		{"mysql --json", exitOK, `{"sql":"-- Whoever can insert into this table can publish events for every tenant.`},
-		{"oracle", exitUsage, "mysql"},
-		{"postgres --table a;b", exitUsage, "the table must be a name"},
-		{"sqlite --table main.outbox", exitUsage, "cannot have a schema"},
-		{"", exitUsage, "missing argument DATABASE"},
+		{"postgres", kit.ExitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
+		{"MariaDB --table shop.order", kit.ExitOK, "CREATE TABLE `shop`.`order` ("},
+		{"sqlite --json", kit.ExitOK, `for every tenant.\nCREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
+		{"postgres --table app.Events", kit.ExitOK, `--   REVOKE ALL ON "app"."Events" FROM PUBLIC, anon, authenticated`},
+		{"mysql --json", kit.ExitOK, `{"sql":"-- Whoever can insert into this table can publish events for every tenant.`},
+		{"oracle", kit.ExitUsage, "mysql"},
+		{"postgres --table a;b", kit.ExitUsage, "the table must be a name"},
+		{"sqlite --table main.outbox", kit.ExitUsage, "cannot have a schema"},
+		{"", kit.ExitUsage, "missing argument DATABASE"},
 	} {
 		code, out, errs := run(t, nil, "", strings.Fields("outbox schema "+c.args)...)
 		if code != c.code || !strings.Contains(out+errs, c.want) {

@@ -6,50 +6,51 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) partnersCmd() *cobra.Command {
-	partners := &cobra.Command{Use: "partners", Short: "Manage partners, which group tenants", RunE: group}
+func partnersCmd(c *kit.CLI) *cobra.Command {
+	partners := &cobra.Command{Use: "partners", Short: "Manage partners, which group tenants", RunE: kit.Group}
 	get := &cobra.Command{
-		Use: "get ID", Short: "Show a partner", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "get ID", Short: "Show a partner", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			p, err := api.Partner(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return c.partner(p)
+			return partner(c, p)
 		}),
 	}
 	all := &cobra.Command{
-		Use: "list", Short: "List registered partners", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
-			return list(c, api.Partners(ctx), listing[client.Partner]{none: "no registered partners; add one with surehook partners put (optional)",
-				head: []string{"ID", "NAME", "STATUS", "UPDATED"}, row: func(p client.Partner) []cell {
-					return []cell{text(p.ID), optional(printable(p.Name)), state(p.Status), stamp(&p.UpdatedAt)}
+		Use: "list", Short: "List registered partners", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
+			return kit.List(c, api.Partners(ctx), kit.Listing[client.Partner]{None: "no registered partners; add one with surehook partners put (optional)",
+				Head: []string{"ID", "NAME", "STATUS", "UPDATED"}, Row: func(p client.Partner) []kit.Cell {
+					return []kit.Cell{kit.Text(p.ID), kit.Optional(kit.Printable(p.Name)), kit.State(p.Status), kit.Stamp(&p.UpdatedAt)}
 				}})
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Delete a partner's name and suspension, keeping its endpoints and tenants", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "delete ID", Short: "Delete a partner's name and suspension, keeping its endpoints and tenants", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeletePartner(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "deleted")
+			return c.Did(args[0], "deleted")
 		}),
 	}
-	partners.AddCommand(c.partnerPutCmd(), get, all, remove)
+	partners.AddCommand(partnerPutCmd(c), get, all, remove)
 	return partners
 }
 
-func (c *cmd) partner(p client.Partner) error {
-	if c.json {
-		return c.out.value(p)
+func partner(c *kit.CLI, p client.Partner) error {
+	if c.JSON {
+		return c.Out.Value(p)
 	}
-	return c.out.fields("id", p.ID, "name", printable(p.Name), "status", p.Status, "created", moment(p.CreatedAt), "updated", moment(p.UpdatedAt))
+	return c.Out.Fields("id", p.ID, "name", kit.Printable(p.Name), "status", p.Status, "created", kit.Moment(p.CreatedAt), "updated", kit.Moment(p.UpdatedAt))
 }
 
-func (c *cmd) partnerPutCmd() *cobra.Command {
+func partnerPutCmd(c *kit.CLI) *cobra.Command {
 	var name, status string
 	put := &cobra.Command{
 		Use:   "put ID",
@@ -60,23 +61,23 @@ While a partner is suspended, its endpoints and its tenants' endpoints receive o
 events. Deliveries are held and resume within a minute of reactivation. Deliveries that
 are then outside the replay window become dead letters.`,
 		Example: "  surehook partners put hub --status suspended\n  surehook partners put hub --status active",
-		Args:    exactly("ID"),
+		Args:    kit.Exactly("ID"),
 	}
 	f := put.Flags()
 	f.StringVar(&name, "name", "", "display name")
 	f.StringVar(&status, "status", "", "active or suspended")
-	offer(put, "status", "active", "suspended")
-	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		stored, err := stored(f, []string{"name"}, func() (client.Partner, error) { return api.Partner(ctx, args[0]) })
+	kit.Offer(put, "status", "active", "suspended")
+	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+		stored, err := kit.Stored(f, []string{"name"}, func() (client.Partner, error) { return api.Partner(ctx, args[0]) })
 		if err != nil {
 			return err
 		}
-		keep(f, "name", &name, stored.Name)
+		kit.Keep(f, "name", &name, stored.Name)
 		p, err := api.PutPartner(ctx, args[0], name, status)
 		if err != nil {
 			return err
 		}
-		return c.partner(p)
+		return partner(c, p)
 	})
 	return put
 }

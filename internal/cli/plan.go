@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // maxListedPaths limits the lines of one kind for one type. --json has them all.
@@ -60,7 +61,7 @@ func (p *plan) summary() string {
 	return fmt.Sprintf("%d to create, %d to update, %d to remove, %d unchanged", n["create"], n["update"], n["remove"], n["none"])
 }
 
-func (p *plan) print(out *output) {
+func (p *plan) print(out *kit.Output) {
 	for i := range p.EventTypes {
 		if t := &p.EventTypes[i]; t.Action != "none" {
 			printAction(out, t.Action, "event type "+t.Name, t.Changed)
@@ -77,10 +78,10 @@ func (p *plan) print(out *output) {
 			continue
 		}
 		printAction(out, endpoint.Action, "endpoint "+scopedName(endpoint.UID, endpoint.TenantID, endpoint.PartnerID), endpoint.Changed)
-		printPaths(out, red, "old secret", endpoint.OldSecrets)
+		printPaths(out, kit.Red, "old secret", endpoint.OldSecrets)
 	}
 	if n := p.unlisted(); n > 0 {
-		out.line("%s only on the server; see the warnings", plural(n, "entry is", "entries are"))
+		out.Line("%s only on the server; see the warnings", kit.Plural(n, "entry is", "entries are"))
 	}
 }
 
@@ -111,10 +112,10 @@ func (p *plan) warnings() []string {
 		warnings = append(warnings, planned.Warnings...)
 	}
 	if archived > 0 {
-		warnings = append(warnings, "customers cannot see "+plural(archived, "archived type", "archived types"))
+		warnings = append(warnings, "customers cannot see "+kit.Plural(archived, "archived type", "archived types"))
 	}
 	if unchecked > 0 {
-		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", plural(unchecked, "type", "types")))
+		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", kit.Plural(unchecked, "type", "types")))
 	}
 	for _, endpoint := range p.Endpoints {
 		warnings = append(warnings, disablingWarnings(endpoint.UID, endpoint.ID, endpoint.WasDisabled, endpoint.DisabledReason)...)
@@ -122,48 +123,48 @@ func (p *plan) warnings() []string {
 	return warnings
 }
 
-func printAction(out *output, action, subject string, changed []string) {
+func printAction(out *kit.Output, action, subject string, changed []string) {
 	if len(changed) > 0 {
 		subject += ": " + strings.Join(changed, ", ")
 	}
-	colours := map[string]colour{"create": green, "update": yellow, "remove": red}
-	out.line("%s %s", out.paint(colours[action], action), subject)
+	colours := map[string]kit.Colour{"create": kit.Green, "update": kit.Yellow, "remove": kit.Red}
+	out.Line("%s %s", out.Paint(colours[action], action), subject)
 }
 
-func printImpact(out *output, t *client.PlannedEventType) {
+func printImpact(out *kit.Output, t *client.PlannedEventType) {
 	if t.Exposed {
-		out.line("    %s: the type is no longer restricted or archived, so every customer can see it", out.paint(yellow, "exposed"))
+		out.Line("    %s: the type is no longer restricted or archived, so every customer can see it", out.Paint(kit.Yellow, "exposed"))
 	}
-	printPaths(out, plain, "added", t.Added)
+	printPaths(out, kit.Plain, "added", t.Added)
 	var breaking []string
 	for _, change := range t.Breaking {
 		breaking = append(breaking, strings.TrimSpace(change.Path+" "+change.Detail))
 	}
-	printPaths(out, red, "breaking", breaking)
-	printPaths(out, yellow, "too complex to compare", t.TooComplex)
+	printPaths(out, kit.Red, "breaking", breaking)
+	printPaths(out, kit.Yellow, "too complex to compare", t.TooComplex)
 	if t.Subscribers != nil {
-		out.line("    %s", affected(*t.Subscribers))
+		out.Line("    %s", affected(*t.Subscribers))
 	}
 	recent := t.RecentEvents
 	switch {
 	case recent == nil, recent.Forbidden:
 	case recent.Checked > 0:
-		out.line("    validation: %d of %s would have been refused", recent.Refused, plural(recent.Checked, "recent event", "recent events"))
+		out.Line("    validation: %d of %s would have been refused", recent.Refused, kit.Plural(recent.Checked, "recent event", "recent events"))
 		for _, reason := range recent.Reasons {
-			out.line("      %s", reason)
+			out.Line("      %s", reason)
 		}
 	case t.Action == "update":
-		out.line("    validation: no recent events to check")
+		out.Line("    validation: no recent events to check")
 	}
 }
 
-func printPaths(out *output, tint colour, label string, paths []string) {
+func printPaths(out *kit.Output, tint kit.Colour, label string, paths []string) {
 	for i, path := range paths {
 		if i == maxListedPaths {
-			out.line("    %s: %d more; see them with --json", out.paint(tint, label), len(paths)-i)
+			out.Line("    %s: %d more; see them with --json", out.Paint(tint, label), len(paths)-i)
 			return
 		}
-		out.line("    %s: %s", out.paint(tint, label), path)
+		out.Line("    %s: %s", out.Paint(tint, label), path)
 	}
 }
 

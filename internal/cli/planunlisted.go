@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
@@ -21,7 +22,7 @@ func (p *plan) unlistedWarnings(canPrune bool) (warnings []string) {
 	}
 	add := func(kind string, names []string, advice string) {
 		if len(names) > 0 {
-			count := plural(len(names), kind, kind+"s")
+			count := kit.Plural(len(names), kind, kind+"s")
 			warnings = append(warnings, fmt.Sprintf("the server has %s that the %s lacks: %s; %s", count, source, firstNames(names), advice))
 		}
 	}
@@ -31,7 +32,7 @@ func (p *plan) unlistedWarnings(canPrune bool) (warnings []string) {
 	types := map[bool][]string{} // by whether --prune removes them
 	for _, t := range p.UnlistedEventTypes {
 		prunable := canPrune && t.Managed
-		types[prunable] = append(types[prunable], fmt.Sprintf("%s (%s)", t.Name, plural(t.Subscribers, "subscriber", "subscribers")))
+		types[prunable] = append(types[prunable], fmt.Sprintf("%s (%s)", t.Name, kit.Plural(t.Subscribers, "subscriber", "subscribers")))
 	}
 	add("event type", types[true], "after a rename, move the subscribers; "+prune)
 	if canPrune {

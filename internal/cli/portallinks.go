@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // The API's default and bounds for the lifetime of an unused portal link.
@@ -16,17 +17,17 @@ const (
 	maxLinkLifetime     = 24 * time.Hour
 )
 
-func (c *cmd) portalLinksCmd() *cobra.Command {
+func portalLinksCmd(c *kit.CLI) *cobra.Command {
 	var in client.PortalLinkInput
 	var lifetime time.Duration
 	create := &cobra.Command{
 		Use:     "create",
 		Short:   "Create a single-use link to a tenant's portal",
 		Example: "  surehook portal-links create --tenant acme --permission read,webhooks:manage",
-		Args:    exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Args:    kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			if lifetime < minLinkLifetime || lifetime > maxLinkLifetime {
-				return usage("--expires-in must be from 10s to 24h")
+				return kit.Usage("--expires-in must be from 10s to 24h")
 			}
 			in.ExpiresIn = int(lifetime / time.Second)
 			link, err := api.CreatePortalLink(ctx, in)
@@ -34,12 +35,12 @@ func (c *cmd) portalLinksCmd() *cobra.Command {
 				return err
 			}
 			if link.Warnings != nil {
-				c.warnAll(*link.Warnings)
+				c.WarnAll(*link.Warnings)
 			}
-			if c.json {
-				return c.out.value(link)
+			if c.JSON {
+				return c.Out.Value(link)
 			}
-			return c.out.fields("url", link.URL, "expires", moment(link.ExpiresAt))
+			return c.Out.Fields("url", link.URL, "expires", kit.Moment(link.ExpiresAt))
 		}),
 	}
 	f := create.Flags()
@@ -52,12 +53,12 @@ func (c *cmd) portalLinksCmd() *cobra.Command {
 	f.StringVar(&in.ReturnURL, "return-url", "", "page of your application that the portal links back to")
 	f.StringSliceVar(&in.DisabledFeatures, "disable-feature", nil, "features to turn off: transforms, authentication, destinations or operational_events")
 	_ = create.MarkFlagRequired("tenant") // it is declared above
-	offer(create, "permission", "read", "webhooks:manage", "webhooks:reveal", "events:pull")
-	offer(create, "disable-feature", "transforms", "authentication", "destinations", "operational_events")
-	offer(create, "theme", "light", "dark", "system")
-	offer(create, "layout", "standalone", "embedded")
+	kit.Offer(create, "permission", "read", "webhooks:manage", "webhooks:reveal", "events:pull")
+	kit.Offer(create, "disable-feature", "transforms", "authentication", "destinations", "operational_events")
+	kit.Offer(create, "theme", "light", "dark", "system")
+	kit.Offer(create, "layout", "standalone", "embedded")
 
-	links := &cobra.Command{Use: "portal-links", Short: "Create links to the customer portal", RunE: group}
+	links := &cobra.Command{Use: "portal-links", Short: "Create links to the customer portal", RunE: kit.Group}
 	links.AddCommand(create)
 	return links
 }

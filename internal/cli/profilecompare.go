@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
@@ -23,7 +24,7 @@ const (
 	maxComparedBatch = 3 << 20  // bytes of JSON; the API allows 4 MiB
 )
 
-func (c *cmd) profileCompareCmd() *cobra.Command {
+func profileCompareCmd(c *kit.CLI) *cobra.Command {
 	var in client.ComparisonInput
 	var draft, onlyTenant string
 	var requireReady bool
@@ -43,14 +44,14 @@ states, subscriptions, filters and schemas, and that each enabled endpoint has a
 Exits with 0 only if the file has requests and all of them match. With --require-ready,
 every listed tenant must also be ready. --only-tenant limits both to one tenant.`,
 		Example: "  surehook profiles compare old.jsonl\n  surehook profiles compare old.jsonl --profile draft.yaml --tenant acme --uid orders",
-		Args:    exactly("FILE"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+		Args:    kit.Exactly("FILE"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			if !profiles.IsCustom(draft) {
 				in.BuiltInProfile = draft
-			} else if in.Profile, err = c.readDefinition(ctx, draft); err != nil {
+			} else if in.Profile, err = readDefinition(ctx, c, draft); err != nil {
 				return err
 			}
-			file, err := c.openCompared(args[0])
+			file, err := openCompared(c, args[0])
 			if err != nil {
 				return err
 			}
@@ -79,18 +80,18 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 	return cc
 }
 
-func (c *cmd) openCompared(path string) (io.ReadCloser, error) {
+func openCompared(c *kit.CLI, path string) (io.ReadCloser, error) {
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
-			return nil, usage("%s", err)
+			return nil, kit.Usage("%s", err)
 		}
 		return f, nil
 	}
-	if c.env.StdinTerminal {
-		return nil, usage("nothing to compare: pass a file or pipe a recording to standard input")
+	if c.Env.StdinTerminal {
+		return nil, kit.Usage("nothing to compare: pass a file or pipe a recording to standard input")
 	}
-	return io.NopCloser(c.env.Stdin), nil
+	return io.NopCloser(c.Env.Stdin), nil
 }
 
 // comparisonRun sends a recording to the server in batches, and reports its lines in order.
@@ -184,7 +185,7 @@ func (run *comparisonRun) finish(ctx context.Context, requireReady bool) error {
 	report := run.report
 	tenants, err := report.readiness.finish(ctx, run.api, &run.input, report.onlyTenant)
 	if err != nil {
-		report.c.warn("cannot tell which tenants are ready, which needs a server newer than 1.1.0: " + err.Error())
+		report.c.Warn("cannot tell which tenants are ready, which needs a server newer than 1.1.0: " + err.Error())
 	}
 	report.summary.Tenants = tenants
 	report.summary.Ready = len(tenants) > 0 && countReady(tenants) == len(tenants)
@@ -192,7 +193,7 @@ func (run *comparisonRun) finish(ctx context.Context, requireReady bool) error {
 		return err
 	}
 	if requireReady && !report.summary.Ready {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }

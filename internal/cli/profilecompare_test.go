@@ -21,6 +21,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -82,7 +83,7 @@ func startMigration(t *testing.T, database string) *migration {
 		t.Fatal(err)
 	}
 	m := &migration{T: t, api: api, environ: []string{"SUREHOOK_URL=" + url, "SUREHOOK_KEY=" + testAdmin}}
-	m.expect(oldProfile, "profiles put old -f -", exitOK)
+	m.expect(oldProfile, "profiles put old -f -", kit.ExitOK)
 	return m
 }
 
@@ -122,17 +123,17 @@ func findEachEndpoint(m *migration) {
 	m.endpoint(client.WebhookInput{Profile: "old", TenantID: "b", UID: "one", URL: "http://127.0.0.1:2001/hook", Secret: "secret-b1"})
 	m.endpoint(client.WebhookInput{Profile: "old", URL: "http://127.0.0.1:2003", Secret: "secret-all"})
 	good := oldRecord(m.T, "b", listener, "/hook", "secret-b1") + oldRecord(m.T, "a", "127.0.0.1:2002", "/hook", "secret-a2") + oldRecord(m.T, "c", listener, "/", "secret-all")
-	m.expect(strings.Repeat(good, 400), "profiles compare -", exitOK, "1200 requests to 3 endpoints: 1200 matching, 0 different")
+	m.expect(strings.Repeat(good, 400), "profiles compare -", kit.ExitOK, "1200 requests to 3 endpoints: 1200 matching, 0 different")
 
 	ambiguous := oldRecord(m.T, "a", listener, "/hook", "secret-a1")
-	m.expect(ambiguous, "profiles compare - --json", exitOK, first, "tenant and path and signature")
-	m.expect(oldRecord(m.T, "a", listener, "/hook", "secret-b1"), "profiles compare -", exitFailed, "several endpoints have this tenant and path")
-	m.expect(ambiguous, "profiles compare - --webhook "+first, exitOK)
-	m.expect(ambiguous, "profiles compare - --tenant a --uid one", exitOK)
-	m.expect(ambiguous, "profiles compare - --tenant a --uid two", exitFailed, "the signature in X-Signature does not match")
-	m.expect(ambiguous, "profiles compare - --tenant a --uid three", exitFailed, "no endpoint that receives webhooks has this tenant and uid")
-	m.expect(ambiguous, "profiles compare - --webhook whk_none", exitNotFound)
-	m.expect(oldRecord(m.T, "c", listener, "/other", "secret-c"), "profiles compare -", exitFailed, "no endpoint that receives webhooks has this path")
+	m.expect(ambiguous, "profiles compare - --json", kit.ExitOK, first, "tenant and path and signature")
+	m.expect(oldRecord(m.T, "a", listener, "/hook", "secret-b1"), "profiles compare -", kit.ExitFailed, "several endpoints have this tenant and path")
+	m.expect(ambiguous, "profiles compare - --webhook "+first, kit.ExitOK)
+	m.expect(ambiguous, "profiles compare - --tenant a --uid one", kit.ExitOK)
+	m.expect(ambiguous, "profiles compare - --tenant a --uid two", kit.ExitFailed, "the signature in X-Signature does not match")
+	m.expect(ambiguous, "profiles compare - --tenant a --uid three", kit.ExitFailed, "no endpoint that receives webhooks has this tenant and uid")
+	m.expect(ambiguous, "profiles compare - --webhook whk_none", kit.ExitNotFound)
+	m.expect(oldRecord(m.T, "c", listener, "/other", "secret-c"), "profiles compare -", kit.ExitFailed, "no endpoint that receives webhooks has this path")
 }
 
 func TestCompareReportsEveryLine(t *testing.T) {
@@ -140,14 +141,14 @@ func TestCompareReportsEveryLine(t *testing.T) {
 	m := startMigration(t, "")
 	m.endpoint(client.WebhookInput{Profile: "old", TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: "secret-a", BasicAuth: &client.BasicAuth{Username: "u", Password: "p"}})
 	withShop := oldRecord(t, "a", "", "/hook", "secret-a", "X-Shop", "secret-shop", "Authorization", "Basic dTpw")
-	m.expect(withShop+withShop, "profiles compare -", exitFailed, "publish it in the event's headers", "(2 requests, first in line 1)")
-	m.expect(withShop, "profiles compare - --event-header x-shop", exitOK)
-	m.expect(withShop, "profiles compare - --event-header Authorization", exitUsage, "is not a header that an event can have")
-	m.expect(oldRecord(t, "a", "", "/hook", "secret-a", "Authorization", "Basic secret-other"), "profiles compare -", exitFailed, "Authorization differs")
-	m.expect("\n \n", "profiles compare -", exitFailed, "the file has no requests")
+	m.expect(withShop+withShop, "profiles compare -", kit.ExitFailed, "publish it in the event's headers", "(2 requests, first in line 1)")
+	m.expect(withShop, "profiles compare - --event-header x-shop", kit.ExitOK)
+	m.expect(withShop, "profiles compare - --event-header Authorization", kit.ExitUsage, "is not a header that an event can have")
+	m.expect(oldRecord(t, "a", "", "/hook", "secret-a", "Authorization", "Basic secret-other"), "profiles compare -", kit.ExitFailed, "Authorization differs")
+	m.expect("\n \n", "profiles compare -", kit.ExitFailed, "the file has no requests")
 
 	tooLarge := `{"method":"POST","header":{},"body":"` + strings.Repeat("a", 2<<20+1) + "\"}\n"
-	out := m.expect(`{"secret-cut`+"\n\n"+tooLarge+withShop, "profiles compare - --json --ignore-header X-Shop", exitFailed)
+	out := m.expect(`{"secret-cut`+"\n\n"+tooLarge+withShop, "profiles compare - --json --ignore-header X-Shop", kit.ExitFailed)
 	got := gjson.Get(out, `[..#.line,..#.matches,..3.bad_lines]`).Raw
 	if want := `[[1,3,4],[false,false,true],2]`; got != want {
 		t.Errorf("got %s, want %s in:\n%s", got, want, out)
@@ -159,7 +160,7 @@ func TestCompareReportsEveryLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.environ[1] = "SUREHOOK_KEY=" + key.Key
-		m.expect(withShop, "profiles compare -", exitRefused)
+		m.expect(withShop, "profiles compare -", kit.ExitRefused)
 	}
 }
 
@@ -168,11 +169,11 @@ func TestCompareUsesTheSecretAsADraftWouldGetIt(t *testing.T) {
 	m := startMigration(t, "")
 	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: ListenSecret})
 	record := oldRecord(t, "a", "", "/hook", ListenSecret)
-	m.expect(record, "profiles compare -", exitFailed, "the endpoint has a built-in profile")
-	m.expect(record, "profiles compare - --profile old", exitOK)
-	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), exitOK)
-	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", strings.Replace(oldProfile, "Old/1", "Old/2", 1)), exitFailed, `recorded "Old/1", expected "Old/2"`)
-	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", `{"headers":{"A":"{nope}"}}`), exitUsage, "unknown placeholder")
+	m.expect(record, "profiles compare -", kit.ExitFailed, "the endpoint has a built-in profile")
+	m.expect(record, "profiles compare - --profile old", kit.ExitOK)
+	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), kit.ExitOK)
+	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", strings.Replace(oldProfile, "Old/1", "Old/2", 1)), kit.ExitFailed, `recorded "Old/1", expected "Old/2"`)
+	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", `{"headers":{"A":"{nope}"}}`), kit.ExitUsage, "unknown placeholder")
 	if stored, err := m.api.Webhook(t.Context(), id); err != nil || stored.Profile != "standard" {
 		t.Errorf("the endpoint has changed: %+v, %v", stored, err)
 	}
@@ -203,13 +204,13 @@ func TestSurehooksOwnRequestsMatch(t *testing.T) {
 		m.endpoint(client.WebhookInput{Profile: name, TenantID: "a", URL: url + "/built-in"})
 	}
 	m.endpoint(client.WebhookInput{Signature: "v1a", URL: url + "/built-in"})
-	m.expect("", `events publish --type order.paid --tenant a --data {"n":1}`, exitOK)
+	m.expect("", `events publish --type order.paid --tenant a --data {"n":1}`, kit.ExitOK)
 	var lines []byte
 	testkit.WaitFor(t, time.Minute, "the deliveries", func() bool {
 		lines, err = os.ReadFile(recording.Name())
 		return err == nil && bytes.Count(lines, []byte("\n")) == len(envelopes)+len(builtIn)+1
 	})
-	m.expect(string(lines), "profiles compare -", exitOK, "11 requests to 11 endpoints: 11 matching")
+	m.expect(string(lines), "profiles compare -", kit.ExitOK, "11 requests to 11 endpoints: 11 matching")
 }
 
 func TestVerifyChecksACustomProfile(t *testing.T) {
@@ -224,17 +225,17 @@ func TestVerifyChecksACustomProfile(t *testing.T) {
 	verify := fmt.Sprintf("verify --now %d --profile ", now.Unix())
 	file := tempFile(t, "old.json", oldProfile)
 	good := oldSignature(secret, "{}", now)
-	m.expect(request(good, "{}"), verify+file, exitOK)
-	m.expect(request(good, "{}"), verify+"old", exitOK)
-	m.expect(request(good, "{}"), verify+"other", exitNotFound)
+	m.expect(request(good, "{}"), verify+file, kit.ExitOK)
+	m.expect(request(good, "{}"), verify+"old", kit.ExitOK)
+	m.expect(request(good, "{}"), verify+"other", kit.ExitNotFound)
 	_, signature, _ := strings.Cut(good, ",")
-	m.expect(request(oldSignature("newer", "{}", now)+","+signature, "{}"), verify+file, exitOK)
-	m.expect(request(oldSignature("other", "{}", now), "{}"), verify+file, exitRefused, "does not match")
-	m.expect(request(good, "{}\n"), verify+file, exitRefused, "a trailing newline was added")
-	m.expect(request("sha1=00", "{}"), verify+file, exitRefused, "does not have the form t={timestamp},v1={signature}")
+	m.expect(request(oldSignature("newer", "{}", now)+","+signature, "{}"), verify+file, kit.ExitOK)
+	m.expect(request(oldSignature("other", "{}", now), "{}"), verify+file, kit.ExitRefused, "does not match")
+	m.expect(request(good, "{}\n"), verify+file, kit.ExitRefused, "a trailing newline was added")
+	m.expect(request("sha1=00", "{}"), verify+file, kit.ExitRefused, "does not have the form t={timestamp},v1={signature}")
 	old := request(oldSignature(secret, "{}", now.Add(-time.Hour)), "{}")
-	m.expect(old, verify+file, exitRefused, "is 1h0m0s old")
-	m.expect(old, verify+file+" --tolerance 0", exitOK)
+	m.expect(old, verify+file, kit.ExitRefused, "is 1h0m0s old")
+	m.expect(old, verify+file+" --tolerance 0", kit.ExitOK)
 
 	// The signature covers the body's time, and not that in X-Time.
 	inBody := tempFile(t, "body.json", `{"envelope":"payload","headers":{"X-Time":"{timestamp}"},"body_timestamp":{"field":"t"},
@@ -245,11 +246,11 @@ func TestVerifyChecksACustomProfile(t *testing.T) {
 		mac.Write([]byte("https://a.example/hook" + body))
 		return request(fmt.Sprintf("%x\nX-Time: %d", mac.Sum(nil), now.Unix()), body)
 	}
-	m.expect(signed(now), verify+inBody, exitRefused, "--url")
-	m.expect(strings.Replace(signed(now), "\n", "\nHost: a.example\n", 1), verify+inBody, exitOK)
-	m.expect(signed(now), verify+inBody+" --url https://a.example/hook", exitOK)
-	m.expect(signed(now.Add(-time.Hour)), verify+inBody+" --url https://a.example/hook", exitRefused, "too old")
-	m.expect(signed(now), verify+tempFile(t, "none.json", `{"envelope":"payload"}`), exitUsage, "has no signature")
+	m.expect(signed(now), verify+inBody, kit.ExitRefused, "--url")
+	m.expect(strings.Replace(signed(now), "\n", "\nHost: a.example\n", 1), verify+inBody, kit.ExitOK)
+	m.expect(signed(now), verify+inBody+" --url https://a.example/hook", kit.ExitOK)
+	m.expect(signed(now.Add(-time.Hour)), verify+inBody+" --url https://a.example/hook", kit.ExitRefused, "too old")
+	m.expect(signed(now), verify+tempFile(t, "none.json", `{"envelope":"payload"}`), kit.ExitUsage, "has no signature")
 }
 
 func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
@@ -266,11 +267,11 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	}()
 	testkit.WaitFor(t, time.Minute, "the listener", func() bool { return strings.Contains(out.String(), "listening on") })
 	stale := oldRecord(t, "a", "", "/", secret, "X-Token", secret)
-	m.expect(stale, "listen --profile "+file+" --replay "+tempFile(t, "stale.jsonl", stale), exitOK, "valid signature", "X-Token: [hidden]")
+	m.expect(stale, "listen --profile "+file+" --replay "+tempFile(t, "stale.jsonl", stale), kit.ExitOK, "valid signature", "X-Token: [hidden]")
 	replay := "listen --profile " + file + " --replay " + tempFile(t, "stale.jsonl", stale) + " --forward http://" + addr + "/hook"
-	m.expect("", replay, exitFailed, "responded 401")
-	m.expect("", replay+" --sign-again --json", exitOK, `"signature":"valid"`)
-	if code := <-done; code != exitOK || strings.Contains(out.String(), secret) || !strings.Contains(out.String(), "the timestamp is too old") {
+	m.expect("", replay, kit.ExitFailed, "responded 401")
+	m.expect("", replay+" --sign-again --json", kit.ExitOK, `"signature":"valid"`)
+	if code := <-done; code != kit.ExitOK || strings.Contains(out.String(), secret) || !strings.Contains(out.String(), "the timestamp is too old") {
 		t.Errorf("exit code %d:\n%s", code, out.String())
 	}
 	lines, err := os.ReadFile(recording)
@@ -284,5 +285,5 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	if err := os.Chmod(recording, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	m.expect("", "listen --profile "+file+" --addr "+addr+" --record "+recording, exitUsage, "other users can read this file")
+	m.expect("", "listen --profile "+file+" --addr "+addr+" --record "+recording, kit.ExitUsage, "other users can read this file")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 const (
@@ -49,7 +50,7 @@ type comparisonGroup struct {
 
 // comparisonReport prints each line's result as it arrives, and then a summary.
 type comparisonReport struct {
-	c         *cmd
+	c         *kit.CLI
 	summary   comparisonSummary
 	groups    map[string]*comparisonGroup // by message
 	endpoints map[string]bool
@@ -58,7 +59,7 @@ type comparisonReport struct {
 	onlyTenant string // empty for all
 }
 
-func newComparisonReport(c *cmd, onlyTenant string) *comparisonReport {
+func newComparisonReport(c *kit.CLI, onlyTenant string) *comparisonReport {
 	return &comparisonReport{c: c, summary: comparisonSummary{Kind: "summary"}, groups: map[string]*comparisonGroup{}, endpoints: map[string]bool{},
 		readiness: newReadiness(), onlyTenant: onlyTenant}
 }
@@ -95,8 +96,8 @@ func (r *comparisonReport) add(line comparedLine) error {
 	for _, note := range line.Notes {
 		r.count(&s.Notes, comparisonGroup{Message: note}, line.Line)
 	}
-	if r.c.json {
-		return r.c.out.value(line)
+	if r.c.JSON {
+		return r.c.Out.Value(line)
 	}
 	r.printLine(line)
 	return nil
@@ -119,15 +120,15 @@ func (r *comparisonReport) count(list *[]*comparisonGroup, like comparisonGroup,
 }
 
 func (r *comparisonReport) printLine(line comparedLine) {
-	out := r.c.out
+	out := r.c.Out
 	switch {
 	case line.Error != "":
-		out.line("line %d %s", line.Line, out.paint(red, line.Error))
+		out.Line("line %d %s", line.Line, out.Paint(kit.Red, line.Error))
 	case line.Matches:
 	case line.WebhookID == "":
-		out.line("line %d", line.Line)
+		out.Line("line %d", line.Line)
 	default:
-		out.line("line %d  %s  %s", line.Line, line.WebhookID, out.paint(dim, describeCompared(line.Comparison)))
+		out.Line("line %d  %s  %s", line.Line, line.WebhookID, out.Paint(kit.Dim, describeCompared(line.Comparison)))
 	}
 	for _, d := range line.Differences {
 		var sides []string
@@ -140,7 +141,7 @@ func (r *comparisonReport) printLine(line comparedLine) {
 		if sides != nil {
 			d.Message += ": " + strings.Join(sides, ", ")
 		}
-		out.line("  %s", d.Message)
+		out.Line("  %s", d.Message)
 	}
 }
 
@@ -164,40 +165,40 @@ func (r *comparisonReport) finish() error {
 	switch {
 	case s.Requests+s.BadLines > 0:
 	case s.Skipped > 0:
-		return fail(exitFailed, "check the tenant's ID, and record a request for each of its endpoints", "the file has no request of the tenant %s", r.onlyTenant)
+		return kit.Fail(kit.ExitFailed, "check the tenant's ID, and record a request for each of its endpoints", "the file has no request of the tenant %s", r.onlyTenant)
 	default:
-		return fail(exitFailed, "record the old sender's requests with surehook listen --record", "the file has no requests, so nothing was compared")
+		return kit.Fail(kit.ExitFailed, "record the old sender's requests with surehook listen --record", "the file has no requests, so nothing was compared")
 	}
 	slices.SortStableFunc(s.Differences, func(a, b *comparisonGroup) int { return b.Count - a.Count })
-	if r.c.json {
-		if err := r.c.out.value(s); err != nil {
+	if r.c.JSON {
+		if err := r.c.Out.Value(s); err != nil {
 			return err
 		}
 	} else {
 		r.printSummary()
 	}
 	if s.Different+s.BadLines > 0 {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }
 
 func (r *comparisonReport) printSummary() {
 	s := &r.summary
-	out := r.c.out
+	out := r.c.Out
 	if s.Different+s.BadLines > 0 {
-		out.line("")
+		out.Line("")
 	}
 	r.printGroups("Differences:", s.Differences)
 	r.printGroups("Notes:", s.Notes)
-	total := fmt.Sprintf("%s to %s: %d matching, %d different", plural(s.Requests, "request", "requests"), plural(s.Endpoints, "endpoint", "endpoints"), s.Matching, s.Different)
+	total := fmt.Sprintf("%s to %s: %d matching, %d different", kit.Plural(s.Requests, "request", "requests"), kit.Plural(s.Endpoints, "endpoint", "endpoints"), s.Matching, s.Different)
 	if s.BadLines > 0 {
-		total += "; " + plural(s.BadLines, "line", "lines") + " could not be read"
+		total += "; " + kit.Plural(s.BadLines, "line", "lines") + " could not be read"
 	}
 	if s.Skipped > 0 {
 		total += fmt.Sprintf("; %d of other tenants skipped", s.Skipped)
 	}
-	out.line("%s", total)
+	out.Line("%s", total)
 	printReadiness(out, s.Tenants)
 }
 
@@ -205,13 +206,13 @@ func (r *comparisonReport) printGroups(heading string, groups []*comparisonGroup
 	if len(groups) == 0 {
 		return
 	}
-	out := r.c.out
-	out.line("%s", out.paint(bold, heading))
+	out := r.c.Out
+	out.Line("%s", out.Paint(kit.Bold, heading))
 	for _, g := range groups {
-		out.line("  %s (%s, first in line %d)", g.Message, plural(g.Count, "request", "requests"), g.Lines[0])
+		out.Line("  %s (%s, first in line %d)", g.Message, kit.Plural(g.Count, "request", "requests"), g.Lines[0])
 		if g.Hint != "" {
-			out.line("    %s", out.paint(dim, g.Hint))
+			out.Line("    %s", out.Paint(kit.Dim, g.Hint))
 		}
 	}
-	out.line("")
+	out.Line("")
 }

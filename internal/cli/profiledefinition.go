@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -23,35 +24,35 @@ func isProfileFile(value string) bool {
 }
 
 // readDefinition returns the normalized definition in a file, or that of a stored custom profile.
-func (c *cmd) readDefinition(ctx context.Context, fileOrName string) (*surehook.ProfileDefinition, error) {
+func readDefinition(ctx context.Context, c *kit.CLI, fileOrName string) (*surehook.ProfileDefinition, error) {
 	if fileOrName == "-" {
-		return nil, usage("--profile cannot read standard input; name a file")
+		return nil, kit.Usage("--profile cannot read standard input; name a file")
 	}
 	if !isProfileFile(fileOrName) {
-		return c.fetchDefinition(ctx, fileOrName)
+		return fetchDefinition(ctx, c, fileOrName)
 	}
-	in, err := c.readProfileFile(fileOrName)
+	in, err := readProfileFile(c, fileOrName)
 	if err != nil {
 		return nil, err
 	}
 	d, err := profiles.Normalize(&in.ProfileDefinition)
 	if err != nil {
-		return nil, fail(exitUsage, "", "%s: %w", fileOrName, err)
+		return nil, kit.Fail(kit.ExitUsage, "", "%s: %w", fileOrName, err)
 	}
 	return d, nil
 }
 
-func (c *cmd) fetchDefinition(ctx context.Context, name string) (*surehook.ProfileDefinition, error) {
-	if c.env.getenv("SUREHOOK_KEY") == "" {
-		return nil, usage("--profile: there is no file %s; to read a stored profile, set SUREHOOK_KEY to a platform key", name)
+func fetchDefinition(ctx context.Context, c *kit.CLI, name string) (*surehook.ProfileDefinition, error) {
+	if c.Env.Getenv("SUREHOOK_KEY") == "" {
+		return nil, kit.Usage("--profile: there is no file %s; to read a stored profile, set SUREHOOK_KEY to a platform key", name)
 	}
-	api, err := c.api()
+	api, err := c.API()
 	if err != nil {
 		return nil, err
 	}
 	stored, err := api.Profiles().Get(ctx, name)
 	if err != nil {
-		return nil, c.explain(err)
+		return nil, c.Explain(err)
 	}
 	return profiles.Normalize(&stored.ProfileDefinition)
 }

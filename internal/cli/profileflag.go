@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/profile"
@@ -26,16 +27,16 @@ func (f *profileFlags) add(cc *cobra.Command) {
 }
 
 // load returns the format of a custom profile, or nil. A built-in profile selects its scheme instead.
-func (f *profileFlags) load(ctx context.Context, c *cmd, scheme *string) (*recorded.Format, error) {
+func (f *profileFlags) load(ctx context.Context, c *kit.CLI, scheme *string) (*recorded.Format, error) {
 	if profiles.IsCustom(f.profile) {
-		d, err := c.readDefinition(ctx, f.profile)
+		d, err := readDefinition(ctx, c, f.profile)
 		if err != nil {
 			return nil, err
 		}
 		return recorded.NewFormat(d), nil
 	}
 	if f.receiver != (recorded.Receiver{}) {
-		return nil, usage("--url, --tenant and --uid require --profile with a custom profile")
+		return nil, kit.Usage("--url, --tenant and --uid require --profile with a custom profile")
 	}
 	if f.profile == profile.PurpleWolf.Name {
 		*scheme = "purple-wolf"

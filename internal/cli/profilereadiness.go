@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
@@ -187,7 +188,7 @@ func (r *readiness) addEndpoint(e *client.ComparedEndpoint) {
 			Hint: "record one, to prove that the old sender's requests name the type as its subscriptions do"}, name, 0)
 	}
 	if e.PreviousSecretExpiresAt != "" {
-		t.Cautions.add(client.Obstacle{Kind: "secret", Message: "the previous secret stops signing at " + moment(e.PreviousSecretExpiresAt),
+		t.Cautions.add(client.Obstacle{Kind: "secret", Message: "the previous secret stops signing at " + kit.Moment(e.PreviousSecretExpiresAt),
 			Hint: "its receiver must have the current secret by then; if it does not, import a later previous_secret_expires_at in time"}, name, 0)
 	}
 }
@@ -237,18 +238,18 @@ func countReady(tenants []*tenantReadiness) (ready int) {
 }
 
 // printReadiness ends with one line for each tenant.
-func printReadiness(out *output, tenants []*tenantReadiness) {
+func printReadiness(out *kit.Output, tenants []*tenantReadiness) {
 	if len(tenants) == 0 {
 		return
 	}
 	printRemedies(out, tenants)
-	out.line("\n%d of %s can switch, once surehook endpoints check passes:", countReady(tenants), plural(len(tenants), "tenant", "tenants"))
+	out.Line("\n%d of %s can switch, once surehook endpoints check passes:", countReady(tenants), kit.Plural(len(tenants), "tenant", "tenants"))
 	for _, t := range tenants {
-		verdict := out.paint(red, "not ready")
+		verdict := out.Paint(kit.Red, "not ready")
 		var parts []string
 		if t.Ready {
-			verdict = out.paint(green, "ready")
-			parts = append(parts, plural(t.Endpoints, "endpoint", "endpoints"))
+			verdict = out.Paint(kit.Green, "ready")
+			parts = append(parts, kit.Plural(t.Endpoints, "endpoint", "endpoints"))
 		}
 		for _, o := range t.Obstacles {
 			parts = append(parts, o.Message+" ("+o.place()+")")
@@ -259,12 +260,12 @@ func printReadiness(out *output, tenants []*tenantReadiness) {
 		if len(t.Disabled) > 0 {
 			parts = append(parts, "disabled and not recorded: "+usertext.FirstFew(t.Disabled, maxNamedEndpoints))
 		}
-		out.line("  %s is %s: %s", cmp.Or(t.TenantID, "(no tenant)"), verdict, strings.Join(parts, "; "))
+		out.Line("  %s is %s: %s", cmp.Or(t.TenantID, "(no tenant)"), verdict, strings.Join(parts, "; "))
 	}
 }
 
 // printRemedies prints each hint once, under the first finding that has it.
-func printRemedies(out *output, tenants []*tenantReadiness) {
+func printRemedies(out *kit.Output, tenants []*tenantReadiness) {
 	printed := map[string]bool{}
 	for _, t := range tenants {
 		for _, o := range slices.Concat(t.Obstacles, t.Cautions) {
@@ -272,10 +273,10 @@ func printRemedies(out *output, tenants []*tenantReadiness) {
 				continue
 			}
 			if len(printed) == 0 {
-				out.line("\n%s", out.paint(bold, "Before the switch:"))
+				out.Line("\n%s", out.Paint(kit.Bold, "Before the switch:"))
 			}
 			printed[o.Hint] = true
-			out.line("  %s\n    %s", o.Message, out.paint(dim, o.Hint))
+			out.Line("  %s\n    %s", o.Message, out.Paint(kit.Dim, o.Hint))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -28,7 +29,7 @@ const (
 
 func startTopicMigration(t *testing.T) *migration {
 	m := startMigration(t, "")
-	m.expect(topicProfile, "profiles put topic -f - --default", exitOK)
+	m.expect(topicProfile, "profiles put topic -f - --default", kit.ExitOK)
 	return m
 }
 
@@ -67,8 +68,8 @@ func (m *migration) hook(tenant string, in client.WebhookInput) string {
 func TestATenantIsReadyOnlyIfItsEventsWouldArrive(t *testing.T) {
 	t.Parallel()
 	m := startTopicMigration(t)
-	m.expect("", `event-types put order.paid --validate --schema {"required":["n"]}`, exitOK)
-	m.expect("", "event-types put order.sent", exitOK)
+	m.expect("", `event-types put order.paid --validate --schema {"required":["n"]}`, kit.ExitOK)
+	m.expect("", "event-types put order.sent", kit.ExitOK)
 	cases := map[string]struct {
 		in   client.WebhookInput
 		want string
@@ -96,16 +97,16 @@ func TestATenantIsReadyOnlyIfItsEventsWouldArrive(t *testing.T) {
 	m.hook("good", client.WebhookInput{UID: "off", URL: "/2", Enabled: new(false)})
 	m.hook("partly", client.WebhookInput{UID: "quiet", URL: "/2"})
 	m.hook("silent", client.WebhookInput{})
-	m.expect("", "tenants put suspended --status suspended", exitOK)
-	m.expect(recording, compareTopic, exitOK, want...)
-	m.expect(recording, compareTopic+" --require-ready", exitFailed)
+	m.expect("", "tenants put suspended --status suspended", kit.ExitOK)
+	m.expect(recording, compareTopic, kit.ExitOK, want...)
+	m.expect(recording, compareTopic+" --require-ready", kit.ExitFailed)
 
 	good := m.topicRecord("/good", paidBody, "secret-1")
-	m.expect(good, compareTopic+" --require-ready --tenant good", exitOK, "1 of 1 tenant can")
-	m.expect(good, "profiles compare - --type order.paid --require-ready --tenant good --profile topic", exitOK)
-	m.expect(good, compareTopic+" --tenant nobody", exitFailed, "nobody is not ready")
+	m.expect(good, compareTopic+" --require-ready --tenant good", kit.ExitOK, "1 of 1 tenant can")
+	m.expect(good, "profiles compare - --type order.paid --require-ready --tenant good --profile topic", kit.ExitOK)
+	m.expect(good, compareTopic+" --tenant nobody", kit.ExitFailed, "nobody is not ready")
 	draft := tempFile(t, "draft.json", strings.Replace(topicProfile, `"separator":","`, `"separator":";"`, 1))
-	m.expect(good, compareTopic+" --profile "+draft, exitOK, "good is not ready: the endpoint does not have the compared profile")
+	m.expect(good, compareTopic+" --profile "+draft, kit.ExitOK, "good is not ready: the endpoint does not have the compared profile")
 }
 
 func TestALineOfAnUnknownTenantKeepsAllFromSwitching(t *testing.T) {
@@ -116,17 +117,17 @@ func TestALineOfAnUnknownTenantKeepsAllFromSwitching(t *testing.T) {
 	a := m.topicRecord("/a", paidBody, "secret-1")
 	both := a + m.topicRecord("/b", paidBody, "secret-1")
 	otherSecret := m.topicRecord("/b", paidBody, "secret-2")
-	m.expect(both, compareTopic+" --require-ready", exitOK)
-	m.expect(both+"{\n", compareTopic, exitFailed, "a is not ready: an unreadable line may be this tenant's (line 3)")
-	m.expect(both+m.topicRecord("/c", paidBody, "secret-1"), compareTopic, exitFailed, "a is not ready: a failed request")
-	m.expect(both+otherSecret, compareTopic, exitFailed, "a is not ready: a failed request")
-	m.expect(a+otherSecret, compareTopic, exitFailed, "a is ready", "b is not ready: the signature")
-	m.expect(both+oldRecord(t, "c", "", "/c", "secret-1"), compareTopic, exitFailed, "a is ready", "c is not ready: no endpoint")
+	m.expect(both, compareTopic+" --require-ready", kit.ExitOK)
+	m.expect(both+"{\n", compareTopic, kit.ExitFailed, "a is not ready: an unreadable line may be this tenant's (line 3)")
+	m.expect(both+m.topicRecord("/c", paidBody, "secret-1"), compareTopic, kit.ExitFailed, "a is not ready: a failed request")
+	m.expect(both+otherSecret, compareTopic, kit.ExitFailed, "a is not ready: a failed request")
+	m.expect(a+otherSecret, compareTopic, kit.ExitFailed, "a is ready", "b is not ready: the signature")
+	m.expect(both+oldRecord(t, "c", "", "/c", "secret-1"), compareTopic, kit.ExitFailed, "a is ready", "c is not ready: no endpoint")
 
 	named := strings.Replace(topicProfile, `"Accept":""`, `"Accept":"","X-Hook":"{endpoint}"`, 1)
-	m.expect(named, "profiles put named -f -", exitOK)
+	m.expect(named, "profiles put named -f -", kit.ExitOK)
 	m.hook("d", client.WebhookInput{UID: "imported", Profile: "named"})
-	m.expect(both+m.record("/d", paidBody, http.Header{"X-Hook": {"forgotten"}}), compareTopic, exitFailed, "a is not ready: a failed request")
+	m.expect(both+m.record("/d", paidBody, http.Header{"X-Hook": {"forgotten"}}), compareTopic, kit.ExitFailed, "a is not ready: a failed request")
 }
 
 func TestOneTenantIsCheckedWithARecordingOfAll(t *testing.T) {
@@ -137,11 +138,11 @@ func TestOneTenantIsCheckedWithARecordingOfAll(t *testing.T) {
 	}
 	all := m.topicRecord("/a", paidBody, "secret-1") + m.topicRecord("/b", paidBody, "secret-2")
 	const command = compareTopic + " --require-ready --only-tenant "
-	m.expect(all, command+"a", exitOK, "1 request to 1 endpoint: 1 matching, 0 different; 1 of other tenants skipped", "1 of 1 tenant can")
-	m.expect(all, command+"b", exitFailed, "b is not ready: the signature")
-	m.expect(all, command+"unrecorded", exitFailed, "no request of the tenant unrecorded")
-	m.expect(all+m.topicRecord("/c", paidBody, "secret-1"), command+"a", exitFailed, "a is not ready: a failed request")
-	m.expect(all+m.topicRecord("/b", paidBody, "secret-1"), command+"a", exitFailed, "a is not ready: a failed request")
+	m.expect(all, command+"a", kit.ExitOK, "1 request to 1 endpoint: 1 matching, 0 different; 1 of other tenants skipped", "1 of 1 tenant can")
+	m.expect(all, command+"b", kit.ExitFailed, "b is not ready: the signature")
+	m.expect(all, command+"unrecorded", kit.ExitFailed, "no request of the tenant unrecorded")
+	m.expect(all+m.topicRecord("/c", paidBody, "secret-1"), command+"a", kit.ExitFailed, "a is not ready: a failed request")
+	m.expect(all+m.topicRecord("/b", paidBody, "secret-1"), command+"a", kit.ExitFailed, "a is not ready: a failed request")
 }
 
 func TestARequestProvesEachEndpointThatWouldSendItToItsURL(t *testing.T) {
@@ -151,15 +152,15 @@ func TestARequestProvesEachEndpointThatWouldSendItToItsURL(t *testing.T) {
 	m.hook("ci", client.WebhookInput{UID: "two", Filter: "event.data.n == 2"})
 	m.hook("ci", client.WebhookInput{UID: "low", Filter: "event.data.n < 3"})
 	record := func(n string) string { return m.topicRecord("/ci", strings.Replace(paidBody, "1", n, 1), "secret-1") }
-	m.expect(record("1"), compareTopic, exitOK, "ci is not ready: no request was recorded (endpoint two)\n")
-	m.expect(record("1")+record("2"), compareTopic+" --require-ready", exitOK, "2 requests to 3 endpoints")
-	m.expect(record("1")+record("2")+record("3"), compareTopic, exitOK, "ci is not ready: the endpoint's filter rejects")
-	m.expect(m.topicRecord("/ci", paidBody, "secret-2"), compareTopic, exitFailed, "ci is not ready: the signature")
+	m.expect(record("1"), compareTopic, kit.ExitOK, "ci is not ready: no request was recorded (endpoint two)\n")
+	m.expect(record("1")+record("2"), compareTopic+" --require-ready", kit.ExitOK, "2 requests to 3 endpoints")
+	m.expect(record("1")+record("2")+record("3"), compareTopic, kit.ExitOK, "ci is not ready: the endpoint's filter rejects")
+	m.expect(m.topicRecord("/ci", paidBody, "secret-2"), compareTopic, kit.ExitFailed, "ci is not ready: the signature")
 
 	// Another origin is another receiver, which this request does not prove.
 	m.endpoint(client.WebhookInput{TenantID: "ci", URL: "http://127.0.0.1:2002/ci", Secret: "secret-1"})
 	m.hook("other", client.WebhookInput{})
-	m.expect(record("1")+m.topicRecord("/other", paidBody, "secret-1"), compareTopic, exitFailed, "ci is not ready: several endpoints", "other is ready")
+	m.expect(record("1")+m.topicRecord("/other", paidBody, "secret-1"), compareTopic, kit.ExitFailed, "ci is not ready: several endpoints", "other is ready")
 }
 
 func TestCompareNotesAnEventThatOtherEndpointsWouldGet(t *testing.T) {
@@ -171,11 +172,11 @@ func TestCompareNotesAnEventThatOtherEndpointsWouldGet(t *testing.T) {
 	m.hook("a", client.WebhookInput{URL: "/unsubscribed", EventTypes: []string{"user.*"}})
 	m.hook("b", client.WebhookInput{})
 	record := m.topicRecord("/a", paidBody, "secret-1")
-	if out := m.expect(record, compareTopic, exitOK); strings.Contains(out, note) {
+	if out := m.expect(record, compareTopic, kit.ExitOK); strings.Contains(out, note) {
 		t.Errorf("want no note while no other endpoint would get the event:\n%s", out)
 	}
 	m.hook("a", client.WebhookInput{URL: "/wide"})
-	m.expect(record, compareTopic, exitOK, note)
+	m.expect(record, compareTopic, kit.ExitOK, note)
 }
 
 func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
@@ -184,20 +185,20 @@ func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
 	id := m.hook("a", client.WebhookInput{})
 	const command = compareTopic + " --require-ready"
 	signed := func(secrets ...string) string { return m.topicRecord("/a", paidBody, secrets...) }
-	m.expect(signed(), command, exitFailed, "the request is unsigned", "--accept-unsigned")
-	m.expect(signed(), command+" --accept-unsigned", exitOK)
-	m.expect(m.record("/a", paidBody, http.Header{}), command+" --accept-unsigned", exitOK)
-	m.expect(signed("secret-2"), command+" --accept-unsigned", exitFailed, "does not match")
-	m.expect(signed("secret-1", "secret-2"), command, exitFailed, "1 matching", "a secret that Surehook lacks")
+	m.expect(signed(), command, kit.ExitFailed, "the request is unsigned", "--accept-unsigned")
+	m.expect(signed(), command+" --accept-unsigned", kit.ExitOK)
+	m.expect(m.record("/a", paidBody, http.Header{}), command+" --accept-unsigned", kit.ExitOK)
+	m.expect(signed("secret-2"), command+" --accept-unsigned", kit.ExitFailed, "does not match")
+	m.expect(signed("secret-1", "secret-2"), command, kit.ExitFailed, "1 matching", "a secret that Surehook lacks")
 
 	code, out, stderr := run(t, m.environ, "", "webhooks", "rotate-secret", id, "--json")
-	if code != exitOK {
+	if code != kit.ExitOK {
 		t.Fatalf("exit code %d, want a rotation: %s", code, stderr)
 	}
 	current := gjson.Get(out, "secret").Str
-	m.expect(signed("secret-1", current), command, exitOK, "a is ready: 1 endpoint; caution: the previous secret stops signing at 2")
-	m.expect(signed("secret-3", current), command, exitFailed, "a secret that Surehook lacks")
-	m.expect(signed("secret-1"), command, exitFailed, "only with the endpoint's previous secret")
+	m.expect(signed("secret-1", current), command, kit.ExitOK, "a is ready: 1 endpoint; caution: the previous secret stops signing at 2")
+	m.expect(signed("secret-3", current), command, kit.ExitFailed, "a secret that Surehook lacks")
+	m.expect(signed("secret-1"), command, kit.ExitFailed, "only with the endpoint's previous secret")
 }
 
 func TestCompareNotesABodyThatNamesItsEndpoint(t *testing.T) {
@@ -205,9 +206,9 @@ func TestCompareNotesABodyThatNamesItsEndpoint(t *testing.T) {
 	m := startTopicMigration(t)
 	m.hook("a", client.WebhookInput{UID: "0b9f1a527c3e4d1b8a6f2e5d9c4b7a10"})
 	m.hook("b", client.WebhookInput{UID: "1"})
-	m.expect(m.topicRecord("/a", `{"u":"0b9f1a52-7c3e-4d1b-8a6f-2e5d9c4b7a10"}`, "secret-1"), compareTopic, exitOK, "webhook_ids")
-	m.expect(m.topicRecord("/b", `{"hook_id": 1}`, "secret-1"), compareTopic, exitOK, "webhook_ids")
-	if out := m.expect(m.topicRecord("/b", paidBody, "secret-1"), compareTopic, exitOK); strings.Contains(out, "webhook_ids") {
+	m.expect(m.topicRecord("/a", `{"u":"0b9f1a52-7c3e-4d1b-8a6f-2e5d9c4b7a10"}`, "secret-1"), compareTopic, kit.ExitOK, "webhook_ids")
+	m.expect(m.topicRecord("/b", `{"hook_id": 1}`, "secret-1"), compareTopic, kit.ExitOK, "webhook_ids")
+	if out := m.expect(m.topicRecord("/b", paidBody, "secret-1"), compareTopic, kit.ExitOK); strings.Contains(out, "webhook_ids") {
 		t.Errorf("want no note for a number that only equals the uid:\n%s", out)
 	}
 }
@@ -222,10 +223,10 @@ func TestTheSignatureDecidesAmongManyEndpoints(t *testing.T) {
 	for i := range 2001 {
 		rows = append(rows, fmt.Sprintf("u,t%d,%s/webhook,secret-%d", i, unusedOrigin, i))
 	}
-	m.expect("", "webhooks import "+tempFile(t, "all.csv", strings.Join(rows, "\n")), exitOK)
+	m.expect("", "webhooks import "+tempFile(t, "all.csv", strings.Join(rows, "\n")), kit.ExitOK)
 	large := `{"meta":{"topic":"order.paid"},"text":"` + strings.Repeat("a", 250<<10) + `"}`
 	recording := m.topicRecord("/webhook", large, "secret-7") + m.topicRecord("/webhook", paidBody, "secret-2000")
-	out := m.expect(recording, compareTopic+" --json", exitOK)
+	out := m.expect(recording, compareTopic+" --json", kit.ExitOK)
 	got := gjson.Get(out, `[..1.found_by,..2.ready,..2.tenants.#,..2.tenants.#(ready==true)#.tenant_id]`).Raw
 	if want := `["path and signature",false,2001,["t2000","t7"]]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -249,13 +250,13 @@ func TestCompareTakesBuiltInProfiles(t *testing.T) {
 		return m.record("/in", body, http.Header{"User-Agent": {"Old/1"}, prefix + "-id": {"msg_1"}, prefix + "-timestamp": {seconds}, prefix + "-signature": {strings.Join(signatures, " ")}})
 	}
 	enveloped := `{"id":"msg_1","type":"order.paid","timestamp":"` + now.Format(time.RFC3339) + `","data":{}}`
-	m.expect(signed("webhook", enveloped, "standard")+signed("svix", paidBody, "svix")+signed("webhook", paidBody, "svix"), compareTopic+" --require-ready", exitOK, "3 matching")
-	m.expect(signed("webhook", paidBody, "standard"), compareTopic, exitFailed, "set the endpoint's envelope to payload")
-	m.expect(signed("webhook", paidBody, "standard"), compareTopic+" --profile svix", exitOK, "does not have the compared profile")
-	m.expect(signed("svix", enveloped, "svix"), compareTopic+" --profile standard --tenant svix", exitFailed, "the svix profile sends")
-	m.expect(signed("svix", paidBody, "other"), compareTopic+" --tenant svix --ignore-header svix-signature", exitFailed, "does not match")
-	m.expect(signed("svix", paidBody, "other", "svix"), compareTopic, exitOK, "a secret that Surehook lacks")
-	m.expect(signed("svix", paidBody), compareTopic+" --tenant svix", exitFailed, "unsigned")
+	m.expect(signed("webhook", enveloped, "standard")+signed("svix", paidBody, "svix")+signed("webhook", paidBody, "svix"), compareTopic+" --require-ready", kit.ExitOK, "3 matching")
+	m.expect(signed("webhook", paidBody, "standard"), compareTopic, kit.ExitFailed, "set the endpoint's envelope to payload")
+	m.expect(signed("webhook", paidBody, "standard"), compareTopic+" --profile svix", kit.ExitOK, "does not have the compared profile")
+	m.expect(signed("svix", enveloped, "svix"), compareTopic+" --profile standard --tenant svix", kit.ExitFailed, "the svix profile sends")
+	m.expect(signed("svix", paidBody, "other"), compareTopic+" --tenant svix --ignore-header svix-signature", kit.ExitFailed, "does not match")
+	m.expect(signed("svix", paidBody, "other", "svix"), compareTopic, kit.ExitOK, "a secret that Surehook lacks")
+	m.expect(signed("svix", paidBody), compareTopic+" --tenant svix", kit.ExitFailed, "unsigned")
 }
 
 func TestANewDefaultEnvelopeWarnsOfTheCatalog(t *testing.T) {
@@ -263,14 +264,14 @@ func TestANewDefaultEnvelopeWarnsOfTheCatalog(t *testing.T) {
 	m := startMigration(t, "")
 	document := tempFile(t, "api.json", `{"openapi":"3.1.0","webhooks":{"order.paid":{"post":{"requestBody":{"content":{"application/json":{"schema":
 		{"properties":{"type":{"type":"string"},"timestamp":{"type":"string"},"data":{"type":"object","properties":{"x":{}}}}}}}}}}}}`)
-	m.expect("", "event-types import "+document, exitOK)
-	m.expect("", `event-types put whole --example {"type":"whole","data":{}}`, exitOK)
+	m.expect("", "event-types import "+document, kit.ExitOK)
+	m.expect("", `event-types put whole --example {"type":"whole","data":{}}`, kit.ExitOK)
 	const warning = "documented body of order.paid: the default profile, topic, has the payload envelope"
 	file := tempFile(t, "apply.json", `{"profiles":[{"name":"topic","default":true,`+topicProfile[1:]+`]}`)
-	m.expect("", "apply --dry-run -f "+file, exitDrift, warning)
-	m.expect(topicProfile, "profiles put topic -f - --default", exitOK, warning, "--data-path / ")
-	m.expect("", "event-types import "+document, exitOK, "--data-path / ")
-	if out := m.expect(topicProfile, "profiles put next -f - --default --json", exitOK); gjson.Get(out, "warnings").Exists() {
+	m.expect("", "apply --dry-run -f "+file, kit.ExitDrift, warning)
+	m.expect(topicProfile, "profiles put topic -f - --default", kit.ExitOK, warning, "--data-path / ")
+	m.expect("", "event-types import "+document, kit.ExitOK, "--data-path / ")
+	if out := m.expect(topicProfile, "profiles put next -f - --default --json", kit.ExitOK); gjson.Get(out, "warnings").Exists() {
 		t.Errorf("want no warning for the same envelope: %s", out)
 	}
 }

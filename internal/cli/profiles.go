@@ -8,24 +8,25 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
-func (c *cmd) profilesCmd() *cobra.Command {
-	cc := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: group}
+func profilesCmd(c *kit.CLI) *cobra.Command {
+	cc := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: kit.Group}
 	get := &cobra.Command{
-		Use: "get NAME", Short: "Show a custom profile, as a file that put accepts", Args: exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "get NAME", Short: "Show a custom profile, as a file that put accepts", Args: kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			p, err := api.Profiles().Get(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return c.printProfile(p)
+			return printProfile(c, p)
 		}),
 	}
 	all := &cobra.Command{
-		Use: "list", Short: "List custom profiles", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Use: "list", Short: "List custom profiles", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			stored, err := api.Profiles().List(ctx)
 			if err != nil {
 				return err
@@ -37,24 +38,24 @@ func (c *cmd) profilesCmd() *cobra.Command {
 					}
 				}
 			}
-			return list(c, rows, listing[client.Profile]{none: "no custom profiles; add one with surehook profiles put",
-				head: []string{"NAME", "DEFAULT", "ENVELOPE", "SIGNATURES", "UPDATED"}, row: profileRow})
+			return kit.List(c, rows, kit.Listing[client.Profile]{None: "no custom profiles; add one with surehook profiles put",
+				Head: []string{"NAME", "DEFAULT", "ENVELOPE", "SIGNATURES", "UPDATED"}, Row: profileRow})
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete NAME", Short: "Delete a custom profile that no endpoint uses", Args: exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "delete NAME", Short: "Delete a custom profile that no endpoint uses", Args: kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.Profiles().Delete(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "deleted")
+			return c.Did(args[0], "deleted")
 		}),
 	}
-	cc.AddCommand(c.profilePutCmd(), get, all, remove)
+	cc.AddCommand(profilePutCmd(c), get, all, remove)
 	return cc
 }
 
-func profileRow(p client.Profile) []cell {
+func profileRow(p client.Profile) []kit.Cell {
 	isDefault := ""
 	if p.Default {
 		isDefault = "yes"
@@ -63,19 +64,19 @@ func profileRow(p client.Profile) []cell {
 	for _, s := range p.Signatures {
 		headers = append(headers, s.Header)
 	}
-	return []cell{text(p.Name), optional(isDefault), text(string(p.Envelope)), optional(strings.Join(headers, ", ")), stamp(&p.UpdatedAt)}
+	return []kit.Cell{kit.Text(p.Name), kit.Optional(isDefault), kit.Text(string(p.Envelope)), kit.Optional(strings.Join(headers, ", ")), kit.Stamp(&p.UpdatedAt)}
 }
 
-func (c *cmd) printProfile(p client.Profile) error {
-	c.warnAll(p.Warnings)
-	if c.json {
-		return c.out.value(p)
+func printProfile(c *kit.CLI, p client.Profile) error {
+	c.WarnAll(p.Warnings)
+	if c.JSON {
+		return c.Out.Value(p)
 	}
 	p.Warnings = nil
-	return applyfile.WriteYAML(c.env.Stdout, p)
+	return applyfile.WriteYAML(c.Env.Stdout, p)
 }
 
-func (c *cmd) profilePutCmd() *cobra.Command {
+func profilePutCmd(c *kit.CLI) *cobra.Command {
 	var path string
 	var makeDefault bool
 	put := &cobra.Command{
@@ -86,14 +87,14 @@ func (c *cmd) profilePutCmd() *cobra.Command {
 While endpoints use the profile, its envelope, headers, signatures and body_timestamp
 cannot change. Its other settings apply to them at once.`,
 		Example: "  surehook profiles put acme -f acme.yaml\n  surehook profiles put acme -f acme.yaml --default",
-		Args:    exactly("NAME"),
+		Args:    kit.Exactly("NAME"),
 	}
 	f := put.Flags()
 	f.StringVarP(&path, "file", "f", "", "file with the profile, or - for standard input (required)")
 	f.BoolVar(&makeDefault, "default", false, "make it the profile of new endpoints; --default=false ends that (default: as in the file, or unchanged)")
 	_ = put.MarkFlagRequired("file") // it is declared above
-	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		in, err := c.readProfileFile(path)
+	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+		in, err := readProfileFile(c, path)
 		if err != nil {
 			return err
 		}
@@ -104,27 +105,27 @@ cannot change. Its other settings apply to them at once.`,
 		if err != nil {
 			return err
 		}
-		return c.printProfile(p)
+		return printProfile(c, p)
 	})
 	return put
 }
 
 // readProfileFile reads a profile from a YAML or JSON file, or from standard input if path is "-".
-func (c *cmd) readProfileFile(path string) (client.ProfileInput, error) {
-	text, err := c.readProfileText(path)
+func readProfileFile(c *kit.CLI, path string) (client.ProfileInput, error) {
+	text, err := readProfileText(c, path)
 	if err != nil {
-		return client.ProfileInput{}, fail(exitUsage, "", "%s %w", path, err)
+		return client.ProfileInput{}, kit.Fail(kit.ExitUsage, "", "%s %w", path, err)
 	}
 	in, err := applyfile.ParseProfile(path, text)
 	if err != nil {
-		return in, fail(exitUsage, "", "%w", err)
+		return in, kit.Fail(kit.ExitUsage, "", "%w", err)
 	}
 	return in, nil
 }
 
-func (c *cmd) readProfileText(path string) ([]byte, error) {
+func readProfileText(c *kit.CLI, path string) ([]byte, error) {
 	if path != "-" {
 		return yamlfile.ReadFile(path, applyfile.MaxProfileBytes)
 	}
-	return yamlfile.ReadAll(c.env.Stdin, applyfile.MaxProfileBytes)
+	return yamlfile.ReadAll(c.Env.Stdin, applyfile.MaxProfileBytes)
 }

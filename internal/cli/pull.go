@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
@@ -28,7 +29,7 @@ type pullFlags struct {
 	limit   int
 }
 
-func (c *cmd) pullCmd() *cobra.Command {
+func pullCmd(c *kit.CLI) *cobra.Command {
 	var f pullFlags
 	cc := &cobra.Command{
 		Use:   "pull WEBHOOK",
@@ -40,16 +41,16 @@ set. After an interruption, the next run repeats at most one page.
 Each line shows the event's ID, type and body. --json prints the whole item.
 --follow waits for new events and reconnects if the server is unavailable.`,
 		Example: "  surehook endpoints create --pull --type 'order.*'\n  surehook pull whk_01… --follow --json",
-		Args:    exactly("WEBHOOK"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args:    kit.Exactly("WEBHOOK"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.tenant != "" && !f.session {
-				return usage("--tenant requires --session")
+				return kit.Usage("--tenant requires --session")
 			}
 			in := client.WebhookInbox(args[0])
 			if f.session {
 				in = client.SessionInbox(args[0], f.tenant)
 			}
-			return c.pull(ctx, api, in, f)
+			return pull(ctx, c, api, in, f)
 		}),
 	}
 	fl := cc.Flags()
@@ -62,7 +63,7 @@ Each line shows the event's ID, type and body. --json prints the whole item.
 }
 
 // pull prints page after page. Asking for the next one acknowledges the last.
-func (c *cmd) pull(ctx context.Context, api *client.Client, in client.Inbox, f pullFlags) error {
+func pull(ctx context.Context, c *kit.CLI, api *client.Client, in client.Inbox, f pullFlags) error {
 	var next string
 	printed := 0
 	for {
@@ -74,7 +75,7 @@ func (c *cmd) pull(ctx context.Context, api *client.Client, in client.Inbox, f p
 			req.Limit = min(f.limit-printed, 100)
 		}
 		page, err := api.Pull(ctx, in, req)
-		if again, gap := c.pullAgain(ctx, err, f.follow); again {
+		if again, gap := shouldPullAgain(ctx, c, err, f.follow); again {
 			if gap != "" {
 				next = gap
 			}
@@ -87,7 +88,7 @@ func (c *cmd) pull(ctx context.Context, api *client.Client, in client.Inbox, f p
 			return err
 		}
 		for _, it := range page.Items {
-			if err := c.printPulled(it); err != nil {
+			if err := printPulled(c, it); err != nil {
 				return err
 			}
 		}
@@ -99,27 +100,27 @@ func (c *cmd) pull(ctx context.Context, api *client.Client, in client.Inbox, f p
 			}
 		}
 		if (f.limit > 0 && printed >= f.limit) || (!page.More && !f.follow) {
-			if printed == 0 && !c.json {
-				c.hint("The inbox is empty. Use --follow to wait for events.")
+			if printed == 0 && !c.JSON {
+				c.Hint("The inbox is empty. Use --follow to wait for events.")
 			}
 			return nil
 		}
 	}
 }
 
-// pullAgain tells whether a pull that failed is to be made again, and from where.
-func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool, from string) {
+// shouldPullAgain tells whether a pull that failed is to be made again, and from where.
+func shouldPullAgain(ctx context.Context, c *kit.CLI, err error, follow bool) (again bool, from string) {
 	p, answered := errors.AsType[*client.Problem](err)
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return false, ""
 	case answered && p.Code == "cursor_expired" && p.Details.NextCursor != "":
-		c.say("%s", p.Detail) // told, and gone on
+		c.Say("%s", p.Detail) // told, and gone on
 		return true, p.Details.NextCursor
 	case answered && p.Status != 503 && p.Status != 429 || !follow:
 		return false, ""
 	}
-	c.say("%s; retrying", err)
+	c.Say("%s; retrying", err)
 	select {
 	case <-ctx.Done():
 		return false, ""
@@ -128,15 +129,15 @@ func (c *cmd) pullAgain(ctx context.Context, err error, follow bool) (again bool
 	}
 }
 
-func (c *cmd) printPulled(it client.Pulled) error {
-	if c.json {
+func printPulled(c *kit.CLI, it client.Pulled) error {
+	if c.JSON {
 		var line bytes.Buffer
 		if err := rawjson.Encode(&line, &it, &it.Body); err != nil {
 			return err
 		}
-		_, err := io.WriteString(c.out.w, c.out.jsonText(line.Bytes()))
+		_, err := io.WriteString(c.Out.W, c.Out.JSONText(line.Bytes()))
 		return err
 	}
-	c.out.line("%s %s %s", it.ID, it.Type, verbatim(strings.NewReplacer("\n", " ", "\r", " ").Replace(c.out.jsonText(it.Body))))
+	c.Out.Line("%s %s %s", it.ID, it.Type, kit.Verbatim(strings.NewReplacer("\n", " ", "\r", " ").Replace(c.Out.JSONText(it.Body))))
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 func TestControlsInJSONAreEscapedOnlyOnATerminal(t *testing.T) {
@@ -14,9 +15,9 @@ func TestControlsInJSONAreEscapedOnlyOnATerminal(t *testing.T) {
 	for terminal, want := range map[bool]string{false: body, true: `"\u009b\u202e\udb40\udc41"`} {
 		for _, asJSON := range []bool{false, true} {
 			var out bytes.Buffer
-			c := &cmd{env: Env{Stdout: &out, StdoutTerminal: terminal}, json: asJSON}
-			c.out = c.output()
-			if err := c.printPulled(client.Pulled{Body: json.RawMessage(body)}); err != nil || !strings.Contains(out.String(), want) {
+			c := &kit.CLI{Env: Env{Stdout: &out, StdoutTerminal: terminal}, JSON: asJSON}
+			c.Out = c.Output()
+			if err := printPulled(c, client.Pulled{Body: json.RawMessage(body)}); err != nil || !strings.Contains(out.String(), want) {
 				t.Errorf("terminal %v: %q, %v", terminal, &out, err)
 			}
 		}

@@ -13,16 +13,17 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
 
 // openRecording opens the file of listen --record. Requests can carry credentials, so a new file
 // is private. An existing one that is not gets a warning, or is refused if hasSecrets is set.
-func (c *cmd) openRecording(path string, hasSecrets bool) (*os.File, error) {
+func openRecording(c *kit.CLI, path string, hasSecrets bool) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fail(exitUsage, "", "--record: %w", err)
+		return nil, kit.Fail(kit.ExitUsage, "", "--record: %w", err)
 	}
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o044 == 0 || runtime.GOOS == "windows" {
@@ -30,9 +31,9 @@ func (c *cmd) openRecording(path string, hasSecrets bool) (*os.File, error) {
 	}
 	if hasSecrets {
 		_ = f.Close() // nothing was written
-		return nil, fail(exitUsage, "run chmod 600 on it, or name a new file", "--record: other users can read this file, and the profile's requests carry the secret")
+		return nil, kit.Fail(kit.ExitUsage, "run chmod 600 on it, or name a new file", "--record: other users can read this file, and the profile's requests carry the secret")
 	}
-	c.warn("other users can read the --record file, which gets any credentials in the requests; run chmod 600 on it")
+	c.Warn("other users can read the --record file, which gets any credentials in the requests; run chmod 600 on it")
 	return f, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -27,18 +28,18 @@ func testRecoverAdminKey(t *testing.T, database []string) {
 		return out
 	}
 	for range 2 { // the first call must not create a store
-		issue(exitNotFound, "there is no store in")
+		issue(kit.ExitNotFound, "there is no store in")
 	}
 	if files, err := os.ReadDir(data); err != nil || len(files) > 0 {
 		t.Fatal(files, err)
 	}
 	s := serve(t, data, append([]string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, database...))
 	if database == nil {
-		issue(exitFailed, "stop that process first")
+		issue(kit.ExitFailed, "stop that process first")
 		s.stop(os.Interrupt)
 	}
 	var issued struct{ ID, Key string }
-	if err := json.Unmarshal([]byte(issue(exitOK, "")), &issued); err != nil {
+	if err := json.Unmarshal([]byte(issue(kit.ExitOK, "")), &issued); err != nil {
 		t.Fatal(err)
 	}
 	if database == nil {

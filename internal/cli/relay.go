@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/store/postgres"
@@ -31,7 +32,7 @@ const (
 // health check shares the relay's environment, but not its flags.
 const relayAddressFile = "relay.address"
 
-func (c *cmd) relayCmd() *cobra.Command {
+func relayCmd(c *kit.CLI) *cobra.Command {
 	var file, adminAddr, sample string
 	var check bool
 	relay := &cobra.Command{
@@ -47,38 +48,38 @@ failed deliveries, run:
 
 The configuration is reloaded when the file changes, or on SIGHUP.`,
 		Example: "  surehook relay --config relay.yaml --validate-only\n  surehook relay --config relay.yaml --check traefik.log\n  surehook relay --config relay.yaml --data /var/lib/surehook-relay\n  tail -F traefik.log | surehook relay --config relay.yaml",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
-			file = cmp.Or(file, c.env.getenv(relayConfigEnv))
+			file = cmp.Or(file, c.Env.Getenv(relayConfigEnv))
 			sampled := cc.Flags().Changed("check")
 			if file == "" && sampled {
-				return c.relayCheck(cc.Context(), sample, &relayconfig.Config{})
+				return relayCheck(cc.Context(), c, sample, &relayconfig.Config{})
 			}
 			if file == "" {
-				return fail(exitUsage, "surehook relay --config relay.yaml", "--config is required")
+				return kit.Fail(kit.ExitUsage, "surehook relay --config relay.yaml", "--config is required")
 			}
 			var secretNames []string
 			parsed, err := relayconfig.Load(file, func(name string) (string, bool) {
 				secretNames = append(secretNames, name)
-				return c.env.lookup(name)
+				return c.Env.Lookup(name)
 			})
 			if err != nil {
-				return fail(exitUsage, "nothing was started", "%w", err)
+				return kit.Fail(kit.ExitUsage, "nothing was started", "%w", err)
 			}
 			for _, w := range parsed.Warnings {
-				c.say("%s line %d: %s %s", file, w.Line, w.Path, w.Message)
+				c.Say("%s line %d: %s %s", file, w.Line, w.Path, w.Message)
 			}
 			if check {
-				return c.relayIsValid(file, parsed)
+				return relayIsValid(c, file, parsed)
 			}
 			if sampled {
-				return c.relayCheck(cc.Context(), sample, parsed)
+				return relayCheck(cc.Context(), c, sample, parsed)
 			}
-			cfg, err := c.relaySettings(cc, adminAddr, secretNames)
+			cfg, err := relaySettings(c, cc, adminAddr, secretNames)
 			if err != nil {
-				return fail(exitUsage, "see surehook relay --help", "%w", err)
+				return kit.Fail(kit.ExitUsage, "see surehook relay --help", "%w", err)
 			}
-			return c.relay(cc, cfg, parsed)
+			return runRelay(c, cc, cfg, parsed)
 		},
 	}
 	relay.Flags().StringVarP(&file, "config", "c", "", "relay configuration file, YAML or JSON (required, except with --check) ["+relayConfigEnv+"]")
@@ -86,9 +87,9 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 	relay.Flags().BoolVar(&check, "validate-only", false, "validate the configuration and exit with 0 if it is valid, or 2 if not")
 	relay.Flags().StringVar(&sample, "check", "", "count the audit lines in a log `file` (- for standard input) and who would get them; sends nothing, and exits with 1 if there are none")
 	config.AddFlags(relay.Flags(), relayDefaults)
-	offer(relay, "sync", "full", "normal")
-	offer(relay, "log-level", "debug", "info", "warn", "error")
-	offer(relay, "log-format", "json", "text")
+	kit.Offer(relay, "sync", "full", "normal")
+	kit.Offer(relay, "log-level", "debug", "info", "warn", "error")
+	kit.Offer(relay, "log-format", "json", "text")
 	relay.MarkFlagsMutuallyExclusive("admin-addr", "listen")
 	relay.MarkFlagsMutuallyExclusive("check", "validate-only")
 	relay.Flags().SortFlags = false
@@ -97,17 +98,17 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 
 // relaySettings loads the settings of the process. secretNames are the variables that
 // the relay's file refers to, which must not be reported as unknown.
-func (c *cmd) relaySettings(cc *cobra.Command, adminAddr string, secretNames []string) (config.Config, error) {
+func relaySettings(c *kit.CLI, cc *cobra.Command, adminAddr string, secretNames []string) (config.Config, error) {
 	from := "--admin-addr"
-	if adminAddr == "" && !cc.Flags().Changed("listen") && c.env.getenv("SUREHOOK_LISTEN") == "" {
-		from, adminAddr = relayAddrEnv, c.env.getenv(relayAddrEnv)
+	if adminAddr == "" && !cc.Flags().Changed("listen") && c.Env.Getenv("SUREHOOK_LISTEN") == "" {
+		from, adminAddr = relayAddrEnv, c.Env.Getenv(relayAddrEnv)
 	}
 	if adminAddr != "" {
 		if err := cc.Flags().Set("listen", adminAddr); err != nil {
 			return config.Config{}, err
 		}
 	}
-	cfg, err := config.Load(config.Source{Environ: c.env.Environ, Flags: cc.Flags(), Defaults: relayDefaults, Warn: c.warn, OtherVariables: secretNames})
+	cfg, err := config.Load(config.Source{Environ: c.Env.Environ, Flags: cc.Flags(), Defaults: relayDefaults, Warn: c.Warn, OtherVariables: secretNames})
 	problems, _ := errors.AsType[config.Problems](err)
 	for i := range problems {
 		if problems[i].Option == "listen" && adminAddr != "" {
@@ -117,16 +118,16 @@ func (c *cmd) relaySettings(cc *cobra.Command, adminAddr string, secretNames []s
 	return cfg, err
 }
 
-func (c *cmd) relayIsValid(file string, r *relayconfig.Config) error {
-	if c.json {
-		return c.out.value(map[string]any{"valid": true, "sources": len(r.Sources), "subscribers": len(r.Subscribers), "enrichments": len(r.Enrichments)})
+func relayIsValid(c *kit.CLI, file string, r *relayconfig.Config) error {
+	if c.JSON {
+		return c.Out.Value(map[string]any{"valid": true, "sources": len(r.Sources), "subscribers": len(r.Subscribers), "enrichments": len(r.Enrichments)})
 	}
-	c.out.line("%s is valid: %s, %s, %s", file, plural(len(r.Sources), "source", "sources"), plural(len(r.Enrichments), "enrichment", "enrichments"),
-		plural(len(r.Subscribers), "subscriber", "subscribers"))
+	c.Out.Line("%s is valid: %s, %s, %s", file, kit.Plural(len(r.Sources), "source", "sources"), kit.Plural(len(r.Enrichments), "enrichment", "enrichments"),
+		kit.Plural(len(r.Subscribers), "subscriber", "subscribers"))
 	return nil
 }
 
-func (c *cmd) relay(cc *cobra.Command, cfg config.Config, parsed *relayconfig.Config) error {
+func runRelay(c *kit.CLI, cc *cobra.Command, cfg config.Config, parsed *relayconfig.Config) error {
 	where := cfg.Data
 	if cfg.Database != "" {
 		place, err := postgres.Address(cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema})
@@ -135,20 +136,20 @@ func (c *cmd) relay(cc *cobra.Command, cfg config.Config, parsed *relayconfig.Co
 		}
 		where = "PostgreSQL at " + place
 	}
-	opt := app.Options{Version: c.version, Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: func(line string) { c.say("%s", line) },
-		Environ: func() []string { return c.env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.env.lookup, Stdin: c.env.Stdin}}
+	opt := app.Options{Version: c.Version, Log: c.Env.Stderr, Text: c.Env.StderrTerminal, Notice: func(line string) { c.Say("%s", line) },
+		Environ: func() []string { return c.Env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.Env.Lookup, Stdin: c.Env.Stdin}}
 	addressFile := filepath.Join(cfg.Data, relayAddressFile)
 	recorded := false
 	err := app.Run(cc.Context(), cfg, opt, func(a *app.App) {
 		// A failure is no error, because a relay on PostgreSQL needs no data directory.
 		recorded = os.WriteFile(addressFile, []byte(a.Addr.String()), 0o600) == nil
-		c.say("surehook relay %s listens on http://%s, data in %s", c.version, a.Addr, where)
+		c.Say("surehook relay %s listens on http://%s, data in %s", c.Version, a.Addr, where)
 	})
 	if recorded {
 		_ = os.Remove(addressFile) // nothing listens at a leftover address
 	}
 	if _, bad := errors.AsType[*relayconfig.Problems](err); bad {
-		return fail(exitUsage, "", "%w", err)
+		return kit.Fail(kit.ExitUsage, "", "%w", err)
 	}
 	return err
 }

@@ -5,35 +5,36 @@ import (
 	"os"
 	"slices"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/relay"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
 )
 
 // relayCheck reports what the relay would do with the sample at path.
-func (c *cmd) relayCheck(ctx context.Context, path string, cfg *relayconfig.Config) error {
+func relayCheck(ctx context.Context, c *kit.CLI, path string, cfg *relayconfig.Config) error {
 	if path == "" {
-		return usage("--check needs a file, or - for standard input")
+		return kit.Usage("--check needs a file, or - for standard input")
 	}
-	in, name := c.env.Stdin, "standard input"
+	in, name := c.Env.Stdin, "standard input"
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
-			return usage("--check: %w", err)
+			return kit.Usage("--check: %w", err)
 		}
 		defer func() { _ = f.Close() }() // read only
 		in, name = f, path
 	}
 	report, err := relay.Check(ctx, in, sampleSource(path, cfg.Sources), cfg)
 	if err != nil {
-		return usage("--check: %w", err)
+		return kit.Usage("--check: %w", err)
 	}
-	if c.json {
-		err = c.out.value(report)
+	if c.JSON {
+		err = c.Out.Value(report)
 	} else {
-		c.printRelayReport(name, report)
+		printRelayReport(c, name, report)
 	}
 	if err == nil && report.AuditLines == 0 {
-		return errSilent
+		return kit.ErrSilent
 	}
 	return err
 }
@@ -60,22 +61,22 @@ func sameLog(a, b string) bool {
 	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
-func (c *cmd) printRelayReport(name string, r *relay.Report) {
-	c.out.line("%s: %s in %s", name, plural(r.AuditLines, "audit line", "audit lines"), plural(r.Lines, "line", "lines"))
+func printRelayReport(c *kit.CLI, name string, r *relay.Report) {
+	c.Out.Line("%s: %s in %s", name, kit.Plural(r.AuditLines, "audit line", "audit lines"), kit.Plural(r.Lines, "line", "lines"))
 	if r.Rejected+r.Malformed+r.TooLong > 0 {
-		c.out.line("  ignored: %d rejected, %d malformed, %d too long", r.Rejected, r.Malformed, r.TooLong)
+		c.Out.Line("  ignored: %d rejected, %d malformed, %d too long", r.Rejected, r.Malformed, r.TooLong)
 	}
 	if r.AuditLines > 0 {
-		c.printRecipients(r)
+		printRecipients(c, r)
 	}
 	for _, note := range r.Notes {
-		c.out.line("note: %s", note)
+		c.Out.Line("note: %s", note)
 	}
 }
 
-func (c *cmd) printRecipients(r *relay.Report) {
+func printRecipients(c *kit.CLI, r *relay.Report) {
 	if len(r.Subscribers) == 0 {
-		c.out.line("  no subscribers; name them in a file with --config to see who would get the events")
+		c.Out.Line("  no subscribers; name them in a file with --config to see who would get the events")
 		return
 	}
 	for _, s := range r.Subscribers {
@@ -83,9 +84,9 @@ func (c *cmd) printRecipients(r *relay.Report) {
 		if !s.Enabled {
 			paused = " once it is enabled"
 		}
-		c.out.line("  %s would get %s%s", s.ID, plural(s.Events, "event", "events"), paused)
+		c.Out.Line("  %s would get %s%s", s.ID, kit.Plural(s.Events, "event", "events"), paused)
 	}
 	if r.Unmatched > 0 {
-		c.out.line("  no filter matches %s", plural(r.Unmatched, "event", "events"))
+		c.Out.Line("  no filter matches %s", kit.Plural(r.Unmatched, "event", "events"))
 	}
 }

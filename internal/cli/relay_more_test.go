@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -223,13 +224,13 @@ func TestRelayRefusals(t *testing.T) {
 	}
 	b.write(subscriber + "relay: {admin_token_env: WOLF_TOKEN}\n")
 	b.start()
-	if code, errs := ask("nobody"); code != exitNotFound || !strings.Contains(errs, "no such subscriber") || strings.Contains(errs, "endpoint") {
+	if code, errs := ask("nobody"); code != kit.ExitNotFound || !strings.Contains(errs, "no such subscriber") || strings.Contains(errs, "endpoint") {
 		t.Error(code, errs)
 	}
 	b.end()
 	b.write(subscriber)
 	b.start()
-	if code, errs := ask("siem"); code != exitRefused || !strings.Contains(errs, "set relay.admin_token_env") || strings.Contains(errs, "keys list") {
+	if code, errs := ask("siem"); code != kit.ExitRefused || !strings.Contains(errs, "set relay.admin_token_env") || strings.Contains(errs, "keys list") {
 		t.Error(code, errs)
 	}
 	b.end()

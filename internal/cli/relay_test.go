@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -434,14 +435,14 @@ func TestRelayCommand(t *testing.T) {
 	}
 	for _, args := range [][]string{{"relay", "--config", bad, "--validate-only"}, {"relay", "--config", bad, "--data", filepath.Join(b.dir, "x")}} {
 		code, out, errs := run(t, nil, "", args...)
-		if code != exitUsage || out != "" || !strings.Contains(errs, "line 1: sources[0].nope") || !strings.Contains(errs, "subscribers[0].url") || !strings.Contains(errs, "secret_env") {
+		if code != kit.ExitUsage || out != "" || !strings.Contains(errs, "line 1: sources[0].nope") || !strings.Contains(errs, "subscribers[0].url") || !strings.Contains(errs, "secret_env") {
 			t.Errorf("%v: %d %s%s", args, code, out, errs)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(b.dir, "x")); err == nil {
 		t.Error("a file that is wrong made a data directory")
 	}
-	if code, _, errs := run(t, nil, "", "relay"); code != exitUsage || !strings.Contains(errs, "--config is required") {
+	if code, _, errs := run(t, nil, "", "relay"); code != kit.ExitUsage || !strings.Contains(errs, "--config is required") {
 		t.Error(code, errs)
 	}
 	b.file(`id: siem, url: "http://127.0.0.1:9/in", secret_env: WOLF_SECRET`)

@@ -13,10 +13,11 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-func (c *cmd) restoreCmd() *cobra.Command {
+func restoreCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	var force bool
 	restore := &cobra.Command{
@@ -31,11 +32,11 @@ the backup was taken.
 Deliveries that were pending in the backup are sent again with the same webhook-id.
 Events accepted after the backup are missing: publish them again with their original IDs.`,
 		Example: "  surehook restore --data /var/lib/surehook /backup/surehook-2026-01-14.db",
-		Args:    exactly("FILE"),
+		Args:    kit.Exactly("FILE"),
 		RunE: func(cc *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(cc.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return c.restore(ctx, data, args[0], force)
+			return restore(ctx, c, data, args[0], force)
 		},
 	}
 	dataFlags(restore, &data, nil)
@@ -43,21 +44,21 @@ Events accepted after the backup are missing: publish them again with their orig
 	return restore
 }
 
-func (c *cmd) restore(ctx context.Context, data dataLocation, from string, force bool) error {
-	cfg, err := c.fileConfig(data, "pg_restore with a backup from pg_dump --format=custom --schema=%s")
+func restore(ctx context.Context, c *kit.CLI, data dataLocation, from string, force bool) error {
+	cfg, err := fileConfig(c, data, "pg_restore with a backup from pg_dump --format=custom --schema=%s")
 	if err != nil {
 		return err
 	}
 	to := filepath.Join(cfg.Data, app.StoreFile)
-	show, end := c.bar("MiB copied")
+	show, end := c.Bar("MiB copied")
 	kept, err := sqlite.RestoreFile(ctx, from, to, force, show)
 	end()
 	switch code := surehook.CodeOf(err); {
 	case err == nil:
 	case code == surehook.NotFound:
-		return fail(exitNotFound, "", "%w", err)
+		return kit.Fail(kit.ExitNotFound, "", "%w", err)
 	case code == surehook.Conflict && !force:
-		return fail(exitFailed, "stop the server and use --force to replace its database; the old file is kept", "%w", err)
+		return kit.Fail(kit.ExitFailed, "stop the server and use --force to replace its database; the old file is kept", "%w", err)
 	default:
 		return local(err)
 	}
@@ -65,18 +66,18 @@ func (c *cmd) restore(ctx context.Context, data dataLocation, from string, force
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.out.value(map[string]any{"file": to, "bytes": info.Size(), "kept": kept})
+	if c.JSON {
+		return c.Out.Value(map[string]any{"file": to, "bytes": info.Size(), "kept": kept})
 	}
-	c.out.line("restored %s from %s (%d bytes)", to, from, info.Size())
+	c.Out.Line("restored %s from %s (%d bytes)", to, from, info.Size())
 	if kept != "" {
-		c.out.line("the previous database was saved as %s; delete it when you no longer need it", kept)
+		c.Out.Line("the previous database was saved as %s; delete it when you no longer need it", kept)
 	}
 	if _, err := os.Stat(filepath.Join(cfg.Data, app.KeyFile)); errors.Is(err, fs.ErrNotExist) && cfg.MasterKey == "" && cfg.MasterKeyFile == "" {
-		c.out.line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
+		c.Out.Line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
-	c.out.line("to keep the events since the backup, first follow \"After a restore\" in docs/backup.md")
-	c.out.line("next: surehook serve --data %s", cfg.Data)
-	c.out.line("deliveries pending in the backup will be sent again with the same webhook-id")
+	c.Out.Line("to keep the events since the backup, first follow \"After a restore\" in docs/backup.md")
+	c.Out.Line("next: surehook serve --data %s", cfg.Data)
+	c.Out.Line("deliveries pending in the backup will be sent again with the same webhook-id")
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // A backup is put back after more was published: what was still to do at its
@@ -48,11 +50,11 @@ func TestRestore(t *testing.T) {
 	}
 	close(release)
 	publish(s, "evt_after")
-	restore(exitFailed, "another surehook process", "--force")
+	restore(kit.ExitFailed, "another surehook process", "--force")
 	if code := s.stop(syscall.SIGTERM); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, &s.output)
 	}
-	restore(exitFailed, "use --force to replace")
+	restore(kit.ExitFailed, "use --force to replace")
 	var r struct{ File, Kept string }
 	if err := json.Unmarshal([]byte(restore(0, "", "--force", "--json")), &r); err != nil || r.File != filepath.Join(data, "surehook.db") {
 		t.Fatal(r, err)
@@ -75,5 +77,5 @@ func TestRestore(t *testing.T) {
 		t.Error("it doesn't say what to do:", out)
 	}
 	backup += ".nowhere"
-	restore(exitNotFound, "does not exist")
+	restore(kit.ExitNotFound, "does not exist")
 }

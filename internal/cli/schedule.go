@@ -7,22 +7,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-func (c *cmd) eventCancelCmd() *cobra.Command {
+func eventCancelCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	cc := &cobra.Command{
-		Use: "cancel ID", Short: "Cancel a scheduled event before its delivery time", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "cancel ID", Short: "Cancel a scheduled event before its delivery time", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			ev, err := api.CancelEvent(ctx, tenant, args[0])
 			if err != nil {
 				return err
 			}
-			if c.json {
-				return c.out.value(ev)
+			if c.JSON {
+				return c.Out.Value(ev)
 			}
-			c.out.line("%s canceled", ev.ID)
+			c.Out.Line("%s canceled", ev.ID)
 			return nil
 		}),
 	}
@@ -40,7 +41,7 @@ func deliveryTime(text string, now time.Time) (string, error) {
 	}
 	at, err := parse.Time(text)
 	if err != nil {
-		return "", usage("--deliver-at %s, or give a duration such as 2h", err)
+		return "", kit.Usage("--deliver-at %s, or give a duration such as 2h", err)
 	}
 	return at.Format(time.RFC3339Nano), nil
 }
@@ -48,7 +49,7 @@ func deliveryTime(text string, now time.Time) (string, error) {
 // scheduleSummary describes a scheduled or canceled event in a list. It is empty for other events.
 func scheduleSummary(e client.Event) string {
 	if e.Status == "scheduled" {
-		return "scheduled for " + moment(e.DeliverAt)
+		return "scheduled for " + kit.Moment(e.DeliverAt)
 	}
 	return e.Status
 }

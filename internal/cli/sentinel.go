@@ -11,27 +11,28 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) sentinelCmd() *cobra.Command {
-	all := &cobra.Command{Use: "sentinel", Aliases: []string{"sentinels"}, Short: "Manage sentinels: temporary subscriptions to a subject", RunE: group,
+func sentinelCmd(c *kit.CLI) *cobra.Command {
+	all := &cobra.Command{Use: "sentinel", Aliases: []string{"sentinels"}, Short: "Manage sentinels: temporary subscriptions to a subject", RunE: kit.Group,
 		Long: `A sentinel is a temporary subscription to a pull request or another subject. Matching
 events stay in a session's inbox until they are pulled. To create a sentinel that
 delivers to a URL, use POST /sentinels.`}
-	all.AddCommand(c.sentinelWatchCmd(), c.sentinelListCmd(), c.sentinelStatusCmd(), c.sentinelRmCmd(), c.sentinelPollCmd(), c.sentinelProvidersCmd())
+	all.AddCommand(sentinelWatchCmd(c), sentinelListCmd(c), sentinelStatusCmd(c), sentinelRmCmd(c), sentinelPollCmd(c), sentinelProvidersCmd(c))
 	return all
 }
 
 const sessionEnv = "SUREHOOK_SESSION"
 
-func (c *cmd) sentinelWatchCmd() *cobra.Command {
+func sentinelWatchCmd(c *kit.CLI) *cobra.Command {
 	var in client.SentinelInput
 	run := func(ctx context.Context, api *client.Client) error {
 		if in.SessionID == "" {
-			in.SessionID = c.env.getenv(sessionEnv)
+			in.SessionID = c.Env.Getenv(sessionEnv)
 		}
 		if in.SessionID == "" {
-			return fail(exitUsage, "set the session that will pull the events with --session or "+sessionEnv, "missing session ID")
+			return kit.Fail(kit.ExitUsage, "set the session that will pull the events with --session or "+sessionEnv, "missing session ID")
 		}
 		if in.Until == "closed" {
 			in.Until = "subject_terminal"
@@ -44,11 +45,11 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		c.warnAll(made.Warnings)
-		if err := c.sentinel(made); err != nil {
+		c.WarnAll(made.Warnings)
+		if err := sentinel(c, made); err != nil {
 			return err
 		}
-		c.hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", in.SessionID, made.ID)
+		c.Hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", in.SessionID, made.ID)
 		return nil
 	}
 	watch := &cobra.Command{
@@ -57,18 +58,18 @@ func (c *cmd) sentinelWatchCmd() *cobra.Command {
 		Long: `Watch a subject. A trailing * matches a prefix: github:octocat/* matches all of
 octocat's repositories and their pull requests.`,
 		Example: "  surehook sentinel watch github:octocat/hello-world#7 --session s1\n  surehook sentinel watch pr https://github.com/octocat/hello-world/pull/7 --session s1 --urgency interrupt",
-		Args:    exactly("SUBJECT"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args:    kit.Exactly("SUBJECT"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if in.Subject = args[0]; strings.HasPrefix(args[0], "https://") || strings.HasPrefix(args[0], "http://") {
-				return fail(exitUsage, "for a pull request: surehook sentinel watch pr URL", "SUBJECT must not be a URL")
+				return kit.Fail(kit.ExitUsage, "for a pull request: surehook sentinel watch pr URL", "SUBJECT must not be a URL")
 			}
 			return run(ctx, api)
 		}),
 	}
 	pr := &cobra.Command{
-		Use: "pr URL", Short: "Watch a GitHub pull request", Args: exactly("URL"),
+		Use: "pr URL", Short: "Watch a GitHub pull request", Args: kit.Exactly("URL"),
 		Example: "  surehook sentinel watch pr https://github.com/octocat/hello-world/pull/7 --session s1",
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			in.PRURL = args[0]
 			return run(ctx, api)
 		}),
@@ -96,26 +97,26 @@ func watchFlags(cc *cobra.Command, in *client.SentinelInput) {
 	f.StringVar(&in.Provider, "provider", "", "event source: webhook (default) or local-gh; see surehook sentinel providers")
 	f.StringVar(&in.Group, "group", "", "group name for organizing sentinels")
 	f.StringVar(&in.Label, "label", "", "display name")
-	offer(cc, "urgency", "fyi", "next-turn", "steer", "interrupt")
-	offer(cc, "until", "subject_terminal", "closed", "never")
-	offer(cc, "provider", "webhook", "local-gh")
+	kit.Offer(cc, "urgency", "fyi", "next-turn", "steer", "interrupt")
+	kit.Offer(cc, "until", "subject_terminal", "closed", "never")
+	kit.Offer(cc, "provider", "webhook", "local-gh")
 }
 
 // sentinel shows one.
-func (c *cmd) sentinel(s client.Sentinel) error {
-	if c.json {
-		return c.out.value(s)
+func sentinel(c *kit.CLI, s client.Sentinel) error {
+	if c.JSON {
+		return c.Out.Value(s)
 	}
 	var match []string
 	for _, m := range s.Match {
-		one := printable(m.Subject)
+		one := kit.Printable(m.Subject)
 		if len(m.Types) > 0 {
-			one += " (" + printable(strings.Join(m.Types, ", ")) + ")"
+			one += " (" + kit.Printable(strings.Join(m.Types, ", ")) + ")"
 		}
 		match = append(match, one)
 	}
-	return c.out.fields("id", s.ID, "status", s.Status, "watches", strings.Join(match, "; "), "until", until(s.Until), "target", target(s.Target), "urgency", s.Target.Urgency, "provider", s.Provider,
-		"group", printable(s.Group), "label", printable(s.Label), "events", strconv.FormatInt(s.EventCount, 10), "last event", millis(s.LastEventTs), "last error", printable(s.LastError),
+	return c.Out.Fields("id", s.ID, "status", s.Status, "watches", strings.Join(match, "; "), "until", until(s.Until), "target", target(s.Target), "urgency", s.Target.Urgency, "provider", s.Provider,
+		"group", kit.Printable(s.Group), "label", kit.Printable(s.Label), "events", strconv.FormatInt(s.EventCount, 10), "last event", millis(s.LastEventTs), "last error", kit.Printable(s.LastError),
 		"deliveries", delivered(s.DeliveryStatus), "created", millis(s.CreatedTs))
 }
 
@@ -124,16 +125,16 @@ func until(u client.SentinelUntil) string {
 	case "at":
 		return millis(u.MS)
 	case "count":
-		return plural(int(u.N), "event", "events")
+		return kit.Plural(int(u.N), "event", "events")
 	}
 	return u.Kind
 }
 
 func target(t client.SentinelTarget) string {
 	if t.Kind == "session" {
-		return "session " + printable(t.SessionID)
+		return "session " + kit.Printable(t.SessionID)
 	}
-	return t.Kind + " " + printable(t.URL)
+	return t.Kind + " " + kit.Printable(t.URL)
 }
 
 func delivered(d *client.SentinelDelivered) string {
@@ -142,7 +143,7 @@ func delivered(d *client.SentinelDelivered) string {
 	}
 	out := fmt.Sprintf("%d pending, %d dead, last %s", d.Active, d.Dead, d.LastStatus)
 	if d.LastError != "" {
-		out += ": " + printable(d.LastError)
+		out += ": " + kit.Printable(d.LastError)
 	}
 	return out
 }
@@ -152,27 +153,27 @@ func millis(ms int64) string {
 	if ms == 0 {
 		return ""
 	}
-	return clock(time.UnixMilli(ms))
+	return kit.Clock(time.UnixMilli(ms))
 }
 
-func (c *cmd) sentinelListCmd() *cobra.Command {
+func sentinelListCmd(c *kit.CLI) *cobra.Command {
 	var f client.SentinelFilter
 	var limit int
 	cc := &cobra.Command{
-		Use: "list", Short: "List sentinels, newest first", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Use: "list", Short: "List sentinels, newest first", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			f.Limit = limit
-			return list(c, api.Sentinels(ctx, f), listing[client.Sentinel]{limit: limit, none: "no sentinels; create one with surehook sentinel watch",
-				head: []string{"ID", "STATUS", "UNTIL", "EVENTS", "PROVIDER", "TARGET", "WATCHES"}, row: func(s client.Sentinel) []cell {
-					return []cell{text(s.ID), state(s.Status), text(until(s.Until)), count(s.EventCount), text(s.Provider), text(target(s.Target)), text(printable(watchSummary(s)))}
+			return kit.List(c, api.Sentinels(ctx, f), kit.Listing[client.Sentinel]{Limit: limit, None: "no sentinels; create one with surehook sentinel watch",
+				Head: []string{"ID", "STATUS", "UNTIL", "EVENTS", "PROVIDER", "TARGET", "WATCHES"}, Row: func(s client.Sentinel) []kit.Cell {
+					return []kit.Cell{kit.Text(s.ID), kit.State(s.Status), kit.Text(until(s.Until)), kit.Count(s.EventCount), kit.Text(s.Provider), kit.Text(target(s.Target)), kit.Text(kit.Printable(watchSummary(s)))}
 				}})
 		}),
 	}
 	cc.Flags().StringVar(&f.Session, "session", "", "filter by session")
 	cc.Flags().StringVar(&f.Provider, "provider", "", "filter by provider")
 	cc.Flags().StringVar(&f.Group, "group", "", "filter by group")
-	offer(cc, "provider", "webhook", "local-gh")
-	limitFlag(cc, &limit, 0)
+	kit.Offer(cc, "provider", "webhook", "local-gh")
+	kit.LimitFlag(cc, &limit, 0)
 	return cc
 }
 
@@ -193,79 +194,79 @@ func watchSummary(s client.Sentinel) string {
 	}
 }
 
-func (c *cmd) sentinelStatusCmd() *cobra.Command {
+func sentinelStatusCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "status ID", Aliases: []string{"get"}, Short: "Show a sentinel", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "status ID", Aliases: []string{"get"}, Short: "Show a sentinel", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			s, err := api.Sentinel(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return c.sentinel(s)
+			return sentinel(c, s)
 		}),
 	}
 }
 
-func (c *cmd) sentinelRmCmd() *cobra.Command {
+func sentinelRmCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "rm ID", Aliases: []string{"delete", "unwatch"}, Short: "Remove a sentinel and cancel its pending deliveries", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "rm ID", Aliases: []string{"delete", "unwatch"}, Short: "Remove a sentinel and cancel its pending deliveries", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteSentinel(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "removed")
+			return c.Did(args[0], "removed")
 		}),
 	}
 }
 
-func (c *cmd) sentinelPollCmd() *cobra.Command {
+func sentinelPollCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "poll ID", Short: "Poll a sentinel's provider for new events now", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "poll ID", Short: "Poll a sentinel's provider for new events now", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			p, err := api.PollSentinel(ctx, args[0])
 			switch {
 			case err != nil:
 				return err
-			case c.json:
-				return c.out.value(p)
+			case c.JSON:
+				return c.Out.Value(p)
 			}
-			c.out.line("%s %s", p.ID, plural(p.Events, "new event", "new events"))
+			c.Out.Line("%s %s", p.ID, kit.Plural(p.Events, "new event", "new events"))
 			return nil
 		}),
 	}
 }
 
-func (c *cmd) sentinelProvidersCmd() *cobra.Command {
+func sentinelProvidersCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "providers [NAME]", Short: "Show event providers, their status and setup steps", Args: upTo(1),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "providers [NAME]", Short: "Show event providers, their status and setup steps", Args: kit.UpTo(1),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if len(args) == 1 {
 				p, err := api.SentinelProvider(ctx, strings.ToLower(args[0]))
 				if err != nil {
 					return err
 				}
-				return c.sentinelProvider(p)
+				return sentinelProvider(c, p)
 			}
 			all, err := api.SentinelProviders(ctx)
 			if err != nil {
 				return err
 			}
-			return list(c, each(all), listing[client.SentinelProvider]{none: "no providers", head: []string{"NAME", "READY", "REASON"}, row: func(p client.SentinelProvider) []cell {
-				return []cell{text(p.Slug), text(yesNo(p.Ready)), optional(printable(p.Reason))}
+			return kit.List(c, kit.Each(all), kit.Listing[client.SentinelProvider]{None: "no providers", Head: []string{"NAME", "READY", "REASON"}, Row: func(p client.SentinelProvider) []kit.Cell {
+				return []kit.Cell{kit.Text(p.Slug), kit.Text(yesNo(p.Ready)), kit.Optional(kit.Printable(p.Reason))}
 			}})
 		}),
 	}
 }
 
-func (c *cmd) sentinelProvider(p client.SentinelProvider) error {
-	if c.json {
-		return c.out.value(p)
+func sentinelProvider(c *kit.CLI, p client.SentinelProvider) error {
+	if c.JSON {
+		return c.Out.Value(p)
 	}
-	if err := c.out.fields("name", p.Slug, "ready", yesNo(p.Ready), "default", yesNo(p.Default), "reason", printable(p.Reason)); err != nil {
+	if err := c.Out.Fields("name", p.Slug, "ready", yesNo(p.Ready), "default", yesNo(p.Default), "reason", kit.Printable(p.Reason)); err != nil {
 		return err
 	}
 	for i, step := range p.Setup {
-		c.out.line("%d. %s", i+1, printable(step))
+		c.Out.Line("%d. %s", i+1, kit.Printable(step))
 	}
 	return nil
 }

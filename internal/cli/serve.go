@@ -7,11 +7,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/store/postgres"
 )
 
-func (c *cmd) serveCmd() *cobra.Command {
+func serveCmd(c *kit.CLI) *cobra.Command {
 	var file string
 	var docs bool
 	serve := &cobra.Command{
@@ -26,39 +27,39 @@ and SUREHOOK_ADMIN_KEY can be set only in the environment.
 On SIGTERM or SIGINT, the server finishes attempts in flight and exits with 0. A second
 signal cancels them, and they are retried after a restart. SIGHUP reloads TLS files.`,
 		Example: "  surehook serve\n  surehook serve --data /var/lib/surehook --listen 0.0.0.0:8080\n  surehook serve --config surehook.yaml",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			if docs {
-				return c.settings()
+				return settings(c)
 			}
 			if file == "" {
-				file = c.env.getenv("SUREHOOK_CONFIG")
+				file = c.Env.Getenv("SUREHOOK_CONFIG")
 			}
-			cfg, err := config.Load(config.Source{File: file, Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn, ReadSources: true})
+			cfg, err := config.Load(config.Source{File: file, Environ: c.Env.Environ, Flags: cc.Flags(), Warn: c.Warn, ReadSources: true})
 			if err == nil {
 				err = app.CheckNotifyCommand(cfg)
 			}
 			if err != nil {
-				return fail(exitUsage, "see surehook serve --help", "%w", err)
+				return kit.Fail(kit.ExitUsage, "see surehook serve --help", "%w", err)
 			}
-			return c.serve(cc, cfg)
+			return runServer(c, cc, cfg)
 		},
 	}
 	config.AddFlags(serve.Flags(), nil)
 	serve.Flags().StringVar(&file, "config", "", "YAML configuration file [SUREHOOK_CONFIG]")
 	serve.Flags().BoolVar(&docs, "print-settings", false, "print all settings as a Markdown table (or JSON lines with --json) and exit")
-	offer(serve, "sync", "full", "normal")
-	offer(serve, "log-level", "debug", "info", "warn", "error")
-	offer(serve, "log-format", "json", "text")
-	offer(serve, "metrics-auth", "open", "key")
+	kit.Offer(serve, "sync", "full", "normal")
+	kit.Offer(serve, "log-level", "debug", "info", "warn", "error")
+	kit.Offer(serve, "log-format", "json", "text")
+	kit.Offer(serve, "metrics-auth", "open", "key")
 	serve.Flags().SortFlags = false
 	return serve
 }
 
 // settings prints what a server can be told.
-func (c *cmd) settings() error {
-	if !c.json {
-		_, err := fmt.Fprint(c.env.Stdout, config.Markdown())
+func settings(c *kit.CLI) error {
+	if !c.JSON {
+		_, err := fmt.Fprint(c.Env.Stdout, config.Markdown())
 		return err
 	}
 	for _, o := range config.Options() {
@@ -66,7 +67,7 @@ func (c *cmd) settings() error {
 		if o.EnvOnly {
 			flag = ""
 		}
-		err := c.out.value(struct {
+		err := c.Out.Value(struct {
 			Flag    string `json:"flag,omitempty"`
 			Env     string `json:"env"`
 			Default string `json:"default,omitempty"`
@@ -79,8 +80,8 @@ func (c *cmd) settings() error {
 	return nil
 }
 
-func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
-	say := func(line string) { c.say("%s", line) }
+func runServer(c *kit.CLI, cc *cobra.Command, cfg config.Config) error {
+	say := func(line string) { c.Say("%s", line) }
 	if len(cfg.AllowNetworks) > 0 {
 		parts := make([]string, len(cfg.AllowNetworks))
 		for i, p := range cfg.AllowNetworks {
@@ -91,8 +92,8 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
 		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. For production, set --public-url to the portal's https:// URL.")
 	}
-	opt := app.Options{Version: c.version, Log: c.env.Stderr, Text: c.env.StderrTerminal, Notice: say,
-		Environ: func() []string { return c.env.Environ }}
+	opt := app.Options{Version: c.Version, Log: c.Env.Stderr, Text: c.Env.StderrTerminal, Notice: say,
+		Environ: func() []string { return c.Env.Environ }}
 	where := cfg.Data
 	if cfg.Database != "" {
 		place, err := postgres.Address(cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema})
@@ -106,7 +107,7 @@ func (c *cmd) serve(cc *cobra.Command, cfg config.Config) error {
 		scheme = "https://"
 	}
 	return app.Run(cc.Context(), cfg, opt, func(a *app.App) {
-		say("surehook " + c.version + " listens on " + scheme + a.Addr.String() + ", data in " + where)
+		say("surehook " + c.Version + " listens on " + scheme + a.Addr.String() + ", data in " + where)
 		if a.ConsoleAddr != nil {
 			say("console: " + scheme + a.ConsoleAddr.String() + cfg.PathPrefix() + "/console/")
 		}

@@ -5,12 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 )
 
 // serverFlags adds --config and the named flags of serve to a command. The returned
 // function loads the configuration as serve does.
-func (c *cmd) serverFlags(cc *cobra.Command, names ...string) func() (config.Config, error) {
+func serverFlags(c *kit.CLI, cc *cobra.Command, names ...string) func() (config.Config, error) {
 	selected := map[string]string{}
 	for _, name := range names {
 		selected[name] = ""
@@ -18,6 +19,6 @@ func (c *cmd) serverFlags(cc *cobra.Command, names ...string) func() (config.Con
 	config.AddFlags(cc.Flags(), selected)
 	file := cc.Flags().String("config", "", "the server's configuration file [SUREHOOK_CONFIG]")
 	return func() (config.Config, error) {
-		return config.Load(config.Source{File: cmp.Or(*file, c.env.getenv("SUREHOOK_CONFIG")), Environ: c.env.Environ, Flags: cc.Flags(), Warn: c.warn})
+		return config.Load(config.Source{File: cmp.Or(*file, c.Env.Getenv("SUREHOOK_CONFIG")), Environ: c.Env.Environ, Flags: cc.Flags(), Warn: c.Warn})
 	}
 }

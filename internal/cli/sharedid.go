@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // refuseSharedID fails if an ID without a tenant could mean several events.
@@ -51,5 +52,5 @@ func sharedIDError(ev client.Event, id, hint string) error {
 	if len(ev.OtherTenants) == mostOtherTenants {
 		tenants = append(tenants, "and possibly more")
 	}
-	return fail(exitRefused, hint, "several tenants have an event with this ID: %s", strings.Join(tenants, ", "))
+	return kit.Fail(kit.ExitRefused, hint, "several tenants have an event with this ID: %s", strings.Join(tenants, ", "))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/signing"
@@ -29,13 +30,13 @@ func (s *secretFlags) add(f *pflag.FlagSet) {
 }
 
 // read gives the secrets as text.
-func (s *secretFlags) read(c *cmd) ([]string, error) {
+func (s *secretFlags) read(c *kit.CLI) ([]string, error) {
 	text := s.text
 	switch {
 	case text != "" && s.file != "":
-		return nil, usage("use --secret or --secret-file, not both")
+		return nil, kit.Usage("use --secret or --secret-file, not both")
 	case s.file == "-":
-		raw, err := usertext.ReadAll(c.env.Stdin, usertext.MaxSecret)
+		raw, err := usertext.ReadAll(c.Env.Stdin, usertext.MaxSecret)
 		if err != nil {
 			return nil, fmt.Errorf("reading the secret: %w", err)
 		}
@@ -47,14 +48,14 @@ func (s *secretFlags) read(c *cmd) ([]string, error) {
 		}
 		text = string(raw)
 	case text == "":
-		text = c.env.getenv("SUREHOOK_SECRET")
+		text = c.Env.Getenv("SUREHOOK_SECRET")
 	}
-	list := splitSecrets(text, s.file == "" && !s.wholeText)
+	list := kit.SplitSecrets(text, s.file == "" && !s.wholeText)
 	if len(list) == 0 && s.file != "" {
-		return nil, usage("missing signing secret: --secret-file is empty")
+		return nil, kit.Usage("missing signing secret: --secret-file is empty")
 	}
 	if len(list) == 0 {
-		return nil, usage("missing signing secret: set SUREHOOK_SECRET, --secret-file or --secret")
+		return nil, kit.Usage("missing signing secret: set SUREHOOK_SECRET, --secret-file or --secret")
 	}
 	return list, nil
 }
@@ -80,9 +81,9 @@ func keys(list []string) ([]signing.Key, error) {
 // the library's name, as Go programs want it.
 func badSecret(err error) error {
 	if e, ok := errors.AsType[*signing.KeyError](err); ok {
-		return usage("invalid signing secret: bad %s: %s: %s", e.Kind, e.Reason, e.Detail)
+		return kit.Usage("invalid signing secret: bad %s: %s: %s", e.Kind, e.Reason, e.Detail)
 	}
-	return usage("invalid signing secret: %s", whyNot(err))
+	return kit.Usage("invalid signing secret: %s", whyNot(err))
 }
 
 // verdicts are the library's errors in the words that people see.
@@ -112,7 +113,7 @@ func whyNot(err error) string {
 	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), "receiver: "), "signing: ")
 }
 
-func (c *cmd) signCmd() *cobra.Command {
+func signCmd(c *kit.CLI) *cobra.Command {
 	var secret secretFlags
 	var id, at string
 	sign := &cobra.Command{
@@ -122,13 +123,13 @@ func (c *cmd) signCmd() *cobra.Command {
 A whsec_… secret produces a v1 signature, and a whsk_… key produces v1a. Each
 additional secret adds a signature.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook sign --id evt_1 --timestamp 1674087231 < body.json",
-		Args:    exactly(),
+		Args:    kit.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			list, err := secret.read(c)
 			if err != nil {
 				return err
 			}
-			return c.sign(list, id, at)
+			return sign(c, list, id, at)
 		},
 	}
 	secret.add(sign.Flags())
@@ -138,36 +139,36 @@ additional secret adds a signature.`,
 	return sign
 }
 
-func (c *cmd) sign(list []string, id, at string) error {
+func sign(c *kit.CLI, list []string, id, at string) error {
 	ks, err := keys(list)
 	if err != nil {
 		return err
 	}
 	if id == "" || strings.Contains(id, ".") || strings.ContainsAny(id, "\r\n") {
-		return usage("--id must not be empty or contain a dot or line break")
+		return kit.Usage("--id must not be empty or contain a dot or line break")
 	}
 	ts := time.Now().Unix()
 	if at != "" {
 		if ts, err = strconv.ParseInt(parse.Trim(at), 10, 64); err != nil || ts < 0 {
-			return usage("--timestamp must be a number of Unix seconds")
+			return kit.Usage("--timestamp must be a number of Unix seconds")
 		}
 	}
-	body, err := readBody(c.env.Stdin)
+	body, err := readBody(c.Env.Stdin)
 	if err != nil {
 		return err
 	}
 	if note := bodyEncodingNote(body); note != "" {
-		c.warn(note)
+		c.Warn(note)
 	}
 	signer, err := signing.NewSigner(ks...)
 	if err != nil {
 		return badSecret(err)
 	}
 	header, stamp := signer.Sign(id, ts, body), strconv.FormatInt(ts, 10)
-	if c.json {
-		return c.out.value(map[string]string{signing.HeaderID: id, signing.HeaderTimestamp: stamp, signing.HeaderSignature: header})
+	if c.JSON {
+		return c.Out.Value(map[string]string{signing.HeaderID: id, signing.HeaderTimestamp: stamp, signing.HeaderSignature: header})
 	}
-	_, err = fmt.Fprintf(c.env.Stdout, "%s: %s\n%s: %s\n%s: %s\n", signing.HeaderID, id, signing.HeaderTimestamp, stamp, signing.HeaderSignature, header)
+	_, err = fmt.Fprintf(c.Env.Stdout, "%s: %s\n%s: %s\n%s: %s\n", signing.HeaderID, id, signing.HeaderTimestamp, stamp, signing.HeaderSignature, header)
 	return err
 }
 
@@ -181,11 +182,11 @@ func bodyEncodingNote(body []byte) string {
 }
 
 func readBody(r io.Reader) ([]byte, error) {
-	body, err := io.ReadAll(io.LimitReader(r, maxBody+1))
+	body, err := io.ReadAll(io.LimitReader(r, kit.MaxBody+1))
 	if err != nil {
 		return nil, fmt.Errorf("reading the body: %w", err)
 	}
-	if len(body) > maxBody {
+	if len(body) > kit.MaxBody {
 		return nil, errors.New("the body is over 64 MiB")
 	}
 	return body, nil

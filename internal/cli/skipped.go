@@ -4,27 +4,28 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // hintDisabled explains what happens to a disabled endpoint's events.
-func (c *cmd) hintDisabled(w client.Webhook) {
-	switch reason := deref(w.DisabledReason); {
+func hintDisabled(c *kit.CLI, w client.Webhook) {
+	switch reason := kit.Deref(w.DisabledReason); {
 	case reason == "url_changed" && w.Profile == "pylota":
-		c.hint("New events are skipped until a test passes: surehook endpoints test %s", w.ID)
+		c.Hint("New events are skipped until a test passes: surehook endpoints test %s", w.ID)
 	case reason == "url_changed":
-		c.hint("Events are held until you use --enable or a test passes: surehook endpoints test %s", w.ID)
+		c.Hint("Events are held until you use --enable or a test passes: surehook endpoints test %s", w.ID)
 	case reason == "manual":
-		c.hint("New events are skipped while the endpoint is disabled. A paused endpoint holds them instead.")
+		c.Hint("New events are skipped while the endpoint is disabled. A paused endpoint holds them instead.")
 	}
 }
 
 // hintSkipped prints the command that replays what an outage left undelivered, if anything.
-func (c *cmd) hintSkipped(id string, s *client.Skipped) {
+func hintSkipped(c *kit.CLI, id string, s *client.Skipped) {
 	if s == nil || s.Since == nil {
 		return
 	}
-	summary := plural(s.Events, "event was", "events were") + " skipped while the endpoint was disabled"
-	if failed := plural(s.Failed, "delivery", "deliveries") + " failed"; s.Failed > 0 && s.Events > 0 {
+	summary := kit.Plural(s.Events, "event was", "events were") + " skipped while the endpoint was disabled"
+	if failed := kit.Plural(s.Failed, "delivery", "deliveries") + " failed"; s.Failed > 0 && s.Events > 0 {
 		summary += ", and " + failed
 	} else if s.Failed > 0 {
 		summary = failed + " in the outage"
@@ -39,5 +40,5 @@ func (c *cmd) hintSkipped(id string, s *client.Skipped) {
 	if s.AcceptedSince != nil {
 		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
 	}
-	c.hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, id, bounds)
+	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, id, bounds)
 }

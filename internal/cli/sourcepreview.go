@@ -13,9 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) sourcePreviewCmd() *cobra.Command {
+func sourcePreviewCmd(c *kit.CLI) *cobra.Command {
 	var in client.SourcePreviewInput
 	var headers []string
 	cc := &cobra.Command{
@@ -30,7 +31,7 @@ them. Nothing is stored. Requires an admin key. The exit code is 1 if the messag
 			if len(args) == 0 {
 				return nil
 			}
-			return exactly("NAME")(cc, args)
+			return kit.Exactly("NAME")(cc, args)
 		},
 	}
 	f := cc.Flags()
@@ -44,35 +45,35 @@ them. Nothing is stored. Requires an admin key. The exit code is 1 if the messag
 	for _, flag := range []string{"body", "message-key", "header", "query"} {
 		cc.MarkFlagsMutuallyExclusive("refusal", flag)
 	}
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 		if len(args) > 0 {
 			in.Source = args[0]
 		}
-		files := c.filesOf(f)
-		if in.Transform = files.expression("transform"); files.err != nil {
-			return files.err
+		files := c.FilesOf(f)
+		if in.Transform = files.Expression("transform"); files.Err != nil {
+			return files.Err
 		}
 		if f.Changed("body") {
-			if in.Message, err = c.sampleMessage(files.value("body"), files.value("message-key"), headers); err != nil {
+			if in.Message, err = sampleMessage(c, files.Value("body"), files.Value("message-key"), headers); err != nil {
 				return err
 			}
-			in.Message.Query = files.value("query")
+			in.Message.Query = files.Value("query")
 		} else if in.RefusalID == "" {
-			return usage("missing message: set --body or --refusal")
+			return kit.Usage("missing message: set --body or --refusal")
 		}
 		p, err := api.PreviewSource(ctx, in)
 		if err != nil {
 			return err
 		}
-		return c.showSourcePreview(p)
+		return showSourcePreview(c, p)
 	})
 	return cc
 }
 
-func (c *cmd) sampleMessage(body, key string, headers []string) (*client.SampleMessage, error) {
-	raw, err := c.sampleBody(body)
+func sampleMessage(c *kit.CLI, body, key string, headers []string) (*client.SampleMessage, error) {
+	raw, err := sampleBody(c, body)
 	if err != nil {
-		return nil, fail(exitUsage, "", "cannot read --body %s: %w", body, err)
+		return nil, kit.Fail(kit.ExitUsage, "", "cannot read --body %s: %w", body, err)
 	}
 	m := &client.SampleMessage{Body: base64.StdEncoding.EncodeToString(raw), Base64: true, Key: key, Headers: map[string]string{}}
 	for _, header := range headers {
@@ -82,7 +83,7 @@ func (c *cmd) sampleMessage(body, key string, headers []string) (*client.SampleM
 			name, value, ok = strings.Cut(header, ":")
 		}
 		if !ok {
-			return nil, usage("--header must have the form 'name: value'")
+			return nil, kit.Usage("--header must have the form 'name: value'")
 		}
 		m.Headers[name] = value
 	}
@@ -90,8 +91,8 @@ func (c *cmd) sampleMessage(body, key string, headers []string) (*client.SampleM
 }
 
 // sampleBody converts no encoding and trims nothing, because a broker would not either.
-func (c *cmd) sampleBody(flag string) ([]byte, error) {
-	from := c.env.Stdin
+func sampleBody(c *kit.CLI, flag string) ([]byte, error) {
+	from := c.Env.Stdin
 	switch path, isFile := strings.CutPrefix(flag, "@"); {
 	case path == "-":
 	case isFile:
@@ -104,15 +105,15 @@ func (c *cmd) sampleBody(flag string) ([]byte, error) {
 	default:
 		return []byte(flag), nil
 	}
-	raw, err := io.ReadAll(io.LimitReader(from, maxBody+1))
-	if len(raw) > maxBody {
-		return nil, fmt.Errorf("it is larger than %d bytes", maxBody)
+	raw, err := io.ReadAll(io.LimitReader(from, kit.MaxBody+1))
+	if len(raw) > kit.MaxBody {
+		return nil, fmt.Errorf("it is larger than %d bytes", kit.MaxBody)
 	}
 	return raw, err
 }
 
-func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
-	fields := []string{"result", p.Result, "reason", printable(deref(p.Reason))}
+func showSourcePreview(c *kit.CLI, p client.SourcePreview) (err error) {
+	fields := []string{"result", p.Result, "reason", kit.Printable(kit.Deref(p.Reason))}
 	var events []client.PreviewedEvent
 	switch {
 	case p.Events != nil:
@@ -124,28 +125,28 @@ func (c *cmd) showSourcePreview(p client.SourcePreview) (err error) {
 		if len(events) > 1 {
 			fields = append(fields, "event", fmt.Sprintf("%d of %d", i+1, len(events)))
 		}
-		fields = append(fields, "id", deref(ev.ID), "type", ev.Type, "tenant", printable(deref(ev.TenantID)),
-			"identity", printable(deref(ev.IdentityID)), "owner", printable(deref(ev.Owner)), "subjects", printable(strings.Join(ev.Subjects, ", ")),
-			"occurred at", deref(ev.OccurredAt), "deliver at", deref(ev.DeliverAt), "only for", strings.Join(ev.WebhookIDs, ", "), "data", printableJSON(ev.Data))
+		fields = append(fields, "id", kit.Deref(ev.ID), "type", ev.Type, "tenant", kit.Printable(kit.Deref(ev.TenantID)),
+			"identity", kit.Printable(kit.Deref(ev.IdentityID)), "owner", kit.Printable(kit.Deref(ev.Owner)), "subjects", kit.Printable(strings.Join(ev.Subjects, ", ")),
+			"occurred at", kit.Deref(ev.OccurredAt), "deliver at", kit.Deref(ev.DeliverAt), "only for", strings.Join(ev.WebhookIDs, ", "), "data", kit.PrintableJSON(ev.Data))
 		for _, name := range slices.Sorted(maps.Keys(ev.Headers)) {
-			fields = append(fields, "header", printable(name+": "+ev.Headers[name]))
+			fields = append(fields, "header", kit.Printable(name+": "+ev.Headers[name]))
 		}
 	}
-	if c.json {
-		err = c.out.value(p)
+	if c.JSON {
+		err = c.Out.Value(p)
 	} else {
-		err = c.out.fields(fields...)
+		err = c.Out.Fields(fields...)
 	}
 	if err != nil {
 		return err
 	}
 	if p.Reason != nil {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }
 
-func (c *cmd) sourceReprocessCmd() *cobra.Command {
+func sourceReprocessCmd(c *kit.CLI) *cobra.Command {
 	var ids []string
 	cc := &cobra.Command{
 		Use:   "reprocess NAME",
@@ -156,17 +157,17 @@ second event. Requires an admin key. The exit code is 1 if a message remains ref
 
 For an outbox table, it clears the errors of the refused rows, and the source reads them again.`,
 		Example: "  surehook sources reprocess orders\n  surehook sources reprocess orders --refusal ID",
-		Args:    exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args:    kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			result, err := api.ReprocessRefusals(ctx, args[0], ids...)
 			if err != nil {
 				return err
 			}
-			if err := c.showReprocessed(result); err != nil {
+			if err := showReprocessed(c, result); err != nil {
 				return err
 			}
 			if len(result.Remaining) > 0 {
-				return &exitError{code: exitFailed, err: errSilent}
+				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 			}
 			return nil
 		}),
@@ -175,24 +176,24 @@ For an outbox table, it clears the errors of the refused rows, and the source re
 	return cc
 }
 
-func (c *cmd) showReprocessed(r client.ReprocessResult) error {
-	if c.json {
-		return c.out.value(r)
+func showReprocessed(c *kit.CLI, r client.ReprocessResult) error {
+	if c.JSON {
+		return c.Out.Value(r)
 	}
 	if r.Retried > 0 {
-		c.out.line("rows that the source will read again: %d", r.Retried)
+		c.Out.Line("rows that the source will read again: %d", r.Retried)
 		return nil
 	}
-	c.out.line("%d accepted, %d duplicate, %d skipped, %d still refused", r.Accepted, r.Duplicate, r.Skipped, len(r.Remaining))
+	c.Out.Line("%d accepted, %d duplicate, %d skipped, %d still refused", r.Accepted, r.Duplicate, r.Skipped, len(r.Remaining))
 	if r.Erased > 0 {
-		c.out.line("events of erased tenants that were dropped: %d", r.Erased)
+		c.Out.Line("events of erased tenants that were dropped: %d", r.Erased)
 	}
 	if len(r.Remaining) == 0 {
 		return nil
 	}
-	rows := make([][]cell, len(r.Remaining))
+	rows := make([][]kit.Cell, len(r.Remaining))
 	for i, m := range r.Remaining {
-		rows[i] = []cell{text(m.ID), optional(printable(m.Position)), text(printable(m.Reason))}
+		rows[i] = []kit.Cell{kit.Text(m.ID), kit.Optional(kit.Printable(m.Position)), kit.Text(kit.Printable(m.Reason))}
 	}
-	return c.out.table([]string{"ID", "POSITION", "REASON"}, rows)
+	return c.Out.Table([]string{"ID", "POSITION", "REASON"}, rows)
 }

@@ -9,33 +9,34 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 // bodyColumn is the width of a refused message in a table, in characters.
 const bodyColumn = 60
 
-func (c *cmd) sourcesCmd() *cobra.Command {
-	sources := &cobra.Command{Use: "sources", Short: "Monitor and test outbox tables, brokers and inbound webhooks", RunE: group}
+func sourcesCmd(c *kit.CLI) *cobra.Command {
+	sources := &cobra.Command{Use: "sources", Short: "Monitor and test outbox tables, brokers and inbound webhooks", RunE: kit.Group}
 	all := &cobra.Command{
 		Use:   "list",
 		Short: "List sources with their state, counts and lag",
 		Long:  "List the sources of all nodes with their state, counts, lag and last error. Requires a\nplatform key.",
-		Args:  exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Args:  kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			items, err := api.Sources(ctx)
 			if err != nil {
 				return err
 			}
-			return list(c, each(items), listing[client.Source]{none: "no sources; start the server with --outbox URL or --sources FILE", row: sourceRow,
-				head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
+			return kit.List(c, kit.Each(items), kit.Listing[client.Source]{None: "no sources; start the server with --outbox URL or --sources FILE", Row: sourceRow,
+				Head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
-	sources.AddCommand(all, c.sourceRefusalsCmd(), c.sourcePreviewCmd(), c.sourceReprocessCmd(), c.sourceRetireCmd())
+	sources.AddCommand(all, sourceRefusalsCmd(c), sourcePreviewCmd(c), sourceReprocessCmd(c), sourceRetireCmd(c))
 	return sources
 }
 
-func (c *cmd) sourceRetireCmd() *cobra.Command {
+func sourceRetireCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use:   "retire NAME",
 		Short: "Remove a source that no node runs from the list",
@@ -43,30 +44,30 @@ func (c *cmd) sourceRetireCmd() *cobra.Command {
 runs is a problem until you retire it. Its table is not changed, so check first that no rows
 wait there. The source returns if a node runs it again. Requires an admin key.`,
 		Example: "  surehook sources retire outbox",
-		Args:    exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args:    kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.RetireSource(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "retired")
+			return c.Did(args[0], "retired")
 		}),
 	}
 }
 
-func sourceRow(s client.Source) []cell {
-	status := cell{text: s.State, colour: red}
+func sourceRow(s client.Source) []kit.Cell {
+	status := kit.Cell{Text: s.State, Colour: kit.Red}
 	switch s.State {
 	case "running":
-		status.colour = green
+		status.Colour = kit.Green
 	case "connecting", "stopped":
-		status.colour = yellow
+		status.Colour = kit.Yellow
 	}
-	lag := cell{text: "–", right: true}
+	lag := kit.Cell{Text: "–", Right: true}
 	if s.Lag != nil {
-		lag = count(*s.Lag)
+		lag = kit.Count(*s.Lag)
 	}
-	return []cell{text(s.Name), text(s.Type), status, count(s.Accepted), count(s.Duplicate), count(s.Refused), count(s.Skipped),
-		lag, stamp(s.LastMessageAt), optional(printable(sourceNotes(s)))}
+	return []kit.Cell{kit.Text(s.Name), kit.Text(s.Type), status, kit.Count(s.Accepted), kit.Count(s.Duplicate), kit.Count(s.Refused), kit.Count(s.Skipped),
+		lag, kit.Stamp(s.LastMessageAt), kit.Optional(kit.Printable(sourceNotes(s)))}
 }
 
 func sourceNotes(s client.Source) string {
@@ -81,12 +82,12 @@ func sourceNotes(s client.Source) string {
 		notes = append(notes, *s.Warning)
 	}
 	if s.LastError != nil {
-		notes = append(notes, "last error at "+moment(deref(s.LastErrorAt))+": "+*s.LastError)
+		notes = append(notes, "last error at "+kit.Moment(kit.Deref(s.LastErrorAt))+": "+*s.LastError)
 	}
 	return strings.Join(notes, "; ")
 }
 
-func (c *cmd) sourceRefusalsCmd() *cobra.Command {
+func sourceRefusalsCmd(c *kit.CLI) *cobra.Command {
 	var limit int
 	refusals := &cobra.Command{
 		Use:   "refusals NAME",
@@ -95,23 +96,23 @@ func (c *cmd) sourceRefusalsCmd() *cobra.Command {
 with the admin permission to see the bodies. The table shortens them; --json prints their
 first 4 KiB.`,
 		Example: "  surehook sources refusals orders\n  surehook sources refusals orders --limit 1 --json",
-		Args:    exactly("NAME"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			return list(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: limit}), listing[client.SourceRefusal]{limit: limit,
-				none: "no refused messages are listed", head: []string{"ID", "TIME", "POSITION", "REASON", "BYTES", "BODY"}, row: refusalRow})
+		Args:    kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			return kit.List(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: limit}), kit.Listing[client.SourceRefusal]{Limit: limit,
+				None: "no refused messages are listed", Head: []string{"ID", "TIME", "POSITION", "REASON", "BYTES", "BODY"}, Row: refusalRow})
 		}),
 	}
-	limitFlag(refusals, &limit, 50)
+	kit.LimitFlag(refusals, &limit, 50)
 	return refusals
 }
 
-func refusalRow(r client.SourceRefusal) []cell {
-	body := deref(r.Body)
+func refusalRow(r client.SourceRefusal) []kit.Cell {
+	body := kit.Deref(r.Body)
 	if r.Base64 {
 		body = "base64: " + body
 	}
 	if characters := []rune(body); len(characters) > bodyColumn {
 		body = string(characters[:bodyColumn-1]) + "…"
 	}
-	return []cell{optional(r.ID), stamp(&r.CreatedAt), optional(printable(r.Position)), text(printable(r.Reason)), count(r.Size), optional(printable(body))}
+	return []kit.Cell{kit.Optional(r.ID), kit.Stamp(&r.CreatedAt), kit.Optional(kit.Printable(r.Position)), kit.Text(kit.Printable(r.Reason)), kit.Count(r.Size), kit.Optional(kit.Printable(body))}
 }

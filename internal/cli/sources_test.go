@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -33,13 +34,13 @@ func TestSourcesCommands(t *testing.T) {
 	} {
 		code, out, errs := run(t, env, "", strings.Fields("sources "+command)...)
 		for _, want := range wants {
-			if code != exitOK || !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
+			if code != kit.ExitOK || !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
 				t.Errorf("%s: exit %d, want %q in\n%s%s", command, code, want, out, errs)
 			}
 		}
 	}
 	testPreviewAndReprocess(t, env)
-	if code, _, errs := run(t, env, "", "sources", "refusals", "absent"); code != exitNotFound {
+	if code, _, errs := run(t, env, "", "sources", "refusals", "absent"); code != kit.ExitNotFound {
 		t.Errorf("an unknown source: exit %d, %s", code, errs)
 	}
 }
@@ -56,7 +57,7 @@ func TestSourcesRetire(t *testing.T) {
 	for _, c := range [][2]string{{"shop", "retired"}, {"shop", "no such source"}, {"orders", "this node runs the source"}} {
 		name, want := c[0], c[1]
 		code, out, errs := run(t, env, "", "sources", "retire", name)
-		if (code == exitOK) != (want == "retired") || !strings.Contains(out+errs, want) {
+		if (code == kit.ExitOK) != (want == "retired") || !strings.Contains(out+errs, want) {
 			t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
 		}
 	}
@@ -69,16 +70,16 @@ func testPreviewAndReprocess(t *testing.T, env []string) {
 		code        int
 		want        string
 	}{
-		{"preview --body - --message-key k7 --header a:b:_x --transform " + transform, "\x00\x00\x00\x00\x07[9007199254740993]", exitOK, "9007199254740993"},
-		{`preview orders --body {"type":"a","data":1}`, "", exitOK, "acme"},
-		{"preview --body - --transform body", "", exitOK, "skipped"},
-		{"preview --body= --message-key= --transform body", "", exitOK, "skipped"},
-		{"preview orders --body -", "\x00\x00\x00\x00\x02\x0e\x08paid", exitFailed, "Avro"},
-		{"preview --body 1 --transform body.", "", exitUsage, "line 1, column"},
-		{"preview --body - --transform -", "", exitUsage, "only one of"},
-		{"preview orders", "", exitUsage, "--body or --refusal"},
-		{"preview orders --refusal absent", "", exitNotFound, "no refusal"},
-		{"reprocess orders", "", exitFailed, "not kept whole"},
+		{"preview --body - --message-key k7 --header a:b:_x --transform " + transform, "\x00\x00\x00\x00\x07[9007199254740993]", kit.ExitOK, "9007199254740993"},
+		{`preview orders --body {"type":"a","data":1}`, "", kit.ExitOK, "acme"},
+		{"preview --body - --transform body", "", kit.ExitOK, "skipped"},
+		{"preview --body= --message-key= --transform body", "", kit.ExitOK, "skipped"},
+		{"preview orders --body -", "\x00\x00\x00\x00\x02\x0e\x08paid", kit.ExitFailed, "Avro"},
+		{"preview --body 1 --transform body.", "", kit.ExitUsage, "line 1, column"},
+		{"preview --body - --transform -", "", kit.ExitUsage, "only one of"},
+		{"preview orders", "", kit.ExitUsage, "--body or --refusal"},
+		{"preview orders --refusal absent", "", kit.ExitNotFound, "no refusal"},
+		{"reprocess orders", "", kit.ExitFailed, "not kept whole"},
 	} {
 		args := strings.Fields("sources " + c.args)
 		for i := range args {
@@ -97,7 +98,7 @@ func TestServeRefusesABadSourcesFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs := run(t, nil, "", "serve", "--listen", "127.0.0.1:0", "--data", dir, "--sources", path)
-	if code != exitUsage || !strings.Contains(errs, "line 2: sources[0].secret: cannot be written") || strings.Contains(errs, "whsec_inline") {
+	if code != kit.ExitUsage || !strings.Contains(errs, "line 2: sources[0].secret: cannot be written") || strings.Contains(errs, "whsec_inline") {
 		t.Errorf("exit %d: %s", code, errs)
 	}
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 )
 
-func (c *cmd) tenantCopyCmd() *cobra.Command {
+func tenantCopyCmd(c *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "copy ID",
 		Short: "Copy a tenant's endpoints with their secrets to another installation",
@@ -23,38 +24,38 @@ Run it with this installation's settings and master key. --to names a configurat
 with the target's database and master-key-file. On PostgreSQL, nodes may keep running.
 On SQLite, stop the server first.`,
 		Example: "  surehook tenants copy acme --config a.yaml --to b.yaml",
-		Args:    exactly("ID"),
+		Args:    kit.Exactly("ID"),
 	}
-	load := c.serverFlags(command, "data", "database", "database-schema", "master-key-file")
+	load := serverFlags(c, command, "data", "database", "database-schema", "master-key-file")
 	targetFile := command.Flags().String("to", "", "the target's configuration `file`; the environment does not apply to it")
 	command.RunE = func(cc *cobra.Command, args []string) error {
 		if args[0] == "" {
-			return usage("the tenant's ID must not be empty")
+			return kit.Usage("the tenant's ID must not be empty")
 		}
 		if *targetFile == "" {
-			return usage("--to is required")
+			return kit.Usage("--to is required")
 		}
 		from, err := load()
 		if err != nil {
-			return usage("%w", err)
+			return kit.Usage("%w", err)
 		}
-		to, err := config.Load(config.Source{File: *targetFile, Warn: c.warn})
+		to, err := config.Load(config.Source{File: *targetFile, Warn: c.Warn})
 		if err != nil {
-			return usage("--to: %w", err)
+			return kit.Usage("--to: %w", err)
 		}
 		if sameDatabase(from, to) {
-			return usage("the source and the target are the same database; SUREHOOK_DATABASE and SUREHOOK_DATA, if set, override --config")
+			return kit.Usage("the source and the target are the same database; SUREHOOK_DATABASE and SUREHOOK_DATA, if set, override --config")
 		}
 		result, err := app.CopyTenant(cc.Context(), from, to, args[0])
 		switch code := surehook.CodeOf(err); {
 		case err == nil:
-			return c.printTenantCopy(result)
+			return printTenantCopy(c, result)
 		case code == surehook.NotFound:
-			return fail(exitNotFound, "", "%w", err)
+			return kit.Fail(kit.ExitNotFound, "", "%w", err)
 		case code == surehook.Unavailable:
-			return fail(exitUnavailable, "run the command again to resume", "%w", err)
+			return kit.Fail(kit.ExitUnavailable, "run the command again to resume", "%w", err)
 		}
-		return fail(exitFailed, "", "%w", err)
+		return kit.Fail(kit.ExitFailed, "", "%w", err)
 	}
 	return command
 }
@@ -67,16 +68,16 @@ func sameDatabase(a, b config.Config) bool {
 	return a.Database == b.Database && a.DatabaseSchema == b.DatabaseSchema
 }
 
-func (c *cmd) printTenantCopy(result app.TenantCopy) error {
-	if c.json {
-		return c.out.value(result)
+func printTenantCopy(c *kit.CLI, result app.TenantCopy) error {
+	if c.JSON {
+		return c.Out.Value(result)
 	}
-	c.out.line("copied %s", plural(len(result.Copied), "endpoint", "endpoints"))
+	c.Out.Line("copied %s", kit.Plural(len(result.Copied), "endpoint", "endpoints"))
 	for _, id := range result.Existing {
-		c.out.line("%s was not changed: the target already has it", id)
+		c.Out.Line("%s was not changed: the target already has it", id)
 	}
 	for _, id := range result.Skipped {
-		c.out.line("%s was not copied: it belongs to a sentinel or a pull session", id)
+		c.Out.Line("%s was not copied: it belongs to a sentinel or a pull session", id)
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -64,7 +65,7 @@ func writeTestFile(t *testing.T, path, text string) {
 func (i *installation) run(args ...string) string {
 	i.t.Helper()
 	code, out, errs := run(i.t, []string{"SUREHOOK_URL=" + i.url, "SUREHOOK_KEY=" + testAdmin}, "", args...)
-	if code != exitOK {
+	if code != kit.ExitOK {
 		i.t.Fatalf("%v: exit %d\n%s%s", args, code, out, errs)
 	}
 	return out
@@ -169,7 +170,7 @@ func verifyRequest(t *testing.T, req receivertest.Request, key string) {
 	t.Helper()
 	code, out, errs := run(t, nil, string(req.Body), "verify", "--secret", key, "--id", req.ID(),
 		"--timestamp", req.Get("webhook-timestamp"), "--signature", req.Get("webhook-signature"))
-	if code != exitOK {
+	if code != kit.ExitOK {
 		t.Errorf("%s: exit %d\n%s%s", req.Line, code, out, errs)
 	}
 }
@@ -188,8 +189,8 @@ func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
 			t.Errorf("exit %d, want %d and %q: %s", code, wantCode, want, message)
 		}
 	}
-	refused("globex", exitNotFound, "no such tenant")
-	refused("acme", exitFailed, "the target has no profile acme-v1")
+	refused("globex", kit.ExitNotFound, "no such tenant")
+	refused("acme", kit.ExitFailed, "the target has no profile acme-v1")
 	b.run("profiles", "put", "acme-v1", "-f", profile)
 	if result, _, message := a.copyTo(b, "acme"); !slices.Equal(result.Copied, []string{first.ID, second.ID}) {
 		t.Fatal(message)
@@ -202,13 +203,13 @@ func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
 		t.Error("a repeated copy has undone a change")
 	}
 	writeTestFile(t, filepath.Join(dir, "b.key"), base64.StdEncoding.EncodeToString(make([]byte, 32)))
-	refused("acme", exitFailed, "the target: the master key does not match")
+	refused("acme", kit.ExitFailed, "the target: the master key does not match")
 }
 
 func TestCopyingATenantToItsOwnDatabaseIsRefused(t *testing.T) {
 	a := startInstallation(t, t.TempDir(), "a")
 	a.create(client.WebhookInput{URL: "https://example.com/"})
-	if _, code, message := a.copyTo(a, "acme"); code != exitUsage || !strings.Contains(message, "the same database") {
+	if _, code, message := a.copyTo(a, "acme"); code != kit.ExitUsage || !strings.Contains(message, "the same database") {
 		t.Errorf("exit %d: %s", code, message)
 	}
 }
@@ -218,7 +219,7 @@ func TestCopyingATenantToItsOwnDataDirectoryIsRefused(t *testing.T) {
 	target := filepath.Join(dir, "b.yaml")
 	writeTestFile(t, target, "data: "+dir+"\n")
 	code, _, message := run(t, nil, "", "tenants", "copy", "acme", "--data", dir+"/", "--to", target)
-	if code != exitUsage || !strings.Contains(message, "the same database") {
+	if code != kit.ExitUsage || !strings.Contains(message, "the same database") {
 		t.Errorf("exit %d: %s", code, message)
 	}
 }
@@ -238,7 +239,7 @@ func TestCopyingATenantLiftsNoSuspension(t *testing.T) {
 		{"with another partner", "tenants put acme --partner reseller"},
 		{"the tenant is suspended", "tenants put acme --status suspended"},
 	} {
-		if _, code, message := a.copyTo(b, "acme"); code != exitFailed || !strings.Contains(message, step.refusal) {
+		if _, code, message := a.copyTo(b, "acme"); code != kit.ExitFailed || !strings.Contains(message, step.refusal) {
 			t.Fatalf("exit %d, want %q: %s", code, step.refusal, message)
 		}
 		b.run(strings.Fields(step.remedy)...)
@@ -260,7 +261,7 @@ func TestCopyingATenantMigratesNoStore(t *testing.T) {
 	if _, err := conn.Exec(t.Context(), `DELETE FROM surehook.schema_versions WHERE version_id > 26`); err != nil {
 		t.Fatal(err)
 	}
-	if _, code, message := a.copyTo(b, "acme"); code != exitFailed || !strings.Contains(message, "upgrade that installation first") {
+	if _, code, message := a.copyTo(b, "acme"); code != kit.ExitFailed || !strings.Contains(message, "upgrade that installation first") {
 		t.Errorf("exit %d: %s", code, message)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
@@ -47,7 +48,7 @@ func changedQuota(ctx context.Context, api *client.Client, tenant string, f *pfl
 	if !slices.ContainsFunc(names, f.Changed) {
 		return nil, nil
 	}
-	current, err := stored(f, names, func() (client.Tenant, error) { return api.Tenant(ctx, tenant) })
+	current, err := kit.Stored(f, names, func() (client.Tenant, error) { return api.Tenant(ctx, tenant) })
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (flag quotaFlag) read(f *pflag.FlagSet) (*int64, error) {
 	}
 	limit, err := flag.parse(text)
 	if err != nil {
-		return nil, usage("--%s must be %s, 0 for no limit, or default", flag.name, flag.expected)
+		return nil, kit.Usage("--%s must be %s, 0 for no limit, or default", flag.name, flag.expected)
 	}
 	return &limit, nil
 }

@@ -9,92 +9,93 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) tenantsCmd() *cobra.Command {
-	tenants := &cobra.Command{Use: "tenants", Short: "Manage tenants", RunE: group}
+func tenantsCmd(c *kit.CLI) *cobra.Command {
+	tenants := &cobra.Command{Use: "tenants", Short: "Manage tenants", RunE: kit.Group}
 	get := &cobra.Command{
-		Use: "get ID", Short: "Show a tenant", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "get ID", Short: "Show a tenant", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			t, err := api.Tenant(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return c.tenant(t)
+			return tenant(c, t)
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: exactly("ID"),
+		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: kit.Exactly("ID"),
 		Long: `Delete a tenant's record and end its portal sessions, keeping its API keys, endpoints and events. To end those too, use tenants offboard.
 An application of the Svix API keeps its record, without its partner, retention and quota.`,
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteTenant(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "deleted")
+			return c.Did(args[0], "deleted")
 		}),
 	}
-	tenants.AddCommand(c.tenantPutCmd(), get, c.tenantListCmd(), c.tenantOffboardCmd(), remove)
+	tenants.AddCommand(tenantPutCmd(c), get, tenantListCmd(c), tenantOffboardCmd(c), remove)
 	return tenants
 }
 
-func (c *cmd) tenantListCmd() *cobra.Command {
+func tenantListCmd(c *kit.CLI) *cobra.Command {
 	var search string
-	all := &cobra.Command{Use: "list", Short: "List registered tenants", Args: exactly()}
+	all := &cobra.Command{Use: "list", Short: "List registered tenants", Args: kit.Exactly()}
 	all.Flags().StringVar(&search, "search", "", "text to find in the ID, uid or name, in any letter case")
-	all.RunE = c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+	all.RunE = c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 		none := "no registered tenants; add one with surehook tenants put (optional for publishing)"
 		if search != "" {
 			none = "no registered tenant matches the search"
 		}
-		return list(c, api.SearchTenants(ctx, search), listing[client.Tenant]{
-			none: none,
-			head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID", "STATUS"},
-			row: func(t client.Tenant) []cell {
-				return []cell{text(t.ID), optional(printable(t.Name)), optional(deref(t.PartnerID)), optional(days(t.EventsDays)), stamp(&t.CreatedAt), optional(printable(t.UID)), optional(t.Status)}
+		return kit.List(c, api.SearchTenants(ctx, search), kit.Listing[client.Tenant]{
+			None: none,
+			Head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID", "STATUS"},
+			Row: func(t client.Tenant) []kit.Cell {
+				return []kit.Cell{kit.Text(t.ID), kit.Optional(kit.Printable(t.Name)), kit.Optional(kit.Deref(t.PartnerID)), kit.Optional(days(t.EventsDays)), kit.Stamp(&t.CreatedAt), kit.Optional(kit.Printable(t.UID)), kit.Optional(t.Status)}
 			},
 		})
 	})
 	return all
 }
 
-func (c *cmd) tenant(t client.Tenant) error {
-	if c.json {
-		return c.out.value(t)
+func tenant(c *kit.CLI, t client.Tenant) error {
+	if c.JSON {
+		return c.Out.Value(t)
 	}
 	metadata := ""
 	if t.Metadata != nil {
-		metadata = describeMetadata(*t.Metadata)
+		metadata = kit.DescribeMetadata(*t.Metadata)
 	}
 	contacts := ""
 	if t.ContactEmails != nil {
 		contacts = strings.Join(*t.ContactEmails, ", ")
 	}
-	return c.out.fields("id", t.ID, "uid", printable(t.UID), "name", printable(t.Name), "status", t.Status, "partner", deref(t.PartnerID), "retention days", days(t.EventsDays),
-		"daily quota", describeQuota(t.Quota), "text bytes", ordinal(int64(t.TextBytes)), "metadata", metadata, "contact emails", contacts, "created", moment(t.CreatedAt))
+	return c.Out.Fields("id", t.ID, "uid", kit.Printable(t.UID), "name", kit.Printable(t.Name), "status", t.Status, "partner", kit.Deref(t.PartnerID), "retention days", days(t.EventsDays),
+		"daily quota", describeQuota(t.Quota), "text bytes", kit.Ordinal(int64(t.TextBytes)), "metadata", metadata, "contact emails", contacts, "created", kit.Moment(t.CreatedAt))
 }
 
-func (c *cmd) tenantOffboardCmd() *cobra.Command {
+func tenantOffboardCmd(c *kit.CLI) *cobra.Command {
 	var yes bool
 	offboard := &cobra.Command{
-		Use: "offboard ID", Short: "Suspend a tenant and end all of its credentials and endpoints", Args: exactly("ID"),
+		Use: "offboard ID", Short: "Suspend a tenant and end all of its credentials and endpoints", Args: kit.Exactly("ID"),
 		Long: `Suspend a tenant, revoke its API keys, end its portal sessions and tokens, and delete its endpoints
 with their pending deliveries. Its record, events and usage are kept. If the command fails, repeat it.`,
 		Example: "  surehook tenants offboard acme --yes",
 	}
 	offboard.Flags().BoolVar(&yes, "yes", false, "confirm the offboarding, which cannot be undone")
-	offboard.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	offboard.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		if !yes {
-			return usage("offboarding cannot be undone; add --yes to confirm")
+			return kit.Usage("offboarding cannot be undone; add --yes to confirm")
 		}
 		ended, err := api.OffboardTenant(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		if c.json {
-			return c.out.value(ended)
+		if c.JSON {
+			return c.Out.Value(ended)
 		}
-		return c.out.fields("tenant", ended.TenantID, "status", "suspended", "keys revoked", strconv.Itoa(ended.KeysRevoked),
+		return c.Out.Fields("tenant", ended.TenantID, "status", "suspended", "keys revoked", strconv.Itoa(ended.KeysRevoked),
 			"sessions ended", strconv.Itoa(ended.SessionsEnded), "endpoints deleted", strconv.Itoa(ended.EndpointsDeleted))
 	})
 	return offboard
@@ -107,7 +108,7 @@ type tenantFlags struct {
 	metadata, contacts             []string
 }
 
-func (c *cmd) tenantPutCmd() *cobra.Command {
+func tenantPutCmd(c *kit.CLI) *cobra.Command {
 	var in tenantFlags
 	put := &cobra.Command{
 		Use:   "put ID",
@@ -118,7 +119,7 @@ To clear a value, use --name '', --partner '', --events-days 0, --text-bytes 0 o
 While a tenant is suspended, its keys, tokens and portal sessions are refused, and its deliveries are held.`,
 		Example: "  surehook tenants put acme --name 'Acme Ltd' --partner hub\n  surehook tenants put acme --events-per-day 100000 --bytes-per-day 1GiB\n" +
 			"  surehook tenants put acme --status suspended",
-		Args: exactly("ID"),
+		Args: kit.Exactly("ID"),
 	}
 	f := put.Flags()
 	f.StringVar(&in.name, "name", "", "display name")
@@ -126,14 +127,14 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 	f.StringVar(&in.status, "status", "", "active or suspended")
 	f.IntVar(&in.eventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
 	f.IntVar(&in.textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
-	f.StringArrayVar(&in.metadata, "metadata", nil, metadataHelp)
+	f.StringArrayVar(&in.metadata, "metadata", nil, kit.MetadataHelp)
 	f.StringSliceVar(&in.contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
 	f.StringVar(&in.cleared, "clear", "", "setting to remove: metadata, contact-email or quota")
 	addQuotaFlags(put)
-	offer(put, "status", "active", "suspended")
+	kit.Offer(put, "status", "active", "suspended")
 	put.MarkFlagsMutuallyExclusive("metadata", "clear")
 	put.MarkFlagsMutuallyExclusive("contact-email", "clear")
-	put.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		p, err := in.patch(f)
 		if err != nil {
 			return err
@@ -147,7 +148,7 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 		if err != nil {
 			return err
 		}
-		return c.tenant(t)
+		return tenant(c, t)
 	})
 	return put
 }
@@ -179,10 +180,10 @@ func (in *tenantFlags) patch(f *pflag.FlagSet) (client.TenantPatch, error) {
 	case "quota":
 		p.Quota = &client.Quota{}
 	default:
-		return p, usage("--clear must be metadata, contact-email or quota")
+		return p, kit.Usage("--clear must be metadata, contact-email or quota")
 	}
 	if len(in.metadata) > 0 || in.cleared == "metadata" {
-		metadata, err := metadataOf(in.metadata)
+		metadata, err := kit.MetadataOf(in.metadata)
 		if err != nil {
 			return p, err
 		}

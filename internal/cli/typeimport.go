@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
 )
 
@@ -22,7 +23,7 @@ type typeImport struct {
 	validate, dryRun, allowBreaking bool
 }
 
-func (c *cmd) typeImportCmd() *cobra.Command {
+func typeImportCmd(c *kit.CLI) *cobra.Command {
 	var in typeImport
 	var dataPath string
 	cc := &cobra.Command{
@@ -39,7 +40,7 @@ receivers would not get the documented body, a warning says what to set.
 The exit code is 7 if a change can break receivers and --allow-breaking is not set.`,
 		Example: `  surehook event-types import openapi.yaml --dry-run
   surehook event-types import schemas/ --validate`,
-		Args: exactly("FILE|DIR"),
+		Args: kit.Exactly("FILE|DIR"),
 	}
 	f := cc.Flags()
 	f.BoolVar(&in.validate, "validate", false, "reject events that do not match their schema (default: keep each type's setting)")
@@ -51,7 +52,7 @@ The exit code is 7 if a change can break receivers and --allow-breaking is not s
 	f.StringVar(&in.options.NameFrom, "name-from", "", "source of the names: key, operationId, channel, title, or the JSON pointer of a const or enum in the body")
 	f.StringArrayVar(&in.options.Include, "include", nil, "pattern for the files in DIR that describe event types; may be repeated")
 	f.BoolVar(&in.options.Received, "received", false, "also import the AsyncAPI messages that the application only receives")
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		if f.Changed("data-path") {
 			in.options.DataPath = &dataPath
 		}
@@ -61,7 +62,7 @@ The exit code is 7 if a change can break receivers and --allow-breaking is not s
 			return documents.Err
 		}
 		if err != nil {
-			return fail(exitUsage, nothingChanged, "%w", err)
+			return kit.Fail(kit.ExitUsage, kit.NothingChanged, "%w", err)
 		}
 		request := client.EventTypeImport{AllowBreaking: in.allowBreaking}
 		var places []string
@@ -73,16 +74,16 @@ The exit code is 7 if a change can break receivers and --allow-breaking is not s
 			request.EventTypes = append(request.EventTypes, t)
 			places = append(places, document.Types[i].Source)
 		}
-		c.describeDocument(document)
-		return c.runPlan(ctx, api, &changeSet{types: &request, typePlaces: places, dryRun: in.dryRun})
+		describeDocument(c, document)
+		return runPlan(ctx, c, api, &changeSet{types: &request, typePlaces: places, dryRun: in.dryRun})
 	})
 	return cc
 }
 
 // describeDocument says where the names come from, and which part of the body is the data.
-func (c *cmd) describeDocument(document *apidoc.Result) {
+func describeDocument(c *kit.CLI, document *apidoc.Result) {
 	for _, warning := range document.Warnings {
-		c.warn(warning)
+		c.Warn(warning)
 	}
 	type reading struct{ nameFrom, dataPath string }
 	var readings []reading
@@ -101,7 +102,7 @@ func (c *cmd) describeDocument(document *apidoc.Result) {
 		if len(names) > 1 {
 			subject += fmt.Sprintf(" and %d more", len(names)-1)
 		}
-		c.hint("%s: named by the %s; the schema describes %s in the document, which you publish as the event's data", subject, r.nameFrom, part)
+		c.Hint("%s: named by the %s; the schema describes %s in the document, which you publish as the event's data", subject, r.nameFrom, part)
 	}
 }
 
@@ -110,33 +111,33 @@ var externalReference = regexp.MustCompile(`"\$ref"\s*:\s*"[^#]`)
 
 // schemaInput is input for a schema. It converts a YAML file, and bundles the files that
 // a file refers to. Any other schema is sent as it is written.
-func schemaInput(c *cmd, flag, value string) ([]byte, error) {
+func schemaInput(c *kit.CLI, flag, value string) ([]byte, error) {
 	path, isFile := strings.CutPrefix(value, "@")
 	if !isFile {
-		return c.input(flag, value)
+		return c.Input(flag, value)
 	}
 	if extension := strings.ToLower(filepath.Ext(path)); extension == ".yaml" || extension == ".yml" {
 		schema, err := apidoc.ReadSchema(path, "")
 		if err != nil {
-			return nil, usage("%w", err)
+			return nil, kit.Usage("%w", err)
 		}
 		return schema, nil
 	}
-	text, err := c.input(flag, value)
+	text, err := c.Input(flag, value)
 	if err != nil {
 		return nil, err
 	}
-	return c.bundle(path, text), nil
+	return bundle(c, path, text), nil
 }
 
 // bundle returns the text of a file unchanged if it needs no bundling, or cannot be bundled.
-func (c *cmd) bundle(path string, text []byte) []byte {
+func bundle(c *kit.CLI, path string, text []byte) []byte {
 	if !externalReference.Match(text) {
 		return text
 	}
 	bundled, err := apidoc.ReadSchema(path, "")
 	if err != nil {
-		c.warn("cannot bundle the schema: " + err.Error()) // the server may still know the reference
+		c.Warn("cannot bundle the schema: " + err.Error()) // the server may still know the reference
 		return text
 	}
 	return bundled

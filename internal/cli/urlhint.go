@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
@@ -31,9 +32,9 @@ func urlHint(ctx context.Context, err error, raw string) error {
 		return err
 	}
 	if strings.Contains(p.Error(), "--allow-networks") { // it has some, and they must stay
-		return fail(exitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
+		return kit.Fail(kit.ExitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
 	}
-	return fail(exitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
+	return kit.Fail(kit.ExitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
 }
 
 // private gives the network of a URL's host, if that is no public address. The

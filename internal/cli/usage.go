@@ -12,14 +12,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // usagePage is the largest page that the server allows, because a report can have many rows.
 const usagePage = 1000
 
-func (c *cmd) usageCmd() *cobra.Command {
+func usageCmd(c *kit.CLI) *cobra.Command {
 	var filter client.UsageFilter
-	var since, until when
+	var since, until kit.When
 	var top int
 	var asCSV bool
 	cc := &cobra.Command{
@@ -29,13 +30,13 @@ func (c *cmd) usageCmd() *cobra.Command {
 UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 		Example: "  surehook usage --tenant acme --since 7d\n  surehook usage --top 10 --sort bytes --since 30d\n" +
 			"  surehook usage --since 2026-01-01 --until 2026-02-01 --csv > january.csv",
-		Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
-			case asCSV && c.json:
-				return usage("--csv and --json cannot be combined")
+			case asCSV && c.JSON:
+				return kit.Usage("--csv and --json cannot be combined")
 			case top < 0:
-				return usage("--top must be 1 or more")
+				return kit.Usage("--top must be 1 or more")
 			case top > 0:
 				filter.RankBy = cmp.Or(filter.RankBy, "events")
 			}
@@ -43,9 +44,9 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 			filter.Until = until.Time
 			filter.Limit = cmp.Or(top, usagePage)
 			if asCSV {
-				return writeUsageCSV(c.env.Stdout, api.Usage(ctx, filter), top)
+				return writeUsageCSV(c.Env.Stdout, api.Usage(ctx, filter), top)
 			}
-			return list(c, api.Usage(ctx, filter), usageListing(filter.RankBy != "", top))
+			return kit.List(c, api.Usage(ctx, filter), usageListing(filter.RankBy != "", top))
 		}),
 	}
 	fl := cc.Flags()
@@ -56,19 +57,19 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 	fl.IntVar(&top, "top", 0, "rank the tenants, and show this many")
 	fl.StringVar(&filter.RankBy, "sort", "", "rank the tenants by events, bytes, deliveries or attempts")
 	fl.BoolVar(&asCSV, "csv", false, "write CSV that is safe to open in a spreadsheet")
-	offer(cc, "sort", "events", "bytes", "deliveries", "attempts")
+	kit.Offer(cc, "sort", "events", "bytes", "deliveries", "attempts")
 	return cc
 }
 
-func usageListing(ranked bool, limit int) listing[client.Usage] {
+func usageListing(ranked bool, limit int) kit.Listing[client.Usage] {
 	first := 0
 	if ranked {
 		first = 1 // a ranking has no days
 	}
-	return listing[client.Usage]{limit: limit, none: "no usage",
-		head: []string{"DAY", "TENANT", "EVENTS", "BYTES", "DELIVERIES", "ATTEMPTS"}[first:],
-		row: func(u client.Usage) []cell {
-			return []cell{text(u.Day), optional(deref(u.TenantID)), count(u.Events), count(u.Bytes), count(u.Deliveries), count(u.Attempts)}[first:]
+	return kit.Listing[client.Usage]{Limit: limit, None: "no usage",
+		Head: []string{"DAY", "TENANT", "EVENTS", "BYTES", "DELIVERIES", "ATTEMPTS"}[first:],
+		Row: func(u client.Usage) []kit.Cell {
+			return []kit.Cell{kit.Text(u.Day), kit.Optional(kit.Deref(u.TenantID)), kit.Count(u.Events), kit.Count(u.Bytes), kit.Count(u.Deliveries), kit.Count(u.Attempts)}[first:]
 		}}
 }
 
@@ -80,7 +81,7 @@ func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error], limit int) 
 		if err != nil {
 			return err
 		}
-		record := []string{spreadsheetText(deref(u.TenantID)), u.Day}
+		record := []string{spreadsheetText(kit.Deref(u.TenantID)), u.Day}
 		for _, n := range []int64{u.Events, u.Bytes, u.Deliveries, u.Attempts} {
 			record = append(record, strconv.FormatInt(n, 10))
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 func TestUsageCSVHasNoFormulas(t *testing.T) {
@@ -15,7 +16,7 @@ func TestUsageCSVHasNoFormulas(t *testing.T) {
 	} {
 		var out strings.Builder
 		rows := []client.Usage{{TenantID: &tenant, Events: 1, Bytes: 2, Deliveries: 3, Attempts: 4}, {}}
-		if err := writeUsageCSV(&out, each(rows), 1); err != nil {
+		if err := writeUsageCSV(&out, kit.Each(rows), 1); err != nil {
 			t.Fatal(err)
 		}
 		if out.String() != "tenant_id,day,events,bytes,deliveries,attempts\n"+want+",,1,2,3,4\n" {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/cli/diagnose"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/signing"
@@ -112,7 +113,7 @@ type verifyFlags struct {
 	at          int64
 }
 
-func (c *cmd) verifyCmd() *cobra.Command {
+func verifyCmd(c *kit.CLI) *cobra.Command {
 	var f verifyFlags
 	verify := &cobra.Command{
 		Use:   "verify [FILE|-]",
@@ -131,19 +132,19 @@ Exits with 4 if the request fails verification.`,
 		Example: "  SUREHOOK_SECRET=whsec_… surehook verify request.txt\n  surehook verify --secret-file s.txt --id evt_1 --timestamp 1674087231 --signature 'v1,…' < body.json",
 		RunE: func(cc *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return usage("only one file can be verified at a time")
+				return kit.Usage("only one file can be verified at a time")
 			}
 			format, err := f.profile.load(cc.Context(), c, &f.scheme)
 			if err != nil {
 				return err
 			}
-			return c.verify(&f, format, args)
+			return verify(c, &f, format, args)
 		},
 	}
 	f.secret.add(verify.Flags())
 	fs := verify.Flags()
 	fs.StringVar(&f.scheme, "scheme", "standard", "signature scheme: standard, purple-wolf, github, stripe, shopify or slack")
-	offer(verify, "scheme", diagnose.Schemes()...)
+	kit.Offer(verify, "scheme", diagnose.Schemes()...)
 	f.profile.add(verify)
 	fs.StringVar(&f.id, "id", "", "value of webhook-id")
 	fs.StringVar(&f.ts, "timestamp", "", "value of webhook-timestamp")
@@ -154,16 +155,16 @@ Exits with 4 if the request fails verification.`,
 }
 
 // verify checks a custom profile's format, or else f.scheme.
-func (c *cmd) verify(f *verifyFlags, format *recorded.Format, args []string) error {
+func verify(c *kit.CLI, f *verifyFlags, format *recorded.Format, args []string) error {
 	if format != nil && f.id+f.ts+f.sig != "" {
-		return usage("--id, --timestamp and --signature cannot be used with a custom profile; save the headers and the body in a file")
+		return kit.Usage("--id, --timestamp and --signature cannot be used with a custom profile; save the headers and the body in a file")
 	}
 	f.secret.wholeText = format != nil
 	list, err := f.secret.read(c)
 	if err != nil {
 		return err
 	}
-	r, err := c.captured(f, args)
+	r, err := readCaptured(c, f, args)
 	if err != nil {
 		return err
 	}
@@ -174,13 +175,13 @@ func (c *cmd) verify(f *verifyFlags, format *recorded.Format, args []string) err
 	if format != nil {
 		v, err := diagnose.JudgeProfile(diagnose.ProfileInput{Format: format, Receiver: f.profile.receiver, Secrets: list, Request: r.request(now), Now: now, Tolerance: f.tolerance})
 		if err != nil {
-			return usage("%s", whyNot(err))
+			return kit.Usage("%s", whyNot(err))
 		}
-		return c.verified(r, v, nil)
+		return verified(c, r, v, nil)
 	}
 	v, err := diagnose.Judge(diagnose.Input{Scheme: f.scheme, Secrets: list, Header: r.header, Body: r.body, Now: now, Tolerance: f.tolerance, Search: 24 * time.Hour})
 	if err != nil {
-		return usage("%s", whyNot(err))
+		return kit.Usage("%s", whyNot(err))
 	}
 	if _, bad := errors.AsType[*signing.KeyError](v.Reason); bad && len(v.Causes) == 1 && v.Causes[0].Code == "secret_invalid" {
 		return badSecret(v.Reason) // nothing could be told of the request
@@ -193,13 +194,13 @@ func (c *cmd) verify(f *verifyFlags, format *recorded.Format, args []string) err
 			v.Reason = err
 		}
 	}
-	return c.verified(r, v, events)
+	return verified(c, r, v, events)
 }
 
-// captured reads the request: a file, or flags and a body.
-func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
+// readCaptured reads the request: a file, or flags and a body.
+func readCaptured(c *kit.CLI, f *verifyFlags, args []string) (*captured, error) {
 	if f.sig != "" {
-		body, err := readBody(c.env.Stdin)
+		body, err := readBody(c.Env.Stdin)
 		if err != nil {
 			return nil, err
 		}
@@ -221,17 +222,17 @@ func (c *cmd) captured(f *verifyFlags, args []string) (*captured, error) {
 	switch {
 	case len(args) == 1 && args[0] != "-":
 		raw, err = readBodyFile(args[0])
-	case len(args) == 0 && c.env.StdinTerminal:
-		return nil, usage("nothing to verify: pass a file or pipe the request to standard input")
+	case len(args) == 0 && c.Env.StdinTerminal:
+		return nil, kit.Usage("nothing to verify: pass a file or pipe the request to standard input")
 	default:
-		raw, err = readBody(c.env.Stdin)
+		raw, err = readBody(c.Env.Stdin)
 	}
 	if err != nil {
 		return nil, err
 	}
 	r, err := parseCaptured(raw)
 	if err != nil {
-		return nil, fail(exitUsage, "the file must contain the headers, a blank line and the raw body", "%w", err)
+		return nil, kit.Fail(kit.ExitUsage, "the file must contain the headers, a blank line and the raw body", "%w", err)
 	}
 	return r, nil
 }
@@ -246,13 +247,13 @@ func readBodyFile(path string) ([]byte, error) {
 }
 
 // verified says the verdict.
-func (c *cmd) verified(r *captured, v diagnose.Verdict, events []batchEvent) error {
+func verified(c *kit.CLI, r *captured, v diagnose.Verdict, events []batchEvent) error {
 	reason := ""
 	if !v.Valid {
 		reason = whyNot(v.Reason)
 	}
-	if c.json {
-		err := c.out.value(struct {
+	if c.JSON {
+		err := c.Out.Value(struct {
 			Valid     bool             `json:"valid"`
 			Signature bool             `json:"signature_matches"`
 			Reason    string           `json:"reason,omitempty"`
@@ -266,33 +267,33 @@ func (c *cmd) verified(r *captured, v diagnose.Verdict, events []batchEvent) err
 		}
 	} else {
 		if v.Valid {
-			c.out.line("%s  the signature matches the %d-byte body", c.out.paint(green, "valid"), len(r.body))
+			c.Out.Line("%s  the signature matches the %d-byte body", c.Out.Paint(kit.Green, "valid"), len(r.body))
 		} else {
-			c.out.line("%s  %s", c.out.paint(red, "rejected"), reason)
+			c.Out.Line("%s  %s", c.Out.Paint(kit.Red, "rejected"), reason)
 		}
-		c.causes(v.Causes)
+		causes(c, v.Causes)
 		if v.Matches && len(v.Causes) > 0 {
-			c.out.line("  use --tolerance 0 to skip the timestamp check")
+			c.Out.Line("  use --tolerance 0 to skip the timestamp check")
 		}
 		if r.note != "" {
-			c.out.line("  %s", r.note)
+			c.Out.Line("  %s", r.note)
 		}
 		for i := range events {
-			c.printBatchEvent(events, i)
+			printBatchEvent(c, events, i)
 		}
 	}
 	if !v.Valid {
-		return &exitError{code: exitRefused, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitRefused, Err: kit.ErrSilent}
 	}
 	return nil
 }
 
 // causes says why a signature is wrong, and what to do.
-func (c *cmd) causes(list []diagnose.Cause) {
+func causes(c *kit.CLI, list []diagnose.Cause) {
 	for _, cause := range list {
-		c.out.line("  %s", printable(cause.Text))
+		c.Out.Line("  %s", kit.Printable(cause.Text))
 		if cause.Advice != "" {
-			c.out.line("    %s", c.out.paint(dim, cause.Advice))
+			c.Out.Line("    %s", c.Out.Paint(kit.Dim, cause.Advice))
 		}
 	}
 }

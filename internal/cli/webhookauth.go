@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // authFlags are an endpoint's receiver credentials. Secrets are read only from files,
@@ -43,10 +44,10 @@ func (a *authFlags) add(cc *cobra.Command) {
 	f.StringVar(&a.secondary.Prefix, "secondary-prefix", "", "for hmac: text before the digest, such as sha256=")
 	f.StringVar(&a.secondary.TimestampHeader, "secondary-timestamp-header", "", "for hmac: header that carries the attempt's Unix time")
 	f.StringVar(&a.secondary.Content, "secondary-content", "", "for hmac: the signed text, such as {timestamp}:{body}")
-	offer(cc, "tls-max-version", "1.2", "1.3")
-	offer(cc, "secondary-signature", "github", "stripe", "shopify", "hmac")
-	offer(cc, "secondary-algorithm", "sha256", "sha1", "sha512")
-	offer(cc, "secondary-encoding", "hex", "base64")
+	kit.Offer(cc, "tls-max-version", "1.2", "1.3")
+	kit.Offer(cc, "secondary-signature", "github", "stripe", "shopify", "hmac")
+	kit.Offer(cc, "secondary-algorithm", "sha256", "sha1", "sha512")
+	kit.Offer(cc, "secondary-encoding", "hex", "base64")
 }
 
 // requiredAuthFlags lists the flags that each group needs once one of its flags is used.
@@ -58,31 +59,31 @@ var requiredAuthFlags = []struct{ group, required []string }{
 }
 
 // read sets the credentials whose flags were given.
-func (a *authFlags) read(files *flagFiles, in *client.WebhookInput) error {
-	f := files.flags
+func (a *authFlags) read(files *kit.FlagFiles, in *client.WebhookInput) error {
+	f := files.Flags
 	for _, r := range requiredAuthFlags {
 		missing := slices.DeleteFunc(slices.Clone(r.required), f.Changed)
 		if i := slices.IndexFunc(r.group, f.Changed); i >= 0 && len(missing) > 0 {
-			return usage("--%s also needs --%s", r.group[i], strings.Join(missing, " and --"))
+			return kit.Usage("--%s also needs --%s", r.group[i], strings.Join(missing, " and --"))
 		}
 	}
 	if given(f, settingFlags["oauth2"]) {
-		a.oauth2.ClientSecret = files.secret("oauth2-secret-file")
+		a.oauth2.ClientSecret = files.Secret("oauth2-secret-file")
 		a.oauth2.Scopes = strings.Fields(strings.Join(a.oauth2.Scopes, " ")) // providers list them with spaces
 		in.OAuth2 = &a.oauth2
 	}
 	if given(f, settingFlags["basic_auth"]) {
-		a.basic.Password = files.line("basic-auth-password-file")
+		a.basic.Password = files.Line("basic-auth-password-file")
 		in.BasicAuth = &a.basic
 	}
 	if given(f, settingFlags["tls"]) {
-		in.TLS = &client.TLS{Certificate: files.pem("tls-cert-file"), PrivateKey: files.pem("tls-key-file"), CA: files.pem("tls-ca-file"), MaxVersion: a.maxTLS}
+		in.TLS = &client.TLS{Certificate: files.PEM("tls-cert-file"), PrivateKey: files.PEM("tls-key-file"), CA: files.PEM("tls-ca-file"), MaxVersion: a.maxTLS}
 	}
 	if given(f, settingFlags["secondary_signature"]) {
-		a.secondary.Secret = files.signingSecret("secondary-secret-file")
+		a.secondary.Secret = files.SigningSecret("secondary-secret-file")
 		in.SecondarySignature = &a.secondary
 	}
-	return files.err
+	return files.Err
 }
 
 // checkTLSReplacement keeps a certificate renewal from removing the CA, and the reverse.
@@ -93,9 +94,9 @@ func checkTLSReplacement(ctx context.Context, api *client.Client, id string, nex
 	case err != nil || w.TLS == nil:
 		return err
 	case w.TLS.HasCA && next.CA == "":
-		return usage("this would remove the endpoint's CA: pass --tls-ca-file again, or add --clear tls")
+		return kit.Usage("this would remove the endpoint's CA: pass --tls-ca-file again, or add --clear tls")
 	case w.TLS.ExpiresAt != nil && next.Certificate == "":
-		return usage("this would remove the client certificate: pass --tls-cert-file and --tls-key-file again, or add --clear tls")
+		return kit.Usage("this would remove the client certificate: pass --tls-cert-file and --tls-key-file again, or add --clear tls")
 	}
 	next.MaxVersion = cmp.Or(next.MaxVersion, w.TLS.MaxVersion)
 	return nil
@@ -111,13 +112,13 @@ func authFields(w client.Webhook) (fields []string) {
 		fields = append(fields, "basic auth", cmp.Or(b.Username, "set"))
 	}
 	if t := w.TLS; t != nil {
-		fields = append(fields, "client certificate", t.Subject, "certificate expires", moment(deref(t.ExpiresAt)), "max TLS version", t.MaxVersion)
+		fields = append(fields, "client certificate", t.Subject, "certificate expires", kit.Moment(kit.Deref(t.ExpiresAt)), "max TLS version", t.MaxVersion)
 		if t.HasCA {
 			fields = append(fields, "custom CA", "set")
 		}
 	}
 	if s := w.SecondarySignature; s != nil {
-		fields = append(fields, "secondary signature", strings.Join(slices.DeleteFunc([]string{s.Format, s.Header, s.Algorithm, s.Encoding, s.Prefix}, isBlank), ", "),
+		fields = append(fields, "secondary signature", strings.Join(slices.DeleteFunc([]string{s.Format, s.Header, s.Algorithm, s.Encoding, s.Prefix}, kit.IsBlank), ", "),
 			"timestamp header", s.TimestampHeader, "signed content", s.Content)
 	}
 	return fields

@@ -14,12 +14,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // concurrentChecks keeps a few unresponsive hosts from delaying the others.
 const concurrentChecks = 8
 
-func (c *cmd) hookCheckCmd() *cobra.Command {
+func hookCheckCmd(c *kit.CLI) *cobra.Command {
 	var tenants []string
 	cc := &cobra.Command{
 		Use: "check [ID...]", Short: "Check DNS, connections and TLS of endpoints, without sending a request",
@@ -29,15 +30,15 @@ It lists the failures, and exits with 1 unless every endpoint passes.
 
 Checks share the server's --test-rate with test events, and the command waits for it.
 With --json, it prints a line for each endpoint.`,
-		RunE: c.through(func(ctx context.Context, api *client.Client, ids []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, ids []string) error {
 			if len(ids) > 0 && len(tenants) > 0 {
-				return &exitError{code: exitUsage, err: errors.New("give endpoint IDs or --tenant, not both")}
+				return &kit.ExitError{Code: kit.ExitUsage, Err: errors.New("give endpoint IDs or --tenant, not both")}
 			}
 			hooks, err := endpointsToCheck(ctx, api, ids, tenants)
 			if err != nil {
 				return err
 			}
-			return c.checkEndpoints(ctx, api, hooks)
+			return checkEndpoints(ctx, c, api, hooks)
 		}),
 	}
 	cc.Flags().StringArrayVar(&tenants, "tenant", nil, "check only this tenant's endpoints; may be repeated")
@@ -73,7 +74,7 @@ func enabledReceivers(ctx context.Context, api *client.Client, tenant string) ([
 		if err != nil {
 			return nil, err
 		}
-		awaitsTest := deref(hook.DisabledReason) == surehook.ReasonURLChanged // its new URL needs the check most
+		awaitsTest := kit.Deref(hook.DisabledReason) == surehook.ReasonURLChanged // its new URL needs the check most
 		if hook.URL != "" && (hook.Enabled || awaitsTest) {
 			hooks = append(hooks, hook)
 		}
@@ -84,8 +85,8 @@ func enabledReceivers(ctx context.Context, api *client.Client, tenant string) ([
 	return hooks, nil
 }
 
-func (c *cmd) checkEndpoints(ctx context.Context, api *client.Client, hooks []client.Webhook) error {
-	report := &checkReport{c: c, progress: c.progress(), total: len(hooks), counts: map[string]int{}}
+func checkEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, hooks []client.Webhook) error {
+	report := &checkReport{c: c, progress: c.Progress(), total: len(hooks), counts: map[string]int{}}
 	report.showProgress()
 	running, ctx := errgroup.WithContext(ctx)
 	running.SetLimit(concurrentChecks)
@@ -99,7 +100,7 @@ func (c *cmd) checkEndpoints(ctx context.Context, api *client.Client, hooks []cl
 		})
 	}
 	err := running.Wait()
-	report.progress.end()
+	report.progress.End()
 	if err != nil {
 		return err
 	}
@@ -124,8 +125,8 @@ func checkWithinRate(ctx context.Context, api *client.Client, id string) (client
 
 // checkReport prints results as they arrive, so an interrupted run loses none.
 type checkReport struct {
-	c        *cmd
-	progress progress
+	c        *kit.CLI
+	progress kit.Progress
 	total    int
 
 	mu     sync.Mutex
@@ -134,7 +135,7 @@ type checkReport struct {
 }
 
 func (r *checkReport) showProgress() {
-	r.progress.show("", fmt.Sprintf("checked %d of %d", r.done, r.total))
+	r.progress.Show("", fmt.Sprintf("checked %d of %d", r.done, r.total))
 }
 
 func (r *checkReport) add(hook client.Webhook, check client.WebhookCheck) error {
@@ -143,8 +144,8 @@ func (r *checkReport) add(hook client.Webhook, check client.WebhookCheck) error 
 	defer r.showProgress()
 	r.done++
 	r.counts[check.Status]++
-	if r.c.json {
-		return r.c.out.value(struct {
+	if r.c.JSON {
+		return r.c.Out.Value(struct {
 			client.WebhookCheck
 			TenantID *string `json:"tenant_id"`
 			UID      string  `json:"uid,omitempty"`
@@ -152,7 +153,7 @@ func (r *checkReport) add(hook client.Webhook, check client.WebhookCheck) error 
 		}{check, hook.TenantID, hook.UID, receiverOrigin(hook)})
 	}
 	if check.Status != "passed" || check.Unchecked > 0 {
-		r.progress.end()
+		r.progress.End()
 		r.printProblems(hook, check)
 	}
 	return nil
@@ -160,25 +161,25 @@ func (r *checkReport) add(hook client.Webhook, check client.WebhookCheck) error 
 
 func (r *checkReport) printProblems(hook client.Webhook, check client.WebhookCheck) {
 	owner := hook.Scope
-	if id := deref(hook.TenantID) + deref(hook.PartnerID); id != "" {
+	if id := kit.Deref(hook.TenantID) + kit.Deref(hook.PartnerID); id != "" {
 		owner += " " + id
 	}
 	if hook.UID != "" {
 		owner += ", uid " + hook.UID
 	}
-	r.c.out.line("%s  %s  %s  %s", check.Status, hook.ID, owner, receiverOrigin(hook))
+	r.c.Out.Line("%s  %s  %s  %s", check.Status, hook.ID, owner, receiverOrigin(hook))
 	for _, a := range check.Addresses {
 		switch {
 		case a.Error == "":
-			r.c.out.line("  %s  passed", a.Address)
+			r.c.Out.Line("  %s  passed", a.Address)
 		case a.Address == "":
-			r.c.out.line("  %s: %s", a.Error, a.Message)
+			r.c.Out.Line("  %s: %s", a.Error, a.Message)
 		default:
-			r.c.out.line("  %s  %s: %s", a.Address, a.Error, a.Message)
+			r.c.Out.Line("  %s  %s: %s", a.Address, a.Error, a.Message)
 		}
 	}
 	if check.Unchecked > 0 {
-		r.c.out.line("  not checked: %d more", check.Unchecked)
+		r.c.Out.Line("  not checked: %d more", check.Unchecked)
 	}
 }
 
@@ -192,11 +193,11 @@ func receiverOrigin(hook client.Webhook) string {
 }
 
 func (r *checkReport) finish() error {
-	if !r.c.json {
-		r.c.out.line("%d passed, %d partial, %d failed", r.counts["passed"], r.counts["partial"], r.counts["failed"])
+	if !r.c.JSON {
+		r.c.Out.Line("%d passed, %d partial, %d failed", r.counts["passed"], r.counts["partial"], r.counts["failed"])
 	}
 	if r.counts["passed"] < r.total {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return nil
 }

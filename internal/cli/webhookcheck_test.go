@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -37,12 +38,12 @@ func TestWebhooksCheck(t *testing.T) {
 		code int
 		text string
 	}{
-		"":                       {exitFailed, "1 passed, 0 partial, 1 failed"},
-		"--tenant acme":          {exitOK, "checked 1 of 1"},
-		"--tenant globex":        {exitFailed, "127.0.0.1  tls: the "},
-		"--tenant globex --json": {exitFailed, `"uid":"untrusted"`},
-		"--tenant misspelled":    {exitFailed, "no enabled endpoint"},
-		"whk_unknown":            {exitNotFound, ""},
+		"":                       {kit.ExitFailed, "1 passed, 0 partial, 1 failed"},
+		"--tenant acme":          {kit.ExitOK, "checked 1 of 1"},
+		"--tenant globex":        {kit.ExitFailed, "127.0.0.1  tls: the "},
+		"--tenant globex --json": {kit.ExitFailed, `"uid":"untrusted"`},
+		"--tenant misspelled":    {kit.ExitFailed, "no enabled endpoint"},
+		"whk_unknown":            {kit.ExitNotFound, ""},
 	} {
 		code, out, errs := run(t, env, "", strings.Fields("webhooks check "+flags)...)
 		if code != want.code || !strings.Contains(out+errs, want.text) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // deliveryFlags are an endpoint's HTTP method and batch settings.
@@ -29,7 +30,7 @@ func (d *deliveryFlags) add(cc *cobra.Command) {
 	f.BoolVar(&d.batch, "batch", false, "send a JSON array of events in each request; implied by the next two flags")
 	f.IntVar(&d.maxEvents, "batch-max-events", 0, "maximum number of events in a batch, up to 1000 (default 100)")
 	f.DurationVar(&d.maxWait, "batch-max-wait", 0, "how long an event may wait for a batch to fill, up to 1m (default 500ms)")
-	offer(cc, "method", http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete)
+	kit.Offer(cc, "method", http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete)
 }
 
 // read sets the fields of in whose flags were given.
@@ -40,11 +41,11 @@ func (d *deliveryFlags) read(f *pflag.FlagSet, in *client.WebhookInput) error {
 	}
 	switch {
 	case f.Changed("batch") && !d.batch:
-		return usage("to stop batching, use --clear batch instead of --batch=false")
+		return kit.Usage("to stop batching, use --clear batch instead of --batch=false")
 	case f.Changed("batch-max-events") && (d.maxEvents < 1 || d.maxEvents > surehook.MaxBatchEvents):
-		return usage("--batch-max-events must be 1 to %d", surehook.MaxBatchEvents)
+		return kit.Usage("--batch-max-events must be 1 to %d", surehook.MaxBatchEvents)
 	case d.maxWait < 0 || d.maxWait > surehook.MaxBatchWait || d.maxWait%time.Millisecond != 0:
-		return usage("--batch-max-wait must be 0 to 1m, in whole milliseconds")
+		return kit.Usage("--batch-max-wait must be 0 to 1m, in whole milliseconds")
 	}
 	in.Batch = &client.Batch{MaxEvents: d.maxEvents}
 	if f.Changed("batch-max-wait") {
@@ -77,7 +78,7 @@ func deliveryFields(w client.Webhook) (fields []string) {
 	}
 	if b := w.Batch; b != nil && b.MaxWaitMS != nil {
 		wait := time.Duration(*b.MaxWaitMS) * time.Millisecond
-		fields = append(fields, "batch", fmt.Sprintf("up to %s, waiting up to %s", plural(b.MaxEvents, "event", "events"), wait))
+		fields = append(fields, "batch", fmt.Sprintf("up to %s, waiting up to %s", kit.Plural(b.MaxEvents, "event", "events"), wait))
 	}
 	return fields
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // destinationFlags are an endpoint's AWS destination.
@@ -26,23 +27,23 @@ func (d *destinationFlags) add(cc *cobra.Command) {
 	f.BoolVar(&d.serverIdentity, "aws-server-identity", false, "use the server's own AWS identity; only for platform endpoints")
 	f.StringVar(&d.value.EventBus, "event-bus", "", "for eventbridge: the bus's name or ARN")
 	f.StringVar(&d.value.Source, "event-source", "", "for eventbridge: the events' source (default surehook)")
-	offer(cc, "destination", "sqs", "s3", "eventbridge")
+	kit.Offer(cc, "destination", "sqs", "s3", "eventbridge")
 	cc.MarkFlagsMutuallyExclusive("aws-access-key-id", "aws-role-arn", "aws-server-identity")
 }
 
 // read returns stored with the changes that the flags make, or nil if none was given.
 // stored is nil if the endpoint has no destination yet.
-func (d *destinationFlags) read(files *flagFiles, stored *client.Destination) (*client.Destination, error) {
-	f := files.flags
+func (d *destinationFlags) read(files *kit.FlagFiles, stored *client.Destination) (*client.Destination, error) {
+	f := files.Flags
 	if !given(f, settingFlags["destination"]) {
 		return nil, nil
 	}
 	if f.Changed("aws-access-key-id") != f.Changed("aws-secret-file") {
-		return nil, usage("--aws-access-key-id and --aws-secret-file must be given together")
+		return nil, kit.Usage("--aws-access-key-id and --aws-secret-file must be given together")
 	}
 	next := d.value
 	if f.Changed("aws-secret-file") {
-		next.SecretAccessKey = files.secret("aws-secret-file")
+		next.SecretAccessKey = files.Secret("aws-secret-file")
 	}
 	if d.serverIdentity {
 		next.Auth = "server"
@@ -51,18 +52,18 @@ func (d *destinationFlags) read(files *flagFiles, stored *client.Destination) (*
 		keepDestination(files, &next, stored)
 	}
 	if next.Type == "" {
-		return nil, usage("the AWS flags also need --destination sqs, s3 or eventbridge")
+		return nil, kit.Usage("the AWS flags also need --destination sqs, s3 or eventbridge")
 	}
-	return &next, files.err
+	return &next, files.Err
 }
 
-func keepDestination(files *flagFiles, next, stored *client.Destination) {
-	f := files.flags
-	keep(f, "destination", &next.Type, stored.Type)
-	keep(f, "aws-region", &next.Region, stored.Region)
+func keepDestination(files *kit.FlagFiles, next, stored *client.Destination) {
+	f := files.Flags
+	kit.Keep(f, "destination", &next.Type, stored.Type)
+	kit.Keep(f, "aws-region", &next.Region, stored.Region)
 	if next.Type == stored.Type {
-		keep(f, "event-bus", &next.EventBus, stored.EventBus)
-		keep(f, "event-source", &next.Source, stored.Source)
+		kit.Keep(f, "event-bus", &next.EventBus, stored.EventBus)
+		kit.Keep(f, "event-source", &next.Source, stored.Source)
 	}
 	if !given(f, []string{"aws-access-key-id", "aws-role-arn", "aws-server-identity"}) {
 		next.Auth = stored.Auth
@@ -71,8 +72,8 @@ func keepDestination(files *flagFiles, next, stored *client.Destination) {
 }
 
 // patch is read for an update of the endpoint id.
-func (d *destinationFlags) patch(ctx context.Context, api *client.Client, id string, files *flagFiles) (*client.Destination, error) {
-	if !given(files.flags, settingFlags["destination"]) {
+func (d *destinationFlags) patch(ctx context.Context, api *client.Client, id string, files *kit.FlagFiles) (*client.Destination, error) {
+	if !given(files.Flags, settingFlags["destination"]) {
 		return nil, nil
 	}
 	w, err := api.Webhook(ctx, id)
@@ -99,7 +100,7 @@ func destinationFields(w client.Webhook) []string {
 	}
 }
 
-func (c *cmd) hookDestinationSetupCmd() *cobra.Command {
+func hookDestinationSetupCmd(c *kit.CLI) *cobra.Command {
 	var query client.DestinationQuery
 	cc := &cobra.Command{
 		Use:   "destination-setup [URL]",
@@ -112,18 +113,18 @@ The external ID belongs to the tenant or partner.`,
 			if len(args) == 0 {
 				return nil
 			}
-			return exactly("URL")(cc, args)
+			return kit.Exactly("URL")(cc, args)
 		},
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			query.URL = strings.Join(args, "")
 			if query.URL != "" && query.Type == "" {
-				return usage("a URL also needs --destination sqs, s3 or eventbridge")
+				return kit.Usage("a URL also needs --destination sqs, s3 or eventbridge")
 			}
 			setup, err := api.DestinationSetup(ctx, query)
 			if err != nil {
 				return err
 			}
-			return c.destinationSetup(setup)
+			return destinationSetup(c, setup)
 		}),
 	}
 	f := cc.Flags()
@@ -133,31 +134,31 @@ The external ID belongs to the tenant or partner.`,
 	f.StringVar(&query.Region, "aws-region", "", "the region, if the URL does not name it")
 	f.StringVar(&query.EventBus, "event-bus", "", "for eventbridge: the bus's name or ARN")
 	f.StringVar(&query.RoleARN, "aws-role-arn", "", "for eventbridge: a role in the bus's account")
-	offer(cc, "destination", "sqs", "s3", "eventbridge")
+	kit.Offer(cc, "destination", "sqs", "s3", "eventbridge")
 	return cc
 }
 
-func (c *cmd) destinationSetup(setup client.DestinationSetup) error {
-	if c.json {
-		return c.out.value(setup)
+func destinationSetup(c *kit.CLI, setup client.DestinationSetup) error {
+	if c.JSON {
+		return c.Out.Value(setup)
 	}
 	allowed := strings.Join(setup.Types, ", ")
 	if allowed == "" {
 		allowed = "none"
 	}
-	if err := c.out.fields("allowed types", allowed, "external ID", setup.ExternalID, "principal", setup.Principal); err != nil {
+	if err := c.Out.Fields("allowed types", allowed, "external ID", setup.ExternalID, "principal", setup.Principal); err != nil {
 		return err
 	}
 	for _, policy := range [][2]string{{"Permission policy", setup.PermissionPolicy}, {"Trust policy", setup.TrustPolicy}} {
 		if policy[1] == "" {
 			continue
 		}
-		if _, err := fmt.Fprintf(c.out.w, "\n%s:\n%s\n", policy[0], policy[1]); err != nil {
+		if _, err := fmt.Fprintf(c.Out.W, "\n%s:\n%s\n", policy[0], policy[1]); err != nil {
 			return err
 		}
 	}
 	if setup.Principal == "" {
-		c.hint("The server has no AWS identity, so it cannot assume roles. Use an access key.")
+		c.Hint("The server has no AWS identity, so it cannot assume roles. Use an access key.")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
@@ -43,9 +44,9 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	f.Var(&h.concurrency, "concurrency", "maximum concurrent requests, 1 to 256, or adaptive; 0 for the default")
 	f.IntVar(&h.limits.InitialConcurrency, "initial-concurrency", 0, "concurrent requests with which a burst starts, 1 to 1024 and at most --concurrency; 0 for the default")
 	f.StringVar(&h.in.Ordering, "ordering", "", "delivery order: sequence (in order for each owner; events without an owner are not ordered) or none (default)")
-	offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf", "svix")
-	offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
-	offer(cc, "ordering", "none", "sequence")
+	kit.Offer(cc, "profile", "standard", "pylota", "sentinel", "purple-wolf", "svix")
+	kit.Offer(cc, "envelope", "standard", "payload", "thin", "cloudevents", "pylota", "purple-wolf.audit/v1", "purple-wolf.audit/v2")
+	kit.Offer(cc, "ordering", "none", "sequence")
 }
 
 // waits is a flag for the waits between attempts; none means the profile's.
@@ -85,10 +86,10 @@ var basicLimitFlags = []string{"waits", "attempts", "timeout", "rate", "concurre
 
 // storedLimits reads the endpoint whose limits the omitted flags keep.
 func storedLimits(f *pflag.FlagSet, get func() (client.Webhook, error)) (client.Webhook, error) {
-	if w, err := stored(f, limitFlags, get); err == nil {
+	if w, err := kit.Stored(f, limitFlags, get); err == nil {
 		return w, nil
 	}
-	return stored(f, basicLimitFlags, get)
+	return kit.Stored(f, basicLimitFlags, get)
 }
 
 func given(f *pflag.FlagSet, names []string) bool { return slices.ContainsFunc(names, f.Changed) }
@@ -99,20 +100,20 @@ func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Lim
 	for _, w := range h.waits {
 		l.WaitsMS = append(l.WaitsMS, int(w.Milliseconds()))
 	}
-	keep(f, "waits", &l.WaitsMS, stored.WaitsMS)
-	keep(f, "attempts", &l.Attempts, stored.Attempts)
-	keep(f, "timeout", &l.TimeoutMS, stored.TimeoutMS)
-	keep(f, "rate", &l.RatePerSecond, stored.RatePerSecond)
-	keep(f, "concurrency", &l.Concurrency, stored.Concurrency)
+	kit.Keep(f, "waits", &l.WaitsMS, stored.WaitsMS)
+	kit.Keep(f, "attempts", &l.Attempts, stored.Attempts)
+	kit.Keep(f, "timeout", &l.TimeoutMS, stored.TimeoutMS)
+	kit.Keep(f, "rate", &l.RatePerSecond, stored.RatePerSecond)
+	kit.Keep(f, "concurrency", &l.Concurrency, stored.Concurrency)
 	if l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
 		stored.InitialConcurrency = min(stored.InitialConcurrency, l.Concurrency)
 	}
 	l.InitialConcurrency = h.limits.InitialConcurrency
-	keep(f, "initial-concurrency", &l.InitialConcurrency, stored.InitialConcurrency)
+	kit.Keep(f, "initial-concurrency", &l.InitialConcurrency, stored.InitialConcurrency)
 	return &l
 }
 
-func (h *hookFlags) headersOf() (map[string]string, error) { return parseHeaders(h.headers) }
+func (h *hookFlags) headersOf() (map[string]string, error) { return kit.ParseHeaders(h.headers) }
 
 // patch holds the flags that were given.
 func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/endpointfile"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -43,7 +44,7 @@ type webhookImport struct {
 	oldServer bool              // a node of 1.1.0 has responded
 }
 
-func (c *cmd) hookImportCmd() *cobra.Command {
+func hookImportCmd(c *kit.CLI) *cobra.Command {
 	var im webhookImport
 	cc := &cobra.Command{
 		Use:   "import FILE",
@@ -59,14 +60,14 @@ endpoint changes only with --update, where an empty cell keeps the stored value,
 A refused row does not stop the others, and makes the exit code 1.`,
 		Example: `  surehook endpoints import endpoints.csv --dry-run
   surehook endpoints import endpoints.csv --sync --tenant acme`,
-		Args: exactly("FILE"),
+		Args: kit.Exactly("FILE"),
 	}
 	f := cc.Flags()
 	f.BoolVar(&im.request.DryRun, "dry-run", false, "report what the import would do, and change nothing")
 	f.BoolVar(&im.request.Update, "update", false, "give existing endpoints the file's values; a new URL or secret applies at once")
 	f.BoolVar(&im.request.Sync, "sync", false, "like --update, but empty cells reset their settings, and endpoints that are not in the file are listed")
 	f.StringVar(&im.request.EmptyEventTypes, "empty-event-types", "", "all: an endpoint with empty event_types gets every event; disable: it is disabled")
-	offer(cc, "empty-event-types", "all", "disable")
+	kit.Offer(cc, "empty-event-types", "all", "disable")
 	f.BoolVar(&im.request.AllowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
 	f.BoolVar(&im.request.AllowMovedCredentials, "allow-moved-credentials", false, "let stored headers and credentials follow a URL to another host")
 	f.StringVar(&im.profile, "profile", "", "profile for rows that name none")
@@ -74,17 +75,17 @@ A refused row does not stop the others, and makes the exit code 1.`,
 	f.BoolVar(&im.request.AllowPlatform, "allow-platform", false, "accept rows without a tenant or partner, whose endpoints receive every tenant's events")
 	f.StringSliceVar(&im.file.Ignore, "ignore-columns", nil, "columns to leave out, by name or position")
 	f.StringVar((*string)(&im.file.Dialect), "dialect", "", `sql: NULL and \N are empty, and backslashes escape in a tab-separated file; text: every character is kept`)
-	offer(cc, "dialect", string(endpointfile.SQL), string(endpointfile.Text))
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	kit.Offer(cc, "dialect", string(endpointfile.SQL), string(endpointfile.Text))
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		if d := im.file.Dialect; d != "" && d != endpointfile.SQL && d != endpointfile.Text {
-			return usage("--dialect must be sql or text")
+			return kit.Usage("--dialect must be sql or text")
 		}
 		if !slices.Contains([]string{"", "all", "disable"}, im.request.EmptyEventTypes) {
-			return usage("--empty-event-types must be all or disable")
+			return kit.Usage("--empty-event-types must be all or disable")
 		}
-		in, closeFile, err := openRereadable(c.env, args[0])
+		in, closeFile, err := openRereadable(c.Env, args[0])
 		if err != nil {
-			return fail(exitUsage, nothingChanged, "%w", err)
+			return kit.Fail(kit.ExitUsage, kit.NothingChanged, "%w", err)
 		}
 		defer closeFile()
 		im.api = api
@@ -104,13 +105,13 @@ func (im *webhookImport) checkProfile(ctx context.Context) error {
 	}
 	_, err := im.api.Profiles().Get(ctx, im.profile)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Code == string(surehook.NotFound) {
-		return fail(exitUsage, "list the custom profiles with surehook profiles list", "the server has no profile %s", im.profile)
+		return kit.Fail(kit.ExitUsage, "list the custom profiles with surehook profiles list", "the server has no profile %s", im.profile)
 	}
 	return nil
 }
 
 // openRereadable opens a file, or standard input for -, so that it can be read twice.
-func openRereadable(env Env, path string) (in io.ReadSeeker, closeFile func(), err error) {
+func openRereadable(env kit.Env, path string) (in io.ReadSeeker, closeFile func(), err error) {
 	source := env.Stdin
 	if path != "-" {
 		f, err := os.Open(path)
@@ -135,13 +136,13 @@ func openRereadable(env Env, path string) (in io.ReadSeeker, closeFile func(), e
 
 // run reads the file twice: first for everything that makes it unusable or that depends on
 // several rows, and then to send it.
-func (im *webhookImport) run(ctx context.Context, c *cmd, in io.ReadSeeker) error {
+func (im *webhookImport) run(ctx context.Context, c *kit.CLI, in io.ReadSeeker) error {
 	total, err := im.surveyFile(ctx, c, in)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
-		return fail(exitUsage, nothingChanged, "%w", err)
+		return kit.Fail(kit.ExitUsage, kit.NothingChanged, "%w", err)
 	}
 	if _, err := in.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -160,7 +161,7 @@ func (im *webhookImport) run(ctx context.Context, c *cmd, in io.ReadSeeker) erro
 }
 
 // surveyFile returns the number of selected rows.
-func (im *webhookImport) surveyFile(ctx context.Context, c *cmd, in io.Reader) (selected int, err error) {
+func (im *webhookImport) surveyFile(ctx context.Context, c *kit.CLI, in io.Reader) (selected int, err error) {
 	im.survey = endpointfile.NewSurvey()
 	absent := slices.Clone(im.tenants)
 	err = endpointfile.Read(in, im.file, func(row endpointfile.Row) error {
@@ -176,7 +177,7 @@ func (im *webhookImport) surveyFile(ctx context.Context, c *cmd, in io.Reader) (
 		return 0, err
 	case len(absent) > 0 && im.request.Sync: // their last endpoints may have left the file
 		for _, tenant := range absent {
-			c.warn("the file has no row for the tenant " + tenant)
+			c.Warn("the file has no row for the tenant " + tenant)
 		}
 	case len(absent) > 0:
 		return 0, fmt.Errorf("the file has no row for the tenant %s", absent[0])
@@ -220,7 +221,7 @@ func (im *webhookImport) send(ctx context.Context, request client.WebhookImport)
 		return results, err
 	}
 	if request.Update && !im.oldServer {
-		im.report.c.warn("the server is older than 1.2.0, and does not check for replaced secrets or for credentials that move to another host")
+		im.report.c.Warn("the server is older than 1.2.0, and does not check for replaced secrets or for credentials that move to another host")
 	}
 	im.oldServer = true
 	for i := range request.Endpoints {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	usecase "github.com/surehook/surehook/internal/service/migration"
@@ -122,9 +123,9 @@ good,acme,https://example.com/,HUSH6,,old`
 			}
 		}
 		f.run("uid,url\nall,https://example.com/", "--allow-platform", 0, "1 created")
-		f.run("uid,tenant_id,url\nfirst,acme,https://example.com/\nsecond,acme,\"", "", exitUsage, "line 3", nothingChanged)
-		f.run("uid,tenant_id\n1,acme", "--profile typo", exitUsage, "no profile typo")
-		f.run("uid,tenant_id\n1,acme", "--tenant typo", exitUsage, "no row for the tenant typo")
+		f.run("uid,tenant_id,url\nfirst,acme,https://example.com/\nsecond,acme,\"", "", kit.ExitUsage, "line 3", kit.NothingChanged)
+		f.run("uid,tenant_id\n1,acme", "--profile typo", kit.ExitUsage, "no profile typo")
+		f.run("uid,tenant_id\n1,acme", "--tenant typo", kit.ExitUsage, "no row for the tenant typo")
 		if f.endpoint("acme", "first") != nil {
 			t.Error("a row of an unusable file was imported")
 		}

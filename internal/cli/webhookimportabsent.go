@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // listAbsent reports the selected tenants' endpoints that no row names. Only the CLI can tell,
@@ -29,11 +30,11 @@ func (im *webhookImport) listAbsentOf(ctx context.Context, tenant string) error 
 		if err != nil {
 			return fmt.Errorf("listing the endpoints that are not in the file: %w", err)
 		}
-		if !im.isAbsent(&w, cmp.Or(tenant, deref(w.TenantID))) {
+		if !im.isAbsent(&w, cmp.Or(tenant, kit.Deref(w.TenantID))) {
 			continue
 		}
-		result := client.WebhookImportResult{Action: importAbsent, ID: w.ID, TenantID: deref(w.TenantID), PartnerID: deref(w.PartnerID),
-			DisabledReason: deref(w.DisabledReason)}
+		result := client.WebhookImportResult{Action: importAbsent, ID: w.ID, TenantID: kit.Deref(w.TenantID), PartnerID: kit.Deref(w.PartnerID),
+			DisabledReason: kit.Deref(w.DisabledReason)}
 		if err := im.report.addAbsent(importedRow{WebhookImportResult: result, UID: w.UID}); err != nil {
 			return err
 		}
@@ -51,20 +52,20 @@ func (im *webhookImport) isAbsent(w *client.Webhook, tenant string) bool {
 		return false
 	}
 	// A refused row has no ID, but its endpoint has not left the file.
-	partner := deref(w.PartnerID)
+	partner := kit.Deref(w.PartnerID)
 	return !im.survey.Has(tenant, partner, w.UID) && !im.survey.Has(tenant, partner, w.ID)
 }
 
 func (r *importReport) addAbsent(row importedRow) error {
 	r.absent++
-	if r.c.json {
-		return r.c.out.value(row)
+	if r.c.JSON {
+		return r.c.Out.Value(row)
 	}
 	state := "still enabled"
 	if row.DisabledReason != "" {
 		state = "disabled"
 	}
-	r.say("not in the file: %s (%s, uid %s), %s", row.ID, printable(row.owner()), cmp.Or(row.UID, "none"), state)
+	r.say("not in the file: %s (%s, uid %s), %s", row.ID, kit.Printable(row.owner()), cmp.Or(row.UID, "none"), state)
 	return nil
 }
 
@@ -72,7 +73,7 @@ func (r *importReport) printAbsent() {
 	if r.absent == 0 {
 		return
 	}
-	r.say("%s not in the file. An import deletes nothing: use surehook endpoints delete ID.", plural(r.absent, "endpoint is", "endpoints are"))
+	r.say("%s not in the file. An import deletes nothing: use surehook endpoints delete ID.", kit.Plural(r.absent, "endpoint is", "endpoints are"))
 	if r.refused > 0 {
 		r.say("  Fix the refused rows first, because they may name some of these.")
 	}

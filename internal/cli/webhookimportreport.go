@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // The actions of client.WebhookImportResult.
@@ -58,9 +59,9 @@ type secretHolder struct {
 
 // importReport prints the results of webhooks import.
 type importReport struct {
-	c           *cmd
+	c           *kit.CLI
 	dryRun      bool
-	progress    progress
+	progress    kit.Progress
 	done, total int
 
 	created, updated, unchanged, differing, refused, absent int
@@ -72,8 +73,8 @@ type importReport struct {
 	shared   map[int]bool           // the keys of sharing that a selected row has
 }
 
-func newImportReport(c *cmd, dryRun bool, total int) *importReport {
-	return &importReport{c: c, dryRun: dryRun, total: total, progress: c.progress(), sharing: map[int][]secretHolder{}, shared: map[int]bool{},
+func newImportReport(c *kit.CLI, dryRun bool, total int) *importReport {
+	return &importReport{c: c, dryRun: dryRun, total: total, progress: c.Progress(), sharing: map[int][]secretHolder{}, shared: map[int]bool{},
 		warnings: map[string]lineSet{}}
 }
 
@@ -82,19 +83,19 @@ func (r *importReport) showProgress() {
 	if r.dryRun {
 		verb = "checked"
 	}
-	r.progress.show("", fmt.Sprintf("%s %d of %d rows", verb, r.done, r.total))
+	r.progress.Show("", fmt.Sprintf("%s %d of %d rows", verb, r.done, r.total))
 }
 
 // say prints a line of the report. With --json, standard output is for the rows' objects.
 func (r *importReport) say(format string, args ...any) {
-	if r.c.json {
-		r.c.say(format, args...)
+	if r.c.JSON {
+		r.c.Say(format, args...)
 		return
 	}
-	if r.progress.terminal {
-		r.progress.end()
+	if r.progress.Terminal {
+		r.progress.End()
 	}
-	r.c.out.line(format, args...)
+	r.c.Out.Line(format, args...)
 }
 
 func (r *importReport) add(row importedRow) error {
@@ -123,8 +124,8 @@ func (r *importReport) add(row importedRow) error {
 		r.shared[row.SharedSecret] = true
 		r.noteSharing(row.SharedSecret, row.Line, owner)
 	}
-	if r.c.json {
-		return r.c.out.value(row)
+	if r.c.JSON {
+		return r.c.Out.Value(row)
 	}
 	for _, note := range append(notes, r.remarks(row)...) {
 		r.say("line %d: %s", row.Line, note)
@@ -181,7 +182,7 @@ func (r *importReport) noteSharing(group, line int, owner string) {
 
 // finish prints the summary, and returns the command's error. err is why the import stopped early.
 func (r *importReport) finish(err error) error {
-	r.progress.end()
+	r.progress.End()
 	if err != nil && r.done == 0 {
 		return err
 	}
@@ -194,14 +195,14 @@ func (r *importReport) finish(err error) error {
 	}
 	r.say(format, r.created, r.updated, r.unchanged, r.differing, r.refused)
 	if r.differing > 0 {
-		r.c.hint("To give existing endpoints the file's values, add --update.")
+		r.c.Hint("To give existing endpoints the file's values, add --update.")
 	}
 	switch {
 	case err != nil:
-		r.c.say("Stopped after %d of %d rows. Run the same command again to finish.", r.done, r.total)
+		r.c.Say("Stopped after %d of %d rows. Run the same command again to finish.", r.done, r.total)
 		return err
 	case r.refused > 0:
-		return fail(exitFailed, "fix the causes above, and run the same command again", "%s refused", plural(r.refused, "row was", "rows were"))
+		return kit.Fail(kit.ExitFailed, "fix the causes above, and run the same command again", "%s refused", kit.Plural(r.refused, "row was", "rows were"))
 	}
 	return nil
 }
@@ -219,7 +220,7 @@ func (r *importReport) listLines(set lineSet) string {
 		}
 		lines = append(lines, text)
 	}
-	return one(set.count, "line ", "lines ") + strings.Join(lines, ", ")
+	return kit.One(set.count, "line ", "lines ") + strings.Join(lines, ", ")
 }
 
 func (r *importReport) printFindings() {
@@ -227,13 +228,13 @@ func (r *importReport) printFindings() {
 		r.say("%s: warning: %s", r.listLines(r.warnings[warning]), warning)
 	}
 	if n := r.allTypes.count; n > 0 {
-		r.say("%s no event_types, and %s every event (*): %s", plural(n, "row has", "rows have"), one(n, "gets", "get"), r.listLines(r.allTypes))
+		r.say("%s no event_types, and %s every event (*): %s", kit.Plural(n, "row has", "rows have"), kit.One(n, "gets", "get"), r.listLines(r.allTypes))
 	}
 	if n := r.disabled.count; n > 0 {
-		r.say("%s disabled: %s", plural(n, "row is", "rows are"), r.listLines(r.disabled))
+		r.say("%s disabled: %s", kit.Plural(n, "row is", "rows are"), r.listLines(r.disabled))
 	}
 	if n := r.noSecret.count; n > 0 {
-		r.say("%s no secret: %s", plural(n, "row has", "rows have"), r.listLines(r.noSecret))
+		r.say("%s no secret: %s", kit.Plural(n, "row has", "rows have"), r.listLines(r.noSecret))
 		r.say("  A new endpoint gets a generated secret that is not shown. If its receiver verifies signatures, add the secret and use --update.")
 	}
 }
@@ -242,7 +243,7 @@ func (r *importReport) printSharedSecrets() {
 	if len(r.shared) == 0 {
 		return
 	}
-	count := plural(len(r.shared), "secret is", "secrets are")
+	count := kit.Plural(len(r.shared), "secret is", "secrets are")
 	if r.dryRun {
 		r.say("%s shared between tenants:", count)
 		for _, group := range slices.Sorted(maps.Keys(r.shared)) {

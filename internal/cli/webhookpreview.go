@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 )
 
@@ -19,22 +20,22 @@ func addExpressionFlags(cc *cobra.Command) {
 	f.String("transform", "", "CEL expression for the request body: text, @FILE, or - for standard input")
 	f.String("request-transform", "", "CEL expression that adds a path, a query and headers to the request: text, @FILE, or - for standard input")
 	f.String("preset", "", "transform events into chat messages: slack, discord or teams")
-	offer(cc, "preset", presets...)
+	kit.Offer(cc, "preset", presets...)
 	cc.MarkFlagsMutuallyExclusive("transform", "preset")
 }
 
-func expressionsOf(files *flagFiles) (filter, transform string, err error) {
-	filter, transform = files.expression("filter"), files.expression("transform")
-	if preset := strings.ToLower(files.value("preset")); preset != "" {
+func expressionsOf(files *kit.FlagFiles) (filter, transform string, err error) {
+	filter, transform = files.Expression("filter"), files.Expression("transform")
+	if preset := strings.ToLower(files.Value("preset")); preset != "" {
 		if !slices.Contains(presets, preset) {
-			return "", "", usage("--preset must be one of %s", strings.Join(presets, ", "))
+			return "", "", kit.Usage("--preset must be one of %s", strings.Join(presets, ", "))
 		}
 		transform = preset + "(event)"
 	}
-	return filter, transform, files.err
+	return filter, transform, files.Err
 }
 
-func (c *cmd) hookPreviewCmd() *cobra.Command {
+func hookPreviewCmd(c *kit.CLI) *cobra.Command {
 	var in client.PreviewInput
 	var example client.ExampleEvent
 	var data string
@@ -50,7 +51,7 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 			if len(args) == 0 {
 				return nil
 			}
-			return exactly("ID")(cc, args)
+			return kit.Exactly("ID")(cc, args)
 		},
 	}
 	addExpressionFlags(cc)
@@ -64,22 +65,22 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 	for _, flag := range []string{"type", "data", "subject"} {
 		cc.MarkFlagsMutuallyExclusive("event", flag)
 	}
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 		if len(args) > 0 {
 			in.WebhookID = args[0]
 		}
 		if example.Type != "" {
 			in.Event = &example
 		} else if in.EventID == "" {
-			return usage("missing event: set --event or --type")
+			return kit.Usage("missing event: set --event or --type")
 		}
-		files := c.filesOf(f)
-		in.RequestTransform = files.expression("request-transform")
+		files := c.FilesOf(f)
+		in.RequestTransform = files.Expression("request-transform")
 		if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
 			return err
 		}
 		if data != "" {
-			if example.Data, err = c.input("data", data); err != nil {
+			if example.Data, err = c.Input("data", data); err != nil {
 				return err
 			}
 		}
@@ -92,27 +93,27 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 		if err != nil {
 			return err
 		}
-		return c.showPreview(p)
+		return showPreview(c, p)
 	})
 	return cc
 }
 
-func (c *cmd) showPreview(p client.Preview) (err error) {
+func showPreview(c *kit.CLI, p client.Preview) (err error) {
 	verdict := "no match"
 	if p.FilterError != "" {
 		verdict = "failed: " + p.FilterError
 	} else if p.Matched {
 		verdict = "match"
 	}
-	if c.json {
-		err = c.out.value(p)
+	if c.JSON {
+		err = c.Out.Value(p)
 	} else {
-		err = c.out.fields(slices.Concat([]string{"filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError,
+		err = c.Out.Fields(slices.Concat([]string{"filter", verdict, "missing field", p.MissingField, "transform error", p.TransformError,
 			"request transform error", p.RequestTransformError},
-			previewRequestFields(p.Request), []string{"body", printableJSON([]byte(p.Body)), "body (base64)", p.BodyBase64})...)
+			previewRequestFields(p.Request), []string{"body", kit.PrintableJSON([]byte(p.Body)), "body (base64)", p.BodyBase64})...)
 	}
 	if err == nil && p.FilterError+p.TransformError+p.RequestTransformError != "" {
-		return &exitError{code: exitFailed, err: errSilent}
+		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -28,9 +29,9 @@ func defaultOverlap(ctx context.Context, api *client.Client, id string) time.Dur
 }
 
 // explainRotation tells the user what a rotation leaves to do.
-func (c *cmd) explainRotation(ctx context.Context, api *client.Client, id string, r client.Rotated) {
+func explainRotation(ctx context.Context, c *kit.CLI, api *client.Client, id string, r client.Rotated) {
 	if r.PreviousSecretUntil == nil {
-		c.hint("There is no overlap: the old secret stops signing now, so give the receiver the new one.")
+		c.Hint("There is no overlap: the old secret stops signing now, so give the receiver the new one.")
 	}
 	if !r.SecondaryUsesOldSecret {
 		return
@@ -39,7 +40,7 @@ func (c *cmd) explainRotation(ctx context.Context, api *client.Client, id string
 	if err != nil || w.SecondarySignature == nil {
 		return // the server's warning names the setting
 	}
-	c.hint("To replace the secondary signature's secret, pass the new one to: %s", replaceSecondaryCommand(w))
+	c.Hint("To replace the secondary signature's secret, pass the new one to: %s", replaceSecondaryCommand(w))
 }
 
 // replaceSecondaryCommand repeats every part of the setting, because the flags replace all of it.

@@ -14,27 +14,28 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-func (c *cmd) endpointsCmd() *cobra.Command {
-	return c.endpointGroup("endpoints", "Manage endpoints")
+func endpointsCmd(c *kit.CLI) *cobra.Command {
+	return endpointGroup(c, "endpoints", "Manage endpoints")
 }
 
 // webhooksCmd is a command instead of an alias, so that the help and the completions list it.
-func (c *cmd) webhooksCmd() *cobra.Command {
-	return c.endpointGroup("webhooks", "The same as endpoints, named after the API's /v1/webhooks")
+func webhooksCmd(c *kit.CLI) *cobra.Command {
+	return endpointGroup(c, "webhooks", "The same as endpoints, named after the API's /v1/webhooks")
 }
 
-func (c *cmd) endpointGroup(name, short string) *cobra.Command {
-	hooks := &cobra.Command{Use: name, Short: short, RunE: group}
-	hooks.AddCommand(c.hookCreateCmd(), c.hookListCmd(), c.hookGetCmd(), c.hookUpdateCmd(), c.hookDeleteCmd(), c.hookRotateCmd(),
-		c.hookPauseCmd(), c.hookResumeCmd(), c.hookTestCmd(), c.hookCheckCmd(), c.hookPreviewCmd(), c.hookReplayCmd(), c.hookAttemptsCmd(), c.hookStatsCmd(), c.hookConcurrencyCmd(),
-		c.hookDestinationSetupCmd())
+func endpointGroup(c *kit.CLI, name, short string) *cobra.Command {
+	hooks := &cobra.Command{Use: name, Short: short, RunE: kit.Group}
+	hooks.AddCommand(hookCreateCmd(c), hookListCmd(c), hookGetCmd(c), hookUpdateCmd(c), hookDeleteCmd(c), hookRotateCmd(c),
+		hookPauseCmd(c), hookResumeCmd(c), hookTestCmd(c), hookCheckCmd(c), hookPreviewCmd(c), hookReplayCmd(c), hookAttemptsCmd(c), hookStatsCmd(c), hookConcurrencyCmd(c),
+		hookDestinationSetupCmd(c))
 	return hooks
 }
 
-func (c *cmd) hookCreateCmd() *cobra.Command {
+func hookCreateCmd(c *kit.CLI) *cobra.Command {
 	var h hookFlags
 	var existing string
 	var pull bool
@@ -61,9 +62,9 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 	f.StringVar(&h.in.PartnerID, "partner", "", "partner that owns the endpoint and whose tenants' events it receives")
 	f.StringVar(&h.in.Signature, "signature", "", "signature version: v1 (HMAC) or v1a (Ed25519)")
 	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
-	offer(cc, "signature", "v1", "v1a")
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
-		files := c.filesOf(f)
+	kit.Offer(cc, "signature", "v1", "v1a")
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+		files := c.FilesOf(f)
 		err := h.receiver.create(files, &h.in)
 		if err != nil {
 			return err
@@ -80,9 +81,9 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 			return err
 		}
 		if existing != "" {
-			h.in.Secret = files.firstSigningSecret("secret-file")
-			if files.err != nil {
-				return files.err
+			h.in.Secret = files.FirstSigningSecret("secret-file")
+			if files.Err != nil {
+				return files.Err
 			}
 		}
 		made, err := api.CreateWebhook(ctx, h.in)
@@ -92,14 +93,14 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 		if existing != "" {
 			made.Secret = ""
 		}
-		if err := c.hook(made); err != nil {
+		if err := hook(c, made); err != nil {
 			return err
 		}
 		if pull {
-			c.hint("Read its events with: surehook pull %s", made.ID)
+			c.Hint("Read its events with: surehook pull %s", made.ID)
 			return nil
 		}
-		c.hint("Send a test event with: surehook endpoints test %s", made.ID)
+		c.Hint("Send a test event with: surehook endpoints test %s", made.ID)
 		return nil
 	})
 	return cc
@@ -117,17 +118,17 @@ func pulled(w client.Webhook) string {
 func urlUnless(pull *bool) cobra.PositionalArgs {
 	return func(cc *cobra.Command, args []string) error {
 		if *pull {
-			return exactly()(cc, args)
+			return kit.Exactly()(cc, args)
 		}
-		return exactly("URL")(cc, args)
+		return kit.Exactly("URL")(cc, args)
 	}
 }
 
 // hook shows one endpoint.
-func (c *cmd) hook(w client.Webhook, more ...string) error {
-	c.warnAll(w.Warnings)
-	if c.json {
-		return c.out.value(w)
+func hook(c *kit.CLI, w client.Webhook, more ...string) error {
+	c.WarnAll(w.Warnings)
+	if c.JSON {
+		return c.Out.Value(w)
 	}
 	failures := ""
 	if n := w.ConsecutiveFailures + w.ExpressionFailures; n > 0 {
@@ -138,17 +139,17 @@ func (c *cmd) hook(w client.Webhook, more ...string) error {
 	}
 	expired := ""
 	if w.ExpiredDeliveries > 0 {
-		expired = fmt.Sprintf("%d, last at %s", w.ExpiredDeliveries, moment(deref(w.LastExpiredAt)))
+		expired = fmt.Sprintf("%d, last at %s", w.ExpiredDeliveries, kit.Moment(kit.Deref(w.LastExpiredAt)))
 	}
-	if err := c.out.fields(slices.Concat([]string{"id", w.ID, "uid", w.UID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", deref(w.TenantID), "partner", deref(w.PartnerID),
-		"description", printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
+	if err := c.Out.Fields(slices.Concat([]string{"id", w.ID, "uid", w.UID, "target", pulled(w), "url", w.URL, "state", hookState(w), "scope", w.Scope, "tenant", kit.Deref(w.TenantID), "partner", kit.Deref(w.PartnerID),
+		"description", kit.Printable(w.Description), "types", strings.Join(w.EventTypes, ", "), "subjects", strings.Join(w.Subjects, ", "),
 		"identities", strings.Join(w.IdentityIDs, ", "), "profile", profileLabel(w), "envelope", w.Envelope, "signature", w.Signature,
 		"ordering", w.Ordering, "headers", strings.Join(slices.Sorted(maps.Keys(w.Headers)), ", "),
-		"limits", limits(w)}, receiverFields(w), []string{"failures", failures, "expired deliveries", expired, "old secret expires", moment(deref(w.PreviousSecretUntil)), "created", moment(w.CreatedAt),
+		"limits", limits(w)}, receiverFields(w), []string{"failures", failures, "expired deliveries", expired, "old secret expires", kit.Moment(kit.Deref(w.PreviousSecretUntil)), "created", kit.Moment(w.CreatedAt),
 		keyLabel(w.Secret), w.Secret}, more)...); err != nil {
 		return err
 	}
-	c.shownOnce(w.Secret)
+	shownOnce(c, w.Secret)
 	return nil
 }
 
@@ -193,13 +194,13 @@ func keyLabel(key string) string {
 }
 
 // shownOnce says what the key that was just shown is for.
-func (c *cmd) shownOnce(key string) {
+func shownOnce(c *kit.CLI, key string) {
 	switch {
 	case key == "":
 	case keyLabel(key) == "secret":
-		c.hint("The signing secret is shown only once. Store it securely: the receiver needs it to verify signatures.")
+		c.Hint("The signing secret is shown only once. Store it securely: the receiver needs it to verify signatures.")
 	default:
-		c.hint("Save the public key: the receiver needs it to verify signatures. It is not secret and cannot sign requests.")
+		c.Hint("Save the public key: the receiver needs it to verify signatures. It is not secret and cannot sign requests.")
 	}
 }
 
@@ -212,16 +213,16 @@ func hookState(w client.Webhook) string {
 	case w.Enabled:
 		return "enabled"
 	}
-	return "disabled (" + deref(w.DisabledReason) + ")"
+	return "disabled (" + kit.Deref(w.DisabledReason) + ")"
 }
 
-func (c *cmd) hookListCmd() *cobra.Command {
+func hookListCmd(c *kit.CLI) *cobra.Command {
 	var f client.WebhookFilter
 	var limit int
 	var enabled, disabled bool
 	cc := &cobra.Command{
-		Use: "list", Short: "List endpoints", Args: exactly(),
-		RunE: c.through(func(ctx context.Context, api *client.Client, _ []string) error {
+		Use: "list", Short: "List endpoints", Args: kit.Exactly(),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			f.Limit = limit
 			switch {
 			case enabled:
@@ -233,13 +234,13 @@ func (c *cmd) hookListCmd() *cobra.Command {
 			if f != (client.WebhookFilter{Page: f.Page}) {
 				none = "no endpoints match the filters"
 			}
-			return list(c, api.Webhooks(ctx, f), listing[client.Webhook]{limit: limit, none: none,
-				head: []string{"ID", "STATE", "SCOPE", "TYPES", "FAILURES", "URL"}, row: func(w client.Webhook) []cell {
+			return kit.List(c, api.Webhooks(ctx, f), kit.Listing[client.Webhook]{Limit: limit, None: none,
+				Head: []string{"ID", "STATE", "SCOPE", "TYPES", "FAILURES", "URL"}, Row: func(w client.Webhook) []kit.Cell {
 					owner := w.Scope
-					if id := deref(w.TenantID) + deref(w.PartnerID); id != "" {
+					if id := kit.Deref(w.TenantID) + kit.Deref(w.PartnerID); id != "" {
 						owner += " " + id
 					}
-					return []cell{text(w.ID), state(hookState(w)), text(owner), text(strings.Join(w.EventTypes, ",")), count(w.ConsecutiveFailures + w.ExpressionFailures), text(cmp.Or(w.URL, "(pull)"))}
+					return []kit.Cell{kit.Text(w.ID), kit.State(hookState(w)), kit.Text(owner), kit.Text(strings.Join(w.EventTypes, ",")), kit.Count(w.ConsecutiveFailures + w.ExpressionFailures), kit.Text(cmp.Or(w.URL, "(pull)"))}
 				}})
 		}),
 	}
@@ -250,22 +251,22 @@ func (c *cmd) hookListCmd() *cobra.Command {
 	cc.Flags().StringVar(&f.Search, "search", "", "search IDs, descriptions and URLs")
 	cc.Flags().BoolVar(&enabled, "enabled", false, "list only enabled endpoints")
 	cc.Flags().BoolVar(&disabled, "disabled", false, "list only disabled endpoints")
-	offer(cc, "state", "healthy", "failing", "paused", "disabled")
+	kit.Offer(cc, "state", "healthy", "failing", "paused", "disabled")
 	cc.MarkFlagsMutuallyExclusive("enabled", "disabled", "state")
-	limitFlag(cc, &limit, 0)
+	kit.LimitFlag(cc, &limit, 0)
 	return cc
 }
 
-func (c *cmd) hookGetCmd() *cobra.Command {
+func hookGetCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "get ID", Short: "Show an endpoint", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
-			return c.oneHook(ctx, api, args[0])
+		Use: "get ID", Short: "Show an endpoint", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			return oneHook(ctx, c, api, args[0])
 		}),
 	}
 }
 
-func (c *cmd) hookUpdateCmd() *cobra.Command {
+func hookUpdateCmd(c *kit.CLI) *cobra.Command {
 	var h hookFlags
 	var enable, disable bool
 	cc := &cobra.Command{
@@ -278,7 +279,7 @@ the limit to 0 or use --waits default. --clear removes a setting. The --oauth2, 
 After a URL change, deliveries are held until a test passes; add --enable to switch
 without a test. The pylota profile requires the test and skips new events meanwhile.`,
 		Example: "  surehook endpoints update whk_… --type order.paid,order.created\n  surehook endpoints update whk_… --enable",
-		Args:    exactly("ID"),
+		Args:    kit.Exactly("ID"),
 	}
 	h.add(cc)
 	f := cc.Flags()
@@ -287,18 +288,18 @@ without a test. The pylota profile requires the test and skips new events meanwh
 	f.BoolVar(&enable, "enable", false, "enable the endpoint and reset its failure count")
 	f.BoolVar(&disable, "disable", false, "disable the endpoint")
 	cc.MarkFlagsMutuallyExclusive("enable", "disable")
-	cc.RunE = c.through(func(ctx context.Context, api *client.Client, args []string) error {
+	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		var names []string
 		cc.LocalNonPersistentFlags().VisitAll(func(fl *pflag.Flag) { names = append(names, fl.Name) })
 		names = slices.DeleteFunc(names, func(n string) bool { return n == "help" })
 		if !given(f, names) {
-			return usage("nothing to change: set at least one of --%s", strings.Join(names, ", --"))
+			return kit.Usage("nothing to change: set at least one of --%s", strings.Join(names, ", --"))
 		}
 		p, err := h.patch(f)
 		if err != nil {
 			return err
 		}
-		if err := h.receiver.patch(ctx, api, args[0], c.filesOf(f), &p); err != nil {
+		if err := h.receiver.patch(ctx, api, args[0], c.FilesOf(f), &p); err != nil {
 			return err
 		}
 		if given(f, limitFlags) { // the API takes them together
@@ -315,59 +316,59 @@ without a test. The pylota profile requires the test and skips new events meanwh
 		if err != nil {
 			return urlHint(ctx, err, h.in.URL)
 		}
-		if err := c.hook(w); err != nil {
+		if err := hook(c, w); err != nil {
 			return err
 		}
-		c.hintDisabled(w)
-		c.hintSkipped(w.ID, w.Skipped)
+		hintDisabled(c, w)
+		hintSkipped(c, w.ID, w.Skipped)
 		return nil
 	})
 	return cc
 }
 
-func (c *cmd) hookPauseCmd() *cobra.Command {
+func hookPauseCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "pause ID", Short: "Pause an endpoint and hold its deliveries", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "pause ID", Short: "Pause an endpoint and hold its deliveries", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			w, err := api.PauseWebhook(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			if err := c.hook(w); err != nil {
+			if err := hook(c, w); err != nil {
 				return err
 			}
-			c.hint("Deliveries are held until retention expires. Send them with: surehook endpoints resume %s", w.ID)
+			c.Hint("Deliveries are held until retention expires. Send them with: surehook endpoints resume %s", w.ID)
 			return nil
 		}),
 	}
 }
 
-func (c *cmd) hookResumeCmd() *cobra.Command {
+func hookResumeCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "resume ID", Short: "Resume a paused endpoint and send its pending deliveries", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "resume ID", Short: "Resume a paused endpoint and send its pending deliveries", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			w, err := api.ResumeWebhook(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return c.hook(w)
+			return hook(c, w)
 		}),
 	}
 }
 
-func (c *cmd) hookDeleteCmd() *cobra.Command {
+func hookDeleteCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete ID", Short: "Delete an endpoint and drop its pending deliveries", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Use: "delete ID", Short: "Delete an endpoint and drop its pending deliveries", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteWebhook(ctx, args[0]); err != nil {
 				return err
 			}
-			return c.did(args[0], "deleted")
+			return c.Did(args[0], "deleted")
 		}),
 	}
 }
 
-func (c *cmd) hookRotateCmd() *cobra.Command {
+func hookRotateCmd(c *kit.CLI) *cobra.Command {
 	var overlap time.Duration
 	var revoke bool
 	var flags *pflag.FlagSet
@@ -377,32 +378,32 @@ func (c *cmd) hookRotateCmd() *cobra.Command {
 		Long: `Create a new signing secret and print it once. During --overlap, requests are signed
 with both secrets so that the receiver has time to switch. --end-overlap expires the
 old secret immediately. So does rotating again: at most two secrets are active.`,
-		Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) error {
+		Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if revoke {
 				if err := api.RevokePreviousSecret(ctx, args[0]); err != nil {
 					return err
 				}
-				return c.did(args[0], "now signs only with its current secret")
+				return c.Did(args[0], "now signs only with its current secret")
 			}
 			if !flags.Changed("overlap") {
 				overlap = defaultOverlap(ctx, api, args[0])
 			}
-			r, err := rotateSecret(ctx, api, args[0], overlap, c.filesOf(flags))
+			r, err := rotateSecret(ctx, api, args[0], overlap, c.FilesOf(flags))
 			if err != nil {
 				return err
 			}
 			if r.Warning != "" {
-				c.warn(r.Warning)
+				c.Warn(r.Warning)
 			}
-			if c.json {
-				return c.out.value(r)
+			if c.JSON {
+				return c.Out.Value(r)
 			}
-			if err := c.out.fields(keyLabel(r.Secret), r.Secret, "old secret expires", moment(cmp.Or(deref(r.PreviousSecretUntil), r.PreviousSecretExpiresAt))); err != nil {
+			if err := c.Out.Fields(keyLabel(r.Secret), r.Secret, "old secret expires", kit.Moment(cmp.Or(kit.Deref(r.PreviousSecretUntil), r.PreviousSecretExpiresAt))); err != nil {
 				return err
 			}
-			c.shownOnce(r.Secret)
-			c.explainRotation(ctx, api, args[0], r)
+			shownOnce(c, r.Secret)
+			explainRotation(ctx, c, api, args[0], r)
 			return nil
 		}),
 	}
@@ -416,10 +417,10 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 }
 
 // rotateSecret returns the new secret only if the server generated it.
-func rotateSecret(ctx context.Context, api *client.Client, id string, overlap time.Duration, files *flagFiles) (client.Rotated, error) {
-	secret := files.signingSecret("secret-file")
-	if files.err != nil {
-		return client.Rotated{}, files.err
+func rotateSecret(ctx context.Context, api *client.Client, id string, overlap time.Duration, files *kit.FlagFiles) (client.Rotated, error) {
+	secret := files.SigningSecret("secret-file")
+	if files.Err != nil {
+		return client.Rotated{}, files.Err
 	}
 	if secret == "" {
 		return api.RotateSecret(ctx, id, overlap)
@@ -430,13 +431,13 @@ func rotateSecret(ctx context.Context, api *client.Client, id string, overlap ti
 }
 
 // oneHook shows an endpoint and, to people, how much waits for it.
-func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error {
+func oneHook(ctx context.Context, c *kit.CLI, api *client.Client, id string) error {
 	w, err := api.Webhook(ctx, id)
 	if err != nil {
 		return err
 	}
-	if c.json {
-		return c.hook(w)
+	if c.JSON {
+		return hook(c, w)
 	}
 	p, err := api.Pending(ctx, id)
 	if err != nil {
@@ -449,7 +450,7 @@ func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error 
 	case p.Deliveries > 0:
 		waits = strconv.Itoa(p.Deliveries)
 	}
-	if next := moment(deref(p.NextAttemptAt)); next != "" {
+	if next := kit.Moment(kit.Deref(p.NextAttemptAt)); next != "" {
 		waits += ", next attempt at " + next
 	}
 	lane, err := api.Lane(ctx, id)
@@ -461,9 +462,9 @@ func (c *cmd) oneHook(ctx context.Context, api *client.Client, id string) error 
 		limit = fmt.Sprintf("%d on this node, %d in flight", lane.ConcurrencyLimit, lane.InFlight)
 	}
 	if p.Deliveries > 0 {
-		reason = deref(lane.WaitingReason)
+		reason = kit.Deref(lane.WaitingReason)
 	}
-	return c.hook(w, "current limit", limit, "pending", waits, "waiting", reason)
+	return hook(c, w, "current limit", limit, "pending", waits, "waiting", reason)
 }
 
 // profileLabel names the profile of an endpoint that was read by itself, not in a list.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
 // settingFlags maps each API field that --clear can remove to the flags that set it.
@@ -50,33 +51,33 @@ func (r *receiverFlags) add(cc *cobra.Command) {
 	r.delivery.add(cc)
 	r.destination.add(cc)
 	cc.Flags().StringSliceVar(&r.statuses, "success-status", nil, "additional HTTP statuses that count as success, such as 409")
-	cc.Flags().StringArrayVar(&r.metadata, "metadata", nil, metadataHelp)
+	cc.Flags().StringArrayVar(&r.metadata, "metadata", nil, kit.MetadataHelp)
 }
 
 // read sets the fields of in whose flags were given.
-func (r *receiverFlags) read(files *flagFiles, in *client.WebhookInput) (err error) {
+func (r *receiverFlags) read(files *kit.FlagFiles, in *client.WebhookInput) (err error) {
 	for _, text := range r.statuses {
 		status, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil {
-			return usage("--success-status must list HTTP status codes, such as 404,409")
+			return kit.Usage("--success-status must list HTTP status codes, such as 404,409")
 		}
 		in.SuccessStatuses = append(in.SuccessStatuses, status)
 	}
-	if in.Metadata, err = metadataOf(r.metadata); err != nil {
+	if in.Metadata, err = kit.MetadataOf(r.metadata); err != nil {
 		return err
 	}
-	in.RequestTransform = files.expression("request-transform")
+	in.RequestTransform = files.Expression("request-transform")
 	if in.Filter, in.Transform, err = expressionsOf(files); err != nil {
 		return err
 	}
-	if err := r.delivery.read(files.flags, in); err != nil {
+	if err := r.delivery.read(files.Flags, in); err != nil {
 		return err
 	}
 	return r.auth.read(files, in)
 }
 
 // create is read for a new endpoint.
-func (r *receiverFlags) create(files *flagFiles, in *client.WebhookInput) (err error) {
+func (r *receiverFlags) create(files *kit.FlagFiles, in *client.WebhookInput) (err error) {
 	if err := r.read(files, in); err != nil {
 		return err
 	}
@@ -85,7 +86,7 @@ func (r *receiverFlags) create(files *flagFiles, in *client.WebhookInput) (err e
 }
 
 // patch is read for an update of the endpoint id. It also applies --clear.
-func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string, files *flagFiles, p *client.WebhookPatch) (err error) {
+func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string, files *kit.FlagFiles, p *client.WebhookPatch) (err error) {
 	var in client.WebhookInput
 	if err := r.read(files, &in); err != nil {
 		return err
@@ -100,7 +101,7 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	if err != nil {
 		return err
 	}
-	if p.Clear, err = r.clearedFields(files.flags); err != nil || p.TLS == nil {
+	if p.Clear, err = r.clearedFields(files.Flags); err != nil || p.TLS == nil {
 		return err
 	}
 	if !slices.Contains(p.Clear, "tls") {
@@ -124,10 +125,10 @@ func (r *receiverFlags) clearedFields(f *pflag.FlagSet) (fields []string, err er
 		field := strings.ReplaceAll(strings.ToLower(name), "-", "_")
 		flags, ok := settingFlags[field]
 		if !ok {
-			return nil, usage("--clear must list some of %s", clearableSettings())
+			return nil, kit.Usage("--clear must list some of %s", clearableSettings())
 		}
 		if i := slices.IndexFunc(flags, f.Changed); i >= 0 && field != "tls" {
-			return nil, usage("use --%s or --clear %s, not both", flags[i], name)
+			return nil, kit.Usage("use --%s or --clear %s, not both", flags[i], name)
 		}
 		fields = append(fields, field)
 	}
@@ -141,5 +142,5 @@ func receiverFields(w client.Webhook) []string {
 		statuses = append(statuses, strconv.Itoa(status))
 	}
 	return slices.Concat(destinationFields(w), deliveryFields(w), []string{"filter", w.Filter, "transform", w.Transform, "request transform", w.RequestTransform,
-		"success statuses", strings.Join(statuses, ", "), "metadata", describeMetadata(w.Metadata)}, authFields(w))
+		"success statuses", strings.Join(statuses, ", "), "metadata", kit.DescribeMetadata(w.Metadata)}, authFields(w))
 }

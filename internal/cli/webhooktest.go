@@ -7,36 +7,37 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func (c *cmd) hookTestCmd() *cobra.Command {
+func hookTestCmd(c *kit.CLI) *cobra.Command {
 	var event client.TestEvent
 	var data string
 	var headers []string
 	cc := &cobra.Command{
-		Use: "test ID", Short: "Send a test event now and show the response", Args: exactly("ID"),
-		RunE: c.through(func(ctx context.Context, api *client.Client, args []string) (err error) {
+		Use: "test ID", Short: "Send a test event now and show the response", Args: kit.Exactly("ID"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			if data != "" {
-				if event.Data, err = c.input("data", data); err != nil {
+				if event.Data, err = c.Input("data", data); err != nil {
 					return err
 				}
 			}
-			if event.Headers, err = parseHeaders(headers); err != nil {
+			if event.Headers, err = kit.ParseHeaders(headers); err != nil {
 				return err
 			}
 			a, err := api.SendTest(ctx, args[0], event)
 			if err != nil {
 				return err
 			}
-			if c.json {
-				err = c.out.value(a)
+			if c.JSON {
+				err = c.Out.Value(a)
 			} else {
-				err = c.out.fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).text, messageLabel(a), printable(deref(a.Message)),
-					"response", printable(deref(a.Response)), "duration", ms(time.Duration(a.DurationMS*1e6)))
+				err = c.Out.Fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).Text, messageLabel(a), kit.Printable(kit.Deref(a.Message)),
+					"response", kit.Printable(kit.Deref(a.Response)), "duration", kit.Duration(time.Duration(a.DurationMS*1e6)))
 			}
-			c.hintSkipped(args[0], a.Skipped)
+			hintSkipped(c, args[0], a.Skipped)
 			if err == nil && a.Status != "succeeded" {
-				return &exitError{code: exitFailed, err: errSilent}
+				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 			}
 			return err
 		}),

@@ -3,6 +3,7 @@ package cli
 import (
 	"testing"
 
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -26,8 +27,8 @@ func TestATestCarriesEventHeaders(t *testing.T) {
 		expect("", "example")
 		expect("--data {}", "example")
 		expect("--header X-Shop:own", "own")
-		f.command(test+"--header Authorization:x", exitUsage, "headers.Authorization")
-		f.command("event-types put a.b --example-header Authorization:x", exitUsage, "example_headers.Authorization")
+		f.command(test+"--header Authorization:x", kit.ExitUsage, "headers.Authorization")
+		f.command("event-types put a.b --example-header Authorization:x", kit.ExitUsage, "example_headers.Authorization")
 
 		exported, _ := f.command("export", 0)
 		f.command("event-types put a.b --example-header=", 0)

@@ -1,4 +1,4 @@
-package cli
+package kit
 
 import (
 	"strings"
@@ -6,12 +6,12 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// offer lets the shell complete a flag's values. In a list it completes what
-// stands after the last comma. The flag also accepts these values in any letter case.
-func offer(cc *cobra.Command, flag string, values ...string) {
+// Offer registers a flag's values for shell completion. In a list, it completes the text after
+// the last comma. The flag also accepts these values in any letter case.
+func Offer(cc *cobra.Command, flag string, values ...string) {
 	list := strings.HasSuffix(cc.Flags().Lookup(flag).Value.Type(), "Slice")
 	// It is declared by then, and has no values yet: there is nothing to fail.
-	_ = cc.Flags().SetAnnotation(flag, choicesAnnotation, values)
+	_ = cc.Flags().SetAnnotation(flag, ChoicesAnnotation, values)
 	_ = cc.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		before := ""
 		if i := strings.LastIndexByte(typed, ','); list && i >= 0 {
@@ -27,5 +27,5 @@ func offer(cc *cobra.Command, flag string, values ...string) {
 	})
 }
 
-// choicesAnnotation holds the values that offer registered for a flag.
-const choicesAnnotation = "surehook_choices"
+// ChoicesAnnotation is the flag annotation that holds the values given to Offer.
+const ChoicesAnnotation = "surehook_choices"

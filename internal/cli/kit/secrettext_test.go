@@ -1,4 +1,4 @@
-package cli
+package kit
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ func TestSplitSecrets(t *testing.T) {
 		{"a, b \r\n \r\nc", false, []string{"a, b ", "c"}},
 		{" whsec_A, whsec_B \n whsk_C\n", false, []string{"whsec_A", "whsec_B", "whsk_C"}},
 	} {
-		if got := splitSecrets(c.text, c.commas); !slices.Equal(got, c.want) {
+		if got := SplitSecrets(c.text, c.commas); !slices.Equal(got, c.want) {
 			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package kit
 
 import (
 	"context"
@@ -14,12 +14,12 @@ import (
 	"github.com/surehook/surehook/client"
 )
 
-// explain gives an error of the API its exit code, and says what to do next.
-func (c *cmd) explain(err error) error {
+// Explain adds an exit code and a hint to an error from the API.
+func (c *CLI) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	if _, ok := errors.AsType[*exitError](err); ok {
+	if _, ok := errors.AsType[*ExitError](err); ok {
 		return err
 	}
 	if wrong := c.wrongServerPath(err); wrong != nil {
@@ -28,13 +28,13 @@ func (c *cmd) explain(err error) error {
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok {
 		if errors.Is(err, context.Canceled) {
-			return fail(exitFailed, "", "interrupted")
+			return Fail(ExitFailed, "", "interrupted")
 		}
 		if _, ok := errors.AsType[*client.ReachError](err); ok || errors.Is(err, context.DeadlineExceeded) {
-			return fail(exitUnavailable, connectionHint(err), "%w", err)
+			return Fail(ExitUnavailable, connectionHint(err), "%w", err)
 		}
 		if _, ok := errors.AsType[*client.AnswerError](err); ok {
-			return fail(exitFailed, "the request may have succeeded, so check before retrying; also compare surehook version with the server's /version", "%w", err)
+			return Fail(ExitFailed, "the request may have succeeded, so check before retrying; also compare surehook version with the server's /version", "%w", err)
 		}
 		return err
 	}
@@ -44,29 +44,29 @@ func (c *cmd) explain(err error) error {
 			detail += "\n  " + f.Path + ": " + f.Message
 		}
 	}
-	code, hint := exitFailed, ""
+	code, hint := ExitFailed, ""
 	switch {
 	case strings.HasPrefix(p.Code, "provider_"):
 		hint = "run surehook sentinel providers NAME for the provider's status and setup steps"
 	case p.Status == 401:
-		code, hint = exitRefused, "set SUREHOOK_KEY to a valid API key for this server"
+		code, hint = ExitRefused, "set SUREHOOK_KEY to a valid API key for this server"
 	case p.Status == 403:
-		code, hint = exitRefused, keyHint(p.Details)
+		code, hint = ExitRefused, keyHint(p.Details)
 	case p.Status == 404:
-		code = exitNotFound
-	case p.Status == 400 && p.Code == "" && !strings.HasPrefix(strings.ToLower(c.server()), "https:"):
+		code = ExitNotFound
+	case p.Status == 400 && p.Code == "" && !strings.HasPrefix(strings.ToLower(c.Server()), "https:"):
 		// The API always sends a code. TLS listeners reject plain HTTP without one.
-		code, hint = exitUsage, "the server appears to expect HTTPS; use https:// in SUREHOOK_URL or --server"
+		code, hint = ExitUsage, "the server appears to expect HTTPS; use https:// in SUREHOOK_URL or --server"
 	case p.Status == 400:
-		code, hint = exitUsage, nothingChanged
+		code, hint = ExitUsage, NothingChanged
 	case p.Code == string(surehook.TenantQuota):
-		code, hint = exitUnavailable, quotaHint
+		code, hint = ExitUnavailable, quotaHint
 	case p.Status == 429 || p.Status == 503 || p.Status == 502 || p.Status == 504:
-		code, hint = exitUnavailable, "try again in a moment"
+		code, hint = ExitUnavailable, "try again in a moment"
 	case p.Status >= 500 && p.RequestID != "":
 		hint = "for details, search the server log for request ID " + p.RequestID
 	}
-	return fail(code, hint, "%s", detail)
+	return Fail(code, hint, "%s", detail)
 }
 
 const quotaHint = "raise the tenant's quota with surehook tenants put, or wait until it resets"
@@ -96,15 +96,15 @@ var pagePath = regexp.MustCompile(`/(console|portal|docs|v1)(/.*)?$`)
 
 // wrongServerPath explains a response that is due to such a path in the server's URL.
 // The path is not simply removed, because a proxy may serve the API under it.
-func (c *cmd) wrongServerPath(err error) error {
+func (c *CLI) wrongServerPath(err error) error {
 	_, notAPI := errors.AsType[*client.AnswerError](err)
 	if p, ok := errors.AsType[*client.Problem](err); ok {
 		notAPI = p.Status < 500 && (p.Code == "" || p.Status == 404 && unknownPath.MatchString(p.Detail))
 	}
-	if u, bad := url.Parse(c.server()); bad == nil && notAPI {
+	if u, bad := url.Parse(c.Server()); bad == nil && notAPI {
 		if m := pagePath.FindStringSubmatch(u.Path); m != nil {
 			base := u.Scheme + "://" + u.Host + strings.TrimSuffix(u.Path, m[0])
-			return fail(exitUsage, "set SUREHOOK_URL or --server to "+base, "the server's URL must not include /%s", m[1])
+			return Fail(ExitUsage, "set SUREHOOK_URL or --server to "+base, "the server's URL must not include /%s", m[1])
 		}
 	}
 	return nil

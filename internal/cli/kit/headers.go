@@ -1,4 +1,4 @@
-package cli
+package kit
 
 import (
 	"maps"
@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// headerList returns an event's forwarded headers on one line, ordered by name.
-func headerList(headers map[string]string) string {
+// HeaderList returns an event's forwarded headers on one line, ordered by name.
+func HeaderList(headers map[string]string) string {
 	var fields []string
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		fields = append(fields, name+": "+headers[name])
 	}
-	return printable(strings.Join(fields, "; "))
+	return Printable(strings.Join(fields, "; "))
 }
 
-// parseHeaders reads the values of --header.
-func parseHeaders(flags []string) (map[string]string, error) {
+// ParseHeaders reads the values of --header.
+func ParseHeaders(flags []string) (map[string]string, error) {
 	if len(flags) == 0 {
 		return nil, nil
 	}
@@ -24,7 +24,7 @@ func parseHeaders(flags []string) (map[string]string, error) {
 	for _, s := range flags {
 		name, value, ok := strings.Cut(s, ":")
 		if !ok {
-			return nil, usage("--header must be 'Name: value'")
+			return nil, Usage("--header must be 'Name: value'")
 		}
 		out[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}

@@ -1,4 +1,4 @@
-package cli
+package kit
 
 import (
 	"regexp"
@@ -12,17 +12,17 @@ import (
 // such a key is never part of it, but every byte of a text secret is.
 func isStandardKey(text string) bool { return standardKey.MatchString(parse.Trim(text)) }
 
-// secretInFile returns the signing secret that is a file's content.
-func secretInFile(text string) string {
+// SecretInFile returns the signing secret that is a file's content.
+func SecretInFile(text string) string {
 	if isStandardKey(text) {
 		return parse.Trim(text)
 	}
 	return strings.TrimSuffix(strings.TrimSuffix(text, "\n"), "\r")
 }
 
-// splitSecrets returns the secrets of a list with one on each line. Commas also separate
+// SplitSecrets returns the secrets of a list with one on each line. Commas also separate
 // standard keys, and with commas set, text secrets too.
-func splitSecrets(text string, commas bool) []string {
+func SplitSecrets(text string, commas bool) []string {
 	var list []string
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		commaList := commas && strings.Contains(line, ",")
@@ -34,9 +34,10 @@ func splitSecrets(text string, commas bool) []string {
 			list = append(list, parse.Trim(secret))
 		}
 	}
-	return slices.DeleteFunc(list, isBlank)
+	return slices.DeleteFunc(list, IsBlank)
 }
 
-func isBlank(s string) bool { return parse.Trim(s) == "" }
+// IsBlank reports whether s is empty or only white space.
+func IsBlank(s string) bool { return parse.Trim(s) == "" }
 
 var standardKey = regexp.MustCompile(`^wh(sec|sk|pk)_`)
