@@ -71,7 +71,7 @@ linters:
       require-specific: true
   exclusions:
     rules:
-      - path: _test\.go|receivertest
+      - path: _test\.go|receivertest|clitest
         linters: [gosec, noctx, unparam, bodyclose, perfsprint] # fixtures: fixed seeds, plain http on loopback, short lives
       - path: ^(bench|e2e)/
         linters: [forbidigo, noctx, gosec] # a load generator paces itself by sleeping, on loopback

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"crypto/ed25519"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -62,14 +63,14 @@ var endpointSettings = map[string][]string{
 }
 
 // certificateValues replaces the words CERTIFICATE and PRIVATE_KEY with JSON strings.
-func certificateValues(f *applyFixture) *strings.Replacer {
+func certificateValues(f *clitest.ApplyFixture) *strings.Replacer {
 	public, private, err := ed25519.GenerateKey(nil)
-	f.check(err)
+	f.Check(err)
 	template := &x509.Certificate{NotAfter: time.Now().AddDate(1, 0, 0)}
 	certificate, err := x509.CreateCertificate(cryptorand.Reader, template, template, public, private)
-	f.check(err)
+	f.Check(err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)
-	f.check(err)
+	f.Check(err)
 	quoted := func(kind string, der []byte) string {
 		return fmt.Sprintf("%q", pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
@@ -77,9 +78,9 @@ func certificateValues(f *applyFixture) *strings.Replacer {
 }
 
 // createRandomEndpoint returns the ID, or "" if the server refuses the combination of settings.
-func (f *applyFixture) createRandomEndpoint(r *rand.Rand, members []string) string {
+func createRandomEndpoint(f *clitest.ApplyFixture, r *rand.Rand, members []string) string {
 	var in client.WebhookInput
-	f.check(json.Unmarshal([]byte("{"+strings.Join(members, ",")+"}"), &in))
+	f.Check(json.Unmarshal([]byte("{"+strings.Join(members, ",")+"}"), &in))
 	if in.URL == "" && in.Target != "pull" {
 		in.URL = []string{"http://127.0.0.1:9/", "http://127.0.0.1:9/123456789012/name"}[r.IntN(2)]
 	}
@@ -87,31 +88,31 @@ func (f *applyFixture) createRandomEndpoint(r *rand.Rand, members []string) stri
 	var err error
 	if in.TenantID+in.PartnerID == "" && r.IntN(2) == 0 {
 		var created client.Webhook
-		created, err = f.api.CreateWebhook(f.t.Context(), in)
+		created, err = f.API.CreateWebhook(f.T.Context(), in)
 		id = created.ID
 	} else {
 		in.UID = fmt.Sprint(r.Uint32())
 		var planned []client.PlannedWebhook
-		if planned, err = f.api.ApplyWebhooks(f.t.Context(), client.WebhookList{Endpoints: []client.WebhookInput{in}}); err == nil {
+		if planned, err = f.API.ApplyWebhooks(f.T.Context(), client.WebhookList{Endpoints: []client.WebhookInput{in}}); err == nil {
 			id = planned[0].ID
 		}
 	}
 	if problem, ok := errors.AsType[*client.Problem](err); ok && problem.Status == http.StatusBadRequest {
 		return ""
 	}
-	f.check(err)
+	f.Check(err)
 	return id
 }
 
 // changeState pauses, holds or disables some endpoints.
-func (f *applyFixture) changeState(r *rand.Rand, id string) {
+func changeState(f *clitest.ApplyFixture, r *rand.Rand, id string) {
 	switch r.IntN(8) { // some endpoints refuse a patch, and are then tested as they are
 	case 0:
-		_, _ = f.api.UpdateWebhook(f.t.Context(), id, client.WebhookPatch{Paused: new(true)})
+		_, _ = f.API.UpdateWebhook(f.T.Context(), id, client.WebhookPatch{Paused: new(true)})
 	case 1:
-		_, _ = f.api.UpdateWebhook(f.t.Context(), id, client.WebhookPatch{URL: new("http://127.0.0.1:9/123456789012/moved")})
+		_, _ = f.API.UpdateWebhook(f.T.Context(), id, client.WebhookPatch{URL: new("http://127.0.0.1:9/123456789012/moved")})
 	case 2:
-		f.disable(id, surehook.ReasonGone)
+		f.Disable(id, surehook.ReasonGone)
 	}
 }
 
@@ -129,9 +130,9 @@ func TestApplyingAnExportChangesNothing(t *testing.T) {
 		}
 	}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		f := newApplyFixture(t, dsn)
-		_, err := f.api.PutPartner(t.Context(), "reseller", "Reseller", "active")
-		f.check(err)
+		f := clitest.NewApplyFixture(t, dsn)
+		_, err := f.API.PutPartner(t.Context(), "reseller", "Reseller", "active")
+		f.Check(err)
 		certificates := certificateValues(f)
 		r := rand.New(rand.NewPCG(3, 4))
 		for _, setting := range all {
@@ -141,8 +142,8 @@ func TestApplyingAnExportChangesNothing(t *testing.T) {
 				for range r.IntN(6) {
 					members = append(members, certificates.Replace(all[r.IntN(len(all))]))
 				}
-				if id := f.createRandomEndpoint(r, append(members, certificates.Replace(setting))); id != "" {
-					f.changeState(r, id)
+				if id := createRandomEndpoint(f, r, append(members, certificates.Replace(setting))); id != "" {
+					changeState(f, r, id)
 					ids = append(ids, id)
 				}
 			}
@@ -150,14 +151,14 @@ func TestApplyingAnExportChangesNothing(t *testing.T) {
 				t.Errorf("no endpoint accepted %s", setting)
 			}
 			for _, format := range []string{"", "--json"} {
-				file, _ := f.command("export "+format, 0)
+				file, _ := f.Command("export "+format, 0)
 				unchanged := fmt.Sprintf("no changes; %d unchanged", len(ids)+2) // with the profiles
-				if stderr := f.apply(file, "--prune --dry-run", 0, unchanged); strings.Contains(stderr, "lacks") {
+				if stderr := f.Apply(file, "--prune --dry-run", 0, unchanged); strings.Contains(stderr, "lacks") {
 					t.Error(stderr)
 				}
 			}
 			for _, id := range ids {
-				f.check(f.api.DeleteWebhook(t.Context(), id))
+				f.Check(f.API.DeleteWebhook(t.Context(), id))
 			}
 		}
 	})

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -24,6 +24,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -90,8 +92,8 @@ func (s *catalogServer) run(command, content string) (stdout, stderr string) {
 		args[i] = file
 	}
 	var out, errs bytes.Buffer
-	env := Env{Args: args, Stdout: &out, Stderr: &errs, Environ: []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + s.app.AdminKey}}
-	if code := Main(s.Context(), env); code != 0 {
+	env := kit.Env{Args: args, Stdout: &out, Stderr: &errs, Environ: []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + s.app.AdminKey}}
+	if code := cli.Main(s.Context(), env); code != 0 {
 		s.Fatalf("%s: exit code %d\n%s%s\nwith %s", command, code, &out, &errs, content)
 	}
 	return out.String(), errs.String()

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -17,24 +18,24 @@ import (
 func TestConformanceCommand(t *testing.T) {
 	bad := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer bad.Close()
-	good := StartVerifying(t)
+	good := cli.StartVerifying(t)
 	for _, c := range []struct {
 		args []string
 		code int
 		want []string
 	}{
-		{[]string{"conformance", good, "--secret", ListenSecret}, kit.ExitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--json"}, kit.ExitOK, []string{`"failed":0`}},
-		{[]string{"conformance", bad.URL, "--secret", ListenSecret}, kit.ExitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
-		{[]string{"conformance", bad.URL, "--secret", ListenSecret, "--json"}, kit.ExitFailed, []string{`"pass":false`, `"risk":"anyone`}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--retired-secret-file", "/nowhere"}, kit.ExitUsage, []string{"--retired-secret-file"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo 7"}, kit.ExitFailed, []string{"effect count 0, expected 1"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--effects", "echo x"}, kit.ExitUsage, []string{"must print one number"}},
-		{[]string{"conformance", good, "--secret", ListenSecret, "--profile", "pigeon"}, kit.ExitUsage, []string{"unknown profile"}},
-		{[]string{"conformance", "http://127.0.0.1:1", "--secret", ListenSecret}, kit.ExitUnavailable, []string{"cannot be reached"}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret}, kit.ExitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--json"}, kit.ExitOK, []string{`"failed":0`}},
+		{[]string{"conformance", bad.URL, "--secret", cli.ListenSecret}, kit.ExitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
+		{[]string{"conformance", bad.URL, "--secret", cli.ListenSecret, "--json"}, kit.ExitFailed, []string{`"pass":false`, `"risk":"anyone`}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--retired-secret-file", "/nowhere"}, kit.ExitUsage, []string{"--retired-secret-file"}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--effects", "echo 7"}, kit.ExitFailed, []string{"effect count 0, expected 1"}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--effects", "echo x"}, kit.ExitUsage, []string{"must print one number"}},
+		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--profile", "pigeon"}, kit.ExitUsage, []string{"unknown profile"}},
+		{[]string{"conformance", "http://127.0.0.1:1", "--secret", cli.ListenSecret}, kit.ExitUnavailable, []string{"cannot be reached"}},
 	} {
 		var out, errs bytes.Buffer
-		code := Main(t.Context(), Env{Args: c.args, Stdout: &out, Stderr: &errs})
+		code := cli.Main(t.Context(), cli.Env{Args: c.args, Stdout: &out, Stderr: &errs})
 		for _, want := range c.want {
 			if !strings.Contains(out.String()+errs.String(), want) {
 				t.Errorf("%v: %q isn't in\n%s%s", c.args, want, &out, &errs)
@@ -61,7 +62,7 @@ func TestListenRefusesItsFlags(t *testing.T) {
 		"secret":     {"--secret", "whsec_!"},
 	} {
 		var errs bytes.Buffer
-		if code := Main(t.Context(), Env{Args: append([]string{"listen", "--addr", "127.0.0.1:0"}, args...), Stdout: io.Discard, Stderr: &errs}); code != kit.ExitUsage || !strings.Contains(errs.String(), name) {
+		if code := cli.Main(t.Context(), cli.Env{Args: append([]string{"listen", "--addr", "127.0.0.1:0"}, args...), Stdout: io.Discard, Stderr: &errs}); code != kit.ExitUsage || !strings.Contains(errs.String(), name) {
 			t.Error(fmt.Sprint(name, ": ", code, " ", errs.String()))
 		}
 	}
@@ -70,10 +71,10 @@ func TestListenRefusesItsFlags(t *testing.T) {
 func TestVerifyBatchesAndForms(t *testing.T) {
 	run := func(stdin string, args ...string) (string, int) {
 		var out bytes.Buffer
-		code := Main(t.Context(), Env{Args: append(args, "--secret", ListenSecret), Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
+		code := cli.Main(t.Context(), cli.Env{Args: append(args, "--secret", cli.ListenSecret), Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
 		return out.String(), code
 	}
-	batch := BatchOf("e1", "e2")
+	batch := cli.BatchOf("e1", "e2")
 	const size = "Surehook-Batch-Size: 2\n"
 	for _, c := range []struct {
 		signed, header, id, body, want string
@@ -88,7 +89,7 @@ func TestVerifyBatchesAndForms(t *testing.T) {
 	} {
 		headers, _ := run(c.signed, "sign", "--id", "batch_1")
 		out, code := run("PATCH /hook\n"+c.header+strings.Replace(headers, "batch_1", c.id, 1)+"\n"+c.body, "verify", "-")
-		WantOutput(t, out, c.want)
+		cli.WantOutput(t, out, c.want)
 		if code != c.code || code == kit.ExitOK && strings.Contains(out, "rejected") || strings.Contains(out, "--tolerance") {
 			t.Errorf("exit code %d, want %d:\n%s", code, c.code, out)
 		}

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"path/filepath"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -14,7 +15,7 @@ func TestCompact(t *testing.T) {
 	data := t.TempDir()
 	compact := func(wantCode int, wantText string) {
 		t.Helper()
-		code, out, errs := run(t, nil, "", "compact", "--data", data)
+		code, out, errs := clitest.Run(t, nil, "", "compact", "--data", data)
 		if code != wantCode || !strings.Contains(out+errs, wantText) {
 			t.Errorf("exit %d, want %d and %q:\n%s%s", code, wantCode, wantText, out, errs)
 		}

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"context"
@@ -10,15 +10,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 func TestDemo(t *testing.T) {
 	testkit.Slow(t)
 	testkit.SkipUnderRace(t, "the demo has deadlines in real time")
 	start := time.Now()
-	code, out, errs := run(t, []string{"TMPDIR=" + t.TempDir()}, "", "demo")
+	code, out, errs := clitest.Run(t, []string{"TMPDIR=" + t.TempDir()}, "", "demo")
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
@@ -42,22 +44,22 @@ func TestDemo(t *testing.T) {
 func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
 	testkit.Slow(t)
 	lines := `{"any":"thing", "n": 1e400}` + "\n\n" + `{"type":"order.paid","data":[1,2 , 3]}` + "\n\"text\"\n"
-	code, out, errs := run(t, nil, lines, "demo", "--json", "--events", "-")
+	code, out, errs := clitest.Run(t, nil, lines, "demo", "--json", "--events", "-")
 	if code != 0 || errs != "" {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	var r struct {
 		Events    int
 		OK        bool
-		Endpoints []Row
+		Endpoints []cli.Row
 	}
 	if err := json.Unmarshal([]byte(out), &r); err != nil || !r.OK || r.Events != 3 || len(r.Endpoints) != 4 || r.Endpoints[0].Delivered != 4 {
 		t.Errorf("%v: %s", err, out)
 	}
-	if code, _, errs := run(t, nil, "nonsense\n", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "standard input line 1") {
+	if code, _, errs := clitest.Run(t, nil, "nonsense\n", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "standard input line 1") {
 		t.Error(code, errs)
 	}
-	if code, _, errs := run(t, nil, "", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "no events") {
+	if code, _, errs := clitest.Run(t, nil, "", "demo", "--events", "-"); code != kit.ExitUsage || !strings.Contains(errs, "no events") {
 		t.Error(code, errs)
 	}
 }
@@ -67,12 +69,12 @@ func TestDemoKeeps(t *testing.T) {
 	testkit.Slow(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	var out journal
+	var out clitest.Journal
 	ended := make(chan int, 1)
 	go func() {
-		ended <- Main(ctx, Env{Args: []string{"demo", "--keep", "--json", "--events", "-"}, Stdin: strings.NewReader("1"), Stdout: &out, Stderr: io.Discard})
+		ended <- cli.Main(ctx, cli.Env{Args: []string{"demo", "--keep", "--json", "--events", "-"}, Stdin: strings.NewReader("1"), Stdout: &out, Stderr: io.Discard})
 	}()
-	out.wait(t, `"console"`, 0)
+	out.Wait(t, `"console"`, 0)
 	address := regexp.MustCompile(`"console": *"([^"]+)"`).FindStringSubmatch(out.String())
 	res, err := http.Get(address[1])
 	if err != nil {

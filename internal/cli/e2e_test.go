@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 func TestSIGTERMDrains(t *testing.T) {
@@ -27,11 +28,11 @@ func TestSIGTERMDrains(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data := t.TempDir()
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--shutdown-grace", "10m")
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
+	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--shutdown-grace", "10m")
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
-	if code, v := s.post(testAdmin, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
+	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
 		t.Fatal(code, v)
 	}
 	<-arrived
@@ -39,14 +40,14 @@ func TestSIGTERMDrains(t *testing.T) {
 	drained := make(chan struct{})
 	go func() {
 		defer close(drained)
-		if code := s.stop(syscall.SIGTERM); code != 0 {
-			t.Errorf("exit code %d\n%s", code, &s.output)
+		if code := s.Stop(syscall.SIGTERM); code != 0 {
+			t.Errorf("exit code %d\n%s", code, &s.Output)
 		}
 	}()
 	close(release)
 	<-drained
-	if !strings.Contains(s.output.String(), "delivered") {
-		t.Errorf("the attempt in flight was cut:\n%s", &s.output)
+	if !strings.Contains(s.Output.String(), "delivered") {
+		t.Errorf("the attempt in flight was cut:\n%s", &s.Output)
 	}
 }
 
@@ -62,26 +63,26 @@ func TestASecondSignalCutsTheDrainAndLosesNothing(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data := t.TempDir()
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--shutdown-grace", "10m")
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
+	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--shutdown-grace", "10m")
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
-	_, v := s.post(testAdmin, "/v1/events", `{"type":"a.b","data":1}`)
+	_, v := s.Post(clitest.AdminKey, "/v1/events", `{"type":"a.b","data":1}`)
 	<-arrived
 	// Two signals that come at once could be one; the second waits for the first's trace.
-	if code := s.stop(syscall.SIGTERM, syscall.SIGINT); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &s.output)
+	if code := s.Stop(syscall.SIGTERM, syscall.SIGINT); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &s.Output)
 	}
-	if strings.Contains(s.output.String(), "timed out") {
-		t.Errorf("the drain lasted until the attempt's timeout:\n%s", &s.output)
+	if strings.Contains(s.Output.String(), "timed out") {
+		t.Errorf("the drain lasted until the attempt's timeout:\n%s", &s.Output)
 	}
 	close(stuck)
-	s = serve(t, data, nil)
+	s = clitest.Serve(t, data, nil)
 	if id := <-arrived; id != v["id"] {
 		t.Errorf("%s arrived, not %s", id, v["id"])
 	}
-	if code := s.stop(syscall.SIGTERM); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &s.output)
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &s.Output)
 	}
 }
 
@@ -99,12 +100,12 @@ func TestNoSecretLeaks(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data := t.TempDir()
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin, "SUREHOOK_MASTER_KEY=" + master}, "--log-level", "debug",
+	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey, "SUREHOOK_MASTER_KEY=" + master}, "--log-level", "debug",
 		"--notify-url", receiver.URL+"/planted-notify")
-	env := []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + testAdmin}
+	env := []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}
 	var said strings.Builder
 	cli := func(args ...string) string {
-		code, out, errs := run(t, env, "", args...)
+		code, out, errs := clitest.Run(t, env, "", args...)
 		if code != 0 {
 			t.Errorf("%v: %d %s", args, code, errs)
 		}
@@ -136,14 +137,14 @@ func TestNoSecretLeaks(t *testing.T) {
 	cli("webhooks", "list", "--json")
 	cli("dead-letters", "list", "--json")
 	cli("keys", "list", "--json")
-	if code := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	logs := s.output.String()
+	logs := s.Output.String()
 	if !strings.Contains(logs, "status_410") || !strings.Contains(logs, "draining") {
 		t.Errorf("the log is empty:\n%s", logs)
 	}
-	for _, secret := range append(hooks, testAdmin, master, "planted-notify", "planted-master") {
+	for _, secret := range append(hooks, clitest.AdminKey, master, "planted-notify", "planted-master") {
 		if strings.Contains(logs, secret) || strings.Contains(said.String(), secret) {
 			t.Errorf("%.12s… came out", secret)
 		}
@@ -153,7 +154,7 @@ func TestNoSecretLeaks(t *testing.T) {
 			t.Errorf("%s is in the log:\n%s", secret, logs)
 		}
 	}
-	secretsAtRest(t, data, append(hooks, testAdmin, master))
+	secretsAtRest(t, data, append(hooks, clitest.AdminKey, master))
 }
 
 // secretsAtRest looks for secrets in the files of a data directory.
@@ -178,16 +179,16 @@ func secretsAtRest(t *testing.T, data string, secrets []string) {
 
 // A node without the API says so in the way that the CLI shows.
 func TestANodeWithoutTheAPISaysSo(t *testing.T) {
-	s := serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--api=false")
-	if code, v := s.post(testAdmin, "/v1/events", `{}`); code != http.StatusNotFound || v["code"] != "not_found" || v["request_id"] == nil {
+	s := clitest.Serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--api=false")
+	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{}`); code != http.StatusNotFound || v["code"] != "not_found" || v["request_id"] == nil {
 		t.Error(code, v)
 	}
-	code, out, errs := run(t, []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + testAdmin}, "", "webhooks", "list")
+	code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", "webhooks", "list")
 	if code != kit.ExitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
 		t.Error(code, out, errs)
 	}
-	if code := s.stop(syscall.SIGTERM); code != 0 {
-		t.Error(code, &s.output)
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
+		t.Error(code, &s.Output)
 	}
 }
 

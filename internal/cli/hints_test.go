@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -33,7 +34,7 @@ func TestErrorsSuggestAFix(t *testing.T) {
 				t.Skip("the platform's verifier reports the untrusted CA before the host name")
 			}
 			var stderr strings.Builder
-			code := Main(t.Context(), Env{Args: strings.Fields(tc.args), Environ: []string{"SUREHOOK_KEY=hunter2"}, Stdout: io.Discard, Stderr: &stderr})
+			code := cli.Main(t.Context(), cli.Env{Args: strings.Fields(tc.args), Environ: []string{"SUREHOOK_KEY=hunter2"}, Stdout: io.Discard, Stderr: &stderr})
 			if got := stderr.String(); code != tc.code || !strings.Contains(got, tc.want) || strings.Contains(got, "hunter2") {
 				t.Errorf("exit %d with %q; want %d with %q and no secret", code, got, tc.code, tc.want)
 			}
@@ -49,7 +50,7 @@ func TestPublishingDoesNotWaitForAnUnreachableServer(t *testing.T) {
 	}))
 	defer server.Close()
 	args := strings.Fields("events publish --type a.b --data 1 --server " + server.URL)
-	code := Main(t.Context(), Env{Args: args, Environ: []string{"SUREHOOK_KEY=key"}, Stdout: io.Discard, Stderr: io.Discard})
+	code := cli.Main(t.Context(), cli.Env{Args: args, Environ: []string{"SUREHOOK_KEY=key"}, Stdout: io.Discard, Stderr: io.Discard})
 	if code != kit.ExitUnavailable || requests.Load() != 1 {
 		t.Errorf("exit %d after %d requests, want %d after one", code, requests.Load(), kit.ExitUnavailable)
 	}

@@ -1,21 +1,22 @@
-package cli
+package cli_test
 
 import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
-func TestQuickStart(t *testing.T) { newTutorial(t).follow("README.md") }
+func TestQuickStart(t *testing.T) { clitest.NewTutorial(t).Follow("README.md") }
 
 func TestManualExamples(t *testing.T) {
-	newTutorial(t).follow("docs/getting-started.md", "docs/publishing.md", "docs/cloudevents.md", "docs/retries.md", "docs/replay.md",
+	clitest.NewTutorial(t).Follow("docs/getting-started.md", "docs/publishing.md", "docs/cloudevents.md", "docs/retries.md", "docs/replay.md",
 		"docs/retention.md", "docs/erasure.md", "docs/concepts.md", "docs/catalog.md", "docs/apply.md")
 }
 
 func TestMigrationGuide(t *testing.T) {
 	testkit.Program(t, "openssl")
-	newTutorial(t).follow("docs/migrating.md")
+	clitest.NewTutorial(t).Follow("docs/migrating.md")
 }
 
 func TestWalkthroughs(t *testing.T) {
@@ -25,6 +26,6 @@ func TestWalkthroughs(t *testing.T) {
 		"relay":      "docs/relay.md#try-it",
 		"pylota":     "docs/profiles.md#try-the-pylota-profile",
 	} {
-		t.Run(name, func(t *testing.T) { newTutorial(t).follow(section) })
+		t.Run(name, func(t *testing.T) { clitest.NewTutorial(t).Follow(section) })
 	}
 }

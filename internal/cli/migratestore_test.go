@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -27,27 +28,27 @@ func TestMigrateStore(t *testing.T) {
 	data, dsn := t.TempDir(), pgserver.Database(t)
 	migrate := func(want int, says string, args ...string) (out, errs string) {
 		t.Helper()
-		code, out, errs := run(t, nil, "", append([]string{"migrate-store", "--from", "sqlite:" + data, "--to", dsn}, args...)...)
+		code, out, errs := clitest.Run(t, nil, "", append([]string{"migrate-store", "--from", "sqlite:" + data, "--to", dsn}, args...)...)
 		if code != want || !strings.Contains(out+errs, says) {
 			t.Fatalf("%v: %d, want %d and %q\n%s%s", args, code, want, says, out, errs)
 		}
 		return out, errs
 	}
 	migrate(kit.ExitNotFound, "there is no store in")
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin})
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey})
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
-	if code, v := s.post(testAdmin, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusAccepted {
+	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusAccepted {
 		t.Fatal(code, v)
 	}
 	<-arrived
 	migrate(kit.ExitFailed, "another surehook process")
-	if err := s.cmd.Process.Kill(); err != nil { // the request is never answered
+	if err := s.Cmd.Process.Kill(); err != nil { // the request is never answered
 		t.Fatal(err)
 	}
-	<-s.ended
-	_ = s.cmd.Wait()
+	<-s.Ended
+	_ = s.Cmd.Wait()
 
 	out, errs := migrate(0, "row counts and checksums match")
 	if !strings.Contains(out, "endpoint_secrets") || !strings.Contains(out, filepath.Join(data, "master.key")) || !strings.Contains(errs, "rows, ") {
@@ -66,22 +67,22 @@ func TestMigrateStore(t *testing.T) {
 	refused(t, data, "--abandon")
 
 	close(release)
-	s = serve(t, data, []string{"SUREHOOK_DATABASE=" + dsn})
+	s = clitest.Serve(t, data, []string{"SUREHOOK_DATABASE=" + dsn})
 	if r := <-arrived; r.Header.Get("webhook-id") != "evt_held" {
 		t.Errorf("%s arrived", r.Header.Get("webhook-id"))
 	}
-	if code, v := s.post(testAdmin, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusOK && code != http.StatusAccepted {
+	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusOK && code != http.StatusAccepted {
 		t.Error(code, v)
 	}
-	if code := s.stop(syscall.SIGTERM); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &s.output)
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &s.Output)
 	}
-	namesDatabase(t, s.output.String())
+	namesDatabase(t, s.Output.String())
 
 	migrate(0, "is usable again", "--abandon")
-	s = serve(t, data, nil)
+	s = clitest.Serve(t, data, nil)
 	<-arrived
-	s.stop(syscall.SIGTERM)
+	s.Stop(syscall.SIGTERM)
 	migrate(kit.ExitFailed, "a different source")
 	for _, args := range [][]string{{"--from", "mysql:x"}, {"--to", "mysql://x"}, {"--from", "sqlite:"}} {
 		migrate(kit.ExitUsage, "must be", args...)

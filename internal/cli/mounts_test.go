@@ -1,6 +1,6 @@
 //go:build unix
 
-package cli
+package cli_test
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -40,20 +41,20 @@ func newPod(t *testing.T) pod {
 // server. Under root, the server shares only the files' group.
 func (p pod) publish(t *testing.T, environ []string, warnings ...string) {
 	t.Helper()
-	s := &server{t: t, cmd: exec.Command(p.bin, "serve", "--listen", "127.0.0.1:0", "--data", p.data)}
-	s.cmd.Env, s.cmd.Stderr = append([]string{"SUREHOOK_ADMIN_KEY=" + testAdmin, "HOME=" + p.data}, environ...), &s.output
+	s := &clitest.Server{T: t, Cmd: exec.Command(p.bin, "serve", "--listen", "127.0.0.1:0", "--data", p.data)}
+	s.Cmd.Env, s.Cmd.Stderr = append([]string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey, "HOME=" + p.data}, environ...), &s.Output
 	if os.Getuid() == 0 {
-		s.cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65532, Gid: uint32(os.Getgid())}}
+		s.Cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65532, Gid: uint32(os.Getgid())}}
 	}
-	if err := s.cmd.Start(); err != nil {
+	if err := s.Cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _, _ = s.cmd.Process.Kill(), s.cmd.Wait() }()
+	defer func() { _, _ = s.Cmd.Process.Kill(), s.Cmd.Wait() }()
 	for _, phrase := range append(warnings, "listens on") {
-		s.output.wait(t, phrase, 0)
+		s.Output.Wait(t, phrase, 0)
 	}
-	s.url = listens.FindStringSubmatch(s.output.String())[1]
-	if code, v := s.post(testAdmin, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
+	s.URL = clitest.Listens.FindStringSubmatch(s.Output.String())[1]
+	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
 		t.Fatal(code, v)
 	}
 }

@@ -1,10 +1,11 @@
-package cli
+package cli_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 func TestOutboxSchema(t *testing.T) {
@@ -23,7 +24,7 @@ func TestOutboxSchema(t *testing.T) {
 		{"sqlite --table main.outbox", kit.ExitUsage, "cannot have a schema"},
 		{"", kit.ExitUsage, "missing argument DATABASE"},
 	} {
-		code, out, errs := run(t, nil, "", strings.Fields("outbox schema "+c.args)...)
+		code, out, errs := clitest.Run(t, nil, "", strings.Fields("outbox schema "+c.args)...)
 		if code != c.code || !strings.Contains(out+errs, c.want) {
 			t.Errorf("%s: exit %d, want %d and %q in\n%s%s", c.args, code, c.code, c.want, out, errs)
 		}

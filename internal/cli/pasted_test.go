@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 )
 
@@ -21,7 +22,7 @@ func TestPastedValuesAndWindowsFiles(t *testing.T) {
 	expect := func(want, stdin string, args ...string) string {
 		t.Helper()
 		var out bytes.Buffer
-		Main(t.Context(), Env{Args: args, Environ: []string{"SUREHOOK_URL=" + base + "/ \r", "SUREHOOK_KEY=\u200b" + a.AdminKey + "\r"}, Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
+		cli.Main(t.Context(), cli.Env{Args: args, Environ: []string{"SUREHOOK_URL=" + base + "/ \r", "SUREHOOK_KEY=\u200b" + a.AdminKey + "\r"}, Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q: want %q in %q", args, want, &out)
 		}

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -21,10 +21,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -42,7 +44,7 @@ func oldSignature(secret, body string, at time.Time) string {
 func oldRecord(t *testing.T, tenant, host, path, secret string, headers ...string) string {
 	t.Helper()
 	const body = `{"n": 1}`
-	r := Received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
+	r := cli.Received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
 	r.Header = http.Header{"user-agent": {"Old/1"}, "content-type": {"application/json"}, "x-id": {"e1"}, "x-account": {tenant}, "x-signature": {oldSignature(secret, body, r.Time)}}
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
@@ -72,17 +74,17 @@ type migration struct {
 
 func startMigration(t *testing.T, database string) *migration {
 	cfg := config.Default()
-	cfg.AdminKey = testAdmin
+	cfg.AdminKey = clitest.AdminKey
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	if database != "" {
 		cfg.Database = database
 	}
 	url := "http://" + apptest.Start(t, cfg, app.Options{}).Addr.String()
-	api, err := client.New(url, testAdmin)
+	api, err := client.New(url, clitest.AdminKey)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &migration{T: t, api: api, environ: []string{"SUREHOOK_URL=" + url, "SUREHOOK_KEY=" + testAdmin}}
+	m := &migration{T: t, api: api, environ: []string{"SUREHOOK_URL=" + url, "SUREHOOK_KEY=" + clitest.AdminKey}}
 	m.expect(oldProfile, "profiles put old -f -", kit.ExitOK)
 	return m
 }
@@ -99,7 +101,7 @@ func (m *migration) endpoint(in client.WebhookInput) string {
 // expect runs a command, and checks its exit code and parts of its output.
 func (m *migration) expect(stdin, command string, want int, parts ...string) (stdout string) {
 	m.Helper()
-	code, stdout, stderr := run(m.T, m.environ, stdin, strings.Fields(command)...)
+	code, stdout, stderr := clitest.Run(m.T, m.environ, stdin, strings.Fields(command)...)
 	for _, part := range parts {
 		if !strings.Contains(stdout+stderr, part) {
 			m.Errorf("%s: no %q in:\n%s%s", command, part, stdout, stderr)
@@ -167,8 +169,8 @@ func TestCompareReportsEveryLine(t *testing.T) {
 func TestCompareUsesTheSecretAsADraftWouldGetIt(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t, "")
-	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: ListenSecret})
-	record := oldRecord(t, "a", "", "/hook", ListenSecret)
+	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: cli.ListenSecret})
+	record := oldRecord(t, "a", "", "/hook", cli.ListenSecret)
 	m.expect(record, "profiles compare -", kit.ExitFailed, "the endpoint has a built-in profile")
 	m.expect(record, "profiles compare - --profile old", kit.ExitOK)
 	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), kit.ExitOK)
@@ -188,7 +190,7 @@ func TestSurehooksOwnRequestsMatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = recording.Close() })
-	url := StartRecording(t, recording)
+	url := cli.StartRecording(t, recording)
 	envelopes := []surehook.Envelope{"standard", "payload", "thin", "cloudevents", "pylota"}
 	for _, envelope := range envelopes {
 		d := surehook.ProfileDefinition{Envelope: envelope, Headers: map[string]string{"X-All": "{endpoint} {type}.{id} {attempt_id} {timestamp_rfc3339} {retry}", "X-Token": "{secret}"},
@@ -263,7 +265,7 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	var out testkit.Buffer
 	done := make(chan int)
 	go func() {
-		done <- Main(t.Context(), Env{Args: []string{"listen", "--profile", file, "--addr", addr, "--record", recording, "--count", "2", "--full"}, Environ: m.environ, Stdout: &out, Stderr: &out})
+		done <- cli.Main(t.Context(), cli.Env{Args: []string{"listen", "--profile", file, "--addr", addr, "--record", recording, "--count", "2", "--full"}, Environ: m.environ, Stdout: &out, Stderr: &out})
 	}()
 	testkit.WaitFor(t, time.Minute, "the listener", func() bool { return strings.Contains(out.String(), "listening on") })
 	stale := oldRecord(t, "a", "", "/", secret, "X-Token", secret)
@@ -278,7 +280,7 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := Records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
+	if got := cli.Records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
 		t.Errorf("recorded %+v", got)
 	}
 

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"crypto/hmac"
@@ -15,8 +15,10 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 const (
@@ -36,7 +38,7 @@ func startTopicMigration(t *testing.T) *migration {
 func (m *migration) record(path, body string, header http.Header) string {
 	m.Helper()
 	header.Set("Content-Type", "application/json")
-	line, err := json.Marshal(Received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
+	line, err := json.Marshal(cli.Received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
 	if err != nil {
 		m.Fatal(err)
 	}
@@ -191,7 +193,7 @@ func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
 	m.expect(signed("secret-2"), command+" --accept-unsigned", kit.ExitFailed, "does not match")
 	m.expect(signed("secret-1", "secret-2"), command, kit.ExitFailed, "1 matching", "a secret that Surehook lacks")
 
-	code, out, stderr := run(t, m.environ, "", "webhooks", "rotate-secret", id, "--json")
+	code, out, stderr := clitest.Run(t, m.environ, "", "webhooks", "rotate-secret", id, "--json")
 	if code != kit.ExitOK {
 		t.Fatalf("exit code %d, want a rotation: %s", code, stderr)
 	}

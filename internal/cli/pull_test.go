@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -45,8 +46,8 @@ func killedInbox(t *testing.T, args ...string) {
 	var hook, cursor string
 	accepted, seen := map[string]bool{}, map[string]int{}
 	for round := range rounds {
-		s := serve(t, data, env, args...)
-		api, err := client.New(s.url, key)
+		s := clitest.Serve(t, data, env, args...)
+		api, err := client.New(s.URL, key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,15 +78,15 @@ func killedInbox(t *testing.T, args ...string) {
 			n, cursor = n+len(p.Items), p.Next
 		}
 		<-enough
-		if err := s.cmd.Process.Signal(syscall.SIGKILL); err != nil {
+		if err := s.Cmd.Process.Signal(syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		<-s.ended
-		_ = s.cmd.Wait()
+		<-s.Ended
+		_ = s.Cmd.Wait()
 		<-gone
 	}
-	s := serve(t, data, env, args...)
-	api, err := client.New(s.url, key)
+	s := clitest.Serve(t, data, env, args...)
+	api, err := client.New(s.URL, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +105,7 @@ func killedInbox(t *testing.T, args ...string) {
 			t.Errorf("%s was accepted, and never pulled", id)
 		}
 	}
-	if code := s.stop(syscall.SIGTERM); code != 0 {
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -112,8 +113,8 @@ func killedInbox(t *testing.T, args ...string) {
 // A reader that waits doesn't hold up a stop.
 func TestAStopEndsWaits(t *testing.T) {
 	key := "pull-admin-key-0123456789"
-	s := serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + key})
-	api, err := client.New(s.url, key)
+	s := clitest.Serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + key})
+	api, err := client.New(s.URL, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +128,7 @@ func TestAStopEndsWaits(t *testing.T) {
 		got <- err
 	}()
 	for waiting := false; !waiting; {
-		res, err := http.Get(s.url + "/metrics")
+		res, err := http.Get(s.URL + "/metrics")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +139,7 @@ func TestAStopEndsWaits(t *testing.T) {
 		waiting = strings.Contains(string(text), "surehook_pull_readers 1")
 	}
 	// The server closes the connection of a request that does not end, which the reader gets as an error.
-	code := s.stop(syscall.SIGTERM)
+	code := s.Stop(syscall.SIGTERM)
 	if err := <-got; err != nil || code != 0 {
 		t.Errorf("exit code %d; the reader got %v", code, err)
 	}

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -21,7 +22,7 @@ func testRecoverAdminKey(t *testing.T, database []string) {
 	data := t.TempDir()
 	issue := func(want int, says string) string {
 		t.Helper()
-		code, out, errs := run(t, database, "", "recover-admin-key", "--json", "--data", data)
+		code, out, errs := clitest.Run(t, database, "", "recover-admin-key", "--json", "--data", data)
 		if code != want || !strings.Contains(errs, says) {
 			t.Fatalf("exit %d, want %d and %q\n%s%s", code, want, says, out, errs)
 		}
@@ -33,24 +34,24 @@ func testRecoverAdminKey(t *testing.T, database []string) {
 	if files, err := os.ReadDir(data); err != nil || len(files) > 0 {
 		t.Fatal(files, err)
 	}
-	s := serve(t, data, append([]string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, database...))
+	s := clitest.Serve(t, data, append([]string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, database...))
 	if database == nil {
 		issue(kit.ExitFailed, "stop that process first")
-		s.stop(os.Interrupt)
+		s.Stop(os.Interrupt)
 	}
 	var issued struct{ ID, Key string }
 	if err := json.Unmarshal([]byte(issue(kit.ExitOK, "")), &issued); err != nil {
 		t.Fatal(err)
 	}
 	if database == nil {
-		s = serve(t, data, nil)
+		s = clitest.Serve(t, data, nil)
 	}
-	defer s.stop(os.Interrupt)
-	code, out, errs := run(t, []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + issued.Key}, "", "audit", "--json")
+	defer s.Stop(os.Interrupt)
+	code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + issued.Key}, "", "audit", "--json")
 	if code != 0 || !strings.Contains(out, "recover-admin-key") || !strings.Contains(out, issued.ID) || strings.Contains(out, issued.Key) {
 		t.Errorf("audit: exit %d\n%s%s", code, out, errs)
 	}
-	if code, _, errs := run(t, []string{"SUREHOOK_URL=" + s.url, "SUREHOOK_KEY=" + testAdmin}, "", "keys", "revoke", issued.ID); code != 0 {
+	if code, _, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", "keys", "revoke", issued.ID); code != 0 {
 		t.Errorf("the earlier key cannot revoke the new one: %s", errs)
 	}
 }

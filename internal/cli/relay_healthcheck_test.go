@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"net/http"
@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 func TestHealthcheckFindsTheRelayOfItsDataDirectory(t *testing.T) {
@@ -15,14 +16,14 @@ func TestHealthcheckFindsTheRelayOfItsDataDirectory(t *testing.T) {
 	b.start()
 	data := "SUREHOOK_DATA=" + filepath.Join(b.dir, "data")
 	unused := testkit.FreeAddr(t)
-	expectHealth(t, 0, "ready", []string{data, "SUREHOOK_LISTEN=" + unused})
+	clitest.ExpectHealth(t, 0, "ready", []string{data, "SUREHOOK_LISTEN=" + unused})
 
 	unready := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
 	defer unready.Close()
-	expectHealth(t, 1, "status 503", []string{data, "SUREHOOK_LISTEN=" + unready.Listener.Addr().String()})
+	clitest.ExpectHealth(t, 1, "status 503", []string{data, "SUREHOOK_LISTEN=" + unready.Listener.Addr().String()})
 
 	b.end()
-	expectHealth(t, 1, unused, []string{data, "SUREHOOK_LISTEN=" + unused})
+	clitest.ExpectHealth(t, 1, unused, []string{data, "SUREHOOK_LISTEN=" + unused})
 }

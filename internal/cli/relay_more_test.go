@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -143,27 +144,27 @@ func TestRelayHangupWhileDraining(t *testing.T) {
 	b.audit(1, "low")
 	b.start()
 	r.Wait(t, 1)
-	if err := b.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := b.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	for { // until it doesn't listen any more: the drain is under way
-		resp, err := http.Get(b.url + "/healthz")
+		resp, err := http.Get(b.URL + "/healthz")
 		if err != nil {
 			break
 		}
 		_ = resp.Body.Close()
 	}
-	if err := b.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+	if err := b.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
 	close(gate)
 	select {
-	case <-b.ended:
+	case <-b.Ended:
 	case <-time.After(time.Minute):
 		t.Fatal("it doesn't end")
 	}
-	if err := b.cmd.Wait(); err != nil {
-		t.Errorf("%v\n%s", err, &b.output)
+	if err := b.Cmd.Wait(); err != nil {
+		t.Errorf("%v\n%s", err, &b.Output)
 	}
 }
 
@@ -193,7 +194,7 @@ relay: {admin_token_env: WOLF_TOKEN}
 		b.append(lines...)
 		total += n
 		b.metric(`pwrelay_subscribers_matched_total{subscriber_id="dead"}`, strconv.Itoa(total))
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.cmd.Process.Pid))
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.Cmd.Process.Pid))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -219,7 +220,7 @@ func TestRelayRefusals(t *testing.T) {
 	b := newRelayBed(t)
 	subscriber := "subscribers: [{id: siem, url: \"http://127.0.0.1:9/\", secret_env: WOLF_SECRET}]\nsources: [{type: log_tail, path: " + filepath.Join(b.dir, "access.log") + "}]\n"
 	ask := func(id string) (int, string) {
-		code, _, errs := run(t, []string{"SUREHOOK_KEY=" + relayToken, "SUREHOOK_URL=" + b.url}, "", "dead-letters", "list", "--subscriber", id)
+		code, _, errs := clitest.Run(t, []string{"SUREHOOK_KEY=" + relayToken, "SUREHOOK_URL=" + b.URL}, "", "dead-letters", "list", "--subscriber", id)
 		return code, errs
 	}
 	b.write(subscriber + "relay: {admin_token_env: WOLF_TOKEN}\n")

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"fmt"
@@ -37,11 +37,11 @@ relay: {admin_token_env: WOLF_TOKEN}
 		b.metric(`pwrelay_backlog_depth{subscriber_id="siem"}`, fmt.Sprint(events))
 		subscriber.Wait(t, 5*attempts) // more than any event may have
 		b.metric(`pwrelay_deliveries_total{outcome="dlq",subscriber_id="siem"}`, "0")
-		if err := b.cmd.Process.Kill(); err != nil {
+		if err := b.Cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		<-b.ended
-		_ = b.cmd.Wait() // it reports the kill
+		<-b.Ended
+		_ = b.Cmd.Wait() // it reports the kill
 
 		up.Store(true)
 		b.start()

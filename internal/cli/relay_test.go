@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"crypto/hmac"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -30,7 +31,7 @@ type relayBed struct {
 	environ []string
 	store   []string // flags
 	lines   int
-	*server
+	*clitest.Server
 }
 
 const (
@@ -102,26 +103,26 @@ func (b *relayBed) audit(n int, severity string) []string {
 
 func (b *relayBed) start() {
 	b.t.Helper()
-	b.server = spawn(b.t, b.environ, append([]string{"relay", "--config", b.config(), "--listen", "127.0.0.1:0", "--data", filepath.Join(b.dir, "data")}, b.store...)...)
+	b.Server = clitest.Spawn(b.t, b.environ, append([]string{"relay", "--config", b.config(), "--listen", "127.0.0.1:0", "--data", filepath.Join(b.dir, "data")}, b.store...)...)
 }
 
 // reload has the relay read its file, and waits until it has.
 func (b *relayBed) reload() {
 	b.t.Helper()
 	const read = "configuration reload" // whatever its result
-	before := strings.Count(b.output.String(), read)
-	if err := b.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+	before := strings.Count(b.Output.String(), read)
+	if err := b.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		b.t.Fatal(err)
 	}
-	b.output.wait(b.t, read, before)
+	b.Output.Wait(b.t, read, before)
 }
 
 func (b *relayBed) end() {
 	b.t.Helper()
-	if code := b.stop(syscall.SIGTERM); code != 0 {
-		b.t.Fatalf("exit code %d\n%s", code, &b.output)
+	if code := b.Stop(syscall.SIGTERM); code != 0 {
+		b.t.Fatalf("exit code %d\n%s", code, &b.Output)
 	}
-	if strings.Contains(b.output.String(), relaySecret) || strings.Contains(b.output.String(), relayToken) {
+	if strings.Contains(b.Output.String(), relaySecret) || strings.Contains(b.Output.String(), relayToken) {
 		b.t.Error("the log holds a secret")
 	}
 }
@@ -129,7 +130,7 @@ func (b *relayBed) end() {
 // get asks the admin routes.
 func (b *relayBed) get(path, token string) (int, string) {
 	b.t.Helper()
-	req, err := http.NewRequestWithContext(b.t.Context(), http.MethodGet, b.url+path, nil)
+	req, err := http.NewRequestWithContext(b.t.Context(), http.MethodGet, b.URL+path, nil)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -174,7 +175,7 @@ func (b *relayBed) metric(series string, want string) {
 // letters runs a dead-letters command against the relay.
 func (b *relayBed) letters(args ...string) string {
 	b.t.Helper()
-	code, out, errs := run(b.t, []string{"SUREHOOK_KEY=" + relayToken, "SUREHOOK_URL=" + b.url}, "", append([]string{"dead-letters"}, args...)...)
+	code, out, errs := clitest.Run(b.t, []string{"SUREHOOK_KEY=" + relayToken, "SUREHOOK_URL=" + b.URL}, "", append([]string{"dead-letters"}, args...)...)
 	if code != 0 {
 		b.t.Fatalf("dead-letters %v: exit code %d: %s", args, code, errs)
 	}
@@ -276,11 +277,11 @@ func TestRelayLosesNothing(t *testing.T) {
 			arrived := len(all.Requests()) // before the new events, which may all arrive at once
 			low, critical = append(low, b.audit(100, "low")...), append(critical, b.audit(50, "critical")...)
 			all.Wait(t, arrived+20)
-			if err := b.cmd.Process.Kill(); err != nil {
+			if err := b.Cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
-			<-b.ended
-			_ = b.cmd.Wait()
+			<-b.Ended
+			_ = b.Cmd.Wait()
 		}
 		b.start()
 		b.same("all", b.collect(all, len(low)+len(critical)), append(slices.Clone(low), critical...))
@@ -434,7 +435,7 @@ func TestRelayCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"relay", "--config", bad, "--validate-only"}, {"relay", "--config", bad, "--data", filepath.Join(b.dir, "x")}} {
-		code, out, errs := run(t, nil, "", args...)
+		code, out, errs := clitest.Run(t, nil, "", args...)
 		if code != kit.ExitUsage || out != "" || !strings.Contains(errs, "line 1: sources[0].nope") || !strings.Contains(errs, "subscribers[0].url") || !strings.Contains(errs, "secret_env") {
 			t.Errorf("%v: %d %s%s", args, code, out, errs)
 		}
@@ -442,11 +443,11 @@ func TestRelayCommand(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(b.dir, "x")); err == nil {
 		t.Error("a file that is wrong made a data directory")
 	}
-	if code, _, errs := run(t, nil, "", "relay"); code != kit.ExitUsage || !strings.Contains(errs, "--config is required") {
+	if code, _, errs := clitest.Run(t, nil, "", "relay"); code != kit.ExitUsage || !strings.Contains(errs, "--config is required") {
 		t.Error(code, errs)
 	}
 	b.file(`id: siem, url: "http://127.0.0.1:9/in", secret_env: WOLF_SECRET`)
-	if code, out, errs := run(t, b.environ, "", "relay", "--config", b.config(), "--validate-only"); code != 0 || !strings.Contains(out, "is valid: 1 source, 1 enrichment, 1 subscriber") {
+	if code, out, errs := clitest.Run(t, b.environ, "", "relay", "--config", b.config(), "--validate-only"); code != 0 || !strings.Contains(out, "is valid: 1 source, 1 enrichment, 1 subscriber") {
 		t.Error(code, out, errs)
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"encoding/json"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 // A backup is put back after more was published: what was still to do at its
@@ -23,9 +24,9 @@ func TestRestore(t *testing.T) {
 	}))
 	defer receiver.Close()
 	data, backup := t.TempDir(), filepath.Join(t.TempDir(), "copy.db")
-	publish := func(s *server, id string) {
+	publish := func(s *clitest.Server, id string) {
 		t.Helper()
-		if code, v := s.post(testAdmin, "/v1/events", `{"id":"`+id+`","type":"a.b","data":1}`); code != http.StatusAccepted {
+		if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"id":"`+id+`","type":"a.b","data":1}`); code != http.StatusAccepted {
 			t.Fatal(code, v)
 		}
 		if got := <-arrived; got != id {
@@ -34,25 +35,25 @@ func TestRestore(t *testing.T) {
 	}
 	restore := func(want int, says string, args ...string) string {
 		t.Helper()
-		code, out, errs := run(t, nil, "", append([]string{"restore", "--data", data, backup}, args...)...)
+		code, out, errs := clitest.Run(t, nil, "", append([]string{"restore", "--data", data, backup}, args...)...)
 		if code != want || !strings.Contains(out+errs, says) {
 			t.Fatalf("%v: %d, want %d and %q\n%s%s", args, code, want, says, out, errs)
 		}
 		return out
 	}
-	s := serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + testAdmin})
-	if code, v := s.post(testAdmin, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey})
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	publish(s, "evt_before")
-	if code, out, errs := run(t, nil, "", "backup", "--data", data, backup); code != 0 {
+	if code, out, errs := clitest.Run(t, nil, "", "backup", "--data", data, backup); code != 0 {
 		t.Fatal(out, errs)
 	}
 	close(release)
 	publish(s, "evt_after")
 	restore(kit.ExitFailed, "another surehook process", "--force")
-	if code := s.stop(syscall.SIGTERM); code != 0 {
-		t.Fatalf("exit code %d\n%s", code, &s.output)
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
+		t.Fatalf("exit code %d\n%s", code, &s.Output)
 	}
 	restore(kit.ExitFailed, "use --force to replace")
 	var r struct{ File, Kept string }
@@ -63,13 +64,13 @@ func TestRestore(t *testing.T) {
 		t.Error("the old store wasn't kept:", err)
 	}
 
-	s = serve(t, data, nil)
+	s = clitest.Serve(t, data, nil)
 	if id := <-arrived; id != "evt_before" {
 		t.Errorf("%s arrived", id)
 	}
 	publish(s, "evt_after") // it isn't in the backup: its id is free again
-	if code := s.stop(syscall.SIGTERM); code != 0 {
-		t.Errorf("exit code %d\n%s", code, &s.output)
+	if code := s.Stop(syscall.SIGTERM); code != 0 {
+		t.Errorf("exit code %d\n%s", code, &s.Output)
 	}
 
 	data = t.TempDir()

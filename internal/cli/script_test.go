@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"context"
@@ -25,9 +25,10 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
-func TestMain(m *testing.M) { runTests(m) }
+func TestMain(m *testing.M) { clitest.Main(m) }
 
 // Scripts that need no server.
 func TestScripts(t *testing.T) {

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -8,6 +8,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/cli"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 type secretRequest struct {
@@ -30,7 +33,7 @@ func sentToOlderServer(t *testing.T, profile, stdin, command string) secretReque
 	}))
 	defer server.Close()
 	var out bytes.Buffer
-	Main(t.Context(), Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin},
+	cli.Main(t.Context(), cli.Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey},
 		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
 	if len(posted) == 0 {
 		t.Fatalf("%s with %q: %s", command, stdin, &out)

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"bytes"
@@ -20,8 +20,11 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/cli"
+	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -160,9 +163,9 @@ func TestNoRouteLosesASetting(t *testing.T) {
 	server := httptest.NewServer(api.New(api.Options{Engine: e, Version: "test"}))
 	defer server.Close()
 	base := settingTrial{T: t, engine: e, server: server.URL, url: server.URL + "/123456789012/queue"} // no event is published
-	_, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin)
+	_, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey)
 	base.check(err)
-	base.client, err = client.New(server.URL, testAdmin)
+	base.client, err = client.New(server.URL, clitest.AdminKey)
 	base.check(err)
 	samples := settingSamples(base.url, base.file([]byte(sampleSecret)))
 	for _, name := range endpointsettings.Names() {
@@ -301,7 +304,7 @@ func (x *settingTrial) deleteAll() {
 func (x *settingTrial) request(method, path string, body []byte) (response map[string]any) {
 	req, err := http.NewRequestWithContext(x.Context(), method, x.server+"/v1/webhooks"+path, bytes.NewReader(body))
 	x.check(err)
-	req.Header.Set("Authorization", "Bearer "+testAdmin)
+	req.Header.Set("Authorization", "Bearer "+clitest.AdminKey)
 	req.Header.Set("Content-Type", "application/json")
 	res, err := http.DefaultClient.Do(req)
 	x.check(err)
@@ -315,9 +318,9 @@ func (x *settingTrial) request(method, path string, body []byte) (response map[s
 
 func (x *settingTrial) run(command string) []byte {
 	var stdout, stderr bytes.Buffer
-	env := Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + x.server, "SUREHOOK_KEY=" + testAdmin, "SECRET=" + sampleSecret},
+	env := kit.Env{Args: strings.Fields(command), Environ: []string{"SUREHOOK_URL=" + x.server, "SUREHOOK_KEY=" + clitest.AdminKey, "SECRET=" + sampleSecret},
 		Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr}
-	if code := Main(x.Context(), env); code != 0 {
+	if code := cli.Main(x.Context(), env); code != 0 {
 		x.Fatalf("%s: exit code %d: %s", command, code, &stderr)
 	}
 	return stdout.Bytes()

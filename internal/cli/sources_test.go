@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"errors"
@@ -12,12 +12,13 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/source"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestSourcesCommands(t *testing.T) {
 	e := enginetest.Start(t, engine.Options{})
-	if _, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin); err != nil {
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey); err != nil {
 		t.Fatal(err)
 	}
 	tracker := enginetest.Sources(t, e, "\x1b[2J\n"+strings.Repeat("x", 100))
@@ -26,13 +27,13 @@ func TestSourcesCommands(t *testing.T) {
 	status.SetLag(4200)
 	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: tracker}))
 	defer server.Close()
-	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin}
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey}
 	for command, wants := range map[string][]string{
 		"list":                   {"orders", "disconnected", "4200", "connection refused"},
 		"refusals orders":        {"orders/0/7", "is not valid JSON", "105", `[2J\nxx`, "x…"},
 		"refusals orders --json": {`\u001b[2J\n` + strings.Repeat("x", 100)},
 	} {
-		code, out, errs := run(t, env, "", strings.Fields("sources "+command)...)
+		code, out, errs := clitest.Run(t, env, "", strings.Fields("sources "+command)...)
 		for _, want := range wants {
 			if code != kit.ExitOK || !strings.Contains(out, want) || strings.Contains(out, "\x1b") {
 				t.Errorf("%s: exit %d, want %q in\n%s%s", command, code, want, out, errs)
@@ -40,23 +41,23 @@ func TestSourcesCommands(t *testing.T) {
 		}
 	}
 	testPreviewAndReprocess(t, env)
-	if code, _, errs := run(t, env, "", "sources", "refusals", "absent"); code != kit.ExitNotFound {
+	if code, _, errs := clitest.Run(t, env, "", "sources", "refusals", "absent"); code != kit.ExitNotFound {
 		t.Errorf("an unknown source: exit %d, %s", code, errs)
 	}
 }
 
 func TestSourcesRetire(t *testing.T) {
 	e := enginetest.Start(t, engine.Options{})
-	if _, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin); err != nil {
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.StoppedOutbox(t, e, "shop")
 	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: enginetest.Sources(t, e)}))
 	defer server.Close()
-	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin}
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey}
 	for _, c := range [][2]string{{"shop", "retired"}, {"shop", "no such source"}, {"orders", "this node runs the source"}} {
 		name, want := c[0], c[1]
-		code, out, errs := run(t, env, "", "sources", "retire", name)
+		code, out, errs := clitest.Run(t, env, "", "sources", "retire", name)
 		if (code == kit.ExitOK) != (want == "retired") || !strings.Contains(out+errs, want) {
 			t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
 		}
@@ -85,7 +86,7 @@ func testPreviewAndReprocess(t *testing.T, env []string) {
 		for i := range args {
 			args[i] = strings.ReplaceAll(args[i], "_", " ")
 		}
-		if code, out, errs := run(t, env, c.stdin, args...); code != c.code || !strings.Contains(out+errs, c.want) {
+		if code, out, errs := clitest.Run(t, env, c.stdin, args...); code != c.code || !strings.Contains(out+errs, c.want) {
 			t.Errorf("%s: exit %d, want %q in\n%s%s", c.args, code, c.want, out, errs)
 		}
 	}
@@ -97,7 +98,7 @@ func TestServeRefusesABadSourcesFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte("sources:\n  - {name: pay, type: webhook, provider: stripe, secret: whsec_inline}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	code, _, errs := run(t, nil, "", "serve", "--listen", "127.0.0.1:0", "--data", dir, "--sources", path)
+	code, _, errs := clitest.Run(t, nil, "", "serve", "--listen", "127.0.0.1:0", "--data", dir, "--sources", path)
 	if code != kit.ExitUsage || !strings.Contains(errs, "line 2: sources[0].secret: cannot be written") || strings.Contains(errs, "whsec_inline") {
 		t.Errorf("exit %d: %s", code, errs)
 	}

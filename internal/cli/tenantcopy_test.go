@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"crypto/hmac"
@@ -24,6 +24,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -45,11 +46,11 @@ func startInstallation(t *testing.T, dir, name string) *installation {
 	i := &installation{t: t, config: filepath.Join(dir, name+".yaml"), database: pgserver.Database(t)}
 	writeTestFile(t, keyFile, base64.StdEncoding.EncodeToString(key))
 	writeTestFile(t, i.config, "database: "+i.database+"\nmaster-key-file: "+keyFile+"\n")
-	s := serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + testAdmin}, "--config", i.config)
-	t.Cleanup(func() { s.stop(os.Interrupt) })
-	i.url = s.url
+	s := clitest.Serve(t, t.TempDir(), []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--config", i.config)
+	t.Cleanup(func() { s.Stop(os.Interrupt) })
+	i.url = s.URL
 	var err error
-	if i.api, err = client.New(s.url, testAdmin); err != nil {
+	if i.api, err = client.New(s.URL, clitest.AdminKey); err != nil {
 		t.Fatal(err)
 	}
 	return i
@@ -64,7 +65,7 @@ func writeTestFile(t *testing.T, path, text string) {
 
 func (i *installation) run(args ...string) string {
 	i.t.Helper()
-	code, out, errs := run(i.t, []string{"SUREHOOK_URL=" + i.url, "SUREHOOK_KEY=" + testAdmin}, "", args...)
+	code, out, errs := clitest.Run(i.t, []string{"SUREHOOK_URL=" + i.url, "SUREHOOK_KEY=" + clitest.AdminKey}, "", args...)
 	if code != kit.ExitOK {
 		i.t.Fatalf("%v: exit %d\n%s%s", args, code, out, errs)
 	}
@@ -82,7 +83,7 @@ func (i *installation) create(in client.WebhookInput) client.Webhook {
 }
 
 func (i *installation) copyTo(target *installation, tenant string) (result app.TenantCopy, code int, message string) {
-	code, out, message := run(i.t, nil, "", "tenants", "copy", tenant, "--json", "--config", i.config, "--to", target.config)
+	code, out, message := clitest.Run(i.t, nil, "", "tenants", "copy", tenant, "--json", "--config", i.config, "--to", target.config)
 	_ = json.Unmarshal([]byte(out), &result) // empty after an error
 	return result, code, message + out
 }
@@ -102,8 +103,8 @@ endpoints:
 `
 
 func TestMovingATenantAsTheManualSays(t *testing.T) {
-	u := newTutorial(t)
-	a, b := startInstallation(t, u.dir, "a"), startInstallation(t, u.dir, "b")
+	u := clitest.NewTutorial(t)
+	a, b := startInstallation(t, u.Dir, "a"), startInstallation(t, u.Dir, "b")
 	var up atomic.Bool
 	r := receivertest.New(t, func(_ int, req receivertest.Request) receivertest.Answer {
 		if strings.Contains(string(req.Body), "A-17") && !up.Load() {
@@ -111,9 +112,9 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 		}
 		return receivertest.Answer{}
 	})
-	writeTestFile(t, filepath.Join(u.dir, "surehook.yaml"), strings.ReplaceAll(sharedConfiguration, "RECEIVER", r.URL))
-	u.exports = "export A=" + a.url + " B=" + b.url + " SUREHOOK_KEY=" + testAdmin + " ACCOUNTING_SECRET=" + movedSecret + "\n"
-	u.runBlocks(exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md#keep-the-configuration-alike"), -1))
+	writeTestFile(t, filepath.Join(u.Dir, "surehook.yaml"), strings.ReplaceAll(sharedConfiguration, "RECEIVER", r.URL))
+	u.Exports = "export A=" + a.url + " B=" + b.url + " SUREHOOK_KEY=" + clitest.AdminKey + " ACCOUNTING_SECRET=" + movedSecret + "\n"
+	u.RunBlocks(clitest.ExampleBlock.FindAllStringSubmatch(u.Read("docs/installations.md#keep-the-configuration-alike"), -1))
 
 	limits := &client.Limits{WaitsMS: slices.Repeat([]int{1000}, 20)}
 	a.run("tenants", "put", "acme", "--name", "Acme")
@@ -124,14 +125,14 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	asymmetric := a.create(client.WebhookInput{URL: r.URL + "/asymmetric", Signature: "v1a", Limits: limits})
 	a.run("events", "publish", "--tenant", "acme", "--type", "order.paid", "--data", `{"order": "A-17"}`)
 
-	steps := exampleBlock.FindAllStringSubmatch(u.read("docs/installations.md#move-a-tenant"), -1)
-	u.runBlocks(steps[:1])
+	steps := clitest.ExampleBlock.FindAllStringSubmatch(u.Read("docs/installations.md#move-a-tenant"), -1)
+	u.RunBlocks(steps[:1])
 	moved := awaitOrder(t, r, "A-18")
 	up.Store(true)
 	testkit.WaitFor(t, time.Minute, "the backlog", func() bool {
 		return !strings.Contains(a.run("events", "list", "--tenant", "acme", "--status", "pending"), "evt_")
 	})
-	u.runBlocks(steps[1:])
+	u.RunBlocks(steps[1:])
 
 	verifyRequest(t, moved["/accounting"], movedSecret)
 	verifyRequest(t, moved["/rotated?token=t0ken"], movedSecret)
@@ -168,7 +169,7 @@ func awaitOrder(t *testing.T, r *receivertest.Receiver, order string) map[string
 
 func verifyRequest(t *testing.T, req receivertest.Request, key string) {
 	t.Helper()
-	code, out, errs := run(t, nil, string(req.Body), "verify", "--secret", key, "--id", req.ID(),
+	code, out, errs := clitest.Run(t, nil, string(req.Body), "verify", "--secret", key, "--id", req.ID(),
 		"--timestamp", req.Get("webhook-timestamp"), "--signature", req.Get("webhook-signature"))
 	if code != kit.ExitOK {
 		t.Errorf("%s: exit %d\n%s%s", req.Line, code, out, errs)
@@ -218,7 +219,7 @@ func TestCopyingATenantToItsOwnDataDirectoryIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	target := filepath.Join(dir, "b.yaml")
 	writeTestFile(t, target, "data: "+dir+"\n")
-	code, _, message := run(t, nil, "", "tenants", "copy", "acme", "--data", dir+"/", "--to", target)
+	code, _, message := clitest.Run(t, nil, "", "tenants", "copy", "acme", "--data", dir+"/", "--to", target)
 	if code != kit.ExitUsage || !strings.Contains(message, "the same database") {
 		t.Errorf("exit %d: %s", code, message)
 	}
@@ -273,7 +274,7 @@ func (i *installation) svix(method, path, body string) gjson.Result {
 	if err != nil {
 		i.t.Fatal(err)
 	}
-	req.Header.Set("Authorization", "Bearer "+testAdmin)
+	req.Header.Set("Authorization", "Bearer "+clitest.AdminKey)
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

@@ -1,4 +1,4 @@
-package cli
+package cli_test
 
 import (
 	"encoding/pem"
@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/server/api"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -18,7 +19,7 @@ func TestWebhooksCheck(t *testing.T) {
 	receiver := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the check sent a request") }))
 	defer receiver.Close()
 	e := enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback()})
-	if _, _, err := api.EnsureAdminKey(t.Context(), e, testAdmin); err != nil {
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey); err != nil {
 		t.Fatal(err)
 	}
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: receiver.Certificate().Raw}))
@@ -33,7 +34,7 @@ func TestWebhooksCheck(t *testing.T) {
 	}
 	server := httptest.NewServer(api.New(api.Options{Engine: e}))
 	defer server.Close()
-	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + testAdmin}
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey}
 	for flags, want := range map[string]struct {
 		code int
 		text string
@@ -45,7 +46,7 @@ func TestWebhooksCheck(t *testing.T) {
 		"--tenant misspelled":    {kit.ExitFailed, "no enabled endpoint"},
 		"whk_unknown":            {kit.ExitNotFound, ""},
 	} {
-		code, out, errs := run(t, env, "", strings.Fields("webhooks check "+flags)...)
+		code, out, errs := clitest.Run(t, env, "", strings.Fields("webhooks check "+flags)...)
 		if code != want.code || !strings.Contains(out+errs, want.text) {
 			t.Errorf("%q: got exit code %d and\n%s%s\nwant %+v", flags, code, out, errs, want)
 		}

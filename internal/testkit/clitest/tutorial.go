@@ -1,4 +1,4 @@
-package cli
+package clitest
 
 import (
 	"cmp"
@@ -16,52 +16,54 @@ import (
 )
 
 var (
-	// A shell block, optionally followed by a comment such as <!-- the receiver gets: A-17 -->.
-	exampleBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```\n(?:<!-- the (\\w+) \\w+: (.*?) -->)?")
+	// ExampleBlock matches a shell block, optionally followed by a comment such as <!-- the receiver
+	// gets: A-17 -->.
+	ExampleBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```\n(?:<!-- the (\\w+) \\w+: (.*?) -->)?")
 	shellCommand = regexp.MustCompile(`.*<<'EOF'\n(?s:.*?)\nEOF|.+`) // a line, or one with a here-document
 	placeholder  = regexp.MustCompile(`[a-z]+_…`)
 )
 
-// tutorial runs the manual's shell examples on free ports.
-type tutorial struct {
+// Tutorial runs the manual's shell examples on free ports.
+type Tutorial struct {
 	t                     *testing.T
-	dir, server, receiver string
+	Dir, server, receiver string
 	mcp                   string
-	exports               string
+	Exports               string
 }
 
-func newTutorial(t *testing.T) *tutorial {
+// NewTutorial chooses free ports and a working directory for the examples.
+func NewTutorial(t *testing.T) *Tutorial {
 	testkit.Program(t, "curl")
 	server, receiver := httptest.NewUnstartedServer(nil), httptest.NewUnstartedServer(nil)
 	defer server.Close()
 	defer receiver.Close()
-	u := &tutorial{t: t, dir: t.TempDir(), server: server.Listener.Addr().String(), receiver: receiver.Listener.Addr().String()}
+	u := &Tutorial{t: t, Dir: t.TempDir(), server: server.Listener.Addr().String(), receiver: receiver.Listener.Addr().String()}
 	mcp := httptest.NewUnstartedServer(nil)
 	defer mcp.Close()
 	u.mcp = mcp.Listener.Addr().String()
-	u.exports = "export SUREHOOK_LISTEN=" + u.server + " PURPLE_WOLF_RELAY_ADMIN_ADDR=" + u.server + " SUREHOOK_URL=http://" + u.server + "\n"
+	u.Exports = "export SUREHOOK_LISTEN=" + u.server + " PURPLE_WOLF_RELAY_ADMIN_ADDR=" + u.server + " SUREHOOK_URL=http://" + u.server + "\n"
 	return u
 }
 
 // printed returns the text of a stream: server, receiver or output.
-func (u *tutorial) printed(stream string) string {
-	text, _ := os.ReadFile(filepath.Join(u.dir, stream)) // missing until first used
+func (u *Tutorial) printed(stream string) string {
+	text, _ := os.ReadFile(filepath.Join(u.Dir, stream)) // missing until first used
 	return string(text)
 }
 
-func (u *tutorial) await(what string, done func() bool) {
+func (u *Tutorial) await(what string, done func() bool) {
 	if !testkit.Eventually(time.Minute, done) {
 		u.t.Fatalf("timed out waiting for %s\n%s%s%s", what, u.printed("server"), u.printed("receiver"), u.printed("output"))
 	}
 }
 
-func (u *tutorial) shell(line, stream string) *exec.Cmd {
-	command := exec.CommandContext(u.t.Context(), "sh", "-c", u.exports+"exec >>"+stream+" 2>&1\nexec "+line)
-	command.Dir = u.dir
+func (u *Tutorial) shell(line, stream string) *exec.Cmd {
+	command := exec.CommandContext(u.t.Context(), "sh", "-c", u.Exports+"exec >>"+stream+" 2>&1\nexec "+line)
+	command.Dir = u.Dir
 	return command
 }
 
-func (u *tutorial) start(line, stream, address string) {
+func (u *Tutorial) start(line, stream, address string) {
 	command := u.shell(line, stream)
 	if err := command.Start(); err != nil {
 		u.t.Fatal(err)
@@ -73,7 +75,7 @@ func (u *tutorial) start(line, stream, address string) {
 	})
 }
 
-func (u *tutorial) run(line string) {
+func (u *Tutorial) run(line string) {
 	line = strings.NewReplacer("127.0.0.1:8080", u.server, "127.0.0.1:9000", u.receiver, "127.0.0.1:8090", u.mcp, "curl ", "curl -fsS ").Replace(line)
 	line = placeholder.ReplaceAllStringFunc(line, func(name string) (value string) {
 		pattern := regexp.MustCompile(strings.TrimSuffix(name, "…") + `[\w+/=-]{20,}`)
@@ -86,7 +88,7 @@ func (u *tutorial) run(line string) {
 	switch {
 	case strings.HasPrefix(line, "go "), strings.HasPrefix(line, "make "):
 	case strings.HasPrefix(line, "export "):
-		u.exports += line + "\n"
+		u.Exports += line + "\n"
 	case strings.HasPrefix(line, "surehook serve"), strings.HasPrefix(line, "surehook relay") && !strings.Contains(line, "--check"):
 		u.start(line, "server", u.server)
 	case strings.HasPrefix(line, "surehook mcp"):
@@ -100,8 +102,8 @@ func (u *tutorial) run(line string) {
 	}
 }
 
-// read returns a page, or with "page#anchor" the text up to the next heading.
-func (u *tutorial) read(page string) string {
+// Read returns a page, or with "page#anchor" the text up to the next heading.
+func (u *Tutorial) Read(page string) string {
 	path, anchor, isSection := strings.Cut(page, "#")
 	root, err := testkit.ModuleRoot()
 	if err != nil {
@@ -123,8 +125,8 @@ func (u *tutorial) read(page string) string {
 	return ""
 }
 
-// runBlocks runs matches of exampleBlock.
-func (u *tutorial) runBlocks(blocks [][]string) {
+// RunBlocks runs matches of ExampleBlock.
+func (u *Tutorial) RunBlocks(blocks [][]string) {
 	for _, block := range blocks {
 		for _, line := range shellCommand.FindAllString(strings.ReplaceAll(block[1], "\\\n", ""), -1) {
 			u.run(line)
@@ -135,13 +137,14 @@ func (u *tutorial) runBlocks(blocks [][]string) {
 	}
 }
 
-func (u *tutorial) follow(pages ...string) {
+// Follow runs the examples of the pages, and checks that the receiver verified every request.
+func (u *Tutorial) Follow(pages ...string) {
 	for _, page := range pages {
-		blocks := exampleBlock.FindAllStringSubmatch(u.read(page), -1)
+		blocks := ExampleBlock.FindAllStringSubmatch(u.Read(page), -1)
 		if len(blocks) == 0 {
 			u.t.Fatalf("%s has no examples", page)
 		}
-		u.runBlocks(blocks)
+		u.RunBlocks(blocks)
 	}
 	if got := u.printed("receiver"); !strings.Contains(got, `"signature":"valid"`) || strings.Contains(got, `"status":4`) {
 		u.t.Errorf("the receiver did not verify every request:\n%s", got)
