@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -31,11 +32,11 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		with(endpointsCmd(c), hookImportCmd(c)),
 		with(webhooksCmd(c), hookImportCmd(c)),
 		with(profilesCmd(c), profileCompareCmd(c)),
-		pullCmd(c),
+		deliveries.PullCmd(c),
 		forwardCmd(c),
-		deliveriesCmd(c),
-		deadLettersCmd(c),
-		replaysCmd(c),
+		deliveries.Cmd(c),
+		deliveries.DeadLettersCmd(c),
+		deliveries.ReplaysCmd(c),
 		keysCmd(c),
 		portalLinksCmd(c),
 		with(tenantsCmd(c), tenantCopyCmd(c)),

@@ -10,13 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
 func eventsCmd(c *kit.CLI) *cobra.Command {
 	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: kit.Group}
-	events.AddCommand(publishCmd(c), eventListCmd(c), eventGetCmd(c), eventAttemptCmd(c), eventReplayCmd(c), eventCancelCmd(c), eraseCmd(c))
+	events.AddCommand(publishCmd(c), eventListCmd(c), eventGetCmd(c), deliveries.EventAttemptCmd(c), deliveries.EventReplayCmd(c), eventCancelCmd(c), eraseCmd(c))
 	return events
 }
 
@@ -159,18 +160,18 @@ func eventGetCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	get := func(ctx context.Context, api *client.Client, id string) error {
 		if showDeliveries {
-			return showEventDeliveries(ctx, c, api, tenant, id, 0)
+			return deliveries.ShowEventDeliveries(ctx, c, api, tenant, id, 0)
 		}
 		if showAttempts || showEndpoints || !c.JSON { // the event's JSON lists the other tenants itself
-			if err := refuseSharedID(ctx, api, tenant, id); err != nil {
+			if err := deliveries.RefuseSharedID(ctx, api, tenant, id); err != nil {
 				return err
 			}
 		}
 		switch {
 		case showEndpoints:
-			return showEventEndpoints(ctx, c, api, tenant, id)
+			return deliveries.ShowEventEndpoints(ctx, c, api, tenant, id)
 		case showAttempts:
-			return kit.List(c, api.TenantEventAttempts(ctx, tenant, id), attempts(0, "no attempts for this event yet; see --deliveries"))
+			return kit.List(c, api.TenantEventAttempts(ctx, tenant, id), deliveries.AttemptListing(0, "no attempts for this event yet; see --deliveries"))
 		}
 		return showEvent(ctx, c, api, tenant, id)
 	}
@@ -222,7 +223,7 @@ func showEvent(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id s
 		return err
 	}
 	c.Out.Line("")
-	return showEventEndpoints(ctx, c, api, tenant, id)
+	return deliveries.ShowEventEndpoints(ctx, c, api, tenant, id)
 }
 
 // erasedWord says that an event's data is gone.

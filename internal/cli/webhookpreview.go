@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 )
@@ -85,7 +86,7 @@ or sent. The exit code is 1 if an expression fails to evaluate, and 0 for "no ma
 			}
 		}
 		if in.EventID != "" && in.TenantID == "" {
-			if err := refuseSharedIDAt(ctx, api, in.WebhookID, in.EventID, chooseTenant); err != nil {
+			if err := deliveries.RefuseSharedIDAt(ctx, api, in.WebhookID, in.EventID, deliveries.ChooseTenant); err != nil {
 				return err
 			}
 		}

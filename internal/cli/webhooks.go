@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -30,7 +31,7 @@ func webhooksCmd(c *kit.CLI) *cobra.Command {
 func endpointGroup(c *kit.CLI, name, short string) *cobra.Command {
 	hooks := &cobra.Command{Use: name, Short: short, RunE: kit.Group}
 	hooks.AddCommand(hookCreateCmd(c), hookListCmd(c), hookGetCmd(c), hookUpdateCmd(c), hookDeleteCmd(c), hookRotateCmd(c),
-		hookPauseCmd(c), hookResumeCmd(c), hookTestCmd(c), hookCheckCmd(c), hookPreviewCmd(c), hookReplayCmd(c), hookAttemptsCmd(c), hookStatsCmd(c), hookConcurrencyCmd(c),
+		hookPauseCmd(c), hookResumeCmd(c), hookTestCmd(c), hookCheckCmd(c), hookPreviewCmd(c), deliveries.EndpointReplayCmd(c), deliveries.EndpointAttemptsCmd(c), deliveries.EndpointStatsCmd(c), hookConcurrencyCmd(c),
 		hookDestinationSetupCmd(c))
 	return hooks
 }

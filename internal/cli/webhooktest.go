@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -32,7 +33,7 @@ func hookTestCmd(c *kit.CLI) *cobra.Command {
 			if c.JSON {
 				err = c.Out.Value(a)
 			} else {
-				err = c.Out.Fields("result", tested(a.Status), said(a.HTTPStatus), answer(a.HTTPStatus, a.Error).Text, messageLabel(a), kit.Printable(kit.Deref(a.Message)),
+				err = c.Out.Fields("result", tested(a.Status), said(a.HTTPStatus), deliveries.Answer(a.HTTPStatus, a.Error).Text, messageLabel(a), kit.Printable(kit.Deref(a.Message)),
 					"response", kit.Printable(kit.Deref(a.Response)), "duration", kit.Duration(time.Duration(a.DurationMS*1e6)))
 			}
 			hintSkipped(c, args[0], a.Skipped)

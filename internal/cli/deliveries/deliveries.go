@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func hookStatsCmd(c *kit.CLI) *cobra.Command {
+// EndpointStatsCmd returns the endpoints stats command.
+func EndpointStatsCmd(c *kit.CLI) *cobra.Command {
 	var since, until kit.When
 	var step time.Duration
 	cc := &cobra.Command{
@@ -46,7 +47,8 @@ type replayFlags struct {
 	accepted     kit.When
 }
 
-func hookReplayCmd(c *kit.CLI) *cobra.Command {
+// EndpointReplayCmd returns the endpoints replay command.
+func EndpointReplayCmd(c *kit.CLI) *cobra.Command {
 	var f replayFlags
 	cc := &cobra.Command{
 		Use:   "replay ID",
@@ -89,7 +91,7 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 	}
 	for _, event := range f.in.IDs {
 		hint := "choose one with surehook events replay " + kit.Printable(event) + " --webhook " + id + " --tenant TENANT"
-		if err := refuseSharedIDAt(ctx, api, id, event, hint); err != nil {
+		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
 			return err
 		}
 	}
@@ -181,7 +183,8 @@ func emptyReplayReason(r client.Replay) string {
 	return "no events match this endpoint and period, or their deliveries are already pending"
 }
 
-func replaysCmd(c *kit.CLI) *cobra.Command {
+// ReplaysCmd returns the replays command.
+func ReplaysCmd(c *kit.CLI) *cobra.Command {
 	replays := &cobra.Command{Use: "replays", Short: "Manage background replays", RunE: kit.Group}
 	var hook string
 	all := &cobra.Command{
@@ -215,7 +218,8 @@ func replaysCmd(c *kit.CLI) *cobra.Command {
 	return replays
 }
 
-func deliveriesCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the deliveries command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	var hook, event, tenant, status string
 	var limit int
 	cc := &cobra.Command{
@@ -224,7 +228,7 @@ func deliveriesCmd(c *kit.CLI) *cobra.Command {
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
-				return showEventDeliveries(ctx, c, api, tenant, event, limit)
+				return ShowEventDeliveries(ctx, c, api, tenant, event, limit)
 			case hook != "":
 				return kit.List(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
 			}

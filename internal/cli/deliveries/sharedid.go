@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-// refuseSharedID fails if an ID without a tenant could mean several events.
-func refuseSharedID(ctx context.Context, api *client.Client, tenant, id string) error {
+// RefuseSharedID fails if an ID without a tenant could mean several events.
+func RefuseSharedID(ctx context.Context, api *client.Client, tenant, id string) error {
 	if tenant != "" {
 		return nil
 	}
@@ -18,15 +18,16 @@ func refuseSharedID(ctx context.Context, api *client.Client, tenant, id string) 
 	if err != nil {
 		return err
 	}
-	return sharedIDError(ev, id, chooseTenant)
+	return sharedIDError(ev, id, ChooseTenant)
 }
 
-const chooseTenant = "choose one with --tenant"
+// ChooseTenant is the hint for an event ID that several tenants use.
+const ChooseTenant = "choose one with --tenant"
 
-// refuseSharedIDAt fails if an ID could mean several events at an endpoint, which may be
+// RefuseSharedIDAt fails if an ID could mean several events at an endpoint, which may be
 // empty. It ignores a failed lookup: the key may lack the permission to read, and the
 // command's own request reports an unknown ID.
-func refuseSharedIDAt(ctx context.Context, api *client.Client, endpoint, id, hint string) error {
+func RefuseSharedIDAt(ctx context.Context, api *client.Client, endpoint, id, hint string) error {
 	if endpoint != "" {
 		if w, err := api.Webhook(ctx, endpoint); err != nil || w.TenantID != nil {
 			return nil //nolint:nilerr // see above

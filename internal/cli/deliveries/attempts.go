@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"cmp"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func hookAttemptsCmd(c *kit.CLI) *cobra.Command {
+// EndpointAttemptsCmd returns the endpoints attempts command.
+func EndpointAttemptsCmd(c *kit.CLI) *cobra.Command {
 	var f client.AttemptFilter
 	var since, until kit.When
 	cc := &cobra.Command{
@@ -22,7 +23,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 		Example: "  surehook endpoints attempts whk_… --outcome failed --since 1h\n  surehook endpoints attempts whk_… --type 'order.*' --http-status 500",
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.EventID != "" && f.TenantID == "" {
-				if err := refuseSharedIDAt(ctx, api, args[0], f.EventID, chooseTenant); err != nil {
+				if err := RefuseSharedIDAt(ctx, api, args[0], f.EventID, ChooseTenant); err != nil {
 					return err
 				}
 			}
@@ -31,7 +32,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
-			return kit.List(c, api.SearchAttempts(ctx, args[0], f), attempts(f.Limit, none))
+			return kit.List(c, api.SearchAttempts(ctx, args[0], f), AttemptListing(f.Limit, none))
 		}),
 	}
 	fl := cc.Flags()
@@ -50,7 +51,8 @@ pass its EVENT and ID columns to surehook events attempt.`,
 	return cc
 }
 
-func eventAttemptCmd(c *kit.CLI) *cobra.Command {
+// EventAttemptCmd returns the events attempt command.
+func EventAttemptCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	cc := &cobra.Command{
 		Use: "attempt EVENT_ID ATTEMPT_ID", Short: "Show an attempt's request and response", Args: kit.Exactly("EVENT_ID", "ATTEMPT_ID"),
@@ -61,7 +63,7 @@ Find attempt IDs with surehook endpoints attempts or surehook events get --attem
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			a, err := api.TenantAttempt(ctx, tenant, args[0], args[1])
 			if err != nil && tenant == "" { // the attempt may belong to another tenant's event
-				return cmp.Or(refuseSharedIDAt(ctx, api, "", args[0], chooseTenant), err)
+				return cmp.Or(RefuseSharedIDAt(ctx, api, "", args[0], ChooseTenant), err)
 			}
 			if err != nil {
 				return err

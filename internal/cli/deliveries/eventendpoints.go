@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"cmp"
@@ -10,8 +10,8 @@ import (
 
 const noEndpoints = "no deliveries: there is no endpoint in this event's scope"
 
-// showEventEndpoints lists an event's result at each endpoint in its scope, and then why some got nothing.
-func showEventEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string) error {
+// ShowEventEndpoints lists an event's result at each endpoint in its scope, and then why some got nothing.
+func ShowEventEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string) error {
 	var explained []client.EventEndpoint
 	err := kit.List(c, api.EventEndpoints(ctx, tenant, id), kit.Listing[client.EventEndpoint]{None: noEndpoints,
 		Head: []string{"ENDPOINT", "STATUS", "ATTEMPTS", "LAST", "NEXT", "REASON", "URL"}, Row: func(e client.EventEndpoint) []kit.Cell {
@@ -22,7 +22,7 @@ func showEventEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, ten
 			if d == nil {
 				d = &client.Delivery{}
 			}
-			return []kit.Cell{kit.Text(e.WebhookID), kit.State(e.Status), kit.Count(d.Attempts), answer(d.LastHTTPStatus, d.LastError), kit.Stamp(d.NextAttemptAt),
+			return []kit.Cell{kit.Text(e.WebhookID), kit.State(e.Status), kit.Count(d.Attempts), Answer(d.LastHTTPStatus, d.LastError), kit.Stamp(d.NextAttemptAt),
 				kit.Optional(cmp.Or(kit.Deref(e.Reason), kit.Deref(d.WaitingReason))), kit.Optional(kit.Printable(e.URL))}
 		}})
 	if err != nil || len(explained) == 0 {
@@ -35,9 +35,9 @@ func showEventEndpoints(ctx context.Context, c *kit.CLI, api *client.Client, ten
 	return nil
 }
 
-// showEventDeliveries lists an event's deliveries, and tells people which endpoints have none.
-func showEventDeliveries(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string, limit int) error {
-	if err := refuseSharedID(ctx, api, tenant, id); err != nil {
+// ShowEventDeliveries lists an event's deliveries, and tells people which endpoints have none.
+func ShowEventDeliveries(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id string, limit int) error {
+	if err := RefuseSharedID(ctx, api, tenant, id); err != nil {
 		return err
 	}
 	if err := kit.List(c, api.TenantEventDeliveries(ctx, tenant, id), deliveries(limit, "no deliveries for this event")); err != nil || c.JSON {

@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"bytes"
@@ -29,7 +29,8 @@ type pullFlags struct {
 	limit   int
 }
 
-func pullCmd(c *kit.CLI) *cobra.Command {
+// PullCmd returns the pull command.
+func PullCmd(c *kit.CLI) *cobra.Command {
 	var f pullFlags
 	cc := &cobra.Command{
 		Use:   "pull WEBHOOK",

@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"context"
@@ -16,7 +16,8 @@ type replayedDelivery struct {
 	client.Queued
 }
 
-func eventReplayCmd(c *kit.CLI) *cobra.Command {
+// EventReplayCmd returns the events replay command.
+func EventReplayCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	var endpoints []string
 	cc := &cobra.Command{
@@ -32,7 +33,7 @@ the event, and the exit code is not 0.`,
 		Example: "  surehook events replay evt_…\n  surehook events replay evt_… --webhook whk_…",
 		Args:    kit.Exactly("ID"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
-			if err := refuseSharedID(ctx, api, tenant, args[0]); err != nil {
+			if err := RefuseSharedID(ctx, api, tenant, args[0]); err != nil {
 				return err
 			}
 			if len(endpoints) == 0 {

@@ -1,4 +1,4 @@
-package cli
+package deliveries
 
 import (
 	"cmp"
@@ -14,7 +14,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func deadLettersCmd(c *kit.CLI) *cobra.Command {
+// DeadLettersCmd returns the dead-letters command.
+func DeadLettersCmd(c *kit.CLI) *cobra.Command {
 	dead := &cobra.Command{Use: "dead-letters", Short: "List, replay and discard failed deliveries", RunE: kit.Group,
 		Long: `A dead letter is a failed delivery that will not be retried automatically.
 
