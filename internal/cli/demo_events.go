@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	examples "github.com/surehook/surehook/examples/events"
+	"github.com/surehook/surehook/internal/cli/eventfile"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -79,7 +80,7 @@ func exampleEvents() ([]demoEvent, error) {
 // readEvents reads any layout that openEventFile accepts.
 func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 	var events []demoEvent
-	file, err := openEventFile(r)
+	file, err := eventfile.Open(r)
 	if err != nil {
 		return nil, kit.Usage("%s: %s", name, err)
 	}
@@ -90,7 +91,7 @@ func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 		if len(line) == 0 {
 			continue
 		}
-		from := fmt.Sprintf("%s %s %d", name, file.unit, n)
+		from := fmt.Sprintf("%s %s %d", name, file.Unit, n)
 		ev, err := parseEvent(bytes.Clone(line))
 		if err != nil {
 			return nil, kit.Usage("%s: %s", from, err)

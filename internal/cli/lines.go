@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/eventfile"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -23,11 +24,11 @@ func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file stri
 	}
 	defer func() { _ = in.Close() }() // it was only read
 	read := &meter{r: in}
-	events, err := openEventFile(read)
+	events, err := eventfile.Open(read)
 	if err != nil {
 		return kit.Fail(kit.ExitUsage, "nothing was published", "--lines: %w", err)
 	}
-	sum := imported{unit: events.unit}
+	sum := imported{unit: events.Unit}
 	show, end := c.Bar("bytes read")
 	err = api.PublishLines(ctx, events, func(lines []client.Line) error {
 		for _, l := range lines {

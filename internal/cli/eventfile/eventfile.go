@@ -1,4 +1,6 @@
-package cli
+// Package eventfile reads a file of events in any supported layout as JSON lines, for
+// events publish --lines and demo --events.
+package eventfile
 
 import (
 	"bufio"
@@ -23,26 +25,26 @@ const maxEventDocument = 64 << 20
 // documentStart matches a first line that cannot be a damaged JSON line.
 var documentStart = regexp.MustCompile(`^(\{\s*$|\[\s*(\{|$))`)
 
-// eventFile is a file of events, presented as JSON lines.
-type eventFile struct {
+// File is a file of events, presented as JSON lines.
+type File struct {
 	io.Reader
-	unit string // what a line number counts in the original: "line" or "event"
+	Unit string // what a line number counts in the original: "line" or "event"
 }
 
-// openEventFile detects the layout of r: JSON lines, which pass through unchanged, or
+// Open detects the layout of r: JSON lines, which pass through unchanged, or
 // arrays, batch requests and indented values, which it converts.
-func openEventFile(r io.Reader) (eventFile, error) {
+func Open(r io.Reader) (File, error) {
 	text := usertext.NewReader(r)
 	var seen bytes.Buffer
 	in := bufio.NewReader(io.TeeReader(io.LimitReader(text, maxEventDocument+1), &seen))
-	unchanged := eventFile{io.MultiReader(&seen, text), "line"}
+	unchanged := File{io.MultiReader(&seen, text), "line"}
 	var head []byte
 	var err error
 	for err == nil && len(bytes.TrimSpace(head)) == 0 {
 		head, err = in.ReadBytes('\n')
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return eventFile{}, err
+		return File{}, err
 	}
 	first := bytes.TrimSpace(head)
 	complete := json.Valid(first)
@@ -54,11 +56,11 @@ func openEventFile(r io.Reader) (eventFile, error) {
 	case complete && (err != nil || len(values) > 1) && !isEventList(eventList(first), false):
 		return unchanged, nil // JSON lines of data, the first of which is an array
 	case seen.Len() > maxEventDocument:
-		return eventFile{}, fmt.Errorf("a JSON array or indented file may be at most %s; convert it to JSON lines with jq -c '.[]' or jq -c", parse.FormatSize(maxEventDocument))
+		return File{}, fmt.Errorf("a JSON array or indented file may be at most %s; convert it to JSON lines with jq -c '.[]' or jq -c", parse.FormatSize(maxEventDocument))
 	case err == nil:
 		return toLines(values)
 	case documentStart.Match(first):
-		return eventFile{}, fmt.Errorf("the JSON array or indented JSON is invalid at line %d: %w", errorLine(seen.Bytes()), err)
+		return File{}, fmt.Errorf("the JSON array or indented JSON is invalid at line %d: %w", errorLine(seen.Bytes()), err)
 	}
 	return unchanged, nil // a damaged first line does not stop the others
 }
@@ -111,7 +113,7 @@ func isEventList(v gjson.Result, wholeFile bool) bool {
 }
 
 // toLines writes one event per line. Only events that span lines lose their white space.
-func toLines(values []json.RawMessage) (file eventFile, err error) {
+func toLines(values []json.RawMessage) (file File, err error) {
 	var out bytes.Buffer
 	write := func(event []byte) bool {
 		if slices.Contains(event, '\n') {
@@ -129,5 +131,5 @@ func toLines(values []json.RawMessage) (file eventFile, err error) {
 			write(value)
 		}
 	}
-	return eventFile{&out, "event"}, err
+	return File{&out, "event"}, err
 }

@@ -1,4 +1,4 @@
-package cli
+package eventfile
 
 import (
 	"encoding/json"
@@ -26,7 +26,7 @@ var eventLayouts = map[string]string{
 
 func TestEventFileLayouts(t *testing.T) {
 	for text, want := range eventLayouts {
-		file, err := openEventFile(strings.NewReader(strings.ReplaceAll(text, "E", sampleEvent)))
+		file, err := Open(strings.NewReader(strings.ReplaceAll(text, "E", sampleEvent)))
 		if err != nil {
 			t.Fatalf("%q: %v", text, err)
 		}
@@ -38,7 +38,7 @@ func TestEventFileLayouts(t *testing.T) {
 
 func TestDamagedDocumentGivesOneErrorWithItsLine(t *testing.T) {
 	for _, text := range []string{"[\n{},\n]\n", "[{},\n{},\n{", "{\n}\n{x}\n{}"} {
-		if _, err := openEventFile(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), "line 3") {
+		if _, err := Open(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), "line 3") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
@@ -49,8 +49,8 @@ func FuzzEventFile(f *testing.F) {
 		f.Add(strings.ReplaceAll(text, "E", sampleEvent))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		file, err := openEventFile(strings.NewReader(text))
-		if err != nil || file.unit == "line" {
+		file, err := Open(strings.NewReader(text))
+		if err != nil || file.Unit == "line" {
 			return
 		}
 		converted, _ := io.ReadAll(file)
