@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/deliveries"
+	"github.com/surehook/surehook/internal/cli/events"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -28,7 +29,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 // clientCmds lists the commands that call the API, and gives each the --server flag.
 func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
-		eventsCmd(c),
+		events.Cmd(c),
 		with(endpointsCmd(c), hookImportCmd(c)),
 		with(webhooksCmd(c), hookImportCmd(c)),
 		with(profilesCmd(c), profileCompareCmd(c)),

@@ -1,4 +1,4 @@
-package cli
+package events
 
 import (
 	"cmp"
@@ -15,7 +15,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-func eventsCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the events command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	events := &cobra.Command{Use: "events", Short: "Publish and inspect events", RunE: kit.Group}
 	events.AddCommand(publishCmd(c), eventListCmd(c), eventGetCmd(c), deliveries.EventAttemptCmd(c), deliveries.EventReplayCmd(c), eventCancelCmd(c), eraseCmd(c))
 	return events
