@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/deliveries"
+	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
@@ -30,8 +31,8 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
 		events.Cmd(c),
-		with(endpointsCmd(c), hookImportCmd(c)),
-		with(webhooksCmd(c), hookImportCmd(c)),
+		with(endpoints.Cmd(c), hookImportCmd(c)),
+		with(endpoints.WebhooksCmd(c), hookImportCmd(c)),
 		with(profilesCmd(c), profileCompareCmd(c)),
 		deliveries.PullCmd(c),
 		forwardCmd(c),

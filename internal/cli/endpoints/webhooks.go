@@ -1,4 +1,4 @@
-package cli
+package endpoints
 
 import (
 	"cmp"
@@ -19,12 +19,14 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-func endpointsCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the endpoints command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	return endpointGroup(c, "endpoints", "Manage endpoints")
 }
 
-// webhooksCmd is a command instead of an alias, so that the help and the completions list it.
-func webhooksCmd(c *kit.CLI) *cobra.Command {
+// WebhooksCmd returns the endpoints command under the name webhooks. It is a command instead of
+// an alias, so that the help and the completions list it.
+func WebhooksCmd(c *kit.CLI) *cobra.Command {
 	return endpointGroup(c, "webhooks", "The same as endpoints, named after the API's /v1/webhooks")
 }
 

@@ -1,0 +1,3 @@
+// Package endpoints has the endpoints command and its synonym webhooks, which create,
+// change, test and inspect endpoints.
+package endpoints
