@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/tenants"
 )
 
 // serverCmds lists the commands that run a server or work on its store.
@@ -41,13 +42,13 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		deliveries.ReplaysCmd(c),
 		keysCmd(c),
 		portalLinksCmd(c),
-		with(tenantsCmd(c), tenantCopyCmd(c)),
-		partnersCmd(c),
+		with(tenants.Cmd(c), tenantCopyCmd(c)),
+		tenants.PartnersCmd(c),
 		eventTypesCmd(c),
 		applyCmd(c),
 		exportCmd(c),
 		sourcesCmd(c),
-		usageCmd(c),
+		tenants.UsageCmd(c),
 		auditCmd(c),
 		sentinelCmd(c),
 		importCmd(c),

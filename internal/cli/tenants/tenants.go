@@ -1,4 +1,4 @@
-package cli
+package tenants
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func tenantsCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the tenants command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	tenants := &cobra.Command{Use: "tenants", Short: "Manage tenants", RunE: kit.Group}
 	get := &cobra.Command{
 		Use: "get ID", Short: "Show a tenant", Args: kit.Exactly("ID"),

@@ -1,4 +1,4 @@
-package cli
+package tenants
 
 import (
 	"context"
@@ -9,7 +9,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func partnersCmd(c *kit.CLI) *cobra.Command {
+// PartnersCmd returns the partners command.
+func PartnersCmd(c *kit.CLI) *cobra.Command {
 	partners := &cobra.Command{Use: "partners", Short: "Manage partners, which group tenants", RunE: kit.Group}
 	get := &cobra.Command{
 		Use: "get ID", Short: "Show a partner", Args: kit.Exactly("ID"),

@@ -1,4 +1,4 @@
-package cli
+package tenants
 
 import (
 	"cmp"
@@ -18,7 +18,8 @@ import (
 // usagePage is the largest page that the server allows, because a report can have many rows.
 const usagePage = 1000
 
-func usageCmd(c *kit.CLI) *cobra.Command {
+// UsageCmd returns the usage command.
+func UsageCmd(c *kit.CLI) *cobra.Command {
 	var filter client.UsageFilter
 	var since, until kit.When
 	var top int

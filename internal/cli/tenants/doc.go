@@ -1,0 +1,2 @@
+// Package tenants has the tenants, partners and usage commands.
+package tenants
