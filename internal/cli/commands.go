@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/access"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
@@ -40,8 +41,8 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		deliveries.Cmd(c),
 		deliveries.DeadLettersCmd(c),
 		deliveries.ReplaysCmd(c),
-		keysCmd(c),
-		portalLinksCmd(c),
+		access.KeysCmd(c),
+		access.PortalLinksCmd(c),
 		with(tenants.Cmd(c), tenantCopyCmd(c)),
 		tenants.PartnersCmd(c),
 		eventTypesCmd(c),
@@ -49,7 +50,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		exportCmd(c),
 		sourcesCmd(c),
 		tenants.UsageCmd(c),
-		auditCmd(c),
+		access.AuditCmd(c),
 		sentinelCmd(c),
 		importCmd(c),
 	}

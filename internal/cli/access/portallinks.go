@@ -1,4 +1,4 @@
-package cli
+package access
 
 import (
 	"context"
@@ -17,7 +17,8 @@ const (
 	maxLinkLifetime     = 24 * time.Hour
 )
 
-func portalLinksCmd(c *kit.CLI) *cobra.Command {
+// PortalLinksCmd returns the portal-links command.
+func PortalLinksCmd(c *kit.CLI) *cobra.Command {
 	var in client.PortalLinkInput
 	var lifetime time.Duration
 	create := &cobra.Command{

@@ -1,4 +1,4 @@
-package cli
+package access
 
 import (
 	"context"
@@ -9,7 +9,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func auditCmd(c *kit.CLI) *cobra.Command {
+// AuditCmd returns the audit command.
+func AuditCmd(c *kit.CLI) *cobra.Command {
 	var tenant string
 	var limit int
 	audit := &cobra.Command{

@@ -1,4 +1,4 @@
-package cli
+package access
 
 import (
 	"context"
@@ -10,7 +10,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func keysCmd(c *kit.CLI) *cobra.Command {
+// KeysCmd returns the keys command.
+func KeysCmd(c *kit.CLI) *cobra.Command {
 	keys := &cobra.Command{Use: "keys", Short: "Manage API keys", RunE: kit.Group}
 	var in client.KeyInput
 	create := &cobra.Command{
