@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/cli/changeset"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -51,18 +52,18 @@ reported, and affect the exit code only if --prune removes them.`,
 		for _, warning := range file.Warnings {
 			c.Warn(warning)
 		}
-		set := &changeSet{typePlaces: file.TypePlaces, profilePlaces: file.ProfilePlaces, endpointPlaces: file.EndpointPlaces, dryRun: dryRun, reportsDrift: true}
-		set.hasProfiles = file.Profiles != nil
-		set.hasEndpoints = file.Endpoints != nil
+		set := &changeset.Set{TypePlaces: file.TypePlaces, ProfilePlaces: file.ProfilePlaces, EndpointPlaces: file.EndpointPlaces, DryRun: dryRun, ReportsDrift: true}
+		set.HasProfiles = file.Profiles != nil
+		set.HasEndpoints = file.Endpoints != nil
 		if file.EventTypes != nil {
-			set.types = &client.EventTypeImport{EventTypes: file.EventTypes, Managed: true, Prune: prune, AllowBreaking: allowBreaking}
+			set.Types = &client.EventTypeImport{EventTypes: file.EventTypes, Managed: true, Prune: prune, AllowBreaking: allowBreaking}
 		}
 		if file.Endpoints != nil {
-			set.endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune, AllowOldSecrets: allowOldSecrets}
+			set.Endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune, AllowOldSecrets: allowOldSecrets}
 		} else if file.Profiles != nil {
-			set.endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
+			set.Endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
 		}
-		return runPlan(ctx, c, api, set)
+		return changeset.Run(ctx, c, api, set)
 	})
 	return cc
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/applyfile"
+	"github.com/surehook/surehook/internal/cli/changeset"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
 )
@@ -75,7 +76,7 @@ The exit code is 7 if a change can break receivers and --allow-breaking is not s
 			places = append(places, document.Types[i].Source)
 		}
 		describeDocument(c, document)
-		return runPlan(ctx, c, api, &changeSet{types: &request, typePlaces: places, dryRun: in.dryRun})
+		return changeset.Run(ctx, c, api, &changeset.Set{Types: &request, TypePlaces: places, DryRun: in.dryRun})
 	})
 	return cc
 }

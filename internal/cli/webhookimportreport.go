@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/changeset"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
@@ -145,7 +146,7 @@ func (r *importReport) remarks(row importedRow) (notes []string) {
 	if len(row.Kept) > 0 {
 		notes = append(notes, r.tense("kept", "would keep")+" the stored "+strings.Join(row.Kept, ", ")+" (empty in the file)")
 	}
-	warnings := slices.Concat(row.OldSecrets, disablingWarnings(row.UID, row.ID, row.WasDisabled, row.DisabledReason))
+	warnings := slices.Concat(row.OldSecrets, changeset.DisablingWarnings(row.UID, row.ID, row.WasDisabled, row.DisabledReason))
 	if len(row.MovedCredentials) > 0 {
 		warnings = append(warnings, "the stored "+strings.Join(row.MovedCredentials, ", ")+r.tense(" followed", " would follow")+" the URL to another host")
 	}

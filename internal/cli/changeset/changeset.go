@@ -1,4 +1,4 @@
-package cli
+package changeset
 
 import (
 	"context"
@@ -14,21 +14,21 @@ import (
 
 const maxFieldErrors = 20 // in one response
 
-// changeSet is the work of apply or event-types import. A nil request is skipped.
-type changeSet struct {
-	types     *client.EventTypeImport
-	endpoints *client.WebhookList
+// Set is the work of apply or event-types import. A nil request is skipped.
+type Set struct {
+	Types     *client.EventTypeImport
+	Endpoints *client.WebhookList
 	// The places where the requests' entries are defined, for error messages.
-	typePlaces, profilePlaces, endpointPlaces []string
+	TypePlaces, ProfilePlaces, EndpointPlaces []string
 
-	dryRun       bool
-	reportsDrift bool // a dry run with changes exits with exitDrift
+	DryRun       bool
+	ReportsDrift bool // a dry run with changes exits with exitDrift
 
-	hasProfiles, hasEndpoints bool // the file has these sections, which share a request
+	HasProfiles, HasEndpoints bool // the file has these sections, which share a request
 }
 
-// runPlan validates everything with dry runs and prints the plan, before it changes anything.
-func runPlan(ctx context.Context, c *kit.CLI, api *client.Client, set *changeSet) error {
+// Run validates everything with dry runs and prints the plan, before it changes anything.
+func Run(ctx context.Context, c *kit.CLI, api *client.Client, set *Set) error {
 	planned, err := set.send(ctx, api, true)
 	if err != nil {
 		return err
@@ -38,8 +38,8 @@ func runPlan(ctx context.Context, c *kit.CLI, api *client.Client, set *changeSet
 		planned.print(c.Out)
 	}
 	c.WarnAll(planned.warnings())
-	c.WarnAll(planned.unlistedWarnings(set.reportsDrift))
-	if !set.dryRun && refusal == nil && planned.hasChanges() {
+	c.WarnAll(planned.unlistedWarnings(set.ReportsDrift))
+	if !set.DryRun && refusal == nil && planned.hasChanges() {
 		if planned, err = set.send(ctx, api, false); err != nil {
 			c.Say("some changes may have been made; repeat the command to complete them")
 			return err
@@ -63,18 +63,18 @@ func runPlan(ctx context.Context, c *kit.CLI, api *client.Client, set *changeSet
 		return refusal
 	case planned.Applied:
 		adviseOnSecrets(c, set, planned)
-	case set.reportsDrift && planned.hasChanges():
+	case set.ReportsDrift && planned.hasChanges():
 		return &kit.ExitError{Code: kit.ExitDrift, Err: kit.ErrSilent}
 	}
 	return nil
 }
 
 // refusal returns an error if the plan needs a confirmation that was not given.
-func (set *changeSet) refusal(planned *plan) error {
+func (set *Set) refusal(planned *plan) error {
 	switch {
-	case planned.hasOldSecrets() && !set.endpoints.AllowOldSecrets:
+	case planned.hasOldSecrets() && !set.Endpoints.AllowOldSecrets:
 		return kit.Fail(kit.ExitBreaking, kit.NothingChanged+"; give the current secret or a new one, or add --allow-old-secrets", "the file would undo the rotation of a signing secret")
-	case planned.Breaking && !set.types.AllowBreaking:
+	case planned.Breaking && !set.Types.AllowBreaking:
 		return kit.Fail(kit.ExitBreaking, kit.NothingChanged+"; add --allow-breaking to go on", "the changes can break receivers; %s", affected(planned.AffectedEndpoints))
 	}
 	return nil
@@ -82,11 +82,11 @@ func (set *changeSet) refusal(planned *plan) error {
 
 // send changes the event types first, so that an endpoint never subscribes to a type before
 // that type's required permission is stored.
-func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool) (*plan, error) {
+func (set *Set) send(ctx context.Context, api *client.Client, dryRun bool) (*plan, error) {
 	out := &plan{}
-	if set.types != nil {
-		set.types.DryRun = dryRun
-		types, err := api.ImportEventTypes(ctx, *set.types)
+	if set.Types != nil {
+		set.Types.DryRun = dryRun
+		types, err := api.ImportEventTypes(ctx, *set.Types)
 		if err != nil {
 			return nil, set.locate(err)
 		}
@@ -95,18 +95,18 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 		out.Breaking = types.Breaking
 		out.AffectedEndpoints = types.AffectedEndpoints
 	}
-	if set.endpoints != nil {
-		set.endpoints.DryRun = dryRun
-		endpoints, err := api.Profiles().Apply(ctx, *set.endpoints)
+	if set.Endpoints != nil {
+		set.Endpoints.DryRun = dryRun
+		endpoints, err := api.Profiles().Apply(ctx, *set.Endpoints)
 		if err != nil {
 			return nil, set.locate(err)
 		}
 		out.Profiles = endpoints.Profiles
 		out.Endpoints = endpoints.Items
-		if set.hasProfiles {
+		if set.HasProfiles {
 			out.UnlistedProfiles = endpoints.UnlistedProfiles
 		}
-		if set.hasEndpoints {
+		if set.HasEndpoints {
 			out.UnlistedEndpoints = endpoints.Unlisted
 		}
 	}
@@ -116,20 +116,20 @@ func (set *changeSet) send(ctx context.Context, api *client.Client, dryRun bool)
 var entryPath = regexp.MustCompile(`^(event_types|profiles|endpoints)\[(\d+)\]\.?`)
 
 // entry returns the place and the name of an entry of a request's list, if there is one.
-func (set *changeSet) entry(list string, i int) (place, name string, ok bool) {
+func (set *Set) entry(list string, i int) (place, name string, ok bool) {
 	switch {
-	case list == "event_types" && i < len(set.typePlaces):
-		return set.typePlaces[i], set.types.EventTypes[i].Name, true
-	case list == "profiles" && i < len(set.profilePlaces):
-		return set.profilePlaces[i], set.endpoints.Profiles[i].Name, true
-	case list == "endpoints" && i < len(set.endpointPlaces):
-		return set.endpointPlaces[i], set.endpoints.Endpoints[i].UID, true
+	case list == "event_types" && i < len(set.TypePlaces):
+		return set.TypePlaces[i], set.Types.EventTypes[i].Name, true
+	case list == "profiles" && i < len(set.ProfilePlaces):
+		return set.ProfilePlaces[i], set.Endpoints.Profiles[i].Name, true
+	case list == "endpoints" && i < len(set.EndpointPlaces):
+		return set.EndpointPlaces[i], set.Endpoints.Endpoints[i].UID, true
 	}
 	return "", "", false
 }
 
 // locate replaces the list positions in the server's errors with the places in the files.
-func (set *changeSet) locate(err error) error {
+func (set *Set) locate(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	if !ok || len(problem.Errors) == 0 {
 		return err
@@ -155,12 +155,12 @@ func (set *changeSet) locate(err error) error {
 }
 
 // adviseOnSecrets names the new endpoints whose generated secret nobody has seen.
-func adviseOnSecrets(c *kit.CLI, set *changeSet, applied *plan) {
+func adviseOnSecrets(c *kit.CLI, set *Set, applied *plan) {
 	for i, endpoint := range applied.Endpoints {
 		if endpoint.Action != "create" {
 			continue
 		}
-		if in := set.endpoints.Endpoints[i]; in.Secret == "" && in.Target != "pull" && in.Destination == nil {
+		if in := set.Endpoints.Endpoints[i]; in.Secret == "" && in.Target != "pull" && in.Destination == nil {
 			c.Hint("%s has a generated signing secret; set secret_env, or get a new one with surehook endpoints rotate-secret %s", endpoint.UID, endpoint.ID)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package changeset
 
 import (
 	"fmt"
@@ -118,7 +118,7 @@ func (p *plan) warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", kit.Plural(unchecked, "type", "types")))
 	}
 	for _, endpoint := range p.Endpoints {
-		warnings = append(warnings, disablingWarnings(endpoint.UID, endpoint.ID, endpoint.WasDisabled, endpoint.DisabledReason)...)
+		warnings = append(warnings, DisablingWarnings(endpoint.UID, endpoint.ID, endpoint.WasDisabled, endpoint.DisabledReason)...)
 	}
 	return warnings
 }
@@ -175,9 +175,9 @@ func affected(endpoints int) string {
 	return fmt.Sprintf("%d endpoints are affected", endpoints)
 }
 
-// disablingWarnings reports an endpoint that the server has disabled. It takes the reason that a
+// DisablingWarnings reports an endpoint that the server has disabled. It takes the reason that a
 // change ends, and the reason afterward.
-func disablingWarnings(uid, id, was, is string) (warnings []string) {
+func DisablingWarnings(uid, id, was, is string) (warnings []string) {
 	if was != "" {
 		warnings = append(warnings, fmt.Sprintf("the server had disabled endpoint %s (%s); check that its receiver works again", uid, was))
 	}
