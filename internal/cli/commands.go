@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
+	"github.com/surehook/surehook/internal/cli/eventtypes"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
@@ -45,7 +46,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		access.PortalLinksCmd(c),
 		with(tenants.Cmd(c), tenantCopyCmd(c)),
 		tenants.PartnersCmd(c),
-		eventTypesCmd(c),
+		eventtypes.Cmd(c),
 		applyCmd(c),
 		exportCmd(c),
 		sourcesCmd(c),

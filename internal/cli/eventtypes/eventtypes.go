@@ -1,4 +1,4 @@
-package cli
+package eventtypes
 
 import (
 	"cmp"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func eventTypesCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the event-types command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	types := &cobra.Command{Use: "event-types", Short: "Manage the event type catalog", RunE: kit.Group}
 	show := func(t client.EventType) error {
 		if c.JSON {
