@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/access"
+	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
@@ -36,7 +37,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		events.Cmd(c),
 		with(endpoints.Cmd(c), hookImportCmd(c)),
 		with(endpoints.WebhooksCmd(c), hookImportCmd(c)),
-		with(profilesCmd(c), profileCompareCmd(c)),
+		with(customprofiles.Cmd(c), profileCompareCmd(c)),
 		deliveries.PullCmd(c),
 		forwardCmd(c),
 		deliveries.Cmd(c),

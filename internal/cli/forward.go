@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/forward"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/hmacsig"
@@ -78,8 +79,8 @@ redirects are not followed.`,
 			local.Timeout = 0 // Run sets one for each request
 			opt := forward.Options{API: api, HTTP: &local, URL: target.String(), Types: f.types, Secret: secret, Profile: f.profile, Like: f.like, Timeout: f.timeout,
 				Ready: view.ready, Responded: view.responded, Notify: func(message string) { c.Say("%s", kit.OneLine(message)) }}
-			if isProfileFile(f.profile) {
-				if opt.Draft, err = readDefinition(ctx, c, f.profile); err != nil {
+			if customprofiles.IsProfileFile(f.profile) {
+				if opt.Draft, err = customprofiles.ReadDefinition(ctx, c, f.profile); err != nil {
 					return err
 				}
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
@@ -48,7 +49,7 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) (err error) {
 			if !profiles.IsCustom(draft) {
 				in.BuiltInProfile = draft
-			} else if in.Profile, err = readDefinition(ctx, c, draft); err != nil {
+			} else if in.Profile, err = customprofiles.ReadDefinition(ctx, c, draft); err != nil {
 				return err
 			}
 			file, err := openCompared(c, args[0])

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
@@ -29,7 +30,7 @@ func (f *profileFlags) add(cc *cobra.Command) {
 // load returns the format of a custom profile, or nil. A built-in profile selects its scheme instead.
 func (f *profileFlags) load(ctx context.Context, c *kit.CLI, scheme *string) (*recorded.Format, error) {
 	if profiles.IsCustom(f.profile) {
-		d, err := readDefinition(ctx, c, f.profile)
+		d, err := customprofiles.ReadDefinition(ctx, c, f.profile)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package cli
+package customprofiles
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-// isProfileFile reports whether the value of a --profile flag names a file instead of a profile.
-func isProfileFile(value string) bool {
+// IsProfileFile reports whether the value of a --profile flag names a file instead of a profile.
+func IsProfileFile(value string) bool {
 	if value == "" || !profiles.IsCustom(value) {
 		return false
 	}
@@ -23,12 +23,12 @@ func isProfileFile(value string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// readDefinition returns the normalized definition in a file, or that of a stored custom profile.
-func readDefinition(ctx context.Context, c *kit.CLI, fileOrName string) (*surehook.ProfileDefinition, error) {
+// ReadDefinition returns the normalized definition in a file, or that of a stored custom profile.
+func ReadDefinition(ctx context.Context, c *kit.CLI, fileOrName string) (*surehook.ProfileDefinition, error) {
 	if fileOrName == "-" {
 		return nil, kit.Usage("--profile cannot read standard input; name a file")
 	}
-	if !isProfileFile(fileOrName) {
+	if !IsProfileFile(fileOrName) {
 		return fetchDefinition(ctx, c, fileOrName)
 	}
 	in, err := readProfileFile(c, fileOrName)

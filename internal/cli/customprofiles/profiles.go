@@ -1,4 +1,4 @@
-package cli
+package customprofiles
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
-func profilesCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the profiles command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	cc := &cobra.Command{Use: "profiles", Short: "Manage custom profiles, which send in another sender's format", RunE: kit.Group}
 	get := &cobra.Command{
 		Use: "get NAME", Short: "Show a custom profile, as a file that put accepts", Args: kit.Exactly("NAME"),
