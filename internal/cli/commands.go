@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/access"
+	"github.com/surehook/surehook/internal/cli/apply"
 	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/endpoints"
@@ -48,8 +49,8 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		with(tenants.Cmd(c), tenantCopyCmd(c)),
 		tenants.PartnersCmd(c),
 		eventtypes.Cmd(c),
-		applyCmd(c),
-		exportCmd(c),
+		apply.Cmd(c),
+		apply.ExportCmd(c),
 		sourcesCmd(c),
 		tenants.UsageCmd(c),
 		access.AuditCmd(c),

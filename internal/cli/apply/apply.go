@@ -1,4 +1,4 @@
-package cli
+package apply
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func applyCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the apply command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	var path string
 	var dryRun, prune, yes, allowBreaking, allowOldSecrets bool
 	cc := &cobra.Command{
@@ -68,7 +69,8 @@ reported, and affect the exit code only if --prune removes them.`,
 	return cc
 }
 
-func exportCmd(c *kit.CLI) *cobra.Command {
+// ExportCmd returns the export command.
+func ExportCmd(c *kit.CLI) *cobra.Command {
 	var only string
 	cc := &cobra.Command{
 		Use:   "export",
