@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/events"
 	"github.com/surehook/surehook/internal/cli/eventtypes"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/migration"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
 
@@ -36,8 +37,8 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
 		events.Cmd(c),
-		with(endpoints.Cmd(c), hookImportCmd(c)),
-		with(endpoints.WebhooksCmd(c), hookImportCmd(c)),
+		with(endpoints.Cmd(c), migration.EndpointImportCmd(c)),
+		with(endpoints.WebhooksCmd(c), migration.EndpointImportCmd(c)),
 		with(customprofiles.Cmd(c), profileCompareCmd(c)),
 		deliveries.PullCmd(c),
 		forwardCmd(c),
@@ -55,7 +56,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		tenants.UsageCmd(c),
 		access.AuditCmd(c),
 		sentinelCmd(c),
-		importCmd(c),
+		migration.ImportCmd(c),
 	}
 	for _, sub := range cmds {
 		sub.PersistentFlags().StringVar(&c.URL, "server", "", "server URL [SUREHOOK_URL] (default "+kit.DefaultURL+")")

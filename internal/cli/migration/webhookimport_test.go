@@ -1,4 +1,4 @@
-package cli_test
+package migration_test
 
 import (
 	"crypto/hmac"
@@ -17,8 +17,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/migration"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	usecase "github.com/surehook/surehook/internal/service/migration"
@@ -155,7 +155,7 @@ func TestImportRouteValidatesEachEndpointSeparately(t *testing.T) {
 	results, err := f.API.ImportWebhooks(t.Context(), request)
 	f.Check(err)
 	for i, reason := range want {
-		if got := results[i]; !strings.HasPrefix(got.Reason, reason) || (got.Action == cli.ImportCreate) != (reason == "") {
+		if got := results[i]; !strings.HasPrefix(got.Reason, reason) || (got.Action == migration.ImportCreate) != (reason == "") {
 			t.Errorf("want %q, got %+v", reason, got)
 		}
 	}
@@ -179,10 +179,10 @@ func TestImportDryRunPredictsTheEndpointLimitAcrossBatches(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		f.Run("uid,tenant_id,url\nearlier,t0,https://example.com/", "", 0)
-		file := manyEndpoints(2*cli.ImportBatchRows+12, 25)
+		file := manyEndpoints(2*migration.ImportBatchRows+12, 25)
 		refused := func(flags string) (lines []int) {
 			for text := range strings.Lines(f.Run(file, "--json --profile old "+flags, 1)) {
-				var row cli.ImportedRow
+				var row migration.ImportedRow
 				f.Check(json.Unmarshal([]byte(text), &row))
 				if row.Code == string(surehook.LimitReached) {
 					lines = append(lines, row.Line)

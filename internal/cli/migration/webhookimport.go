@@ -1,4 +1,4 @@
-package cli
+package migration
 
 import (
 	"bytes"
@@ -44,7 +44,8 @@ type webhookImport struct {
 	oldServer bool              // a node of 1.1.0 has responded
 }
 
-func hookImportCmd(c *kit.CLI) *cobra.Command {
+// EndpointImportCmd returns the endpoints import command.
+func EndpointImportCmd(c *kit.CLI) *cobra.Command {
 	var im webhookImport
 	cc := &cobra.Command{
 		Use:   "import FILE",

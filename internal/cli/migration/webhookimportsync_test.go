@@ -1,4 +1,4 @@
-package cli_test
+package migration_test
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/cli"
+	"github.com/surehook/surehook/internal/cli/migration"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/clitest"
@@ -118,7 +118,7 @@ func TestImportListsAbsentEndpoints(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		f.Run("uid,tenant_id,url\nleft,t0,https://example.com/\nlast,acme,https://example.com/\nbad,t0,https://example.com/", "", 0)
-		file := manyEndpoints(cli.ImportBatchRows+1, 50)
+		file := manyEndpoints(migration.ImportBatchRows+1, 50)
 		f.Run(file+"bad,t0,invalid,,a.b,", "--sync --profile old", 1, "(t0, uid left), still enabled", "(acme, uid last)", "2 endpoints are not in the file")
 		for _, text := range []string{file, "uid,tenant_id\n", ""} {
 			f.Run(text, "--sync --tenant acme --json", 0, `{"action":"absent"`, `"uid":"last"`, "1 endpoint is not in the file")

@@ -1,4 +1,4 @@
-package cli
+package migration
 
 // These names are for the tests that run commands through the entry point.
 

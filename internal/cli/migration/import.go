@@ -1,4 +1,4 @@
-package cli
+package migration
 
 import (
 	"context"
@@ -15,7 +15,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-func importCmd(c *kit.CLI) *cobra.Command {
+// ImportCmd returns the import command.
+func ImportCmd(c *kit.CLI) *cobra.Command {
 	var opt sviximport.Options
 	var source string
 	var since kit.When
