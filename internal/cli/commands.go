@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/eventtypes"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/cli/migration"
+	"github.com/surehook/surehook/internal/cli/sources"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
 
@@ -52,7 +53,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		eventtypes.Cmd(c),
 		apply.Cmd(c),
 		apply.ExportCmd(c),
-		sourcesCmd(c),
+		sources.Cmd(c),
 		tenants.UsageCmd(c),
 		access.AuditCmd(c),
 		sentinelCmd(c),

@@ -1,4 +1,4 @@
-package cli
+package sources
 
 import (
 	"context"
@@ -16,7 +16,8 @@ import (
 // bodyColumn is the width of a refused message in a table, in characters.
 const bodyColumn = 60
 
-func sourcesCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the sources command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	sources := &cobra.Command{Use: "sources", Short: "Monitor and test outbox tables, brokers and inbound webhooks", RunE: kit.Group}
 	all := &cobra.Command{
 		Use:   "list",
