@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/access"
+	"github.com/surehook/surehook/internal/cli/agents"
 	"github.com/surehook/surehook/internal/cli/apply"
 	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/deliveries"
@@ -24,7 +25,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 		relayCmd(c),
 		demoCmd(c),
 		listenCmd(c),
-		mcpCmd(c),
+		agents.MCPCmd(c),
 		backupCmd(c),
 		restoreCmd(c),
 		compactCmd(c),
@@ -56,7 +57,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		sources.Cmd(c),
 		tenants.UsageCmd(c),
 		access.AuditCmd(c),
-		sentinelCmd(c),
+		agents.SentinelCmd(c),
 		migration.ImportCmd(c),
 	}
 	for _, sub := range cmds {

@@ -1,4 +1,4 @@
-package cli
+package agents
 
 import (
 	"context"
@@ -20,7 +20,8 @@ import (
 	"github.com/surehook/surehook/internal/server/mcp"
 )
 
-func mcpCmd(c *kit.CLI) *cobra.Command {
+// MCPCmd returns the mcp command.
+func MCPCmd(c *kit.CLI) *cobra.Command {
 	var session, listen, dialect string
 	cc := &cobra.Command{
 		Use:   "mcp",

@@ -1,4 +1,4 @@
-package cli
+package agents
 
 import (
 	"context"
@@ -14,7 +14,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func sentinelCmd(c *kit.CLI) *cobra.Command {
+// SentinelCmd returns the sentinel command.
+func SentinelCmd(c *kit.CLI) *cobra.Command {
 	all := &cobra.Command{Use: "sentinel", Aliases: []string{"sentinels"}, Short: "Manage sentinels: temporary subscriptions to a subject", RunE: kit.Group,
 		Long: `A sentinel is a temporary subscription to a pull request or another subject. Matching
 events stay in a session's inbox until they are pulled. To create a sentinel that

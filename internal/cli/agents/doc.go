@@ -1,0 +1,2 @@
+// Package agents has the commands for AI agents: sentinel and mcp.
+package agents
