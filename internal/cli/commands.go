@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/eventtypes"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/cli/migration"
+	"github.com/surehook/surehook/internal/cli/receiving"
 	"github.com/surehook/surehook/internal/cli/sources"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
@@ -24,7 +25,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 		healthcheckCmd(c),
 		relayCmd(c),
 		demoCmd(c),
-		listenCmd(c),
+		receiving.ListenCmd(c),
 		agents.MCPCmd(c),
 		backupCmd(c),
 		restoreCmd(c),
@@ -41,9 +42,9 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		events.Cmd(c),
 		with(endpoints.Cmd(c), migration.EndpointImportCmd(c)),
 		with(endpoints.WebhooksCmd(c), migration.EndpointImportCmd(c)),
-		with(customprofiles.Cmd(c), profileCompareCmd(c)),
+		with(customprofiles.Cmd(c), receiving.ProfileCompareCmd(c)),
 		deliveries.PullCmd(c),
-		forwardCmd(c),
+		receiving.ForwardCmd(c),
 		deliveries.Cmd(c),
 		deliveries.DeadLettersCmd(c),
 		deliveries.ReplaysCmd(c),
@@ -70,9 +71,9 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 func toolCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
 		outboxCmd(c),
-		signCmd(c),
-		verifyCmd(c),
-		conformanceCmd(c),
+		receiving.SignCmd(c),
+		receiving.VerifyCmd(c),
+		receiving.ConformanceCmd(c),
 		guardCmd(c),
 		emailCmd(c),
 		versionCmd(c),

@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"errors"
@@ -113,7 +113,8 @@ func whyNot(err error) string {
 	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), "receiver: "), "signing: ")
 }
 
-func signCmd(c *kit.CLI) *cobra.Command {
+// SignCmd returns the sign command.
+func SignCmd(c *kit.CLI) *cobra.Command {
 	var secret secretFlags
 	var id, at string
 	sign := &cobra.Command{

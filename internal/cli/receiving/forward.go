@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"context"
@@ -35,7 +35,8 @@ type forwardFlags struct {
 	timeout     time.Duration
 }
 
-func forwardCmd(c *kit.CLI) *cobra.Command {
+// ForwardCmd returns the forward command.
+func ForwardCmd(c *kit.CLI) *cobra.Command {
 	var f forwardFlags
 	cc := &cobra.Command{
 		Use:   "forward URL",

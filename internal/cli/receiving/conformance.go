@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"context"
@@ -20,7 +20,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
-func conformanceCmd(c *kit.CLI) *cobra.Command {
+// ConformanceCmd returns the conformance command.
+func ConformanceCmd(c *kit.CLI) *cobra.Command {
 	var secret secretFlags
 	var o conformance.Options
 	var effects, retired string

@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"context"
@@ -25,7 +25,8 @@ const (
 	maxComparedBatch = 3 << 20  // bytes of JSON; the API allows 4 MiB
 )
 
-func profileCompareCmd(c *kit.CLI) *cobra.Command {
+// ProfileCompareCmd returns the profiles compare command.
+func ProfileCompareCmd(c *kit.CLI) *cobra.Command {
 	var in client.ComparisonInput
 	var draft, onlyTenant string
 	var requireReady bool

@@ -1,4 +1,4 @@
-package cli_test
+package receiving_test
 
 import (
 	"bytes"
@@ -12,27 +12,28 @@ import (
 
 	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving"
 )
 
 // The command says which cases failed, what they risk, and ends with 1.
 func TestConformanceCommand(t *testing.T) {
 	bad := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer bad.Close()
-	good := cli.StartVerifying(t)
+	good := receiving.StartVerifying(t)
 	for _, c := range []struct {
 		args []string
 		code int
 		want []string
 	}{
-		{[]string{"conformance", good, "--secret", cli.ListenSecret}, kit.ExitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
-		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--json"}, kit.ExitOK, []string{`"failed":0`}},
-		{[]string{"conformance", bad.URL, "--secret", cli.ListenSecret}, kit.ExitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
-		{[]string{"conformance", bad.URL, "--secret", cli.ListenSecret, "--json"}, kit.ExitFailed, []string{`"pass":false`, `"risk":"anyone`}},
-		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--retired-secret-file", "/nowhere"}, kit.ExitUsage, []string{"--retired-secret-file"}},
-		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--effects", "echo 7"}, kit.ExitFailed, []string{"effect count 0, expected 1"}},
-		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--effects", "echo x"}, kit.ExitUsage, []string{"must print one number"}},
-		{[]string{"conformance", good, "--secret", cli.ListenSecret, "--profile", "pigeon"}, kit.ExitUsage, []string{"unknown profile"}},
-		{[]string{"conformance", "http://127.0.0.1:1", "--secret", cli.ListenSecret}, kit.ExitUnavailable, []string{"cannot be reached"}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret}, kit.ExitOK, []string{"pass     plain", "skipped  rotation", " 0 failed"}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret, "--json"}, kit.ExitOK, []string{`"failed":0`}},
+		{[]string{"conformance", bad.URL, "--secret", receiving.ListenSecret}, kit.ExitFailed, []string{"FAIL     tampered", "risk: anyone can forge events"}},
+		{[]string{"conformance", bad.URL, "--secret", receiving.ListenSecret, "--json"}, kit.ExitFailed, []string{`"pass":false`, `"risk":"anyone`}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret, "--retired-secret-file", "/nowhere"}, kit.ExitUsage, []string{"--retired-secret-file"}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret, "--effects", "echo 7"}, kit.ExitFailed, []string{"effect count 0, expected 1"}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret, "--effects", "echo x"}, kit.ExitUsage, []string{"must print one number"}},
+		{[]string{"conformance", good, "--secret", receiving.ListenSecret, "--profile", "pigeon"}, kit.ExitUsage, []string{"unknown profile"}},
+		{[]string{"conformance", "http://127.0.0.1:1", "--secret", receiving.ListenSecret}, kit.ExitUnavailable, []string{"cannot be reached"}},
 	} {
 		var out, errs bytes.Buffer
 		code := cli.Main(t.Context(), cli.Env{Args: c.args, Stdout: &out, Stderr: &errs})
@@ -71,10 +72,10 @@ func TestListenRefusesItsFlags(t *testing.T) {
 func TestVerifyBatchesAndForms(t *testing.T) {
 	run := func(stdin string, args ...string) (string, int) {
 		var out bytes.Buffer
-		code := cli.Main(t.Context(), cli.Env{Args: append(args, "--secret", cli.ListenSecret), Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
+		code := cli.Main(t.Context(), cli.Env{Args: append(args, "--secret", receiving.ListenSecret), Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &out})
 		return out.String(), code
 	}
-	batch := cli.BatchOf("e1", "e2")
+	batch := receiving.BatchOf("e1", "e2")
 	const size = "Surehook-Batch-Size: 2\n"
 	for _, c := range []struct {
 		signed, header, id, body, want string
@@ -89,7 +90,7 @@ func TestVerifyBatchesAndForms(t *testing.T) {
 	} {
 		headers, _ := run(c.signed, "sign", "--id", "batch_1")
 		out, code := run("PATCH /hook\n"+c.header+strings.Replace(headers, "batch_1", c.id, 1)+"\n"+c.body, "verify", "-")
-		cli.WantOutput(t, out, c.want)
+		receiving.WantOutput(t, out, c.want)
 		if code != c.code || code == kit.ExitOK && strings.Contains(out, "rejected") || strings.Contains(out, "--tolerance") {
 			t.Errorf("exit code %d, want %d:\n%s", code, c.code, out)
 		}

@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"context"
@@ -87,7 +87,8 @@ type listenFlags struct {
 	again                         bool
 }
 
-func listenCmd(c *kit.CLI) *cobra.Command {
+// ListenCmd returns the listen command.
+func ListenCmd(c *kit.CLI) *cobra.Command {
 	var fl listenFlags
 	l := &listener{c: c, now: time.Now, done: make(chan struct{}), seen: map[string]int{}}
 	listen := &cobra.Command{

@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ const listenSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 func listening(t *testing.T, asJSON bool, change func(l *listener)) (addr string, l *listener, out *bytes.Buffer) {
 	t.Helper()
 	out = &bytes.Buffer{}
-	c := &kit.CLI{Env: Env{Stdout: out, Stderr: out}, JSON: asJSON}
+	c := &kit.CLI{Env: kit.Env{Stdout: out, Stderr: out}, JSON: asJSON}
 	c.Out = c.Output()
 	l = &listener{c: c, scheme: "standard", status: 200, now: time.Now, done: make(chan struct{}), seen: map[string]int{}}
 	if change != nil {

@@ -1,4 +1,4 @@
-package cli
+package receiving
 
 import (
 	"bytes"
@@ -113,7 +113,8 @@ type verifyFlags struct {
 	at          int64
 }
 
-func verifyCmd(c *kit.CLI) *cobra.Command {
+// VerifyCmd returns the verify command.
+func VerifyCmd(c *kit.CLI) *cobra.Command {
 	var f verifyFlags
 	verify := &cobra.Command{
 		Use:   "verify [FILE|-]",

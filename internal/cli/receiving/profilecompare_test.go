@@ -1,4 +1,4 @@
-package cli_test
+package receiving_test
 
 import (
 	"bytes"
@@ -23,6 +23,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -44,7 +45,7 @@ func oldSignature(secret, body string, at time.Time) string {
 func oldRecord(t *testing.T, tenant, host, path, secret string, headers ...string) string {
 	t.Helper()
 	const body = `{"n": 1}`
-	r := cli.Received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
+	r := receiving.Received{Time: time.Now().Add(-48 * time.Hour), Method: http.MethodPost, Host: host, Path: path, Body: body}
 	r.Header = http.Header{"user-agent": {"Old/1"}, "content-type": {"application/json"}, "x-id": {"e1"}, "x-account": {tenant}, "x-signature": {oldSignature(secret, body, r.Time)}}
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
@@ -169,8 +170,8 @@ func TestCompareReportsEveryLine(t *testing.T) {
 func TestCompareUsesTheSecretAsADraftWouldGetIt(t *testing.T) {
 	t.Parallel()
 	m := startMigration(t, "")
-	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: cli.ListenSecret})
-	record := oldRecord(t, "a", "", "/hook", cli.ListenSecret)
+	id := m.endpoint(client.WebhookInput{TenantID: "a", URL: "http://127.0.0.1:2001/hook", Secret: receiving.ListenSecret})
+	record := oldRecord(t, "a", "", "/hook", receiving.ListenSecret)
 	m.expect(record, "profiles compare -", kit.ExitFailed, "the endpoint has a built-in profile")
 	m.expect(record, "profiles compare - --profile old", kit.ExitOK)
 	m.expect(record, "profiles compare - --profile "+tempFile(t, "draft.json", oldProfile), kit.ExitOK)
@@ -190,7 +191,7 @@ func TestSurehooksOwnRequestsMatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = recording.Close() })
-	url := cli.StartRecording(t, recording)
+	url := receiving.StartRecording(t, recording)
 	envelopes := []surehook.Envelope{"standard", "payload", "thin", "cloudevents", "pylota"}
 	for _, envelope := range envelopes {
 		d := surehook.ProfileDefinition{Envelope: envelope, Headers: map[string]string{"X-All": "{endpoint} {type}.{id} {attempt_id} {timestamp_rfc3339} {retry}", "X-Token": "{secret}"},
@@ -280,7 +281,7 @@ func TestListenChecksRecordsAndSignsACustomProfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := cli.Records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
+	if got := receiving.Records(t, lines, 2)[1]; got.Host != addr || got.ID != "e1" || got.Header.Get("X-Token") != secret {
 		t.Errorf("recorded %+v", got)
 	}
 

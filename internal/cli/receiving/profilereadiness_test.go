@@ -1,4 +1,4 @@
-package cli_test
+package receiving_test
 
 import (
 	"crypto/hmac"
@@ -15,8 +15,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/clitest"
 )
@@ -38,7 +38,7 @@ func startTopicMigration(t *testing.T) *migration {
 func (m *migration) record(path, body string, header http.Header) string {
 	m.Helper()
 	header.Set("Content-Type", "application/json")
-	line, err := json.Marshal(cli.Received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
+	line, err := json.Marshal(receiving.Received{Time: time.Now(), Method: http.MethodPost, Path: path, Body: body, Header: header})
 	if err != nil {
 		m.Fatal(err)
 	}

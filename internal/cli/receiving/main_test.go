@@ -1,0 +1,9 @@
+package receiving_test
+
+import (
+	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/clitest"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m) }
