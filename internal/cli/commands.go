@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/cli/migration"
 	"github.com/surehook/surehook/internal/cli/receiving"
+	"github.com/surehook/surehook/internal/cli/relay"
 	"github.com/surehook/surehook/internal/cli/sources"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
@@ -23,7 +24,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
 		serveCmd(c),
 		healthcheckCmd(c),
-		relayCmd(c),
+		relay.Cmd(c),
 		demoCmd(c),
 		receiving.ListenCmd(c),
 		agents.MCPCmd(c),

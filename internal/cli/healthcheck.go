@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/relay"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
@@ -75,7 +76,7 @@ func checkOwnHealth(ctx context.Context, cfg config.Config) error {
 	if failed, ok := errors.AsType[*net.OpError](err); !ok || failed.Op != "dial" {
 		return err
 	}
-	if address, readErr := os.ReadFile(filepath.Join(cfg.Data, relayAddressFile)); readErr == nil {
+	if address, readErr := os.ReadFile(filepath.Join(cfg.Data, relay.AddressFile)); readErr == nil {
 		return checkListener(ctx, config.Config{Listen: string(address)})
 	}
 	return err

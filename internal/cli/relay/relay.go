@@ -1,4 +1,4 @@
-package cli
+package relay
 
 import (
 	"cmp"
@@ -28,11 +28,12 @@ const (
 	relayAddrEnv   = "PURPLE_WOLF_RELAY_ADMIN_ADDR"
 )
 
-// relayAddressFile, in the data directory, has the address of a running relay. A container's
-// health check shares the relay's environment, but not its flags.
-const relayAddressFile = "relay.address"
+// AddressFile is the file in the data directory that has the address of a running relay. A
+// container's health check shares the relay's environment, but not its flags.
+const AddressFile = "relay.address"
 
-func relayCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the relay command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	var file, adminAddr, sample string
 	var check bool
 	relay := &cobra.Command{
@@ -138,7 +139,7 @@ func runRelay(c *kit.CLI, cc *cobra.Command, cfg config.Config, parsed *relaycon
 	}
 	opt := app.Options{Version: c.Version, Log: c.Env.Stderr, Text: c.Env.StderrTerminal, Notice: func(line string) { c.Say("%s", line) },
 		Environ: func() []string { return c.Env.Environ }, Relay: &app.Relay{Config: parsed, Env: c.Env.Lookup, Stdin: c.Env.Stdin}}
-	addressFile := filepath.Join(cfg.Data, relayAddressFile)
+	addressFile := filepath.Join(cfg.Data, AddressFile)
 	recorded := false
 	err := app.Run(cc.Context(), cfg, opt, func(a *app.App) {
 		// A failure is no error, because a relay on PostgreSQL needs no data directory.

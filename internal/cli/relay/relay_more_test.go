@@ -1,4 +1,4 @@
-package cli_test
+package relay_test
 
 import (
 	"fmt"
