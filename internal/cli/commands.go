@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/eventtypes"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/cli/migration"
+	"github.com/surehook/surehook/internal/cli/operator"
 	"github.com/surehook/surehook/internal/cli/receiving"
 	"github.com/surehook/surehook/internal/cli/relay"
 	"github.com/surehook/surehook/internal/cli/sources"
@@ -22,18 +23,18 @@ import (
 // serverCmds lists the commands that run a server or work on its store.
 func serverCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
-		serveCmd(c),
-		healthcheckCmd(c),
+		operator.ServeCmd(c),
+		operator.HealthcheckCmd(c),
 		relay.Cmd(c),
 		demoCmd(c),
 		receiving.ListenCmd(c),
 		agents.MCPCmd(c),
-		backupCmd(c),
-		restoreCmd(c),
-		compactCmd(c),
-		migrateStoreCmd(c),
-		secretsCmd(c),
-		recoverAdminKeyCmd(c),
+		operator.BackupCmd(c),
+		operator.RestoreCmd(c),
+		operator.CompactCmd(c),
+		operator.MigrateStoreCmd(c),
+		operator.SecretsCmd(c),
+		operator.RecoverAdminKeyCmd(c),
 	}
 }
 
@@ -51,7 +52,7 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		deliveries.ReplaysCmd(c),
 		access.KeysCmd(c),
 		access.PortalLinksCmd(c),
-		with(tenants.Cmd(c), tenantCopyCmd(c)),
+		with(tenants.Cmd(c), operator.TenantCopyCmd(c)),
 		tenants.PartnersCmd(c),
 		eventtypes.Cmd(c),
 		apply.Cmd(c),
@@ -71,12 +72,12 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 // toolCmds lists the remaining commands.
 func toolCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{
-		outboxCmd(c),
+		operator.OutboxCmd(c),
 		receiving.SignCmd(c),
 		receiving.VerifyCmd(c),
 		receiving.ConformanceCmd(c),
-		guardCmd(c),
-		emailCmd(c),
+		operator.GuardCmd(c),
+		operator.EmailCmd(c),
 		versionCmd(c),
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"context"
@@ -17,7 +17,8 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-func compactCmd(c *kit.CLI) *cobra.Command {
+// CompactCmd returns the compact command.
+func CompactCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	compact := &cobra.Command{
 		Use:   "compact",

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"io"
@@ -11,7 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/source"
 )
 
-func outboxCmd(c *kit.CLI) *cobra.Command {
+// OutboxCmd returns the outbox command.
+func OutboxCmd(c *kit.CLI) *cobra.Command {
 	parent := &cobra.Command{Use: "outbox", Short: "Set up the outbox table in an application's database", RunE: kit.Group}
 	var table string
 	schema := &cobra.Command{

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"cmp"
@@ -48,7 +48,8 @@ func dataConfig(c *kit.CLI, data dataLocation, keyFile string) (config.Config, e
 	return cfg, nil
 }
 
-func backupCmd(c *kit.CLI) *cobra.Command {
+// BackupCmd returns the backup command.
+func BackupCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	backup := &cobra.Command{
 		Use:   "backup FILE",
@@ -121,7 +122,8 @@ func local(err error) error {
 	}
 }
 
-func secretsCmd(c *kit.CLI) *cobra.Command {
+// SecretsCmd returns the secrets command.
+func SecretsCmd(c *kit.CLI) *cobra.Command {
 	secrets := &cobra.Command{Use: "secrets", Short: "Manage the encryption of stored secrets", RunE: kit.Group}
 	var data dataLocation
 	var keyFile string

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"context"
@@ -27,7 +27,8 @@ type moveFlags struct {
 	abandon          bool
 }
 
-func migrateStoreCmd(c *kit.CLI) *cobra.Command {
+// MigrateStoreCmd returns the migrate-store command.
+func MigrateStoreCmd(c *kit.CLI) *cobra.Command {
 	var f moveFlags
 	cc := &cobra.Command{
 		Use:   "migrate-store",

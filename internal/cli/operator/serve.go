@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"fmt"
@@ -12,7 +12,8 @@ import (
 	"github.com/surehook/surehook/store/postgres"
 )
 
-func serveCmd(c *kit.CLI) *cobra.Command {
+// ServeCmd returns the serve command.
+func ServeCmd(c *kit.CLI) *cobra.Command {
 	var file string
 	var docs bool
 	serve := &cobra.Command{

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"github.com/spf13/cobra"
@@ -8,7 +8,8 @@ import (
 	"github.com/surehook/surehook/internal/cli/kit"
 )
 
-func recoverAdminKeyCmd(c *kit.CLI) *cobra.Command {
+// RecoverAdminKeyCmd returns the recover-admin-key command.
+func RecoverAdminKeyCmd(c *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "recover-admin-key",
 		Short: "Issue a new admin key when the only one is lost",

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"github.com/spf13/cobra"
@@ -8,7 +8,8 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 )
 
-func emailCmd(c *kit.CLI) *cobra.Command {
+// EmailCmd returns the email command.
+func EmailCmd(c *kit.CLI) *cobra.Command {
 	email := &cobra.Command{Use: "email", Short: "Check the settings for email to endpoint owners", RunE: kit.Group}
 	test := &cobra.Command{
 		Use:   "test ADDRESS",

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"context"
@@ -22,7 +22,8 @@ import (
 
 const healthTimeout = 3 * time.Second
 
-func healthcheckCmd(c *kit.CLI) *cobra.Command {
+// HealthcheckCmd returns the healthcheck command.
+func HealthcheckCmd(c *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "healthcheck [URL]",
 		Short: "Exit 0 if the server is ready, and 1 if it is not",

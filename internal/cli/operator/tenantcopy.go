@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"path/filepath"
@@ -11,7 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/config"
 )
 
-func tenantCopyCmd(c *kit.CLI) *cobra.Command {
+// TenantCopyCmd returns the tenants copy command.
+func TenantCopyCmd(c *kit.CLI) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "copy ID",
 		Short: "Copy a tenant's endpoints with their secrets to another installation",

@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"bufio"
@@ -18,7 +18,8 @@ import (
 
 const maxGuardLine = 1 << 20
 
-func guardCmd(c *kit.CLI) *cobra.Command {
+// GuardCmd returns the guard command.
+func GuardCmd(c *kit.CLI) *cobra.Command {
 	guard := &cobra.Command{Use: "guard", Short: "Inspect the SSRF guard", RunE: kit.Group}
 	var ip, lexical bool
 	var networks, own string

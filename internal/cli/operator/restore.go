@@ -1,4 +1,4 @@
-package cli
+package operator
 
 import (
 	"context"
@@ -17,7 +17,8 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-func restoreCmd(c *kit.CLI) *cobra.Command {
+// RestoreCmd returns the restore command.
+func RestoreCmd(c *kit.CLI) *cobra.Command {
 	var data dataLocation
 	var force bool
 	restore := &cobra.Command{
