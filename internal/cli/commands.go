@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/apply"
 	"github.com/surehook/surehook/internal/cli/customprofiles"
 	"github.com/surehook/surehook/internal/cli/deliveries"
+	"github.com/surehook/surehook/internal/cli/demo"
 	"github.com/surehook/surehook/internal/cli/endpoints"
 	"github.com/surehook/surehook/internal/cli/events"
 	"github.com/surehook/surehook/internal/cli/eventtypes"
@@ -26,7 +27,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 		operator.ServeCmd(c),
 		operator.HealthcheckCmd(c),
 		relay.Cmd(c),
-		demoCmd(c),
+		demo.Cmd(c),
 		receiving.ListenCmd(c),
 		agents.MCPCmd(c),
 		operator.BackupCmd(c),

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -32,7 +32,8 @@ const (
 
 var demoWaits = []int{200, 400, 800} // ms; so 4 attempts
 
-func demoCmd(c *kit.CLI) *cobra.Command {
+// Cmd returns the demo command.
+func Cmd(c *kit.CLI) *cobra.Command {
 	var keep bool
 	var file string
 	demo := &cobra.Command{

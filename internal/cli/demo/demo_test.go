@@ -1,4 +1,4 @@
-package cli_test
+package demo_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/cli"
+	"github.com/surehook/surehook/internal/cli/demo"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/clitest"
@@ -51,7 +52,7 @@ func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
 	var r struct {
 		Events    int
 		OK        bool
-		Endpoints []cli.Row
+		Endpoints []demo.Row
 	}
 	if err := json.Unmarshal([]byte(out), &r); err != nil || !r.OK || r.Events != 3 || len(r.Endpoints) != 4 || r.Endpoints[0].Delivered != 4 {
 		t.Errorf("%v: %s", err, out)
