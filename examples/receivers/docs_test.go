@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/client"
 	server "github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli"
-	"github.com/surehook/surehook/internal/cli/conformance"
+	"github.com/surehook/surehook/internal/cli/receiving/conformance"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 )

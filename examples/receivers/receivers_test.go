@@ -13,7 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/cli/conformance"
+	"github.com/surehook/surehook/internal/cli/receiving/conformance"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
-	"github.com/surehook/surehook/internal/cli/sviximport"
+	"github.com/surehook/surehook/internal/cli/migration/sviximport"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/cli/endpointfile"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/migration/endpointfile"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/diagnose"
 )
 
 // batchEvent is an event of a batch, as listen and verify print it.

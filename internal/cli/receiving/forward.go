@@ -16,8 +16,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/customprofiles"
-	"github.com/surehook/surehook/internal/cli/forward"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/forward"
 	"github.com/surehook/surehook/internal/core/wire/hmacsig"
 	"github.com/surehook/surehook/signing"
 )

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/diagnose"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire"
 	"github.com/surehook/surehook/internal/core/wire/recorded"

@@ -14,8 +14,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/diagnose"
 	"github.com/surehook/surehook/receiver"
 	"github.com/surehook/surehook/signing"
 )

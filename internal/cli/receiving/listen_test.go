@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook/internal/cli/conformance"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/conformance"
 	"github.com/surehook/surehook/signing"
 )
 

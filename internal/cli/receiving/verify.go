@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/cli/diagnose"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/cli/receiving/diagnose"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/signing"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/app"
-	"github.com/surehook/surehook/internal/cli/forward"
+	"github.com/surehook/surehook/internal/cli/receiving/forward"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"

@@ -21,7 +21,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
-	"github.com/surehook/surehook/internal/cli/forward"
+	"github.com/surehook/surehook/internal/cli/receiving/forward"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/profile"
 )
