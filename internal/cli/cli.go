@@ -7,6 +7,12 @@
 // signature), 5 unavailable, 6 drift, 7 breaking change; with --json
 // standard output holds JSON alone, one value a line; a secret is printed only
 // by the command that makes it.
+//
+// This package only assembles the program: commands.go lists the commands, and flags.go
+// and empty.go apply the rules that hold for every flag. Each group of commands has its own
+// package, and shares streams, output and errors with the others through package kit.
+// The main job's groups are events, endpoints, deliveries, eventtypes, tenants and access.
+// They import none of the other groups.
 package cli
 
 import (

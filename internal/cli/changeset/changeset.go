@@ -16,13 +16,13 @@ const maxFieldErrors = 20 // in one response
 
 // Set is the work of apply or event-types import. A nil request is skipped.
 type Set struct {
-	Types     *client.EventTypeImport
-	Endpoints *client.WebhookList
+	Types     *client.EventTypeImport // the request for event types
+	Endpoints *client.WebhookList     // the request for profiles and endpoints
 	// The places where the requests' entries are defined, for error messages.
 	TypePlaces, ProfilePlaces, EndpointPlaces []string
 
-	DryRun       bool
-	ReportsDrift bool // a dry run with changes exits with exitDrift
+	DryRun       bool // print the plan, and change nothing
+	ReportsDrift bool // a dry run with changes exits with kit.ExitDrift
 
 	HasProfiles, HasEndpoints bool // the file has these sections, which share a request
 }

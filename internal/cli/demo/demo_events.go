@@ -77,7 +77,7 @@ func exampleEvents() ([]demoEvent, error) {
 	return all, err
 }
 
-// readEvents reads any layout that openEventFile accepts.
+// readEvents reads any layout that eventfile.Open accepts.
 func readEvents(r io.Reader, name string) ([]demoEvent, error) {
 	var events []demoEvent
 	file, err := eventfile.Open(r)

@@ -13,7 +13,7 @@ import (
 // imported counts what became of the lines of a file.
 type imported struct {
 	accepted, duplicates, refused, last int
-	unit                                string // see eventFile
+	unit                                string // see eventfile.File
 }
 
 // publishLines imports a file; refused lines don't stop it.

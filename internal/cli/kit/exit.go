@@ -20,7 +20,7 @@ const (
 // ExitError is an error with an exit code and a hint for the user.
 type ExitError struct {
 	Code int    // the exit code
-	Err  error  // the message, or errSilent
+	Err  error  // the message, or ErrSilent
 	Hint string // printed below the message; may be empty
 }
 

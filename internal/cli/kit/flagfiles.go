@@ -17,8 +17,8 @@ const MaxBody = 64 << 20
 // FlagFiles reads the files that a command's flags name, and keeps the first error.
 type FlagFiles struct {
 	c     *CLI
-	Flags *pflag.FlagSet
-	Err   error
+	Flags *pflag.FlagSet // the command's parsed flags
+	Err   error          // the first error; check it after reading
 }
 
 // FilesOf returns a reader for the files that flags name. It also checks that at most one flag

@@ -14,7 +14,7 @@ import (
 // Output writes results: JSON lines, or aligned tables with colours on a
 // terminal.
 type Output struct {
-	W        io.Writer
+	W        io.Writer // usually standard output
 	json     bool
 	colour   bool
 	terminal bool
@@ -75,9 +75,9 @@ func (o *Output) tint(c Colour, s string) string {
 
 // Cell is one value in a table.
 type Cell struct {
-	Text   string
-	Colour Colour
-	Right  bool // aligned right, as numbers are
+	Text   string // Table escapes it
+	Colour Colour // used only on a terminal
+	Right  bool   // aligned right, as numbers are
 }
 
 // Text returns a plain cell.

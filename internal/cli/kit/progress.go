@@ -13,7 +13,7 @@ import (
 // occasional line elsewhere.
 type Progress struct {
 	w        io.Writer
-	Terminal bool
+	Terminal bool // the line is rewritten in place
 	quiet    bool
 	state    *progressState
 }

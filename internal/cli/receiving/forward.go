@@ -214,7 +214,7 @@ func (v *forwardView) ready(in forward.Inbox) {
 	v.hinted = false
 	out := v.c.Out
 	if v.c.JSON {
-		_ = out.Value(forwardReady{Kind: "ready", URL: v.url, WebhookID: in.WebhookID, Profile: in.Profile, Secret: v.secret}) // as in output.line
+		_ = out.Value(forwardReady{Kind: "ready", URL: v.url, WebhookID: in.WebhookID, Profile: in.Profile, Secret: v.secret}) // as in Output.Line
 		return
 	}
 	out.Line("Forwarding to %s with the %s profile. Press Ctrl-C to stop.", v.url, in.Profile)
@@ -240,7 +240,7 @@ func (v *forwardView) responded(r forward.Response) {
 		detail = "the redirect to " + r.Location + " was not followed"
 	}
 	if v.c.JSON {
-		_ = out.Value(line) // as in output.line
+		_ = out.Value(line) // as in Output.Line
 		return
 	}
 	const row = "%s  %s  %7s  %s  %s"

@@ -80,8 +80,8 @@ func (f *ImportFixture) Endpoint(tenant, uid string) *surehook.Endpoint {
 // ApplyFixture runs commands against a server, with the variable SECRET.
 type ApplyFixture struct {
 	*ImportFixture
-	Path   string
-	Secret string
+	Path   string // the file that Apply writes
+	Secret string // the value of SECRET
 }
 
 // NewApplyFixture starts a server on the store at dsn.

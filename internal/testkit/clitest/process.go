@@ -20,8 +20,8 @@ type Server struct {
 	T      *testing.T
 	Cmd    *exec.Cmd
 	URL    string
-	Output Journal
-	Ended  chan struct{}
+	Output Journal       // standard error
+	Ended  chan struct{} // closed when the process closes standard error
 }
 
 // Journal is the output that a process has written so far.

@@ -26,9 +26,9 @@ var (
 // Tutorial runs the manual's shell examples on free ports.
 type Tutorial struct {
 	t                     *testing.T
-	Dir, server, receiver string
-	mcp                   string
-	Exports               string
+	Dir                   string // the commands' working directory
+	Exports               string // shell lines that run before each command
+	server, receiver, mcp string
 }
 
 // NewTutorial chooses free ports and a working directory for the examples.
