@@ -37,7 +37,7 @@ reported, and affect the exit code only if --prune removes them.`,
 	f.BoolVar(&yes, "yes", false, "confirm --prune, which drops the pending deliveries of removed endpoints")
 	f.BoolVar(&allowBreaking, "allow-breaking", false, "make changes that can break receivers")
 	f.BoolVar(&allowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
-	_ = cc.MarkFlagRequired("file") // it is declared above
+	_ = cc.MarkFlagRequired("file") // fails only for an undeclared flag
 	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 		if prune && !yes && !dryRun {
 			return kit.Usage("--prune cannot be undone; review it with --dry-run, and add --yes to confirm")

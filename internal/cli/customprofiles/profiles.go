@@ -93,7 +93,7 @@ cannot change. Its other settings apply to them at once.`,
 	f := put.Flags()
 	f.StringVarP(&path, "file", "f", "", "file with the profile, or - for standard input (required)")
 	f.BoolVar(&makeDefault, "default", false, "make it the profile of new endpoints; --default=false ends that (default: as in the file, or unchanged)")
-	_ = put.MarkFlagRequired("file") // it is declared above
+	_ = put.MarkFlagRequired("file") // fails only for an undeclared flag
 	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		in, err := readProfileFile(c, path)
 		if err != nil {

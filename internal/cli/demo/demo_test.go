@@ -65,7 +65,7 @@ func TestDemoTakesEventsOfOnesOwn(t *testing.T) {
 	}
 }
 
-// A demo that is kept has a console to look at, until it is interrupted.
+// With --keep, the demo serves its console until it is interrupted.
 func TestDemoKeeps(t *testing.T) {
 	testkit.Slow(t)
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -15,8 +15,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// urlHint adds to the refusal of an endpoint's URL how a private address can be
-// delivered to.
+// urlHint adds a hint about --allow-networks if the server refused an endpoint's URL
+// for its private address.
 func urlHint(ctx context.Context, err error, raw string) error {
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok || p.Status != 400 || len(p.Errors) == 0 || p.Errors[0].Path != "url" {
@@ -31,14 +31,14 @@ func urlHint(ctx context.Context, err error, raw string) error {
 	if network == "" {
 		return err
 	}
-	if strings.Contains(p.Error(), "--allow-networks") { // it has some, and they must stay
+	if strings.Contains(p.Error(), "--allow-networks") { // the server already allows networks, which must be kept
 		return kit.Fail(kit.ExitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
 	}
 	return kit.Fail(kit.ExitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
 }
 
-// private gives the network of a URL's host, if that is no public address. The
-// server's word is only a text, so it is judged again, as this machine sees it.
+// private returns the network of a URL's host, or "" if the host is public. The server's
+// error is only text, so the host is resolved again on this machine.
 func private(ctx context.Context, raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil || u.Hostname() == "" {
@@ -53,7 +53,7 @@ func private(ctx context.Context, raw string) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // what can't be found can't be judged
+	addrs, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host) // a host that does not resolve gets no hint
 	for _, a := range addrs {
 		if n := network(a.Unmap()); n != "" {
 			return n
@@ -62,8 +62,8 @@ func private(ctx context.Context, raw string) string {
 	return ""
 }
 
-// network is what --allow-networks would have to name for an address; empty: it
-// is public.
+// network returns the value of --allow-networks that permits an address, or "" if the
+// address is public.
 func network(a netip.Addr) string {
 	switch {
 	case egress.IsPublic(a):

@@ -14,7 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// hookFlags are what an endpoint can be given.
+// hookFlags holds the flags of endpoints create and update.
 type hookFlags struct {
 	in      client.WebhookInput
 	waits   waits
@@ -49,7 +49,7 @@ func (h *hookFlags) add(cc *cobra.Command) {
 	kit.Offer(cc, "ordering", "none", "sequence")
 }
 
-// waits is a flag for the waits between attempts; none means the profile's.
+// waits is a flag value for the retry delays. An empty list selects the profile's delays.
 type waits []time.Duration
 
 func (w *waits) String() string {
@@ -94,7 +94,7 @@ func storedLimits(f *pflag.FlagSet, get func() (client.Webhook, error)) (client.
 
 func given(f *pflag.FlagSet, names []string) bool { return slices.ContainsFunc(names, f.Changed) }
 
-// limitsOf gives the limits as stored, but for those that were given.
+// limitsOf returns the stored limits, overridden by the flags that are set.
 func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Limits {
 	l := client.Limits{Attempts: h.limits.Attempts, TimeoutMS: int(h.timeout.Milliseconds()), RatePerSecond: h.limits.RatePerSecond, Concurrency: h.concurrency.limit}
 	for _, w := range h.waits {
@@ -115,7 +115,7 @@ func (h *hookFlags) limitsOf(f *pflag.FlagSet, stored client.Limits) *client.Lim
 
 func (h *hookFlags) headersOf() (map[string]string, error) { return kit.ParseHeaders(h.headers) }
 
-// patch holds the flags that were given.
+// patch returns an update with only the flags that are set.
 func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
 	texts := map[string]struct {
 		to   **string

@@ -56,8 +56,8 @@ func messageLabel(test client.TestResult) string {
 	return "message"
 }
 
-// tested names the result of a test. The API calls one that failed dead, as every
-// delivery without another attempt; to people that sounds like the endpoint's end.
+// tested returns the label for a test's result. The API reports a failed test as dead, like
+// any delivery without another attempt, but users would read that as the endpoint's state.
 func tested(status string) string {
 	if status == "dead" {
 		return "failed"
@@ -65,7 +65,7 @@ func tested(status string) string {
 	return status
 }
 
-// said names what an attempt brought: an answer, or the reason that there is none.
+// said returns the label for an attempt's response, or for its error if there was no response.
 func said(status int) string {
 	if status == 0 {
 		return "error"

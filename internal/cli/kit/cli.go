@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// Env is the process around a command.
+// Env is the arguments, environment variables and streams of one run.
 type Env struct {
 	Args    []string // without the program's name
 	Environ []string
@@ -52,7 +52,7 @@ type CLI struct {
 
 // Say prints a message on standard error.
 func (c *CLI) Say(format string, args ...any) {
-	_, _ = fmt.Fprintln(c.Env.Stderr, Printable(fmt.Sprintf(format, args...))) // nowhere is left to say that it failed
+	_, _ = fmt.Fprintln(c.Env.Stderr, Printable(fmt.Sprintf(format, args...))) // a failure to write to standard error cannot be reported
 }
 
 // Warn prints a warning on standard error.

@@ -25,7 +25,7 @@ func TestWhen(t *testing.T) {
 	}
 }
 
-// Errors of the API get their exit codes, and say what to do.
+// API errors get an exit code and a hint.
 func TestExitCodes(t *testing.T) {
 	c := &CLI{}
 	for status, want := range map[int]int{400: ExitUsage, 401: ExitRefused, 403: ExitRefused, 404: ExitNotFound, 409: ExitFailed, 422: ExitFailed, 500: ExitFailed, 503: ExitUnavailable} {
@@ -37,7 +37,7 @@ func TestExitCodes(t *testing.T) {
 	if e, ok := errors.AsType[*ExitError](c.Explain(context.DeadlineExceeded)); !ok || e.Code != ExitUnavailable {
 		t.Errorf("%+v", e)
 	}
-	// What was asked may be done: nobody may be told that nothing was changed.
+	// The request may have succeeded, so the hint must not say that nothing was changed.
 	if e, ok := errors.AsType[*ExitError](c.Explain(&client.AnswerError{Host: "h"})); !ok || e.Code != ExitFailed || strings.Contains(e.Hint, "nothing was changed") {
 		t.Errorf("%+v", e)
 	}

@@ -18,8 +18,8 @@ func TestProgressIsOneLineOnATerminal(t *testing.T) {
 	}
 }
 
-// Away from a terminal a clock that goes on is no news, and there is one line a
-// second at most.
+// Without a terminal, a change of the elapsed time alone prints nothing, and at most one
+// line is printed each second.
 func TestProgressElsewhereTellsChangesAlone(t *testing.T) {
 	var b bytes.Buffer
 	p := Progress{w: &b, state: &progressState{}}
@@ -28,7 +28,7 @@ func TestProgressElsewhereTellsChangesAlone(t *testing.T) {
 	p.state.at = p.state.at.Add(-2 * progressEvery)
 	p.Show("2.3 s  ", "2 of 3")
 	p.state.at = p.state.at.Add(-2 * progressEvery)
-	p.Show("4.4 s  ", "2 of 3") // no news
+	p.Show("4.4 s  ", "2 of 3") // the status is unchanged
 	p.Show("4.5 s  ", "3 of 3")
 	p.End()
 	p.End()

@@ -15,7 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/receiving"
 )
 
-// The command says which cases failed, what they risk, and ends with 1.
+// The command lists the failed cases with their risks, and exits with 1.
 func TestConformanceCommand(t *testing.T) {
 	bad := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer bad.Close()

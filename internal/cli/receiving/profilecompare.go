@@ -57,7 +57,7 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 			if err != nil {
 				return err
 			}
-			defer func() { _ = file.Close() }() // it was only read
+			defer func() { _ = file.Close() }() // a failed close loses no data after a read
 			run := &comparisonRun{api: api.Profiles(), input: in, report: newComparisonReport(c, onlyTenant)}
 			if err := run.read(ctx, newRecordingReader(file, maxComparedLine)); err != nil {
 				return err

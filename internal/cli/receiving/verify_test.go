@@ -18,7 +18,7 @@ func FuzzParseCaptured(f *testing.F) {
 	})
 }
 
-// Every error of the library has words of its own here, without its prefix.
+// Each message in verdicts equals the signing package's message without its prefix.
 func TestVerdictsAreTheLibrarys(t *testing.T) {
 	for _, v := range verdicts {
 		if got := "signing: " + whyNot(fmt.Errorf("x: %w", v.err)); got != v.err.Error() {

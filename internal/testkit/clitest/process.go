@@ -47,7 +47,7 @@ func Serve(t *testing.T, data string, environ []string, args ...string) *Server 
 // Spawn starts a command that listens, and waits until it does.
 func Spawn(t *testing.T, environ []string, args ...string) *Server {
 	t.Helper()
-	bin, err := exec.LookPath("surehook") // testscript puts it into the path
+	bin, err := exec.LookPath("surehook") // testscript puts it on the PATH
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func Spawn(t *testing.T, environ []string, args ...string) *Server {
 	if err := s.Cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = s.Cmd.Process.Kill() }) // it has ended, if all went well
+	t.Cleanup(func() { _ = s.Cmd.Process.Kill() }) // normally the process has already exited
 	lines := bufio.NewReader(pipe)
 	for s.URL == "" {
 		line, err := lines.ReadString('\n')

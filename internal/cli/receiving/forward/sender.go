@@ -161,7 +161,7 @@ func (s *sender) exchange(ctx context.Context, response *Response) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = res.Body.Close() }() // it was only read
+	defer func() { _ = res.Body.Close() }() // a failed close loses no data after a read
 	response.Status = res.StatusCode
 	response.Location = res.Header.Get("Location")
 	response.Body = startOfBody(res)
