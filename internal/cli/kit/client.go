@@ -122,6 +122,7 @@ func (w *When) String() string {
 	return w.Format(time.RFC3339)
 }
 
+// Type implements pflag.Value.
 func (w *When) Type() string { return "time" }
 
 // Set implements pflag.Value.
