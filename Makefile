@@ -54,7 +54,7 @@ TOOLFLAGS = -toolexec 'env GOGC=400'
 # The tests wait about half of the time, so four packages keep two cores busy.
 # The slowest start first, so that no core is idle at the end.
 SLOWEST = ./engine ./internal/server/console ./store/postgres ./e2e/brokers ./e2e/operations ./internal/cli ./internal/app ./internal/server/api \
-  ./internal/testkit/upgradetest ./internal/testkit/modeltest ./store/sqlite
+  ./internal/cli/relay ./internal/cli/operator ./internal/testkit/upgradetest ./internal/testkit/modeltest ./store/sqlite
 EVERY_PACKAGE = -p 4 $(SLOWEST) ./...
 RESULTS = bin/test/results
 
