@@ -127,9 +127,10 @@ func (w *world) checkReads() {
 			if !p.uses(path) {
 				continue
 			}
-			_, text := p.caller.send("GET", path, "")
+			status, text := p.caller.send("GET", path, "")
 			w.checkText(p, path, text)
 			w.checkNames(p, path, text)
+			w.checkForeign(p, path, status, text)
 			if p == admin {
 				seenByAdmin.WriteString(text)
 			}
