@@ -92,7 +92,7 @@ type Parts struct {
 // CheckStore returns an error for a custom store. The use cases call the capabilities that
 // both built-in stores have without checking for nil.
 func CheckStore(store surehook.Store) error {
-	if storage.Resolve(store).Applications == nil { // a store has all of them, or none
+	if !storage.Resolve(store).IsBuiltIn() {
 		return fmt.Errorf("the server requires the SQLite or PostgreSQL store, but got %T", store)
 	}
 	return nil

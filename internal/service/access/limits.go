@@ -211,10 +211,10 @@ func decrement[K comparable](counts map[K]int, key K) {
 func (g *Gate) LimitTenant(account Account) error { return g.limits.tenants.take(account, g.now) }
 
 // LimitChallenge counts the verification of a subscriber's callback. It charges the user first, so
-// that one user cannot use up the owner's share. perMinute is the limit that it applied last.
-func (g *Gate) LimitChallenge(user, owner Account) (perMinute int, err error) {
+// that one user cannot use up the account's share. perMinute is the limit that it applied last.
+func (g *Gate) LimitChallenge(user, account Account) (perMinute int, err error) {
 	if err := g.limits.challenges.take(user, g.now); err != nil {
 		return g.limits.challenges.count, err
 	}
-	return g.limits.lookups.count, g.limits.lookups.take(owner, g.now)
+	return g.limits.lookups.count, g.limits.lookups.take(account, g.now)
 }

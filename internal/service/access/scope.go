@@ -72,9 +72,9 @@ func ValidName(id string) bool { return namePattern.MatchString(id) }
 
 var namePattern = regexp.MustCompile(`^[\x21-\x7e]{1,200}$`)
 
-// EndpointOwner returns an endpoint with only the tenant and the partner that a request
-// names. Without either, the owner is the caller's scope.
-func (c *Principal) EndpointOwner(tenantName, partner string) (*surehook.Endpoint, error) {
+// EndpointScope returns an endpoint with only the tenant and the partner that a request
+// names. Without either, it has the caller's scope.
+func (c *Principal) EndpointScope(tenantName, partner string) (*surehook.Endpoint, error) {
 	tenant, err := c.Scope(tenantName)
 	if err != nil {
 		return nil, err

@@ -99,16 +99,16 @@ func (s *Service) DestinationSetup(ctx context.Context, c *access.Principal, in 
 	if err := c.Require(access.FeatureDestinations); err != nil {
 		return nil, err
 	}
-	owner, err := c.EndpointOwner(in.TenantID, in.PartnerID)
+	scope, err := c.EndpointScope(in.TenantID, in.PartnerID)
 	if err != nil {
 		return nil, err
 	}
-	if owner.Tenant != "" && owner.Partner != "" {
+	if scope.Tenant != "" && scope.Partner != "" {
 		return nil, surehook.Invalid("partner_id", "an endpoint belongs to a tenant or to a partner, not to both")
 	}
 	out := &DestinationSetup{}
-	out.Types = apitypes.MapSlice(s.e.DestinationTypes(owner.Scope()), func(t surehook.DestinationType) string { return string(t) })
-	out.ExternalID, err = s.e.ExternalID(ctx, owner.Tenant, owner.Partner)
+	out.Types = apitypes.MapSlice(s.e.DestinationTypes(scope.Scope()), func(t surehook.DestinationType) string { return string(t) })
+	out.ExternalID, err = s.e.ExternalID(ctx, scope.Tenant, scope.Partner)
 	if err != nil {
 		return nil, err
 	}

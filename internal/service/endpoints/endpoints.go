@@ -73,11 +73,11 @@ func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in Cre
 
 // NewWebhook converts an input, and checks that the caller may create such an endpoint.
 func NewWebhook(ctx context.Context, policy *access.Policy, c *access.Principal, b *WebhookInput) (*engine.Webhook, error) {
-	owner, err := c.EndpointOwner(b.TenantID, b.PartnerID)
+	scope, err := c.EndpointScope(b.TenantID, b.PartnerID)
 	if err != nil {
 		return nil, err
 	}
-	w := &engine.Webhook{Tenant: owner.Tenant, Partner: owner.Partner, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
+	w := &engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
 		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
 		Pull: b.Target == TargetPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.Credentials()}
 	endpointsettings.Copy(w, b, "event_types")

@@ -209,11 +209,11 @@ func (p *endpointPlanner) plan(ctx context.Context, in *endpoints.WebhookInput) 
 	if in.SessionID != "" {
 		return nil, surehook.Invalid("session_id", "cannot be applied, because the endpoint would end with its session")
 	}
-	owner, err := p.caller.EndpointOwner(in.TenantID, in.PartnerID)
+	scope, err := p.caller.EndpointScope(in.TenantID, in.PartnerID)
 	if err != nil {
 		return nil, err
 	}
-	name := endpointName{endpointScope{owner.Tenant, owner.Partner}, in.UID}
+	name := endpointName{endpointScope{scope.Tenant, scope.Partner}, in.UID}
 	if p.listed[name] {
 		return nil, surehook.Invalid("uid", "is listed twice in its scope")
 	}

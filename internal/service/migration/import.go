@@ -187,11 +187,11 @@ func (b *ImportedWebhook) identify(c *access.Principal, in *ImportWebhooksInput)
 	if b.TenantID == "" && b.PartnerID == "" && !in.AllowPlatform {
 		return storage.EndpointName{}, surehook.Invalid("tenant_id", "is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform (allow_platform in the API)")
 	}
-	owner, err := c.EndpointOwner(b.TenantID, b.PartnerID)
+	scope, err := c.EndpointScope(b.TenantID, b.PartnerID)
 	if err != nil {
 		return storage.EndpointName{}, err
 	}
-	return storage.EndpointName{Tenant: owner.Tenant, Partner: owner.Partner, UID: b.UID}, nil
+	return storage.EndpointName{Tenant: scope.Tenant, Partner: scope.Partner, UID: b.UID}, nil
 }
 
 func (im *importBatch) planRow(ctx context.Context, c *access.Principal, r *importRow) error {

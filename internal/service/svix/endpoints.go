@@ -69,8 +69,8 @@ func throttleRate(ep *surehook.Endpoint) int {
 	return int(min(math.Ceil(ep.Limits.Rate), math.MaxUint16))
 }
 
-// beginOwner is begin for the endpoints of an application, or of the platform if app is empty.
-func (s *Service) beginOwner(ctx context.Context, c *access.Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
+// beginScope is Gate.Begin for the endpoints of an application, or of the platform if app is empty.
+func (s *Service) beginScope(ctx context.Context, c *access.Principal, op *operation.Spec, in any, app string) (*surehook.Tenant, error) {
 	switch err := s.gate.Begin(c, op, in); {
 	case err != nil:
 		return nil, err
@@ -83,7 +83,7 @@ func (s *Service) beginOwner(ctx context.Context, c *access.Principal, op *opera
 }
 
 func (s *Service) beginEndpointRef(ctx context.Context, c *access.Principal, op *operation.Spec, in any, ref EndpointRef) (*surehook.Endpoint, error) {
-	app, err := s.beginOwner(ctx, c, op, in, ref.App)
+	app, err := s.beginScope(ctx, c, op, in, ref.App)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ type ListAppEndpointsRequest struct {
 
 // ListAppEndpoints lists an application's endpoints.
 func (s *Service) ListAppEndpoints(ctx context.Context, c *access.Principal, in ListAppEndpointsRequest) (views []*AppEndpointView, _ error) {
-	app, err := s.beginOwner(ctx, c, operation.ListAppEndpoints, &in, in.App)
+	app, err := s.beginScope(ctx, c, operation.ListAppEndpoints, &in, in.App)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (in *SaveAppEndpointRequest) resumes() bool {
 
 // CreateAppEndpoint creates an endpoint with the svix profile.
 func (s *Service) CreateAppEndpoint(ctx context.Context, c *access.Principal, in SaveAppEndpointRequest) (*AppEndpointView, error) {
-	app, err := s.beginOwner(ctx, c, operation.CreateAppEndpoint, &in, in.App)
+	app, err := s.beginScope(ctx, c, operation.CreateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (s *Service) createAppEndpoint(ctx context.Context, c *access.Principal, ap
 
 // UpdateAppEndpoint changes the settings that the Svix API shows, and keeps all others.
 func (s *Service) UpdateAppEndpoint(ctx context.Context, c *access.Principal, in SaveAppEndpointRequest) (_ *AppEndpointView, created bool, _ error) {
-	app, err := s.beginOwner(ctx, c, operation.UpdateAppEndpoint, &in, in.App)
+	app, err := s.beginScope(ctx, c, operation.UpdateAppEndpoint, &in, in.App)
 	if err != nil {
 		return nil, false, err
 	}

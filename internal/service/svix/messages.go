@@ -36,7 +36,7 @@ type messageScope struct {
 	event    *surehook.Event
 }
 
-// beginMessages is begin for a use case about an application's messages.
+// beginMessages is Gate.Begin for a use case about an application's messages.
 func (s *Service) beginMessages(ctx context.Context, c *access.Principal, op *operation.Spec, in any, path MessagePath) (at messageScope, err error) {
 	if err = s.gate.Begin(c, op, in); err != nil {
 		return at, err

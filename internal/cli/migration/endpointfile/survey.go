@@ -14,9 +14,9 @@ func digestOf(text string) digest {
 	return digest(sum[:])
 }
 
-func ownerOf(row Row) string { return row.Endpoint.TenantID + "\x00" + row.Endpoint.PartnerID }
+func scopeOf(row Row) string { return row.Endpoint.TenantID + "\x00" + row.Endpoint.PartnerID }
 
-func nameOf(row Row) digest { return digestOf(ownerOf(row) + "\x00" + row.Endpoint.UID) }
+func nameOf(row Row) digest { return digestOf(scopeOf(row) + "\x00" + row.Endpoint.UID) }
 
 // Survey holds the facts that depend on several rows. Add every row before asking about one.
 type Survey struct {
@@ -34,8 +34,8 @@ type nameUse struct {
 }
 
 type secretUse struct {
-	owner digest // of the first row that has it
-	group int    // from 1 if another owner has it too
+	scope digest // of the first row that has it
+	group int    // from 1 if another scope has it too
 }
 
 // NewSurvey returns an empty Survey.
@@ -63,12 +63,12 @@ func (s *Survey) addSecret(row Row, text string) {
 		return
 	}
 	secret := digestOf(text)
-	owner := digestOf(ownerOf(row))
+	scope := digestOf(scopeOf(row))
 	use, seen := s.secrets[secret]
 	if !seen {
-		use.owner = owner
+		use.scope = scope
 	}
-	if use.group == 0 && use.owner != owner {
+	if use.group == 0 && use.scope != scope {
 		s.groups++
 		use.group = s.groups
 	}
@@ -76,7 +76,7 @@ func (s *Survey) addSecret(row Row, text string) {
 }
 
 // Check refuses a row whose backslashes may be escapes, unless another row shows that the file
-// has none. It also refuses every row whose owner and uid are not unique.
+// has none. It also refuses every row whose scope and uid are not unique.
 func (s *Survey) Check(row Row) error {
 	if row.escaping == maybeEscaped && s.escaping != notEscaped {
 		return errMaybeEscaped
@@ -92,7 +92,7 @@ func (s *Survey) Check(row Row) error {
 	return fmt.Errorf("uid: line %d has the same tenant and uid; keep one of them", other)
 }
 
-// Has reports whether any row, even a refused one, has an owner and a uid.
+// Has reports whether any row, even a refused one, has an scope and a uid.
 func (s *Survey) Has(tenant, partner, uid string) bool {
 	var row Row
 	row.Endpoint.TenantID = tenant

@@ -20,8 +20,8 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// Owner names the endpoint's tenant or partner.
-func (e Endpoint) Owner() endpoints.DestinationSetupRequest {
+// SetupRequest names the endpoint's tenant or partner.
+func (e Endpoint) SetupRequest() endpoints.DestinationSetupRequest {
 	return endpoints.DestinationSetupRequest{TenantID: string(e.TenantID), PartnerID: string(e.PartnerID)}
 }
 

@@ -118,18 +118,18 @@ func addDestination(v *session.Visit, p *formPage) error {
 	if f.Type == "" || !v.Allows(access.FeatureDestinations) {
 		return nil
 	}
-	var owner endpoints.DestinationSetupRequest
+	var scope endpoints.DestinationSetupRequest
 	p.OfferServer = v.Platform()
 	if p.ID != "" {
 		e, err := display.GetEndpoint(v, p.ID)
 		if err != nil {
 			return err
 		}
-		owner = e.Owner()
+		scope = e.SetupRequest()
 		p.OfferServer = e.Scope == string(surehook.ScopePlatform)
 		p.SavedKeys = e.AWS().Auth == surehook.AuthKeys
 	}
-	p.Policies = formPolicies(v, p.Form, owner)
+	p.Policies = formPolicies(v, p.Form, scope)
 	p.OfferRole = p.Policies.Trust != "" || f.Auth == string(surehook.AuthRole)
 	if p.ID == "" && v.Key.Tenant == "" {
 		// The owner can still change, and without JavaScript this page would keep the old ID.
@@ -142,10 +142,10 @@ func addDestination(v *session.Visit, p *formPage) error {
 // session keeps a type that is not allowed, because it can choose another owner.
 func offerDestinations(v *session.Visit, p *formPage) {
 	f := &p.Form
-	owner := surehook.Endpoint{Tenant: cmp.Or(v.Key.Tenant, f.Tenant), Partner: cmp.Or(v.Key.Partner, f.Partner)}
+	scope := surehook.Endpoint{Tenant: cmp.Or(v.Key.Tenant, f.Tenant), Partner: cmp.Or(v.Key.Partner, f.Partner)}
 	var allowed []surehook.DestinationType
 	if v.Allows(access.FeatureDestinations) && p.OffersBuiltInSettings() {
-		allowed = v.Service.Endpoints.DestinationTypes(owner.Scope())
+		allowed = v.Service.Endpoints.DestinationTypes(scope.Scope())
 	}
 	if !v.Platform() && !slices.Contains(allowed, f.Destination.Type) {
 		f.Destination = destinationFields{}
@@ -166,9 +166,9 @@ func (f endpointForm) permissionPolicy() string {
 }
 
 // formPolicies returns the policies for a form that has a destination.
-func formPolicies(v *session.Visit, f endpointForm, owner endpoints.DestinationSetupRequest) endpointpages.Policies {
+func formPolicies(v *session.Visit, f endpointForm, scope endpoints.DestinationSetupRequest) endpointpages.Policies {
 	p := endpointpages.Policies{Permission: f.permissionPolicy()}
-	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, owner)
+	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, scope)
 	if err != nil {
 		p.Problem = "The external ID is not available. " + err.Error()
 		return p
@@ -176,7 +176,7 @@ func formPolicies(v *session.Visit, f endpointForm, owner endpoints.DestinationS
 	if setup.Principal != "" {
 		p.ExternalID = setup.ExternalID
 		p.Trust = setup.TrustPolicy
-		p.Owner = endpointpages.ScopeName(v, owner)
+		p.Scope = endpointpages.ScopeName(v, scope)
 	}
 	return p
 }
@@ -205,7 +205,7 @@ func submittedPolicies(v *session.Visit, f endpointForm) (endpointpages.Policies
 		if err != nil {
 			return endpointpages.Policies{}, err
 		}
-		return formPolicies(v, f, e.Owner()), nil
+		return formPolicies(v, f, e.SetupRequest()), nil
 	}
 	problems := map[string]string{}
 	checkScope(v, f, problems)

@@ -18,7 +18,7 @@ type Policies struct {
 
 	// These are empty if the server cannot assume roles.
 	ExternalID, Trust string
-	Owner             string // of the external ID
+	Scope             string // of the external ID
 
 	Deferred bool   // the external ID is loaded separately, for the scope that is selected then
 	Problem  string // why there is no external ID
@@ -30,14 +30,14 @@ var placeholder = regexp.MustCompile(`[:/](REGION|ACCOUNT|QUEUE|BUCKET|BUS)[:/"]
 func (p Policies) HasPlaceholders() bool { return placeholder.MatchString(p.Permission) }
 
 // ScopeName returns "" in a tenant's session, which has only one external ID.
-func ScopeName(v *session.Visit, owner endpoints.DestinationSetupRequest) string {
+func ScopeName(v *session.Visit, scope endpoints.DestinationSetupRequest) string {
 	switch {
 	case v.Key.Tenant != "":
 		return ""
-	case owner.TenantID != "":
-		return "tenant " + owner.TenantID
-	case owner.PartnerID != "":
-		return "partner " + owner.PartnerID
+	case scope.TenantID != "":
+		return "tenant " + scope.TenantID
+	case scope.PartnerID != "":
+		return "partner " + scope.PartnerID
 	case v.Key.Partner != "":
 		return "partner " + v.Key.Partner
 	}
@@ -59,8 +59,8 @@ func savedPolicies(v *session.Visit, e display.Endpoint) *Policies {
 		return p
 	}
 	p.ExternalID = d.ExternalID
-	p.Owner = ScopeName(v, e.Owner())
-	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, e.Owner())
+	p.Scope = ScopeName(v, e.SetupRequest())
+	setup, err := session.Call(v, v.Service.Endpoints.DestinationSetup, e.SetupRequest())
 	switch {
 	case err != nil:
 		p.Problem = "The trust policy is not available. " + err.Error()
