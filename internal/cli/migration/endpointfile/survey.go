@@ -92,7 +92,7 @@ func (s *Survey) Check(row Row) error {
 	return fmt.Errorf("uid: line %d has the same tenant and uid; keep one of them", other)
 }
 
-// Has reports whether any row, even a refused one, has an scope and a uid.
+// Has reports whether any row, even a refused one, has a scope and a uid.
 func (s *Survey) Has(tenant, partner, uid string) bool {
 	var row Row
 	row.Endpoint.TenantID = tenant
