@@ -51,7 +51,7 @@ func (s *server) publishOne(w http.ResponseWriter, r *http.Request, c *access.Pr
 	if 2*len(ev.Data) < len(body) {
 		ev.Data = bytes.Clone(ev.Data) // not to hold what surrounds it
 	}
-	rc, err := s.svc.Publish.Publish(r.Context(), c, publish.PublishRequest{Event: ev, IdempotencyKey: name, CloudEvent: as != formPlain})
+	rc, err := s.svc.Publish.Publish(r.Context(), c, publish.Request{Event: ev, IdempotencyKey: name, CloudEvent: as != formPlain})
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,7 @@ func (s *server) publishMany(w http.ResponseWriter, r *http.Request, c *access.P
 	if err != nil {
 		return nil, err
 	}
-	in := publish.PublishBatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
+	in := publish.BatchRequest{Events: make([]surehook.Event, len(raw)), IdempotencyKey: name, CloudEvents: as == formBatch}
 	trace, traceState := eventjson.TraceContext(r.Header)
 	prefixes := fieldPrefixes()
 	for i := range raw {

@@ -78,28 +78,28 @@ type StreamHeaders struct {
 func (h StreamHeaders) stream() bool { return strings.Contains(strings.ToLower(h.Accept), eventStream) }
 
 type pullWebhookIn struct {
-	pull.PullWebhookRequest
+	pull.WebhookRequest
 	StreamHeaders
 }
 
 func (s *server) pullWebhook(ctx context.Context, c *access.Principal, in pullWebhookIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
-	result, err := s.svc.Pull.PullWebhook(ctx, c, in.PullWebhookRequest)
+	result, err := s.svc.Pull.PullWebhook(ctx, c, in.WebhookRequest)
 	return s.pullResponse(result, in.LastEventID), err
 }
 
 type pullSessionIn struct {
-	pull.PullSessionRequest
+	pull.SessionRequest
 	StreamHeaders
 }
 
 func (s *server) pullSession(ctx context.Context, c *access.Principal, in pullSessionIn) (*huma.StreamResponse, error) {
 	in.Stream = in.stream()
-	result, err := s.svc.Pull.PullSession(ctx, c, in.PullSessionRequest)
+	result, err := s.svc.Pull.PullSession(ctx, c, in.SessionRequest)
 	return s.pullResponse(result, in.LastEventID), err
 }
 
-func (s *server) pullResponse(result *pull.PullResult, lastEventID string) *huma.StreamResponse {
+func (s *server) pullResponse(result *pull.Result, lastEventID string) *huma.StreamResponse {
 	return &huma.StreamResponse{Body: func(hctx huma.Context) {
 		if result.Stream != nil {
 			s.streamInbox(hctx, result.Stream, lastEventID)

@@ -53,7 +53,7 @@ func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
 		must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: failing}))
 	}
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`
-	must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
+	must(s.Publish.Publish(ctx, c, publish.Request{Event: surehook.Event{Type: "large", Data: []byte(data)}}))
 	testkit.WaitFor(t, time.Minute, "the deliveries fail", func() bool {
 		return len(must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) == letters
 	})

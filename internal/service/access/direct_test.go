@@ -32,17 +32,17 @@ func TestDirectCallsAreValidated(t *testing.T) {
 		{"ListKeys", "limit", paging.Listing{Limit: 1001}},
 		{"ListEvents", "status", history.ListEventsRequest{Status: "lost"}},
 		{"ListDeliveries", "webhook_id", history.ListDeliveriesRequest{}},
-		{"GetWebhook", "id", apitypes.ByWebhook{"a\x00"}},
+		{"GetWebhook", "id", apitypes.ByWebhook{ID: "a\x00"}},
 		{"CreateKey", "permissions", apikeys.CreateKeyRequest{}},
-		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{long}}},
+		{"CreateKey", "Idempotency-Key", apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{IdempotencyKey: long}}},
 		{"CreateWebhook", "limits.attempts", endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Limits: &endpoints.Limits{Attempts: 101}}}},
 		{"UpdateWebhook", "concurrency", endpoints.UpdateWebhookRequest{Body: endpoints.WebhookPatch{Concurrency: new(-1)}}},
 		{"UpdateTenant", "name", tenants.UpdateTenantRequest{Body: tenants.TenantPatch{Name: apitypes.Optional[string]{Set: true, Value: long}}}},
 		{"UpdateTenant", "partner_id", tenants.UpdateTenantRequest{Body: tenants.TenantPatch{PartnerID: apitypes.Optional[string]{Set: true}}}},
 		{"Erase", "ids", tenants.EraseInput{TenantID: "acme", IDs: []string{}}},
 		{"Erase", "ids[0]", tenants.EraseInput{IDs: []string{""}}},
-		{"Publish", "Idempotency-Key", publish.PublishRequest{IdempotencyKey: long}},
-		{"PublishBatch", "events", publish.PublishBatchRequest{Events: make([]surehook.Event, publish.MaxBatch+1)}},
+		{"Publish", "Idempotency-Key", publish.Request{IdempotencyKey: long}},
+		{"PublishBatch", "events", publish.BatchRequest{Events: make([]surehook.Event, publish.MaxBatch+1)}},
 	} {
 		_, err := invoke(t, s, c, u.method, u.in)
 		if e, _ := errors.AsType[*surehook.Error](err); e == nil || len(e.Fields) != 1 || e.Fields[0].Path != u.path || strings.Contains(e.Message, long) {
@@ -77,7 +77,7 @@ func TestDirectCallsAreRateLimited(t *testing.T) {
 	must(s.Endpoints.TestWebhook(ctx, c, test))
 	limited("tests", "TestWebhook", test)
 	c = must(s.Auth.Authenticate(ctx, token, "req_2"))
-	limited("key_rate", "Publish", publish.PublishRequest{Event: servicetest.AcmeEvent})
+	limited("key_rate", "Publish", publish.Request{Event: servicetest.AcmeEvent})
 }
 
 func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
@@ -89,7 +89,7 @@ func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
 	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
 		t.Fatal(err)
 	}
-	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{apitypes.Idempotency{"k"}, apikeys.KeyInput{Permissions: []string{"read"}}}))
+	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{IdempotencyKey: "k"}, Body: apikeys.KeyInput{Permissions: []string{"read"}}}))
 	if got.ID != "key_1" || !c.Replayed {
 		t.Errorf("got %s, replayed: %v", got.ID, c.Replayed)
 	}

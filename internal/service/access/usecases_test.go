@@ -76,7 +76,7 @@ func setupUseCases(f fixture) []useCase {
 		{"ForwardMCP", agents.ForwardedMCPCall{MCPCall: agents.MCPCall{Method: "events/unsubscribe"}, MCPUser: agents.MCPUser{TenantID: "acme", User: "u"}}, writeNamed},
 		{"EndMCPSubscriptions", agents.MCPUser{TenantID: "acme", User: "u"}, writeNamed},
 		{"ListUsage", tenants.ListUsageRequest{}, everyone},
-		{"CheckURL", endpoints.CheckURLInput{f.url}, outcomes{ok, ok, ok, ok, denied}},
+		{"CheckURL", endpoints.CheckURLInput{URL: f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
 		{"SendUndelivered", history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
 		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
@@ -142,13 +142,13 @@ func tenantUseCases(f fixture) []useCase {
 		{"ListNodes", apitypes.NoInput{}, readPlatform},
 		{"ListQueues", apitypes.NoInput{}, readPlatform},
 		{"GetInbox", inbox, read},
-		{"PullWebhook", pull.PullWebhookRequest{ByWebhook: inbox}, write},
+		{"PullWebhook", pull.WebhookRequest{ByWebhook: inbox}, write},
 		{"AckWebhook", ackWebhook, write},
 		{"GetInUse", apitypes.NoInput{}, list},
 		{"ListSessions", pull.ListSessionsRequest{}, list},
 		{"GetSession", session, outcomes{ok, ok, ok, denied, ok}},
 		{"OpenSession", pull.OpenSessionRequest{BySession: session}, writeNamed},
-		{"PullSession", pull.PullSessionRequest{BySession: session}, writeNamed},
+		{"PullSession", pull.SessionRequest{BySession: session}, writeNamed},
 		{"AckSession", ackSession, writeNamed},
 		{"ListSentinels", agents.ListSentinelsRequest{}, list},
 		{"GetSentinel", apitypes.ByID{ID: f.sentinel}, read},
@@ -156,7 +156,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetSentinelProvider", agents.GetSentinelProviderRequest{Slug: "webhook"}, everyone},
 		{"CreateSentinel", agents.CreateSentinelRequest{Body: agents.SentinelInput{TenantID: "acme", Subject: "order:2", SessionID: "agent"}}, writeNamed},
 		{"PollSentinel", apitypes.ByID{ID: f.sentinel}, write},
-		{"UpdateSentinel", agents.UpdateSentinelRequest{apitypes.ByID{ID: f.sentinel}, agents.SentinelPatch{Status: new("paused")}}, write},
+		{"UpdateSentinel", agents.UpdateSentinelRequest{ByID: apitypes.ByID{ID: f.sentinel}, Body: agents.SentinelPatch{Status: new("paused")}}, write},
 		{"DeleteSentinel", apitypes.ByID{ID: f.sentinel}, write},
 		{"CloseSession", session, writeNamed},
 		{"DiscardDeadLetters", discard, writeByIDs},
@@ -166,8 +166,8 @@ func tenantUseCases(f fixture) []useCase {
 		{"Replay", history.ReplayRequest{ByWebhook: hook, Body: history.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
 		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
-		{"Publish", publish.PublishRequest{Event: servicetest.AcmeEvent}, writeNamed},
-		{"PublishBatch", publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
+		{"Publish", publish.Request{Event: servicetest.AcmeEvent}, writeNamed},
+		{"PublishBatch", publish.BatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
 	}
 }
 
@@ -176,7 +176,7 @@ func webhookChangeUseCases(f fixture) []useCase {
 	hook := apitypes.ByWebhook{ID: f.hook}
 	return []useCase{
 		{"CreateWebhook", endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url}}, writeNamed},
-		{"UpdateWebhook", endpoints.UpdateWebhookRequest{hook, endpoints.WebhookPatch{Paused: new(true)}}, write},
+		{"UpdateWebhook", endpoints.UpdateWebhookRequest{ByWebhook: hook, Body: endpoints.WebhookPatch{Paused: new(true)}}, write},
 		{"UpdateExpressions", endpoints.UpdateExpressionsRequest{ByWebhook: hook}, write},
 		{"CheckWebhook", hook, write},
 		{"TestWebhook", endpoints.TestWebhookRequest{ByWebhook: hook}, write},
@@ -254,28 +254,28 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
 	must(s.Tenants.PutPartner(ctx, c, tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
 	must(s.Profiles.PutProfile(ctx, c, customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}))
-	must(s.Tenants.PutTenant(ctx, c, tenants.PutTenantRequest{apitypes.ByID{ID: "acme"}, tenants.TenantInput{Name: "Acme", PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, c, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{Name: "Acme", PartnerID: "north"}}))
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Limits: &endpoints.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", Target: "pull"}})).ID
 	f.replay = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}, Body: history.ReplayInput{Since: new(time.Now().Add(-time.Hour)), Status: "dead", Background: true}})).Replay.ID
 	f.idle = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Profile: "svix", EventTypes: apitypes.Optional[[]string]{Set: true, Value: []string{"unused"}}}})).ID
 	f.task = must(s.Svix.StartReplayTask(ctx, c, svix.ReplayTaskRequest{MessagePath: svix.MessagePath{App: "acme", Endpoint: f.idle}, Since: time.Now()})).ID
-	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.PullSessionRequest{BySession: acmeSession})).Page.Next
+	f.sessionCursor = must(s.Pull.PullSession(ctx, c, pull.SessionRequest{BySession: acmeSession})).Page.Next
 	f.sentinel = must(s.Agents.CreateSentinel(ctx, c, agents.CreateSentinelRequest{Body: agents.SentinelInput{TenantID: "acme", Subject: "order:1", SessionID: "agent"}})).ID
-	must(s.Publish.PublishBatch(ctx, c, publish.PublishBatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
+	must(s.Publish.PublishBatch(ctx, c, publish.BatchRequest{Events: []surehook.Event{servicetest.AcmeEvent, servicetest.AcmeEvent}}))
 	for end := time.Now().Add(time.Minute); copy(f.dead[:], must(s.History.ListDeadLetters(ctx, c, history.ListDeadLettersRequest{})).Items) < 2; {
 		if time.Now().After(end) {
 			t.Fatal("the deliveries did not fail")
 		}
 	}
 	f.attempt = must(s.History.ListWebhookAttempts(ctx, c, history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
-	f.inboxCursor = must(s.Pull.PullWebhook(ctx, c, pull.PullWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
+	f.inboxCursor = must(s.Pull.PullWebhook(ctx, c, pull.WebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
 	f.recovery = must(s.History.SendUndelivered(ctx, c, history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
-	f.scheduled = must(s.Publish.Publish(ctx, c, publish.PublishRequest{Event: later})).ID
+	f.scheduled = must(s.Publish.Publish(ctx, c, publish.Request{Event: later})).ID
 	return f
 }
 

@@ -16,7 +16,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	ctx := t.Context()
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
-	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{apitypes.ByID{ID: "acme"}, tenants.TenantInput{PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{PartnerID: "north"}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)
@@ -25,7 +25,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 		return s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: in})
 	}
 	move := func(c *access.Principal, id, profile string) error {
-		_, err := s.Endpoints.UpdateWebhook(ctx, c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{id}, endpoints.WebhookPatch{Profile: &profile}})
+		_, err := s.Endpoints.UpdateWebhook(ctx, c, endpoints.UpdateWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: id}, Body: endpoints.WebhookPatch{Profile: &profile}})
 		return err
 	}
 	for _, key := range servicetest.Keys[:3] {

@@ -60,7 +60,7 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		}
 		for body, used := range uses {
 			plain := must(s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url}}))
-			_, err := s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{plain.ID}, decoded[endpoints.WebhookPatch](body)})
+			_, err := s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{ID: plain.ID}, decoded[endpoints.WebhookPatch](body)})
 			check("update "+body, used, err)
 			in := decoded[endpoints.WebhookInput](body)
 			in.URL = url
@@ -73,10 +73,10 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 				check("preview "+body, used, err)
 			}
 			if used == access.FeatureOperationalEvents {
-				_, err = s.Endpoints.TestWebhook(t.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{plain.ID}, Body: &endpoints.TestInput{Type: surehook.TypeEndpointCreated}})
+				_, err = s.Endpoints.TestWebhook(t.Context(), c, endpoints.TestWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: plain.ID}, Body: &endpoints.TestInput{Type: surehook.TypeEndpointCreated}})
 				check("test", used, err)
 			}
-			if err := s.Endpoints.DeleteWebhook(t.Context(), c, apitypes.ByWebhook{plain.ID}); err != nil {
+			if err := s.Endpoints.DeleteWebhook(t.Context(), c, apitypes.ByWebhook{ID: plain.ID}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -91,7 +91,7 @@ func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 	in := decoded[endpoints.WebhookInput](`{"tenant_id":"acme","filter":"true","transform":"event","basic_auth":{"username":"a","password":"b"},
 		"event_types":["order.paid","surehook:endpoint.disabled"]}`)
 	in.URL = servicetest.FailingReceiver(t)
-	id := apitypes.ByWebhook{must(s.Endpoints.CreateWebhook(t.Context(), operator, endpoints.CreateWebhookRequest{Body: in})).ID}
+	id := apitypes.ByWebhook{ID: must(s.Endpoints.CreateWebhook(t.Context(), operator, endpoints.CreateWebhookRequest{Body: in})).ID}
 	before := must(s.Store.Endpoint(t.Context(), id.ID))
 	c := s.PortalUser(t, managingLink(allFeatures()...))
 

@@ -17,8 +17,8 @@ import (
 // MaxBatch is the maximum number of events in a batch.
 const MaxBatch = 1000
 
-// PublishRequest is one event to publish.
-type PublishRequest struct {
+// Request is one event to publish.
+type Request struct {
 	Event          surehook.Event
 	IdempotencyKey string // determines the ID of an event without one
 	CloudEvent     bool   // the ID is unique only within the event's source
@@ -26,7 +26,7 @@ type PublishRequest struct {
 
 // Publish stores an event durably and queues its deliveries. The engine validates the
 // event's fields, so this path uses no reflection.
-func (s *Service) Publish(ctx context.Context, c *access.Principal, in PublishRequest) (engine.Receipt, error) {
+func (s *Service) Publish(ctx context.Context, c *access.Principal, in Request) (engine.Receipt, error) {
 	if err := cmp.Or(s.gate.Admit(c, operation.PublishEvent), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return engine.Receipt{}, err
 	}
@@ -44,8 +44,8 @@ func (s *Service) Publish(ctx context.Context, c *access.Principal, in PublishRe
 	return receipts[0], nil
 }
 
-// PublishBatchRequest is a PublishRequest for up to MaxBatch events.
-type PublishBatchRequest struct {
+// BatchRequest is a Request for up to MaxBatch events.
+type BatchRequest struct {
 	Events         []surehook.Event // overwritten by PublishBatch
 	Malformed      map[int]error    // by index, the events that could not be decoded
 	IdempotencyKey string
@@ -54,7 +54,7 @@ type PublishBatchRequest struct {
 
 // PublishBatch accepts or rejects each event separately, and returns a receipt for each.
 // If load prevents the validation of an event, it stores none.
-func (s *Service) PublishBatch(ctx context.Context, c *access.Principal, in PublishBatchRequest) ([]engine.Receipt, error) {
+func (s *Service) PublishBatch(ctx context.Context, c *access.Principal, in BatchRequest) ([]engine.Receipt, error) {
 	n := len(in.Events)
 	if err := cmp.Or(s.gate.Admit(c, operation.PublishEvents), validation.CheckIdempotencyKey(in.IdempotencyKey), CheckBatchSize("events", n)); err != nil {
 		return nil, err

@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// PullOptions controls how an inbox is read.
-type PullOptions struct {
+// Options controls how an inbox is read.
+type Options struct {
 	Cursor string `query:"cursor" maxLength:"64" doc:"The cursor of the last event you processed. Acknowledges that event and all earlier ones, and returns the events after it. If omitted, reading starts at the first unacknowledged event."`
 	From   string `query:"from" maxLength:"64" doc:"Like cursor, but acknowledges nothing. Use it to read ahead."`
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of events to return. A page is also limited to about 1 MiB."`
@@ -21,12 +21,12 @@ type PullOptions struct {
 	Stream bool   // return a Stream instead of a page
 }
 
-func (in *PullOptions) request() engine.PullRequest {
+func (in *Options) request() engine.PullRequest {
 	return engine.PullRequest{Cursor: in.Cursor, From: in.From, Limit: in.Limit, Wait: time.Duration(in.Wait) * time.Second}
 }
 
-// PullResult is a page of an inbox, or the Stream that was requested.
-type PullResult struct {
+// Result is a page of an inbox, or the Stream that was requested.
+type Result struct {
 	Page   engine.PullPage
 	Stream *Stream
 }
@@ -34,19 +34,19 @@ type PullResult struct {
 // pullFunc reads an inbox.
 type pullFunc func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error)
 
-// PullWebhookRequest is the input of PullWebhook.
-type PullWebhookRequest struct {
+// WebhookRequest is the input of PullWebhook.
+type WebhookRequest struct {
 	apitypes.ByWebhook
-	PullOptions
+	Options
 }
 
 // PullWebhook pulls an endpoint's events.
-func (s *Service) PullWebhook(ctx context.Context, c *access.Principal, in PullWebhookRequest) (*PullResult, error) {
+func (s *Service) PullWebhook(ctx context.Context, c *access.Principal, in WebhookRequest) (*Result, error) {
 	ep, err := s.gate.BeginWebhook(ctx, c, operation.PullEvents, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return s.serveInbox(ctx, c, inboxRef{key: ep.Inbox, tenant: ep.Tenant}, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+	return s.serveInbox(ctx, c, inboxRef{key: ep.Inbox, tenant: ep.Tenant}, &in.Options, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		return s.e.Pull(ctx, in.ID, req)
 	})
 }
@@ -94,7 +94,7 @@ func withinPartner(c *access.Principal, tenant string, pull pullFunc) pullFunc {
 }
 
 // serveInbox returns a page or a stream.
-func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inboxRef, in *PullOptions, pull pullFunc) (*PullResult, error) {
+func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inboxRef, in *Options, pull pullFunc) (*Result, error) {
 	pull = s.permitted(c, s.whileActive(c, withinPartner(c, inbox.tenant, pull)))
 	if in.Stream || in.Wait > 0 {
 		release, err := s.gate.AddReader(c.Account(), inbox.key)
@@ -102,7 +102,7 @@ func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inb
 			return nil, err
 		}
 		if in.Stream {
-			return &PullResult{Stream: &Stream{s: s, caller: c, req: in.request(), pull: pull, release: release}}, nil
+			return &Result{Stream: &Stream{s: s, caller: c, req: in.request(), pull: pull, release: release}}, nil
 		}
 		defer release()
 	}
@@ -110,7 +110,7 @@ func (s *Service) serveInbox(ctx context.Context, c *access.Principal, inbox inb
 	if err != nil {
 		return nil, err
 	}
-	return &PullResult{Page: page}, nil
+	return &Result{Page: page}, nil
 }
 
 // pullUntilClosing reads a page, and ends the wait for an event when the server stops.

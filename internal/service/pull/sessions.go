@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook/internal/service/paging"
 )
 
-// PullSessionView is a session that pulls.
-type PullSessionView struct {
+// SessionView is a session that pulls.
+type SessionView struct {
 	ID        string              `json:"id" doc:"The object's ID."`
 	TenantID  apitypes.NullString `json:"tenant_id" doc:"The tenant's ID."`
 	PartnerID apitypes.NullString `json:"partner_id" doc:"The partner's ID."`
@@ -25,8 +25,8 @@ type PullSessionView struct {
 	Inbox InboxView `json:"inbox" doc:"The size of the session's inbox."`
 }
 
-func viewPullSession(p *surehook.PullSession, in InboxView) PullSessionView {
-	return PullSessionView{ID: p.ID, TenantID: apitypes.NullString(p.Tenant), PartnerID: apitypes.NullString(p.Partner), Alive: p.EndedAt.IsZero(), CreatedAt: apitypes.Timestamp(p.CreatedAt),
+func viewPullSession(p *surehook.PullSession, in InboxView) SessionView {
+	return SessionView{ID: p.ID, TenantID: apitypes.NullString(p.Tenant), PartnerID: apitypes.NullString(p.Partner), Alive: p.EndedAt.IsZero(), CreatedAt: apitypes.Timestamp(p.CreatedAt),
 		SeenAt: apitypes.Timestamp(p.SeenAt), EndedAt: apitypes.Timestamp(p.EndedAt), EndReason: apitypes.NullString(p.EndReason), Inbox: in}
 }
 
@@ -38,7 +38,7 @@ type BySession struct {
 	PartnerID string `query:"partner_id" doc:"The partner that owns the session. For platform keys only."`
 }
 
-func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*PullSessionView, error) {
+func (s *Service) pullSessionView(ctx context.Context, p *surehook.PullSession) (*SessionView, error) {
 	sizes, err := Inboxes(ctx, s.store, []int64{p.Key})
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ type SessionInput struct {
 }
 
 // OpenSession opens a session or keeps it alive.
-func (s *Service) OpenSession(ctx context.Context, c *access.Principal, in OpenSessionRequest) (*PullSessionView, error) {
+func (s *Service) OpenSession(ctx context.Context, c *access.Principal, in OpenSessionRequest) (*SessionView, error) {
 	of, err := s.beginSession(c, operation.OpenSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (s *Service) OpenSession(ctx context.Context, c *access.Principal, in OpenS
 }
 
 // GetSession returns a session.
-func (s *Service) GetSession(ctx context.Context, c *access.Principal, in BySession) (*PullSessionView, error) {
+func (s *Service) GetSession(ctx context.Context, c *access.Principal, in BySession) (*SessionView, error) {
 	of, err := s.beginSession(c, operation.GetSession, &in, in)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ type ListSessionsRequest struct {
 }
 
 // ListSessions lists sessions.
-func (s *Service) ListSessions(ctx context.Context, c *access.Principal, in ListSessionsRequest) (*paging.List[PullSessionView], error) {
+func (s *Service) ListSessions(ctx context.Context, c *access.Principal, in ListSessionsRequest) (*paging.List[SessionView], error) {
 	p, err := s.gate.BeginList(c, operation.ListSessions, &in, "sessions")
 	if err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func (s *Service) ListSessions(ctx context.Context, c *access.Principal, in List
 		return nil, err
 	}
 	return paging.NewList("sessions", p, rows, key,
-		func(x *surehook.PullSession) (PullSessionView, bool) { return viewPullSession(x, sizes[x.Key]), true }), nil
+		func(x *surehook.PullSession) (SessionView, bool) { return viewPullSession(x, sizes[x.Key]), true }), nil
 }
 
 // CloseSession closes a session.
@@ -121,14 +121,14 @@ func (s *Service) CloseSession(ctx context.Context, c *access.Principal, in BySe
 	return s.e.CloseSession(ctx, of, in.ID, c.Actor())
 }
 
-// PullSessionRequest is the input of PullSession.
-type PullSessionRequest struct {
+// SessionRequest is the input of PullSession.
+type SessionRequest struct {
 	BySession
-	PullOptions
+	Options
 }
 
 // PullSession pulls a session's events.
-func (s *Service) PullSession(ctx context.Context, c *access.Principal, in PullSessionRequest) (*PullResult, error) {
+func (s *Service) PullSession(ctx context.Context, c *access.Principal, in SessionRequest) (*Result, error) {
 	of, err := s.beginSession(c, operation.PullSession, &in, in.BySession)
 	if err != nil {
 		return nil, err
@@ -137,7 +137,7 @@ func (s *Service) PullSession(ctx context.Context, c *access.Principal, in PullS
 	if err != nil {
 		return nil, err // before a stream begins
 	}
-	return s.serveInbox(ctx, c, inboxRef{key: session.Key, tenant: of.Tenant}, &in.PullOptions, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
+	return s.serveInbox(ctx, c, inboxRef{key: session.Key, tenant: of.Tenant}, &in.Options, func(ctx context.Context, req engine.PullRequest) (engine.PullPage, error) {
 		return s.e.PullSession(ctx, of, in.ID, req, c.Actor())
 	})
 }

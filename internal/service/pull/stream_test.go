@@ -14,10 +14,10 @@ func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
 	hook := must(s.Endpoints.CreateWebhook(ctx, owner, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Target: "pull"}}))
-	stream := must(s.Pull.PullWebhook(ctx, reader, pull.PullWebhookRequest{apitypes.ByWebhook{hook.ID}, pull.PullOptions{Stream: true}})).Stream
+	stream := must(s.Pull.PullWebhook(ctx, reader, pull.WebhookRequest{apitypes.ByWebhook{ID: hook.ID}, pull.Options{Stream: true}})).Stream
 	defer stream.Close()
-	must(s.Publish.Publish(ctx, owner, publish.PublishRequest{Event: servicetest.AcmeEvent}))
-	if err := s.Keys.RevokeKey(ctx, owner, apitypes.ByID{reader.Key.ID}); err != nil {
+	must(s.Publish.Publish(ctx, owner, publish.Request{Event: servicetest.AcmeEvent}))
+	if err := s.Keys.RevokeKey(ctx, owner, apitypes.ByID{ID: reader.Key.ID}); err != nil {
 		t.Fatal(err)
 	}
 	if page, err := stream.Next(ctx); err == nil || len(page.Items) > 0 {

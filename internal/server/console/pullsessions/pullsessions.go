@@ -17,7 +17,7 @@ import (
 )
 
 // pullSession is a session that pulls.
-type pullSession pull.PullSessionView
+type pullSession pull.SessionView
 
 // State returns the session's state in one word.
 func (r pullSession) State() string {
@@ -45,7 +45,7 @@ func list(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	readers := tables.MapItems(l, func(s pull.PullSessionView) pullSession { return pullSession(s) })
+	readers := tables.MapItems(l, func(s pull.SessionView) pullSession { return pullSession(s) })
 	return v.Show("sessions.html", sessionsPage{readers, shown, tables.More(shown, l.Next)})
 }
 
