@@ -94,7 +94,8 @@ func (g *Gate) BeginWebhook(ctx context.Context, c *Principal, op *operation.Spe
 	return g.policy.Endpoint(ctx, c, id)
 }
 
-// BeginTenant is Begin for a use case that changes the tenant in its path. It returns the tenant's ID.
+// BeginTenant is Begin for a use case about the tenant in its path, which the caller must see. It returns
+// the tenant's ID. The tenant need not be registered.
 func (g *Gate) BeginTenant(c *Principal, op *operation.Spec, in any, idOrUID string) (string, error) {
 	if err := g.Begin(c, op, in); err != nil {
 		return "", err
@@ -103,7 +104,14 @@ func (g *Gate) BeginTenant(c *Principal, op *operation.Spec, in any, idOrUID str
 	if idOrUID == "" || !accept.Printable(idOrUID) {
 		return "", surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces")
 	}
-	return c.TenantID(idOrUID)
+	id, err := c.TenantID(idOrUID)
+	if err != nil {
+		return "", err
+	}
+	if !c.Sees(id) {
+		return "", surehook.Errorf(surehook.NotFound, "no such tenant")
+	}
+	return id, nil
 }
 
 // Changed follows a change that can take access away: of a key, an event type or a tenant's

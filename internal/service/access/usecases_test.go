@@ -35,7 +35,8 @@ import (
 	"github.com/surehook/surehook/internal/testkit/servicetest"
 )
 
-// outcomes has the expected result for each of servicetest.Keys.
+// outcomes has the expected result for each of servicetest.Keys: the keys of the platform, of acme's
+// partner, of acme, of another tenant, and a platform key that may only read.
 type outcomes [len(servicetest.Keys)]surehook.ErrorCode
 
 const (
