@@ -147,7 +147,7 @@ func hint(name string, known []string) string {
 	return "; valid fields are " + strings.Join(known, ", ")
 }
 
-// List gives the entries of a sequence.
+// List returns the entries of a sequence.
 func (v Value) List() []Value {
 	if !v.Given() {
 		return nil
@@ -173,7 +173,7 @@ func isText(n *yaml.Node) bool {
 	return n.Kind == yaml.ScalarNode && (n.Tag == "!!str" || converted && n.Value != "")
 }
 
-// Text reads a text; "" where there is none.
+// Text reads a string. It returns "" if the value is absent.
 func (v Value) Text() string {
 	if !v.Given() {
 		return ""
@@ -185,7 +185,7 @@ func (v Value) Text() string {
 	return v.Node.Value
 }
 
-// Required is text that must be there.
+// Required reads a string that must be present.
 func (v Value) Required(parent Value) string {
 	if !v.Given() {
 		parent.FaultAt(v.Path, "is required")
@@ -224,7 +224,7 @@ func (v Value) Flag(otherwise bool) bool {
 	return b
 }
 
-// Texts reads a mapping of texts.
+// Texts reads a mapping of strings.
 func (v Value) Texts() map[string]string {
 	if !v.Mapping() {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 )
 
-// NotTime says what is wrong with a time that somebody typed.
+// NotTime is the error message for an invalid time in a form.
 const NotTime = "must be a date and time, such as 2026-01-31T12:00 (UTC)"
 
 // timeRange is the since and until of a filter. A zero time leaves that side open.

@@ -43,7 +43,7 @@ func CompactJSON(text string) (json.RawMessage, error) {
 	return json.Marshal(raw)
 }
 
-// Only keeps those parameters of a request that have a value.
+// Only returns the named parameters that have a value.
 func Only(from url.Values, names ...string) url.Values {
 	q := url.Values{}
 	for _, n := range names {
@@ -62,7 +62,7 @@ func Split(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// Number reads a number that somebody typed. What JSON has no number for, as NaN, is none.
+// Number parses a number from a form. It refuses values that JSON cannot hold, such as NaN.
 func Number(text string) (float64, bool) {
 	n, err := strconv.ParseFloat(text, 64)
 	return n, err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)

@@ -80,7 +80,7 @@ func (s *Site) newView(r *http.Request, data any) layout.View {
 		Done: layout.Notes[r.URL.Query().Get("done")], Data: data}
 }
 
-// Show answers with a page.
+// Show responds with a page.
 func (v *Visit) Show(name string, data any) error { return v.ShowAs(http.StatusOK, name, data) }
 
 // ShowAs responds with a page and a status.
@@ -95,12 +95,12 @@ func (v *Visit) ShowAs(status int, name string, data any) error {
 	return v.write(v.W, status, name, "layout", x)
 }
 
-// Part answers with a part of a page.
+// Part responds with a part of a page.
 func (v *Visit) Part(page, name string, data any) error {
 	return v.write(v.W, http.StatusOK, page, name, v.sessionView(data))
 }
 
-// Render answers who has no session.
+// Render responds with a page to a visitor without a session.
 func (s *Site) Render(w http.ResponseWriter, r *http.Request, status int, name string, data any) {
 	if err := s.write(w, status, name, "layout", s.newView(r, data)); err != nil {
 		s.Log.Error("failed to render page", "page", name, "error", err)
@@ -154,7 +154,7 @@ func (v *Visit) fail(err error) {
 	}
 }
 
-// Refuse is fail for who has no session.
+// Refuse responds with an error page to a visitor without a session.
 func (s *Site) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	p := s.describe(err)
 	s.Render(w, r, p.Status, "error.html", p)

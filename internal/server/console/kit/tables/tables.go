@@ -65,7 +65,7 @@ func MapItems[V, T any](l paging.List[V], convert func(V) T) paging.List[T] {
 // Rows is how many rows a page shows.
 const Rows = 50
 
-// More is the query of a listing's next page; empty: this is the last.
+// More returns the query of a list's next page, or "" on the last page.
 func More(q url.Values, next string) string {
 	if next == "" {
 		return ""
