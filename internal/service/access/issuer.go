@@ -53,7 +53,7 @@ func (i *Issuer) IssueKey(ctx context.Context, c *Principal, in KeyGrant) (key *
 	return key, token, nil
 }
 
-// AppToken is a new token. Its portal URL is relative if Options.Portal is.
+// AppToken is a new token. Its portal URL is relative if service.Options.Portal is.
 type AppToken struct {
 	URL   string `json:"url"`
 	Token string `json:"token"`

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 const (
@@ -42,9 +43,9 @@ type EventTypeLabels struct {
 
 // ApplyTo returns the stored attributes with the given labels.
 func (l *EventTypeLabels) ApplyTo(a surehook.EventTypeAttributes) *surehook.EventTypeAttributes {
-	assign(&a.Group, l.Group)
-	assign(&a.Deprecated, l.Deprecated)
-	assign(&a.Archived, l.Archived)
+	apitypes.Assign(&a.Group, l.Group)
+	apitypes.Assign(&a.Deprecated, l.Deprecated)
+	apitypes.Assign(&a.Archived, l.Archived)
 	if l.Tags != nil {
 		a.Tags = l.Tags
 	}
@@ -61,12 +62,6 @@ func (l *EventTypeLabels) ApplyTo(a surehook.EventTypeAttributes) *surehook.Even
 		a.ExampleHeaders = l.ExampleHeaders
 	}
 	return &a
-}
-
-func assign[T any](to, from *T) {
-	if from != nil {
-		*to = *from
-	}
 }
 
 // AttributesOf returns an event type's attributes, which are zero if it has none.

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
 // The actions of a plan.
@@ -169,9 +170,9 @@ func (in *ImportEventTypesInput) prunes(t *surehook.EventType) bool {
 // plan applies the entry to the stored type, which is nil if there is none.
 func (in *ImportedEventType) plan(stored *surehook.EventType, managed bool) *typeChange {
 	t := *cmp.Or(stored, &surehook.EventType{Name: in.Name, Attributes: &surehook.EventTypeAttributes{Managed: managed}})
-	assign(&t.Description, in.Description)
-	assign(&t.Validate, in.Validate)
-	assign(&t.Requires, in.Requires)
+	apitypes.Assign(&t.Description, in.Description)
+	apitypes.Assign(&t.Validate, in.Validate)
+	apitypes.Assign(&t.Requires, in.Requires)
 	assignJSON(&t.Example, in.Example)
 	assignJSON(&t.Schema, in.Schema)
 	t.Attributes = in.ApplyTo(AttributesOf(&t))

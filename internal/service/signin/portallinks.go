@@ -33,7 +33,7 @@ type PortalLinkInput struct {
 	DisabledFeatures []access.Feature `json:"disabled_features,omitempty" maxItems:"20"` // TransformSchema describes it
 }
 
-// PortalLink is a single-use link. Its URL is relative if Options.Portal is.
+// PortalLink is a single-use link. Its URL is relative if service.Options.Portal is.
 type PortalLink struct {
 	URL       string             `json:"url" doc:"The link. It will not be shown again. It uses the server's public-url setting, or else the request's host."`
 	ExpiresAt apitypes.Timestamp `json:"expires_at" doc:"When the unused link expires."`
