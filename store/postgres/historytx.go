@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // beginHistory begins a historyTx. Its statements are all written for an index. Without
@@ -124,6 +125,13 @@ func (t *historyTx) QueryLatest(columns string, endpoints []int64, where admin.Q
 	sql := `SELECT found.* FROM ` + eachKey(&where, endpoints) + `
 		CROSS JOIN LATERAL (SELECT ` + columns + ` FROM surehook.attempts a` + where.Where() + ` ORDER BY a.key DESC LIMIT 1) found`
 	return t.Query(sql, where.Args, dest, visit)
+}
+
+func (*historyTx) NewestAttempts(q *admin.Query, endpoints []int64, keys admin.KeyRange, n int) string {
+	return `(SELECT x.endpoint_key, x.status, x.created_at FROM ` + eachKey(q, endpoints) + ` CROSS JOIN LATERAL (
+		SELECT endpoint_key, status, created_at, flags, code, duration_us FROM surehook.attempts
+		WHERE endpoint_key = k.key AND key >= ` + q.Arg(keys.Low) + ` AND key < ` + q.Arg(keys.High) + ` ORDER BY key DESC LIMIT ` + q.Arg(n) + `) x
+		WHERE ` + row.CountedSQL(`code`) + `) a`
 }
 
 // Highest asks for an order that only the endpoint's index has. With a plain equality,

@@ -8,6 +8,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // historyTx implements admin.HistoryTx. A file has no partitions, so it reads any range at once.
@@ -83,6 +84,15 @@ func (t historyTx) QueryLatest(columns string, endpoints []int64, where admin.Qu
 	sql := `SELECT ` + columns + ` FROM json_each(` + where.Arg(endpoints) + `) k CROSS JOIN attempts a
 		WHERE a.endpoint_key = k.value AND a.key = (SELECT a.key FROM attempts a` + where.Where() + ` ORDER BY a.key DESC LIMIT 1)`
 	return t.Query(sql, where.Args, dest, visit)
+}
+
+// NewestAttempts reads each endpoint's entries down to its own nth.
+func (historyTx) NewestAttempts(q *admin.Query, endpoints []int64, keys admin.KeyRange, n int) string {
+	low := q.Arg(keys.Low)
+	entries := `attempts a INDEXED BY attempts_endpoint WHERE a.endpoint_key = k.value AND a.key < ` + q.Arg(keys.High)
+	nth := `SELECT a.key FROM ` + entries + ` AND a.key >= ` + low + ` ORDER BY a.key DESC LIMIT 1 OFFSET ` + q.Arg(n-1)
+	return `(SELECT a.endpoint_key, a.status, a.created_at FROM json_each(` + q.Arg(endpoints) + `) k CROSS JOIN ` + entries + `
+		AND a.key >= ifnull((` + nth + `), ` + low + `) AND ` + row.CountedSQL(attemptCode) + `) a`
 }
 
 // Highest reads each endpoint's entries down to its own nth.

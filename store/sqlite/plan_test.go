@@ -38,6 +38,7 @@ func TestQueryPlans(t *testing.T) {
 		`WHERE alias <> '')`,            // once at start, in an index of those alone: the first one
 		`WHERE order_key IS NOT NULL`,   // once at start, those alone that are in sequences
 		`SELECT max(key) FROM attempts`, // an endpoint's last key: one index entry
+		`WITH RECURSIVE w(key)`,         // one index entry for each endpoint with a backlog
 		`FROM endpoints e `,             // endpoints are few, or asked for as a whole
 	}
 	for sql, plan := range plans {
@@ -127,6 +128,10 @@ func useEverything(t *testing.T, s *Store) {
 	}
 	use(s.Stats(ctx, surehook.StatsFilter{Endpoint: d.EndpointKey}, now.Add(-time.Hour), now, time.Minute))
 	use(s.Standing(ctx, surehook.Viewer{Tenant: "t"}))
+	activity := s.capabilities().Capabilities.Activity
+	use(activity.Troubled(ctx, surehook.Viewer{}, 5))
+	use(activity.Troubled(ctx, surehook.Viewer{Tenant: "t"}, 5))
+	use(activity.OfEndpoints(ctx, surehook.Viewer{HideScheduled: true}, []int64{d.EndpointKey}))
 	use(s.LatestAttempts(ctx, []int64{d.EndpointKey}))
 	use(s.Waiting(ctx, d.EndpointKey, 10))
 	use(s.Due(ctx))

@@ -65,7 +65,7 @@ func Run(t *testing.T, open Factory) {
 	for _, group := range []map[string]func(*env){
 		appendTests, aliasTests, scopeTests, viewerTests, sequenceTests, recordTests, healthTests, queueTests, classTests, replayTests, jobTests, endpointTests, historyTests, listingTests,
 		adminTests, timeTests, pruneTests, orderTests, reportTests, countTests, partnerTests, eraseTests, pollTests, sessionTests, inboxTests, sentinelTests, reapingTests,
-		headerTests, stepTests,
+		headerTests, stepTests, activityTests,
 	} {
 		names := make([]string, 0, len(group))
 		for name := range group {

@@ -20,6 +20,7 @@ import (
 type Capabilities struct {
 	Shortcuts
 
+	Activity     Activity
 	Addressing   Addressing
 	Applications Applications
 	MessageLog   messagelog.Store

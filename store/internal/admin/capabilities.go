@@ -11,6 +11,7 @@ func Capabilities(db DB) storage.Capabilities {
 			Payloads: messageLog{db},
 			Types:    &typeCatalog{db: db},
 		},
+		Activity:      activity{db},
 		Addressing:    addressing{db},
 		Applications:  Applications{DB: db},
 		MessageLog:    messageLog{db},

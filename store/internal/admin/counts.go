@@ -4,12 +4,18 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Standing counts the endpoints that v may see by state, and their pending deliveries and dead letters.
-func (s Store) Standing(ctx context.Context, v surehook.Viewer) (out surehook.Standing, err error) {
-	err = s.db.Read(ctx, func(tx Tx) error {
+func (s Store) Standing(ctx context.Context, v surehook.Viewer) (surehook.Standing, error) {
+	out, err := activity(s).Standing(ctx, v)
+	return out.Standing, err
+}
+
+func (x activity) Standing(ctx context.Context, v surehook.Viewer) (out storage.Standing, err error) {
+	err = x.db.Read(ctx, func(tx Tx) error {
 		set, err := VisibleEndpoints(tx, v, 0)
 		if err != nil {
 			return err
@@ -24,11 +30,11 @@ func (s Store) Standing(ctx context.Context, v surehook.Viewer) (out surehook.St
 			ofEndpoints = ` AND e.key = ANY($1::bigint[])`
 		}
 		return tx.Query(`SELECT count(*) FILTER (WHERE state = 'healthy'), count(*) FILTER (WHERE state = 'failing'),
-			count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'),
+			count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'), count(*) FILTER (WHERE unproven AND state = 'healthy'),
 			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
-			FROM (SELECT `+row.StateSQL+` AS state FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
-				AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)) states`,
-			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Pending, &out.DeadLetters}, func() {})
+			FROM (SELECT `+row.StateSQL+` AS state, e.last_success_at = 0 AND e.inbox = 0 AS unproven FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
+				AND `+notASentinel+`) states`,
+			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
 	})
 	if err != nil {
 		return out, err
@@ -36,7 +42,7 @@ func (s Store) Standing(ctx context.Context, v surehook.Viewer) (out surehook.St
 	if !v.HideScheduled || out.Pending == 0 {
 		return out, nil
 	}
-	scheduled, err := scheduledFor(ctx, s.db, v)
+	scheduled, err := scheduledFor(ctx, x.db, v)
 	out.Pending = max(out.Pending-scheduled, 0) // the two counts are from different snapshots
 	return out, err
 }

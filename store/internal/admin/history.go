@@ -22,6 +22,9 @@ type HistoryTx interface {
 	QueryByEvent(l Lookup, dest []any, visit func()) error
 	// QueryLatest is Query for the latest attempt a of each endpoint that matches where.
 	QueryLatest(columns string, endpoints []int64, where Query, dest []any, visit func()) error
+	// NewestAttempts returns a FROM item a with those of each endpoint's n newest attempts in a range
+	// that statistics count. It has the columns endpoint_key, status and created_at, and adds its arguments to q.
+	NewestAttempts(q *Query, endpoints []int64, keys KeyRange, n int) string
 	// Highest returns the n highest distinct values in a range that an index has for some endpoints.
 	Highest(index EndpointIndex, endpoints []int64, keys KeyRange, n int) ([]int64, error)
 	// Payloads reads the data of events in the given order, until it has maxBytes.

@@ -1,0 +1,160 @@
+package storetest
+
+import (
+	"time"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+var activityTests = map[string]func(*env){
+	"Activity/the largest backlog comes first":        withActivity(troubledOrder),
+	"Activity/a viewer sees only its own trouble":     withActivity(troubledScope),
+	"Activity/the success rate is of recent attempts": withActivity(recentRate),
+	"Activity/the last success precedes the failures": withActivity(lastSuccess),
+	"Activity/scheduled events can be hidden":         withActivity(hiddenBacklog),
+	"Activity/an endpoint is unproven until it works": withActivity(unprovenEndpoints),
+}
+
+// withActivity skips a test for a custom store.
+func withActivity(test func(*env, storage.Activity)) func(*env) {
+	return func(e *env) {
+		if activity := storage.Resolve(e.s).Activity; activity != nil {
+			test(e, activity)
+		}
+	}
+}
+
+// attempt publishes n events to an endpoint, and records one attempt of each a second later.
+func (e *env) attempt(ep *surehook.Endpoint, n int, decision surehook.Decision) {
+	e.Helper()
+	var deliveries []surehook.Delivery
+	for range n {
+		deliveries = append(deliveries, e.publish(true, ep)...)
+	}
+	e.clock.Advance(time.Second)
+	var outcomes []surehook.Outcome
+	for _, d := range deliveries {
+		outcomes = append(outcomes, e.outcome(d, decision))
+	}
+	e.record(outcomes...)
+}
+
+func (e *env) disableFor(ep *surehook.Endpoint, reason string) {
+	e.Helper()
+	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+		ep.Enabled = false
+		ep.DisabledReason = reason
+		return nil
+	}, nil)
+	e.ok(err)
+}
+
+func (e *env) troubled(activity storage.Activity, v surehook.Viewer, limit int) []int64 {
+	e.Helper()
+	keys, err := activity.Troubled(e.ctx, v, limit)
+	e.ok(err)
+	return keys
+}
+
+func (e *env) activityOf(activity storage.Activity, v surehook.Viewer, ep *surehook.Endpoint) storage.EndpointActivity {
+	e.Helper()
+	found, err := activity.OfEndpoints(e.ctx, v, []int64{ep.Key})
+	e.ok(err)
+	return found[ep.Key]
+}
+
+func troubledOrder(e *env, activity storage.Activity) {
+	e.attempt(e.endpoint(), 1, surehook.Finish)
+	e.disableFor(e.endpoint(), surehook.ReasonManual)
+	e.same("healthy and manually disabled endpoints", e.troubled(activity, surehook.Viewer{}, 10), []int64(nil))
+
+	exhausted := e.endpoint()
+	e.attempt(exhausted, 1, surehook.Bury)
+	small := e.endpoint()
+	e.attempt(small, 1, surehook.Again)
+	large := e.endpoint()
+	e.attempt(large, 3, surehook.Again)
+	gone := e.endpoint()
+	e.disableFor(gone, surehook.ReasonGone)
+	deleted := e.endpoint()
+	e.attempt(deleted, 4, surehook.Again)
+	e.ok(e.s.DeleteEndpoint(e.ctx, deleted.ID, nil))
+	behind := e.endpoint()
+	e.publish(false, behind)
+	e.publish(false, behind)
+	e.same("before a delivery is overdue", e.troubled(activity, surehook.Viewer{}, 10), []int64{large.Key, small.Key, gone.Key, exhausted.Key})
+
+	e.clock.Advance(storage.OverdueAfter + time.Second)
+	keys := e.troubled(activity, surehook.Viewer{}, 3)
+	e.same("the worst three", keys, []int64{large.Key, behind.Key, small.Key})
+	endpoints, err := activity.Endpoints(e.ctx, []int64{large.Key, deleted.Key, small.Key})
+	e.ok(err)
+	e.same("the number of endpoints that are not deleted", len(endpoints), 2)
+	e.same("their order", []string{endpoints[0].ID, endpoints[1].ID}, []string{large.ID, small.ID})
+}
+
+func troubledScope(e *env, activity storage.Activity) {
+	e.ok(e.s.PutTenant(e.ctx, &surehook.Tenant{ID: "acme", Partner: "reseller"}, nil))
+	troubledIn := func(tenant string) []int64 {
+		ofTenant := func(ep *surehook.Endpoint) { ep.Tenant = tenant }
+		failing := e.endpoint(ofTenant)
+		e.attempt(failing, 2, surehook.Again)
+		behind := e.endpoint(ofTenant)
+		e.publish(false, behind)
+		return []int64{failing.Key, behind.Key}
+	}
+	own := troubledIn("acme")
+	troubledIn("globex")
+	e.clock.Advance(storage.OverdueAfter + time.Second)
+	e.same("the tenant's view", e.troubled(activity, surehook.Viewer{Tenant: "acme"}, 10), own)
+	e.same("its partner's view", e.troubled(activity, surehook.Viewer{Partner: "reseller"}, 10), own)
+	e.same("the view of a tenant without endpoints", e.troubled(activity, surehook.Viewer{Tenant: "initech"}, 10), []int64(nil))
+}
+
+func recentRate(e *env, activity storage.Activity) {
+	ep := e.endpoint()
+	e.same("without attempts", e.activityOf(activity, surehook.Viewer{}, ep), storage.EndpointActivity{})
+	e.attempt(ep, 7, surehook.Again)
+	e.attempt(ep, storage.RecentAttempts-5, surehook.Finish)
+	want := storage.EndpointActivity{Pending: 7, Attempts: storage.RecentAttempts, Succeeded: storage.RecentAttempts - 5, LastSuccess: e.clock.Now()}
+	e.same("the newest attempts", e.activityOf(activity, surehook.Viewer{}, ep), want)
+
+	e.clock.Advance(storage.RecentPeriod + time.Second)
+	test := e.outcome(surehook.Delivery{EventKey: e.publish(true, e.endpoint())[0].EventKey, EndpointKey: ep.Key}, surehook.Note)
+	test.Attempt.Test = true
+	e.record(test)
+	want.Attempts = 0
+	want.Succeeded = 0
+	e.same("after a day with only a test", e.activityOf(activity, surehook.Viewer{}, ep), want)
+}
+
+func lastSuccess(e *env, activity storage.Activity) {
+	ep := e.endpoint()
+	e.attempt(ep, 1, surehook.Finish)
+	e.clock.Advance(time.Hour)
+	e.attempt(ep, 1, surehook.Finish)
+	want := storage.EndpointActivity{Attempts: storage.RecentAttempts, LastSuccess: e.clock.Now()}
+	e.clock.Advance(time.Hour)
+	e.attempt(ep, storage.RecentAttempts+1, surehook.Bury)
+	e.same("after a long run of failures", e.activityOf(activity, surehook.Viewer{}, ep), want)
+}
+
+func hiddenBacklog(e *env, activity storage.Activity) {
+	ep := e.endpoint()
+	e.publish(false, ep)
+	later := e.event()
+	later.DeliverAt = e.clock.Now().Add(time.Hour)
+	e.publishEvent(later, false, ep)
+	e.same("the publisher's count", e.activityOf(activity, surehook.Viewer{}, ep).Pending, 2)
+	e.same("the receiver's count", e.activityOf(activity, surehook.Viewer{HideScheduled: true}, ep).Pending, 1)
+}
+
+func unprovenEndpoints(e *env, activity storage.Activity) {
+	e.endpoint()
+	e.attempt(e.endpoint(), 1, surehook.Finish)
+	e.attempt(e.endpoint(), 1, surehook.Bury)
+	got, err := activity.Standing(e.ctx, surehook.Viewer{})
+	e.ok(err)
+	e.same("the counts", got, storage.Standing{Standing: surehook.Standing{Healthy: 2, Failing: 1, DeadLetters: 1}, Unproven: 1})
+}
