@@ -58,6 +58,8 @@ var floors = map[string]int{
 	"internal/server/console":    10,
 	"internal/server/svix":       10,
 	"internal/server/mcp":        10,
+	"internal/server/manual":     10,
+	"docs":                       11,
 	"internal/config":            11,
 	"internal/app":               12,
 	"internal/cli":               13,
