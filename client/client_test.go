@@ -182,6 +182,9 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	if s := must[client.System](t)(c.System(ctx)); s.Version != "test" || s.Nodes != 1 {
 		t.Errorf("%+v", s)
 	}
+	if status := must[client.Status](t)(c.Status(ctx)); !status.Healthy || status.Deliveries == nil {
+		t.Errorf("the status is %+v, want a healthy one with deliveries", status)
+	}
 	if problems := must[[]client.ServerProblem](t)(c.Problems(ctx)); len(problems) != 0 {
 		t.Error(problems)
 	}

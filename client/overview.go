@@ -86,7 +86,7 @@ type ServerProblem struct {
 	Message string  `json:"message"`
 	Source  *string `json:"source"` // the source's name, for source_failing, refusals_at_risk and outbox_rows_refused
 
-	// RunbookURL is the manual's section on the code. It is empty if the server is older than 1.2.0.
+	// RunbookURL is the runbook's section on the code. It is empty if the server is older than 1.2.0.
 	RunbookURL string `json:"runbook_url"`
 }
 

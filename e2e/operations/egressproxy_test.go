@@ -2,9 +2,11 @@ package operations
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -24,4 +26,32 @@ func TestAnUnreachableEgressProxyIsReportedAndUsesNoAttempts(t *testing.T) {
 	node.Args = direct
 	node.Start()
 	receiver.Wait(t, 1)
+}
+
+func TestStatusHasTheProblemsOfOtherNodes(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	proxy := []string{"--egress-proxy", "http://" + testkit.FreeAddr(t)}
+	sender := nodetest.New(t, dsn)
+	sender.Args = append(sender.Args, proxy...)
+	sender.Start()
+	api := nodetest.New(t, dsn)
+	api.Args = append(append(api.Args, "--deliver=false"), proxy...)
+	api.Start()
+	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receivertest.New(t, nil).URL))
+	publish(t, api, anyEvent)
+
+	const problem = `problems.#(code=="proxy_unreachable")`
+	testkit.WaitFor(t, patience, "the API node to list the sender's problem", func() bool {
+		return strings.Contains(api.Call("GET", "/v1/status", "").Get(problem+".node").Str, sender.Addr)
+	})
+	key := api.Call("POST", "/v1/keys", `{"name":"customer","tenant_id":"acme","permissions":["read"]}`).Get("key").Str
+	_, own, err := api.Request(key, "GET", "/v1/status", "")
+	check(t, err)
+	if own.Get("healthy").Raw != "false" || strings.Contains(own.Raw, "proxy") {
+		t.Errorf("a tenant's status is %s, want an unhealthy one without the cause", own.Raw)
+	}
+
+	sender.Stop()
+	testkit.WaitFor(t, patience, "a stopped node's problem to end", func() bool { return !api.Call("GET", "/v1/status", "").Get(problem).Exists() })
 }

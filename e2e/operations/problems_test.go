@@ -59,11 +59,12 @@ func expectProblem(t *testing.T, node *nodetest.Node, cause string, alerts ...st
 	}
 	problem := node.Call("GET", "/v1/problems", "").Get("items.0")
 	runbook := problem.Get("runbook_url").Str
-	if want := "/docs/alerts.md#" + problem.Get("code").Str; !strings.HasSuffix(runbook, want) {
-		t.Errorf("the runbook is %q, want a URL that ends in %q", runbook, want)
+	section := "/docs/alerts.md#" + problem.Get("code").Str
+	if want := "http://" + node.Addr + section; runbook != want {
+		t.Errorf("the runbook is %q, want %q", runbook, want)
 	}
-	if !strings.Contains(overview(t, node), `href="`+runbook+`"`) {
-		t.Errorf("the overview has no link to %s", runbook)
+	if !strings.Contains(overview(t, node), `href="`+section+`"`) {
+		t.Errorf("the overview has no link to %s", section)
 	}
 	alerttest.Expect(t, []string{node.Addr}, alerts...)
 	node.Call("GET", "/readyz", "")
@@ -74,9 +75,7 @@ func expectNoProblem(t *testing.T, node *nodetest.Node) {
 	testkit.WaitFor(t, patience, "the problem to end", func() bool {
 		return node.Call("GET", "/v1/problems", "").Get("items.#").Int() == 0
 	})
-	if strings.Contains(overview(t, node), `class="note bad"`) {
-		t.Error("the overview shows a problem")
-	}
+	testkit.WaitFor(t, patience, "the overview to show no problem", func() bool { return strings.Contains(overview(t, node), "Surehook is healthy") })
 }
 
 // refuseInserts makes a table fail with an error. A volume that can really fill up would need root.

@@ -170,7 +170,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	limits := requestLimits(cfg, m)
 	sources := a.trackSources(ctx, cfg, e, m)
 	h := api.New(api.Options{Engine: e, SvixJWT: jwt, Rules: rules, Sentinels: watches, Logger: a.log, Version: opt.Version, MaxEventBytes: int(cfg.MaxEventBytes),
-		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Limits: limits, Email: cfg.SMTP != nil,
+		Metrics: m.handler(), OpenMetrics: cfg.MetricsAuth == "open", Store: storeName(cfg), Portal: portalOpen(cfg), Prefix: a.prefix, Public: cfg.PublicURL, Limits: limits, Email: cfg.SMTP != nil,
 		EmailFailure: a.emailFailure, Stopping: a.stopping.Load, Sources: sources, RefusedRows: outbox.NewRefusals(maxMessageBytes(cfg)), DecodeWebhook: inbound.Decode})
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)

@@ -8,11 +8,13 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
+	_ "github.com/surehook/surehook/docs" // registers the manual's pages
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
+	"github.com/surehook/surehook/internal/server/manual"
 )
 
 // withConsole gives the handler of the API's address: the API, the catalog, and the
@@ -22,7 +24,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if err != nil {
 		return nil, nil, err
 	}
-	all := docs.Before(h)
+	all := manual.Before(docs.Before(h))
 	if !cfg.Console {
 		return all, nil, nil
 	}
@@ -30,8 +32,12 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if !cfg.SvixAPI {
 		appToken = nil
 	}
+	var apiAddr *net.TCPAddr
+	if cfg.ConsoleListen != "" {
+		apiAddr = a.Addr.(*net.TCPAddr)
+	}
 	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: cfg.Retain, Proxies: cfg.TrustedProxies,
-		Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses})
+		API: apiAddr, Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,7 +53,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 			}
 			return nil
 		})
-		a.serve(l, a.front(c, docs.Before(http.NotFoundHandler())), c.Close)
+		a.serve(l, a.front(c, manual.Before(docs.Before(http.NotFoundHandler()))), c.Close)
 		return all, nil, nil
 	}
 	a.ConsoleAddr = a.Addr

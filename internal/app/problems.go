@@ -15,7 +15,7 @@ import (
 
 const (
 	problemCheck    = 2 * time.Second
-	problemShared   = 4 * problemCheck // how long other nodes show a problem after its last check
+	problemShared   = 4 * problemCheck // how long other nodes show a full disk after its last check
 	problemReminder = 10 * time.Minute // between log lines about one lasting problem
 )
 
@@ -55,9 +55,7 @@ func (a *App) watchProblems(ctx context.Context, svc *status.Service, trigger ba
 		}
 		problems := svc.NodeProblems()
 		log.update(time.Now(), problems)
-		if status.HasProblem(problems, status.ProblemDiskFull) {
-			_ = svc.ShareDiskFull(ctx, problemShared) // the disk may be too full even for this, and the log has the cause
-		}
+		_ = svc.ShareProblems(ctx, problems, problemShared) // the disk may be too full even for this, and the log has the cause
 		request.Finish(nil)
 	}
 }
@@ -68,10 +66,10 @@ type problemLog struct {
 	logged map[string]time.Time // by code
 }
 
-func (l problemLog) update(now time.Time, problems []status.ServerProblem) {
+func (l problemLog) update(now time.Time, problems []status.StatusProblem) {
 	for _, p := range problems {
 		if now.Sub(l.logged[p.Code]) >= problemReminder {
-			l.log.Error("a problem needs attention", "problem", p.Code, "error", p.Message)
+			l.log.Error("a problem needs attention", "problem", p.Code, "error", p.Message())
 			l.logged[p.Code] = now
 		}
 	}

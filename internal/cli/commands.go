@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/internal/cli/receiving"
 	"github.com/surehook/surehook/internal/cli/relay"
 	"github.com/surehook/surehook/internal/cli/sources"
+	"github.com/surehook/surehook/internal/cli/status"
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
 
@@ -42,6 +43,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 // clientCmds lists the commands that call the API, and gives each the --server flag.
 func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
+		status.Cmd(c),
 		events.Cmd(c),
 		with(endpoints.Cmd(c), migration.EndpointImportCmd(c)),
 		with(endpoints.WebhooksCmd(c), migration.EndpointImportCmd(c)),

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"path/filepath"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
@@ -25,6 +26,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Deletion = admin.Deletion{Write: s.writeDeletion}
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: `x.created_at + x.duration_us / 1000`}
 	c.EventTenants = s.eventTenants
+	c.FreeDisk = func() (int64, bool) { return diskFree(filepath.Dir(s.path)) }
 	c.Jobs = s.jobs
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s

@@ -43,6 +43,8 @@ type Member struct {
 	address string
 	view    atomic.Pointer[view]
 
+	problems atomic.Pointer[[]storage.NodeProblem] // never nil
+
 	// Only Join and Refresh use these, and their calls do not overlap.
 	registeredAt time.Time // zero until the store has accepted the entry
 	holdUntil    time.Time // no limit falls before this time
@@ -61,6 +63,7 @@ type view struct {
 func New(opt Options) *Member {
 	m := &Member{opt: opt, process: rand.Text()}
 	m.view.Store(&view{limits: opt.Limits})
+	m.ShareProblems(nil)
 	return m
 }
 
@@ -72,6 +75,9 @@ func (m *Member) Serve(address string, settings map[string]string) {
 	maps.Copy(m.opt.Settings, settings)
 	m.opt.Publisher = false
 }
+
+// ShareProblems sets the problems that the next Refresh stores. It may be called at any time.
+func (m *Member) ShareProblems(problems []storage.NodeProblem) { m.problems.Store(&problems) }
 
 // Limits returns the limits that apply in the cluster.
 func (m *Member) Limits() Limits { return m.view.Load().limits }
@@ -171,7 +177,7 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 		m.holdLimits(list)
 		register(list, self)
 		changed = true
-	case list.Entries[i].Lease != self.Lease, !slices.Equal(list.Entries[i].Faulted, self.Faulted), !slices.Equal(list.Entries[i].Decided, self.Decided):
+	case !sameState(list.Entries[i], self):
 		list.Entries[i] = self
 		changed = true
 	}
@@ -186,6 +192,11 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 	}
 	forgetSurplus(list, m.opt.Limits)
 	return changed
+}
+
+// sameState compares the fields that change while a node runs.
+func sameState(a, b storage.NodeEntry) bool {
+	return a.Lease == b.Lease && slices.Equal(a.Faulted, b.Faulted) && slices.Equal(a.Decided, b.Decided) && slices.Equal(a.Problems, b.Problems)
 }
 
 // holdLimits keeps the present limits for a while if running nodes may have lost their entries:
@@ -238,6 +249,7 @@ func (m *Member) entry(place storage.NodePlace) storage.NodeEntry {
 	entry.Process = m.process
 	entry.Faulted = m.faulted
 	entry.Decided = m.decided
+	entry.Problems = *m.problems.Load()
 	entry.Keys = m.opt.Keys.IDs()
 	return entry
 }

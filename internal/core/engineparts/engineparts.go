@@ -34,6 +34,8 @@ type Common struct {
 	// Serve tells the other nodes that this one is a server at an address, with further settings
 	// that should be the same on all. Call it before Engine.Start.
 	Serve func(address string, settings map[string]string)
+	// ShareProblems sets the problems that the other nodes see in this node's registration, within seconds.
+	ShareProblems func([]storage.NodeProblem)
 	// Retain returns the retention period that applies, which is the longest in the cluster.
 	Retain func() time.Duration
 	// Drain stops new attempts while the engine still accepts events. The channel is closed when

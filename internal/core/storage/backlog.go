@@ -16,3 +16,9 @@ type Backlog interface {
 	// due by a time. No claim finds such a delivery, so it would wait forever.
 	RepairCounters(ctx context.Context, endpoint int64, due time.Time) (repaired bool, err error)
 }
+
+// Delay is the time that one delivery took, from when its event was accepted or scheduled for.
+type Delay struct {
+	At    time.Time // of the receiver's response
+	Delay time.Duration
+}

@@ -47,6 +47,10 @@ type Capabilities struct {
 	Subscriptions Subscriptions
 	// RecentTypes counts by type the newest n events of a viewer's tenant or partner, or of all.
 	RecentTypes func(ctx context.Context, v surehook.Viewer, n int) (map[string]TypeUse, error)
+	// RecentDelays examines up to n attempts of a viewer's newest events, and returns the first attempts that succeeded, except tests.
+	RecentDelays func(ctx context.Context, v surehook.Viewer, n int) ([]Delay, error)
+	// FreeDisk returns the free bytes on the store's disk. Only SQLite has it.
+	FreeDisk func() (bytes int64, known bool)
 	// EventTenants returns some of the tenants that have an event with an ID.
 	EventTenants func(ctx context.Context, id string, limit int) ([]string, error)
 	// Jobs runs the store's own periodic work.

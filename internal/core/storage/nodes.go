@@ -61,6 +61,14 @@ type NodeEntry struct {
 	// Decided has the keys of the endpoints at which it has recently made a decision without an attempt, in
 	// ascending order. If an earlier release drops this field, the node writes it again within seconds.
 	Decided []int64 `json:"decided,omitempty"`
+	// Problems has the node's current problems. The node writes it again like Decided.
+	Problems []NodeProblem `json:"problems,omitempty"`
+}
+
+// NodeProblem is a failure that needs the operator.
+type NodeProblem struct {
+	Code  string `json:"code"`
+	Cause string `json:"cause"`
 }
 
 // EncryptionKey returns the ID of the master key with which the node encrypts, or "" if it is unknown.

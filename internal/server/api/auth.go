@@ -7,6 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -29,6 +30,11 @@ func (s *server) authenticate(r *http.Request, requestID string) (*access.Princi
 	return s.svc.Auth.Authenticate(r.Context(), bearer(r), requestID)
 }
 
+// authenticateUrgently also succeeds while a lock blocks the store's connections.
+func (s *server) authenticateUrgently(r *http.Request, requestID string) (*access.Principal, error) {
+	return s.svc.Auth.Authenticate(status.Urgent(r.Context()), bearer(r), requestID)
+}
+
 // exchange is an authenticated request, in the context under exchangeKey.
 type exchange struct {
 	caller *access.Principal
@@ -46,7 +52,16 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 	if ctx.Operation().OperationID == operation.ListProblems.ID {
 		r = r.WithContext(status.Urgent(r.Context()))
 	}
-	c, err := s.authenticate(r, id)
+	authenticate := s.authenticate
+	forStatus := ctx.Operation().OperationID == operation.GetStatus.ID
+	if forStatus {
+		authenticate = s.authenticateUrgently
+	}
+	c, err := authenticate(r, id)
+	if forStatus && surehook.CodeOf(err) == surehook.Unavailable {
+		s.json(w, s.linkRunbook(r, status.Outage(err)))
+		return
+	}
 	if err == nil {
 		err = s.admit(w, r, c, ctx.Operation())
 	}

@@ -244,6 +244,9 @@ func (s *server) sources() {
 
 func (s *server) overviews() {
 	const tag = "Overview"
+	route(s, op{method: "GET", path: "/v1/status", spec: operation.GetStatus, tag: tag, summary: "Check whether Surehook is healthy",
+		about: "Returns the verdict, each problem with its remedy, and the state of the deliveries that the API key sees. " +
+			"An unhealthy server also responds with 200, even if its database is unreachable, so read `healthy`."}, s.getStatus)
 	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",
 		about: "Covers the endpoints visible to the API key."}, s.svc.Status.GetOverview)
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
@@ -257,7 +260,7 @@ func (s *server) overviews() {
 	route(s, op{method: "GET", path: "/v1/system", spec: operation.System, tag: tag, summary: "Get system status",
 		about: "`lanes` describes this node's queues. The other counts cover the whole database."}, s.svc.Status.GetSystemStatus)
 	route(s, op{method: "GET", path: "/v1/problems", spec: operation.ListProblems, tag: tag, summary: "List current problems",
-		about: "Returns the failures that need the operator, as this node sees them. The list is empty on a healthy server."}, s.svc.Status.ListProblems)
+		about: "Returns the failures that need the operator, as this node sees them. The list is empty on a healthy server."}, s.listProblems)
 	route(s, op{method: "GET", path: "/v1/nodes", spec: operation.Nodes, tag: tag, summary: "List nodes",
 		about: "Returns the servers that share the database, oldest first."}, s.svc.Status.ListNodes)
 	route(s, op{method: "GET", path: "/v1/lanes", spec: operation.Lanes, tag: tag, summary: "List this node's busiest queues",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type Options struct {
 	MaxEventBytes int // of one event's data; 1 MiB, as the engine's
 	// Prefix is the path under which a proxy serves the API, for generated links.
 	Prefix string
+	// Public is the address under which browsers reach the server. If it is nil, links use the request's host.
+	Public *url.URL
 
 	// These fields configure the use cases; see service.Options.
 	Engine        *engine.Engine

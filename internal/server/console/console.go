@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -30,6 +31,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
+	"github.com/surehook/surehook/internal/server/console/kit/verdict"
 	"github.com/surehook/surehook/internal/server/console/login"
 	"github.com/surehook/surehook/internal/server/console/overview"
 	"github.com/surehook/surehook/internal/server/console/partners"
@@ -64,6 +66,8 @@ type Options struct {
 	Public *url.URL
 	// Prefix precedes /console and /portal in requests, links and cookies.
 	Prefix string
+	// API is the address of the API if the console has its own, and otherwise nil.
+	API *net.TCPAddr
 	// TLS is set when the server itself serves HTTPS.
 	TLS   bool
 	Theme Theme
@@ -117,7 +121,7 @@ func New(opt Options) (*Console, error) {
 		funcs := display.Funcs(kind == surehook.SessionPortal)
 		maps.Copy(funcs, format.Funcs)
 		maps.Copy(funcs, charts.Funcs)
-		pages, err := layout.NewPages(funcs, forms.Parts, tables.Parts, charts.Parts, display.Parts)
+		pages, err := layout.NewPages(funcs, forms.Parts, tables.Parts, charts.Parts, verdict.Parts, display.Parts)
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +156,7 @@ func (opt Options) forSessions() session.Options {
 	}
 	opt.Theme.Name = cmp.Or(opt.Theme.Name, theme.DefaultName)
 	return session.Options{
-		Settings: session.Settings{Version: opt.Version, Public: opt.Public, Prefix: opt.Prefix, TLS: opt.TLS, Theme: opt.Theme,
+		Settings: session.Settings{Version: opt.Version, Public: opt.Public, Prefix: opt.Prefix, API: opt.API, TLS: opt.TLS, Theme: opt.Theme,
 			Retain: opt.Retain, Refresh: opt.Refresh, Proxies: opt.Proxies, SourceAddresses: opt.SourceAddresses},
 		Service: opt.Service,
 		Logins:  signin.Logins{Store: opt.Sessions, NewID: opt.NewID, Now: opt.Now, AppToken: opt.AppToken},

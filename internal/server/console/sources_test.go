@@ -62,7 +62,7 @@ func TestAnOutboxPageOpensWithoutItsDatabase(t *testing.T) {
 	tracker.Statuses()["shop"].SetBacklog(4200, storage.OutboxTableRows{LagMillis: 42_000, Refused: 1234})
 	s.serveAPI(api.Options{Sources: tracker, RefusedRows: outbox.NewRefusals(1 << 20)})
 	b := s.signIn(adminKey)
-	b.sees(b.get("/console/"), http.StatusOK, "has refused rows (1234)")
+	b.sees(b.get("/console/"), http.StatusOK, "1234 events were not sent")
 	b.sees(b.get("/console/sources"), http.StatusOK, "Refused rows in the table: 1,234")
 	b.sees(b.get("/console/sources/shop"), http.StatusOK, "4,200", "42 s", "1,234", "They cannot be listed", "absent.db does not exist")
 }

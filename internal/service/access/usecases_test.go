@@ -136,6 +136,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
 		{"ListReplays", history.ListReplaysRequest{}, list},
 		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
+		{"GetStatus", apitypes.NoInput{}, list},
 		{"GetOverview", status.GetOverviewRequest{}, list},
 		{"GetStats", status.StatsWindow{}, list},
 		{"GetSystemStatus", apitypes.NoInput{}, readPlatform},
@@ -337,7 +338,7 @@ var withoutRule = []string{
 	// They make the node read its stored state again.
 	"AccessChanged", "ForgetDefault", "ForgetKeys",
 	// They are for the server itself, and for the sources that the operator declared.
-	"BudgetStats", "Close", "EndWaits", "NodeProblems", "Ready", "ShareDiskFull",
+	"BudgetStats", "Close", "EndWaits", "NodeProblems", "Ready", "ShareProblems",
 	"NewBypass", "PublishFromSource", "SaveSourceBookmark", "SourceBookmark", "StoreIncarnation",
 }
 

@@ -156,6 +156,7 @@ var (
 
 // Operations on statistics and nodes.
 var (
+	GetStatus      = declare(Spec{ID: "getStatus", Access: read, Cost: Expensive})
 	Overview       = declare(Spec{ID: "overview", Access: read, Cost: Expensive})
 	GetInUse       = declare(Spec{ID: "getInUse", Access: read, Cost: Lookup})
 	Stats          = declare(Spec{ID: "stats", Access: read, Cost: Expensive})

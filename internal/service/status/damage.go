@@ -12,7 +12,7 @@ import (
 const maxNamedEndpoints = 10
 
 // damageProblems returns one problem that names the damaged endpoints, if there are any.
-func damageProblems(damaged []*surehook.Endpoint) []ServerProblem {
+func damageProblems(damaged []*surehook.Endpoint) []StatusProblem {
 	if len(damaged) == 0 {
 		return nil
 	}
@@ -22,6 +22,5 @@ func damageProblems(damaged []*surehook.Endpoint) []ServerProblem {
 	if more := len(damaged) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
-	return []ServerProblem{{Code: ProblemEndpointDamaged, Message: "Deliveries are held for endpoints whose stored settings cannot be decoded: " +
-		strings.Join(names, "; ") + ". Set those settings again and replay the missed events, or delete the endpoints"}}
+	return []StatusProblem{newProblem(ProblemEndpointDamaged, "Deliveries are held for endpoints whose stored settings cannot be decoded: "+strings.Join(names, "; "))}
 }

@@ -28,6 +28,8 @@ type Overview struct {
 	Webhooks    EndpointCounts `json:"webhooks"`
 	Pending     int64          `json:"pending" doc:"The number of pending deliveries."`
 	DeadLetters int64          `json:"dead_letters"`
+	// Unproven is for the console; see DeliverySummary.
+	Unproven int64 `json:"-"`
 }
 
 // GetOverviewRequest is the input of GetOverview.
@@ -44,8 +46,11 @@ func (s *Service) GetOverview(ctx context.Context, c *access.Principal, in GetOv
 	if err != nil {
 		return nil, err
 	}
-	webhooks := EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
-	return &Overview{Webhooks: webhooks, Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
+	return &Overview{Webhooks: endpointCounts(st.Standing), Unproven: st.Unproven, Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
+}
+
+func endpointCounts(st surehook.Standing) EndpointCounts {
+	return EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 }
 
 // InUse reports which optional resources exist in the caller's scope.
@@ -75,7 +80,7 @@ func (s *Service) GetInUse(ctx context.Context, c *access.Principal, in apitypes
 type PendingView struct {
 	Owned     int64              `json:"owned" doc:"Deliveries that a node has queued or is sending."`
 	Due       int64              `json:"due" doc:"Deliveries that are due but not yet queued."`
-	Waiting   int64              `json:"waiting" doc:"Deliveries scheduled for later."`
+	Waiting   int64              `json:"waiting" doc:"Deliveries that are due later, such as retries and scheduled events."`
 	Held      int64              `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended tenant or partner."`
 	OldestDue apitypes.Timestamp `json:"oldest_due_at"`
 }
@@ -141,16 +146,19 @@ func (s *Service) ListNodes(ctx context.Context, c *access.Principal, in apitype
 	if err := s.gate.Begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
-	nodes, err := s.store.Nodes(ctx)
+	nodes, err := s.nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &paging.List[NodeView]{Items: []NodeView{}}
+	return &paging.List[NodeView]{Items: nodes}, nil
+}
+
+func (s *Service) nodes(ctx context.Context) ([]NodeView, error) {
+	nodes, err := s.store.Nodes(ctx)
 	here := s.store.Lease().Epoch
-	for _, n := range nodes {
-		out.Items = append(out.Items, NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)})
-	}
-	return out, nil
+	return apitypes.MapSlice(nodes, func(n surehook.Node) NodeView {
+		return NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)}
+	}), err
 }
 
 // mostLanes limits the list of lanes, of which each endpoint can have one.

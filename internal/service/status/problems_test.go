@@ -23,6 +23,9 @@ func TestEveryProblemCodeHasARunbookSection(t *testing.T) {
 		t.Errorf("the API describes the codes %v, want %v", described, codes)
 	}
 	for _, code := range codes {
+		if remedies[code] == "" {
+			t.Errorf("%s has no remedy", code)
+		}
 		section := regexp.MustCompile("\n### `" + code + "`\n(?:[^#\n].*\n|\n)*").Find(page)
 		if !regexp.MustCompile(`(?s)\*\*Confirm:\*\*.*\*\*Fix:\*\*`).Match(section) {
 			t.Errorf("docs/alerts.md has no section on %s that says how to confirm and fix it", code)

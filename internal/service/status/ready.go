@@ -23,7 +23,8 @@ func (s *Service) Ready(ctx context.Context) error {
 	s.ready.mu.Lock()
 	defer s.ready.mu.Unlock()
 	if now := s.now(); now.Sub(s.ready.at) > time.Second || now.Before(s.ready.at) {
-		s.ready.at, s.ready.err = now, s.store.Health(context.WithoutCancel(ctx))
+		s.ready.err = s.store.Health(context.WithoutCancel(ctx))
+		s.ready.at = s.now() // callers that have waited for a slow check share its result
 		if s.ready.err == nil {
 			s.ready.err = s.e.Alive()
 		}

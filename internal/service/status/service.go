@@ -43,5 +43,5 @@ type Service struct {
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, now func() time.Time, opt Options) *Service {
 	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, now: now, opt: opt, started: now(), sums: &sums{store: e.Store(), now: now},
-		standings: &standings{store: e.Store(), now: now}}
+		standings: &standings{store: engineparts.Of(e).Capabilities.Activity, now: now}}
 }

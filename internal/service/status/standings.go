@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // maxStandings bounds how many viewers' answers are remembered.
@@ -17,7 +18,7 @@ const maxStandings = 1000
 // standings remembers how endpoints stood a moment ago, for those who ask again and
 // again: hundreds of open pages together have it counted as often as one.
 type standings struct {
-	store surehook.Endpoints
+	store storage.Activity
 	now   func() time.Time
 	once  singleflight.Group
 
@@ -26,12 +27,12 @@ type standings struct {
 }
 
 type standingAt struct {
-	surehook.Standing
+	storage.Standing
 	at time.Time
 }
 
 // get counts anew unless an answer of that age is there.
-func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Duration) (surehook.Standing, error) {
+func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Duration) (storage.Standing, error) {
 	if age <= 0 {
 		return s.store.Standing(ctx, of)
 	}
@@ -49,7 +50,7 @@ func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Durati
 		}
 		return st, err
 	})
-	return fresh.(surehook.Standing), err
+	return fresh.(storage.Standing), err
 }
 
 func (s *standings) keep(of surehook.Viewer, l standingAt) {

@@ -41,6 +41,7 @@ var cliParts = []struct {
 	{"migration", cliAround, []string{"changeset"}},
 	{"receiving", cliAround, []string{"customprofiles"}},
 	{"sources", cliAround, nil},
+	{"status", cliAround, nil},
 	{"agents", cliAround, nil},
 	{"relay", cliAround, nil},
 	{"operator", cliAround, []string{"relay"}},

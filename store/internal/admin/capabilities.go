@@ -31,6 +31,7 @@ func Capabilities(db DB) storage.Capabilities {
 
 		EndpointBatches: endpointBatches{db},
 		Subscriptions:   subscriptions{db},
+		RecentDelays:    Store{db}.recentDelays,
 		RecentTypes:     Store{db}.recentTypes,
 	}
 }

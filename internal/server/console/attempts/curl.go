@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
+	"github.com/surehook/surehook/internal/server/console/kit/shell"
 )
 
 // The environment variables that a command takes its secrets from.
@@ -46,7 +47,7 @@ func curlCommand(r *httpMessage, e display.Endpoint) command {
 	for _, h := range secondaryLayout(r, e) {
 		s.header(h, secondaryVariable)
 	}
-	url := shellWord(r.URL)
+	url := shell.Word(r.URL)
 	var b strings.Builder
 	b.WriteString("(\n" + s.variables())
 	if s.used["url"] { // a reader who replaces a masked part does it in one place
@@ -59,7 +60,7 @@ func curlCommand(r *httpMessage, e display.Endpoint) command {
 	b.WriteString(s.definitions.String())
 	b.WriteString("body | curl -sS --include --globoff --path-as-is --url " + url + curlTLSOptions(e))
 	if r.Method != http.MethodPost {
-		b.WriteString(" \\\n  --request " + shellWord(r.Method))
+		b.WriteString(" \\\n  --request " + shell.Word(r.Method))
 	}
 	for _, argument := range s.headerArguments(r) {
 		b.WriteString(" \\\n  -H " + argument)
@@ -141,7 +142,7 @@ func (s *script) print(t profiles.Template) string {
 	var commands strings.Builder
 	for _, part := range t {
 		if part.Placeholder == "" {
-			commands.WriteString(printCommand(part.Text))
+			commands.WriteString(shell.PrintCommand(part.Text))
 		} else {
 			commands.WriteString("  printf %s " + s.value(part.Placeholder) + "\n")
 		}
@@ -159,11 +160,11 @@ func (s *script) header(h wire.Header, secret string) {
 	for _, part := range h.Value {
 		text += part.Text
 		if part.Placeholder != "" {
-			argument += optionalWord(text) + s.value(part.Placeholder)
+			argument += shell.OptionalWord(text) + s.value(part.Placeholder)
 			text = ""
 		}
 	}
-	s.headers[strings.ToLower(h.Name)] = argument + optionalWord(text)
+	s.headers[strings.ToLower(h.Name)] = argument + shell.OptionalWord(text)
 }
 
 func (s *script) sign(signature *wire.Signature, secret string) {
@@ -179,7 +180,7 @@ func (s *script) sign(signature *wire.Signature, secret string) {
 	if signature.Encoding == "base64" {
 		encode = "openssl base64 -A"
 	}
-	s.definitions.WriteString("signature" + n + "=$(content" + n + " |\n  openssl dgst " + shellWord("-"+signature.Algorithm) + " " + key + " -binary | " + encode + ")\n")
+	s.definitions.WriteString("signature" + n + "=$(content" + n + " |\n  openssl dgst " + shell.Word("-"+signature.Algorithm) + " " + key + " -binary | " + encode + ")\n")
 }
 
 // decodeKey returns the commands that set $key in hex, or "" if the key is the secret's text.
@@ -208,13 +209,13 @@ func (s *script) headerArguments(r *httpMessage) (arguments []string) {
 		case computed != "":
 			arguments = append(arguments, computed)
 		case h.Value == "":
-			arguments = append(arguments, shellWord(h.Name+";")) // curl omits "Name:"
+			arguments = append(arguments, shell.Word(h.Name+";")) // curl omits "Name:"
 		default:
-			arguments = append(arguments, shellWord(h.Name+": "+h.Value))
+			arguments = append(arguments, shell.Word(h.Name+": "+h.Value))
 		}
 	}
 	for _, name := range omitted {
-		arguments = append(arguments, shellWord(name+":"))
+		arguments = append(arguments, shell.Word(name+":"))
 	}
 	return arguments
 }

@@ -41,7 +41,7 @@ func TestCurlCommandSendsAnyRequestVerbatim(t *testing.T) {
 			command := curlCommand(requestMessage(&history.AttemptRequest{Method: "POST", URL: r.URL + path, Body: body, Recipe: recipe,
 				Headers: slices.Concat(headers, []history.Header{{Name: "X-Empty", Value: ""}, {Name: "Webhook-Timestamp", Value: "1"}, {Name: "Webhook-Signature", Value: "[hidden]"}})}), display.Endpoint{Signature: "v1"}).Text
 			for line := range strings.SplitSeq(command, "\n") {
-				if len(line) >= 1024 || strings.ContainsFunc(line, unprintable) {
+				if len(line) >= 1024 || strings.ContainsFunc(line, func(r rune) bool { return r < ' ' || r > '~' }) {
 					t.Fatalf("unsafe to paste: %q", line)
 				}
 			}

@@ -111,7 +111,7 @@ func (s *signIn) login(w http.ResponseWriter, r *http.Request) {
 		again(http.StatusForbidden, "This API key lacks the read permission, which the console requires.")
 		return
 	case err != nil:
-		s.Refuse(w, r, err)
+		s.RefuseUnchecked(w, r, err)
 		return
 	}
 	s.SetCookie(w, login.Token, login.Lifetime)

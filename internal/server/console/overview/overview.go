@@ -1,11 +1,12 @@
 package overview
 
 import (
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
+	"github.com/surehook/surehook/internal/server/console/kit/verdict"
 	"github.com/surehook/surehook/internal/service/apitypes"
-	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/status"
@@ -19,59 +20,85 @@ func (s totals) Endpoints() int64 {
 	return s.Webhooks.Healthy + s.Webhooks.Failing + s.Webhooks.Paused + s.Webhooks.Disabled
 }
 
-// overviewPage is the data of the console's first page.
+// Healthy leaves out the endpoints that have had no delivery, which the API counts as healthy.
+func (s totals) Healthy() int64 { return s.Webhooks.Healthy - s.Unproven }
+
+// overviewPage is the data of the console's first page. It has only the verdict if Verdict.Deliveries is nil.
 type overviewPage struct {
-	Problems []status.ServerProblem // only for the operator
-	Standing totals
-	Window   charts.Window
-	Chart    *charts.Attempts     // nil: fetched after the page
-	Failing  []display.Endpoint   // a few failing endpoints, followed by disabled ones
-	Letters  []display.DeadLetter // the latest dead letters
+	Verdict   verdict.Card
+	Guide     *guide // nil after the first delivery
+	Standing  totals
+	Window    charts.Window
+	Chart     *charts.Attempts // nil: fetched after the page
+	Attention []troubled
+	Letters   []display.DeadLetter // the latest dead letters
 }
 
-// shownFailing is the number of failing endpoints that the page lists. The totals link to the full lists.
-const shownFailing = 5
+// troubled is an endpoint that needs attention.
+type troubled struct {
+	status.TroubledEndpoint
+	Endpoint *display.Endpoint
+}
 
 func show(v *session.Visit) error {
-	p := overviewPage{Window: charts.WindowOf(v.R.URL.Query().Get("window"))}
-	counts, err := session.Call(v, v.Service.Status.GetOverview, status.GetOverviewRequest{})
+	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	p.Standing = totals(counts)
-	if v.Platform() {
-		problems, err := session.Call(v, v.Service.Status.ListProblems, apitypes.NoInput{})
+	p := overviewPage{Verdict: verdict.Card(current), Window: charts.WindowOf(v.Query("window"))}
+	switch {
+	case current.Deliveries != nil:
+		err = p.load(v, current.Deliveries)
+	case v.Portal(): // it shows no verdict
+		err = surehook.Errorf(surehook.Unavailable, "The overview is unavailable. Try again shortly.")
+	}
+	if err != nil {
+		return err
+	}
+	return v.Show("overview.html", p)
+}
+
+// load adds the sections below the verdict.
+func (p *overviewPage) load(v *session.Visit, d *status.DeliverySummary) error {
+	p.Standing = totals{Webhooks: d.Webhooks, Unproven: d.Unproven, Pending: d.Pending, DeadLetters: d.DeadLetters}
+	if guided(v) && d.Delay == nil && p.Standing.Endpoints() <= mostGuided {
+		g, err := loadGuide(v)
 		if err != nil {
 			return err
 		}
-		p.Problems = problems.Items
+		if !g.Done {
+			p.Guide = g
+		}
 	}
-	if v.R.URL.Query().Get("chart") != "" { // without JavaScript
+	if v.Query("chart") != "" { // without JavaScript
 		c, err := charts.Load(v, "", p.Window)
 		if err != nil {
 			return err
 		}
 		p.Chart = &c
 	}
-	if p.Standing.DeadLetters > 0 {
+	if d.DeadLetters > 0 {
 		l, err := display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: paging.Listing{Limit: 5}})
 		if err != nil {
 			return err
 		}
 		p.Letters = l.Items
 	}
-	for _, state := range []string{"failing", "disabled"} {
-		left := shownFailing - len(p.Failing)
-		if left == 0 || p.Standing.Webhooks.Failing+p.Standing.Webhooks.Disabled == 0 {
-			break
+	found := display.EndpointsByID(v, apitypes.MapSlice(d.Attention, func(t status.TroubledEndpoint) string { return t.WebhookID })...)
+	for _, t := range d.Attention {
+		if e := found[t.WebhookID]; e != nil {
+			p.Attention = append(p.Attention, troubled{t, e})
 		}
-		l, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: left}, State: state})
-		if err != nil {
-			return err
-		}
-		p.Failing = append(p.Failing, l.Items...)
 	}
-	return v.Show("overview.html", p)
+	return nil
+}
+
+func showVerdict(v *session.Visit) error {
+	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
+	if err != nil {
+		return err
+	}
+	return v.Part("overview.html", "verdict", verdict.Card(current))
 }
 
 func showChart(v *session.Visit) error {
@@ -85,5 +112,9 @@ func showChart(v *session.Visit) error {
 
 // TenantIDs lists the tenants that the page names.
 func (p overviewPage) TenantIDs() []string {
-	return append(display.EndpointTenants(p.Failing), display.DeadLetterTenants(p.Letters)...)
+	ids := display.DeadLetterTenants(p.Letters)
+	for _, t := range p.Attention {
+		ids = append(ids, string(t.TenantID))
+	}
+	return ids
 }

@@ -1,4 +1,5 @@
-// Package overview shows the first page: counts, a chart and the endpoints that need attention.
+// Package overview shows the first page: the verdict, the endpoints that need attention, counts and a chart.
+// Until the first delivery, it has a guide.
 package overview
 
 import (
@@ -16,4 +17,8 @@ func Register(s *session.Site, streams *Streams) {
 	s.Get("/{$}", show)
 	s.Get("/live", streams.stream)
 	s.Get("/chart", showChart)
+	if !s.Portal() {
+		s.Get("/status", showVerdict)
+		s.Get("/guide", refreshGuide)
+	}
 }

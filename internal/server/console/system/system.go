@@ -4,16 +4,17 @@ import (
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
+	"github.com/surehook/surehook/internal/server/console/kit/verdict"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/status"
 )
 
 // page is what runs here.
 type page struct {
-	Status status.SystemStatus
-	Nodes  []status.NodeView
-	Busy   []busyQueue
-	Email  status.EmailFailures
+	Verdict verdict.Card
+	Status  status.SystemStatus
+	Busy    []busyQueue
+	Email   status.EmailFailures
 }
 
 // busyQueue is one of this node's busiest endpoint queues.
@@ -23,11 +24,14 @@ type busyQueue struct {
 }
 
 func show(v *session.Visit) error {
-	system, err := session.Call(v, v.Service.Status.GetSystemStatus, apitypes.NoInput{})
+	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
-	nodes, err := session.Call(v, v.Service.Status.ListNodes, apitypes.NoInput{})
+	if v.Platform() && current.Deliveries == nil { // the other reads would fail too
+		return v.Show("system.html", page{Verdict: verdict.Card(current)})
+	}
+	system, err := session.Call(v, v.Service.Status.GetSystemStatus, apitypes.NoInput{})
 	if err != nil {
 		return err
 	}
@@ -44,7 +48,7 @@ func show(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	p := page{Status: system, Nodes: nodes.Items, Email: email}
+	p := page{Verdict: verdict.Card(current), Status: system, Email: email}
 	for _, l := range lanes.Items {
 		p.Busy = append(p.Busy, busyQueue{l, names[string(l.WebhookID)]})
 	}

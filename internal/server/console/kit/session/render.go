@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
+	"github.com/surehook/surehook/internal/server/console/kit/verdict"
 	"github.com/surehook/surehook/internal/server/httperror"
 )
 
@@ -127,6 +128,8 @@ type errorPage struct {
 	RequestID string
 	Kept      *kept // the submitted form, if it can be submitted again
 	SignIn    bool  // the user must sign in before submitting it
+
+	Verdict *verdict.Card // set if the store is unavailable
 }
 
 // fail responds with an error.

@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -42,6 +43,9 @@ type Settings struct {
 	Theme   theme.Theme
 	Retain  time.Duration // the default retention of events; 0 for no limit
 	Refresh time.Duration // how often an open page redraws its chart
+
+	// API is the address of the API if the console has its own, and otherwise nil.
+	API *net.TCPAddr
 
 	Proxies         []netip.Prefix // networks whose X-Forwarded-For is trusted
 	SourceAddresses []netip.Prefix // listed on the event type pages

@@ -32,9 +32,7 @@ func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	}
 	if surehook.CodeOf(err) != surehook.Unauthorized {
-		p := s.describe(err)
-		p.Kept = s.keep(r)
-		s.Render(w, r, p.Status, "error.html", p)
+		s.RefuseUnchecked(w, r, err)
 		return
 	}
 	if r.Header.Get("HX-Request") != "" || strings.HasSuffix(r.URL.Path, "/live") {

@@ -58,6 +58,9 @@ func (v *Visit) Allows(f access.Feature) bool { return v.caller.Allows(f) }
 // Platform reports whether the session sees all tenants and partners.
 func (v *Visit) Platform() bool { return v.Key.Tenant == "" && v.Key.Partner == "" }
 
+// Admin reports whether the session may administer the platform.
+func (v *Visit) Admin() bool { return v.Platform() && v.May(surehook.PermAdmin) }
+
 // Redirect leads to a page of this site.
 func (v *Visit) Redirect(path string) error {
 	http.Redirect(v.W, v.R, v.LinkBase(v.R)+path, http.StatusSeeOther)

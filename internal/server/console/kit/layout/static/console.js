@@ -103,6 +103,17 @@
     for (const f of document.querySelectorAll("form[data-sent]")) { delete f.dataset.sent; f.removeAttribute("aria-busy"); }
   });
 
+  // An open page must not keep saying "healthy" after its server has stopped. A proxy then responds with 502 to 504.
+  function unanswered(e) {
+    const verdict = e.target.closest(".verdict");
+    const status = e.detail.xhr.status; // 0 without a response
+    if (!verdict || (status > 0 && status < 500)) return;
+    verdict.classList.replace("good", "bad");
+    verdict.querySelector("h2").textContent = "The server does not respond. The figures below are out of date.";
+  }
+  document.addEventListener("htmx:sendError", unanswered);
+  document.addEventListener("htmx:responseError", unanswered);
+
   document.documentElement.classList.add("js");
   function start() {
     followAnchor();
@@ -110,10 +121,10 @@
     filters();
     const go = document.querySelector("form[data-submit]");
     if (go) go.requestSubmit();
-    // A chart isn't drawn anew while it is read, by table or keyboard, or nobody sees it.
+    // A chart or the verdict isn't drawn anew while it is read, by table or keyboard, or nobody sees it.
     document.body.addEventListener("htmx:beforeRequest", function (e) {
       if (!e.target.matches(".anew")) return;
-      const chart = e.target.closest(".charts");
+      const chart = e.target.closest(".charts, .verdict");
       if (document.hidden || chart.contains(document.activeElement) || chart.querySelector("details[open]")) e.preventDefault();
     });
   }

@@ -1,7 +1,9 @@
-package attempts
+// Package shell quotes text for the commands that pages offer to copy.
+package shell
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,8 +12,8 @@ import (
 // line limit of common terminals.
 const textChunk = 192
 
-// printCommand returns an indented command that writes any bytes.
-func printCommand(text string) string {
+// PrintCommand returns an indented command that writes any bytes.
+func PrintCommand(text string) string {
 	if text == "" {
 		return "  printf %b ''\n"
 	}
@@ -22,20 +24,30 @@ func printCommand(text string) string {
 	return "  printf %b " + strings.Join(arguments, " \\\n    ") + "\n"
 }
 
-// optionalWord is shellWord for a part of an argument, which may be empty.
-func optionalWord(s string) string {
+// OptionalWord is Word for a part of an argument, which may be empty.
+func OptionalWord(s string) string {
 	if s == "" {
 		return ""
 	}
-	return shellWord(s)
+	return Word(s)
 }
 
 func unprintable(r rune) bool { return r < ' ' || r > '~' }
 
 func singleQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// shellWord quotes a URL or header as one argument.
-func shellWord(s string) string {
+var plain = regexp.MustCompile(`^[\w.:/@-]+$`)
+
+// Arg is Word for a command that people read. It quotes only what needs it.
+func Arg(s string) string {
+	if plain.MatchString(s) {
+		return s
+	}
+	return Word(s)
+}
+
+// Word quotes a URL or header as one argument.
+func Word(s string) string {
 	if strings.ContainsFunc(s, unprintable) {
 		// Interactive shells may expand history within the double quotes.
 		return `"$(printf %b ` + strings.ReplaceAll(printfArgument(s), "!", `\0041`) + `)"`

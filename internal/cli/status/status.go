@@ -1,0 +1,59 @@
+// Package status has the command that says whether Surehook is healthy.
+package status
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
+)
+
+// Cmd returns the status command.
+func Cmd(c *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "status",
+		Short: "Say whether Surehook is healthy, and what needs attention",
+		Long: `Say whether Surehook is healthy, and list each problem with its remedy. Then show the
+delay from publishing to delivery, the backlog, the sources and the nodes. Failing
+receivers are listed apart, and do not make Surehook unhealthy. A tenant's key sees only
+that tenant's endpoints and deliveries.
+
+The exit code is 0 if Surehook is healthy, 1 if it is not, and 5 if the server does not
+respond.`,
+		Example: "  surehook status\n  surehook status --json",
+		Args:    kit.Exactly(),
+		RunE:    c.Through(func(ctx context.Context, api *client.Client, _ []string) error { return run(ctx, c, api) }),
+	}
+}
+
+func run(ctx context.Context, c *kit.CLI, api *client.Client) error {
+	status, err := api.Status(ctx)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+		return explainNotFound(c, err)
+	}
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		err = c.Out.Value(status)
+	} else {
+		err = report(c.Out, status)
+	}
+	if err == nil && !status.Healthy {
+		return kit.ErrSilent
+	}
+	return err
+}
+
+// explainNotFound adds a hint, unless the server's URL is visibly wrong.
+func explainNotFound(c *kit.CLI, err error) error {
+	err = c.Explain(err)
+	if e, ok := errors.AsType[*kit.ExitError](err); ok && e.Hint == "" {
+		e.Hint = "status needs a server of release 1.3 or later that serves the API; surehook healthcheck works with any node"
+	}
+	return err
+}
