@@ -24,10 +24,15 @@ import (
 func init() {
 	huma.ValidateStrictCasing = true
 	huma.DefaultArrayNullable = false
-	huma.NewError = humaError
+	huma.NewError = func(status int, detail string, errs ...error) huma.StatusError {
+		return humaError(nil, status, detail, errs...)
+	}
 	huma.NewErrorWithContext = func(ctx huma.Context, status int, detail string, errs ...error) huma.StatusError {
-		err := humaError(status, detail, errs...)
-		if p, ok := err.(*Problem); ok && ctx != nil {
+		if ctx == nil {
+			return huma.NewError(status, detail, errs...)
+		}
+		err := humaError(ctx.Operation(), status, detail, errs...)
+		if p, ok := err.(*Problem); ok {
 			p.RequestID = requestID(ctx.Context())
 		}
 		return err

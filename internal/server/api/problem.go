@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/httperror"
 )
 
@@ -35,15 +36,15 @@ func (s *server) fail(w http.ResponseWriter, requestID string, err error) {
 }
 
 // humaError stands in for huma's own errors: a request that doesn't fit the
-// document. Its details hold the refused values; they stop here.
-func humaError(status int, detail string, errs ...error) huma.StatusError {
+// document. Its details hold the refused values; they stop here. documented may be nil.
+func humaError(documented *huma.Operation, status int, detail string, errs ...error) huma.StatusError {
 	switch status {
 	case http.StatusUnsupportedMediaType:
 		return httperror.New(httperror.CodeMedia, "unsupported content type; send Content-Type: application/json", nil)
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		fields := make([]surehook.FieldError, 0, len(errs))
 		for _, e := range errs {
-			fields = append(fields, fieldError(e))
+			fields = append(fields, fieldError(documented, e))
 		}
 		if len(fields) == 0 {
 			fields = []surehook.FieldError{{Path: "body", Message: "is required"}}
@@ -63,7 +64,7 @@ const (
 )
 
 // fieldError turns huma's location into the name that the caller wrote.
-func fieldError(err error) surehook.FieldError {
+func fieldError(documented *huma.Operation, err error) surehook.FieldError {
 	d, ok := err.(huma.ErrorDetailer)
 	if !ok {
 		return surehook.FieldError{Path: "body", Message: "is not valid"}
@@ -88,7 +89,7 @@ func fieldError(err error) surehook.FieldError {
 	}
 	switch {
 	case message == "unexpected property":
-		message = "is not a known field"
+		message = "is not a known field" + parse.DidYouMean(likelyField(documented, detail.Location))
 	case strings.HasPrefix(message, "required "):
 		message = "is required"
 	case message == validation.MsgExpectedMatchExactlyOneSchema: // one field alone has several forms

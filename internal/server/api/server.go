@@ -146,7 +146,7 @@ func (s *server) config() huma.Config {
 	c.Info.Description = "Publish events, manage the endpoints that receive them, and inspect deliveries. Errors are RFC 9457 problem details with a stable `code`. Only malformed HTTP requests get a plain-text error."
 	c.Tags = tags
 	c.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
-	c.OnAddOperation = append(c.OnAddOperation, reference.RecordOrder(), describeOperation)
+	c.OnAddOperation = append(c.OnAddOperation, reference.RecordOrder(), describeOperation, attachSchemas)
 	c.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	c.DefaultFormat = "application/json"
 	c.DocsPath, c.SchemasPath, c.OpenAPIPath = "", "", "" // pages.go has ours
@@ -222,6 +222,10 @@ func (s *server) unrouted(w http.ResponseWriter, r *http.Request, id string) {
 	if len(allowed) > 0 {
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		s.fail(w, id, surehook.Errorf(httperror.CodeMethod, "method not allowed; this path supports %s", strings.Join(allowed, ", ")))
+		return
+	}
+	if likely := s.routes.likelyPath(r.URL.Path); likely != "" {
+		s.fail(w, id, surehook.Errorf(surehook.NotFound, "unknown path; did you mean %s? See /docs for the API reference", likely))
 		return
 	}
 	s.fail(w, id, surehook.Errorf(surehook.NotFound, "unknown path; see /docs for the API reference"))

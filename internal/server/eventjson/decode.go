@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -202,7 +204,10 @@ func unquote(raw []byte) (string, bool) {
 }
 
 // decoder gathers what is wrong with one event.
-type decoder struct{ accept.FieldErrors }
+type decoder struct {
+	accept.FieldErrors
+	unknownFields int
+}
 
 // event decodes the fields of design's POST /v1/events. A syntax error is
 // returned; everything else is gathered.
@@ -218,7 +223,7 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 		bit, ok := eventFields[name]
 		switch {
 		case !ok:
-			d.Refuse(name, "is not a known field")
+			d.refuseUnknown(name, eventFieldNames)
 			return nil
 		case name == "traceparent":
 			trace.add(d, v)
@@ -240,6 +245,20 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 
 var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512,
 	"webhook_ids": 1024, "traceparent": 2048}
+
+var eventFieldNames = slices.Sorted(maps.Keys(eventFields))
+
+// refuseUnknown refuses a field, and names the known field that it probably means. Only the first
+// few get a suggestion, because a body can have any number of unknown fields.
+func (d *decoder) refuseUnknown(name string, known []string) {
+	const mostSuggestions = 3
+	message := "is not a known field"
+	d.unknownFields++
+	if d.unknownFields <= mostSuggestions {
+		message += parse.DidYouMean(parse.Suggest(name, known))
+	}
+	d.Refuse(name, message)
+}
 
 func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 	if name == "data" {
@@ -359,7 +378,7 @@ func Batch(body []byte) ([][]byte, error) {
 	err := s.members(func(name string, v []byte) error {
 		switch {
 		case name != "events":
-			d.Refuse(name, "is not a known field")
+			d.refuseUnknown(name, []string{"events"})
 		case out != nil:
 			d.Refuse(name, "appears more than once")
 		case v[0] != '[':

@@ -22,14 +22,14 @@ const Overhead = 64 << 10
 // Decode reads the body of POST /v1/events. The event's data points into body. prefix
 // goes before the paths of invalid fields.
 func Decode(body []byte, prefix string, ev *surehook.Event) error {
-	d := decoder{accept.FieldErrors{Prefix: prefix}}
+	d := decoder{FieldErrors: accept.FieldErrors{Prefix: prefix}}
 	return d.result(d.event(body, ev))
 }
 
 // DecodeStructured reads a CloudEvent in JSON. It works on a copy of the event, because
 // its decoder moves the event to the heap, and callers of Decode should not pay for that.
 func DecodeStructured(body []byte, prefix string, ev *surehook.Event) error {
-	d := decoder{accept.FieldErrors{Prefix: prefix}}
+	d := decoder{FieldErrors: accept.FieldErrors{Prefix: prefix}}
 	decoded := *ev
 	syntax := d.cloudEvent(body, &decoded)
 	*ev = decoded
