@@ -13,7 +13,7 @@ func (c *Principal) Authorize(access operation.Access) error {
 		return c.missingPermission(access)
 	}
 	if c.narrowestScope() < access.Scope {
-		return &PermissionError{Scope: "platform"}
+		return &PermissionError{Scope: "platform", admitsPartners: access.Scope == operation.PartnerScope}
 	}
 	return nil
 }

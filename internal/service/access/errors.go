@@ -15,11 +15,16 @@ type PermissionError struct {
 	capability  string // the capability that an app token lacks
 	alternative string // a narrow permission that would also do
 	hasCustom   bool   // the key has a custom permission of that name
+
+	admitsPartners bool // a partner key would do, although Scope names only the platform
 }
 
 const maxNamedTypes = 10
 
 func (e *PermissionError) Error() string {
+	if e.admitsPartners {
+		return "this operation requires a platform or partner API key, not a tenant key"
+	}
 	if e.Scope != "" {
 		return "this operation requires a platform API key, not a tenant or partner key"
 	}
