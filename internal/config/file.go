@@ -8,6 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
@@ -41,7 +42,7 @@ func (l *loader) readFile() error {
 		at := fmt.Sprintf("%s line %d", l.File, key.Line)
 		switch o, known := option(key.Value); {
 		case !known:
-			l.refuse(key.Value, at, "unknown setting "+key.Value+didYouMean(closest(key.Value).Name))
+			l.refuse(key.Value, at, "unknown setting "+key.Value+parse.DidYouMean(closest(key.Value).Name))
 		case o.EnvOnly:
 			l.refuse(o.Name, at, o.Name+" cannot be set in a file; set "+o.Env+" in the environment")
 		case seen[o.Name] != 0:

@@ -80,7 +80,7 @@ func Load(src Source) (Config, error) {
 		l.addOutboxSource(&c)
 	}
 	for _, name := range l.unknown {
-		l.warn("%s is not a setting and is ignored%s", name, didYouMean(closestVariable(name)))
+		l.warn("%s is not a setting and is ignored%s", name, parse.DidYouMean(closestVariable(name)))
 	}
 	for _, p := range together(&c) {
 		if !slices.ContainsFunc(l.problems, func(earlier Problem) bool { return earlier.Option == p.Option }) {

@@ -21,6 +21,14 @@ var synonyms = map[string]string{
 	"db": "database", "dburl": "database", "dsn": "database", "dbdsn": "database", "postgresurl": "database", "apikey": "admin-key", "baseurl": "public-url",
 }
 
+// Synonym returns the setting that other servers call name, or "".
+func Synonym(name string) string { return synonyms[squash(name)] }
+
+// squash returns a name in lower case, without separators.
+func squash(name string) string {
+	return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(name))
+}
+
 func option(name string) (Option, bool) {
 	if i := slices.IndexFunc(table, func(o Option) bool { return o.Name == name }); i >= 0 {
 		return table[i], true
@@ -30,11 +38,10 @@ func option(name string) (Option, bool) {
 
 // closest returns the setting that an unknown name most likely means, or the zero Option.
 func closest(name string) Option {
-	squash := strings.NewReplacer("-", "", "_", "").Replace
-	name = squash(strings.ToLower(name))
-	if o, ok := option(synonyms[name]); ok {
+	if o, ok := option(Synonym(name)); ok {
 		return o
 	}
+	name = squash(name)
 	names := make([]string, len(table))
 	for i, o := range table {
 		names[i] = squash(o.Name)
@@ -60,11 +67,4 @@ func closestVariable(name string) string {
 		return "SUREHOOK_CONFIG"
 	}
 	return parse.Closest(name, commandVariables)
-}
-
-func didYouMean(name string) string {
-	if name == "" {
-		return ""
-	}
-	return "; did you mean " + name + "?"
 }

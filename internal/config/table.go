@@ -152,7 +152,7 @@ var options = []Option{
 			}
 			return err
 		}},
-	{Name: "sentinel-queue", Default: "0", Value: "n", Help: "maximum pending deliveries per webhook sentinel, above which the oldest become dead letters; 0: unlimited",
+	{Name: "sentinel-queue", Default: "0", Value: "n", Help: "maximum pending deliveries per webhook sentinel, above which the oldest become failed deliveries; 0: unlimited",
 		set: func(c *Config, v string) (err error) { c.SentinelQueue, err = number(v, 0, 100_000_000); return err }},
 	{Name: "mcp-user-subscriptions", Default: "100", Value: "n", Help: "maximum live MCP subscriptions for each forwarded user and each API key; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.MCPPerUser, err = webhooks(v); return err }},
@@ -162,9 +162,9 @@ var options = []Option{
 			return err
 		}},
 
-	{Name: "inbox-events", Default: "100000", Value: "n", Help: "maximum events in a pull endpoint's or session's inbox, above which the oldest become dead letters; -1: unlimited",
+	{Name: "inbox-events", Default: "100000", Value: "n", Help: "maximum events in a pull endpoint's or session's inbox, above which the oldest become failed deliveries; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.InboxEvents, err = inboxEvents(v); return err }},
-	{Name: "inbox-bytes", Default: "256MiB", Value: "size", Help: "maximum event data in an inbox, above which the oldest events become dead letters",
+	{Name: "inbox-bytes", Default: "256MiB", Value: "size", Help: "maximum event data in an inbox, above which the oldest events become failed deliveries",
 		set: func(c *Config, v string) (err error) { c.InboxBytes, err = size(v, 1<<20, 1<<40); return err }},
 	{Name: "session-idle", Default: "1h", Value: "duration", Help: "time without a pull after which a session ends and its unread events are no longer delivered",
 		set: func(c *Config, v string) (err error) {
@@ -200,7 +200,7 @@ var options = []Option{
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "SQLite: disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure. PostgreSQL ignores it",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
-	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and dead letters, from 2d to 36500d; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
+	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and failed deliveries, from 2d to 36500d; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
 	{Name: "audit-retain", Default: "0", Value: "duration", Help: "retention of the audit log, from 1d to 36500d; 0: forever",
 		set: func(c *Config, v string) (err error) { c.AuditRetain, err = auditRetention(v); return err }},
