@@ -9,7 +9,8 @@
 // by the command that makes it.
 //
 // This package only assembles the program: commands.go lists the commands, and flags.go
-// and empty.go apply the rules that hold for every flag. Each group of commands has its own
+// and empty.go apply the rules that hold for every flag. help.go prints the help, and suggest.go
+// corrects misspelled names. Each group of commands has its own
 // package, and shares streams, output and errors with the others through package kit.
 // The main job's groups are events, endpoints, deliveries, eventtypes, tenants and access.
 // They import none of the other groups.
@@ -20,6 +21,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,7 +39,8 @@ type Env = kit.Env
 
 // Process is the real one.
 func Process() Env {
-	return Env{Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+	width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 unless it is a terminal
+	return Env{Width: width, Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		StdinTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		StdoutTerminal: term.IsTerminal(int(os.Stdout.Fd())), StderrTerminal: term.IsTerminal(int(os.Stderr.Fd()))}
 }
@@ -54,7 +57,7 @@ func Main(ctx context.Context, env Env) int {
 	if err == nil {
 		return kit.ExitOK
 	}
-	return report(c, ran, err)
+	return report(c, ran, suggestCommand(root, err))
 }
 
 // report says what went wrong, and what to do next.
@@ -62,7 +65,7 @@ func report(c *kit.CLI, ran *cobra.Command, err error) int {
 	code, hint := kit.ExitFailed, ""
 	if e, ok := errors.AsType[*kit.ExitError](err); ok {
 		code, hint = e.Code, e.Hint
-	} else if strings.HasPrefix(err.Error(), "unknown command") || strings.HasPrefix(err.Error(), "required flag") || strings.HasPrefix(err.Error(), "if any flags in the group") {
+	} else if strings.HasPrefix(err.Error(), "required flag") || strings.HasPrefix(err.Error(), "if any flags in the group") {
 		code = kit.ExitUsage // cobra's own errors carry no code
 	}
 	if errors.Is(err, kit.ErrSilent) && err.Error() == "" {
@@ -85,10 +88,8 @@ func root(c *kit.CLI) *cobra.Command {
 		Short: "Send signed webhooks with durable storage and retries",
 		Long: `Surehook sends signed webhooks and retries failed deliveries.
 
-  surehook demo     run a self-contained demo
-  surehook serve    run a server
-
-API commands read the server's URL from SUREHOOK_URL and the API key from SUREHOOK_KEY.
+API commands, including endpoints and events, read the server's URL from SUREHOOK_URL and
+the API key from SUREHOOK_KEY. The server prints an admin key at its first start.
 
 With --json, standard output contains one JSON value per line, and an empty list prints
 nothing. Errors and warnings are always plain text on standard error.
@@ -96,7 +97,7 @@ nothing. Errors and warnings are always plain text on standard error.
 Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 4 denied (API key, SSRF guard check or signature); 5 unavailable; 6 drift (apply --dry-run);
 7 a change needs --allow-breaking or --allow-old-secrets.`,
-		SilenceErrors: true, SilenceUsage: true,
+		SilenceErrors: true, SilenceUsage: true, DisableSuggestions: true,
 		PersistentPreRunE: func(cc *cobra.Command, args []string) error {
 			c.Out = c.Output()
 			if c.JSON && cc.HasParent() && cc.Parent().Name() == "completion" {
@@ -112,10 +113,14 @@ Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 		},
 	}
 	root.Flags().BoolVar(&showVersion, "version", false, "print the version")
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return kit.Usage("%s", err) })
+	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().BoolVar(&c.JSON, "json", false, "print one JSON value per line")
-	root.AddGroup(&cobra.Group{ID: "run", Title: "Server commands:"}, &cobra.Group{ID: "client", Title: "API commands (SUREHOOK_URL, SUREHOOK_KEY):"},
-		&cobra.Group{ID: "tools", Title: "Tools:"})
+	root.SetHelpFunc(func(cc *cobra.Command, _ []string) { printHelp(c, cc) })
+	root.AddGroup(
+		&cobra.Group{ID: "first", Title: "Start here"},
+		&cobra.Group{ID: "client", Title: "API commands"},
+		&cobra.Group{ID: "run", Title: "Server commands"},
+		&cobra.Group{ID: "tools", Title: "Tools"})
 	add(root, "run", serverCmds(c)...)
 	add(root, "client", clientCmds(c)...)
 	add(root, "tools", toolCmds(c)...)
@@ -128,6 +133,9 @@ Exit codes: 0 success; 1 failure; 2 usage error or invalid request; 3 not found;
 func add(root *cobra.Command, group string, cmds ...*cobra.Command) {
 	for _, sub := range cmds {
 		sub.GroupID = group
+		if slices.Contains(firstCommands, sub.Name()) {
+			sub.GroupID = "first"
+		}
 		root.AddCommand(sub)
 	}
 }

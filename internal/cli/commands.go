@@ -21,6 +21,12 @@ import (
 	"github.com/surehook/surehook/internal/cli/tenants"
 )
 
+// firstCommands are the commands that a new user needs. The help lists them first, in this order.
+var firstCommands = []string{"demo", "serve", "endpoints", "events", "listen"}
+
+// dailyCommands lead their groups in the help. The other commands follow alphabetically.
+var dailyCommands = []string{"status", "deliveries", "dead-letters", "tenants", "keys"}
+
 // serverCmds lists the commands that run a server or work on its store.
 func serverCmds(c *kit.CLI) []*cobra.Command {
 	return []*cobra.Command{

@@ -15,7 +15,7 @@ import (
 )
 
 // trimmedFlags hold an identifier or an address, so white space around them is accidental.
-var trimmedFlags = []string{"tenant", "partner", "identity", "webhook", "event", "session", "type", "server", "forward", "addr", "http"}
+var trimmedFlags = []string{"tenant", "partner", "identity", "endpoint", "event", "session", "type", "server", "forward", "addr", "http"}
 
 var zeroPadded = regexp.MustCompile(`^0+(\d+)$`)
 
@@ -33,7 +33,7 @@ func wrapFlags(cc *cobra.Command) {
 		if _, done := f.Value.(*flagValue); done || f.NoOptDefVal != "" {
 			return
 		}
-		// pflag chooses the defaults to omit from the help by the value's Go type.
+		// The help omits an empty default.
 		if f.DefValue == "[]" || f.DefValue == "0s" {
 			f.DefValue = ""
 		} else if f.Value.Type() == "duration" {

@@ -25,7 +25,8 @@ key that made each change. Requires a platform key with the admin permission.`,
 			if tenant != "" {
 				none = "no audit log entries for this tenant"
 			}
-			return kit.List(c, api.AuditLog(ctx, tenant, client.Page{Limit: limit}), kit.Listing[client.AuditEntry]{Limit: limit, None: none,
+			return kit.List(c, api.AuditLog(ctx, tenant, client.Page{Limit: kit.PageSize(limit)}), kit.Listing[client.AuditEntry]{Limit: limit, None: none,
+				Fit:  kit.Fit{Below: "DETAILS", Omit: []string{"TENANT"}},
 				Head: []string{"TIME", "ACTOR", "ACTION", "TARGET", "TENANT", "DETAILS"}, Row: func(e client.AuditEntry) []kit.Cell {
 					return []kit.Cell{kit.Stamp(&e.At), kit.Text(e.Actor), kit.Text(e.Action), kit.Text(kit.Printable(e.Target)), kit.Optional(kit.Deref(e.TenantID)), kit.Optional(kit.PrintableJSON(e.Details))}
 				}})

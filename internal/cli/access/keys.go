@@ -41,6 +41,7 @@ func KeysCmd(c *kit.CLI) *cobra.Command {
 		Use: "list", Short: "List API keys", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			return kit.List(c, api.Keys(ctx), kit.Listing[client.Key]{None: "no keys",
+				Fit:  kit.Fit{Omit: []string{"CREATED", "ENDS IN", "LAST USED"}, Shorten: []string{"NAME", "PERMISSIONS"}},
 				Head: []string{"ID", "NAME", "ENDS IN", "TENANT", "PARTNER", "PERMISSIONS", "CREATED", "LAST USED", "REVOKED"}, Row: func(k client.Key) []kit.Cell {
 					return []kit.Cell{kit.Text(k.ID), kit.Optional(kit.Printable(k.Name)), kit.Text(k.Hint), kit.Optional(kit.Deref(k.TenantID)), kit.Optional(kit.Deref(k.PartnerID)), kit.Text(strings.Join(k.Permissions, ",")),
 						kit.Stamp(&k.CreatedAt), kit.Stamp(k.LastUsedAt), kit.Stamp(k.RevokedAt)}

@@ -118,7 +118,7 @@ func sentinel(c *kit.CLI, s client.Sentinel) error {
 	}
 	return c.Out.Fields("id", s.ID, "status", s.Status, "watches", strings.Join(match, "; "), "until", until(s.Until), "target", target(s.Target), "urgency", s.Target.Urgency, "provider", s.Provider,
 		"group", kit.Printable(s.Group), "label", kit.Printable(s.Label), "events", strconv.FormatInt(s.EventCount, 10), "last event", millis(s.LastEventTs), "last error", kit.Printable(s.LastError),
-		"deliveries", delivered(s.DeliveryStatus), "created", millis(s.CreatedTs))
+		"deliveries", delivered(c, s.DeliveryStatus), "created", millis(s.CreatedTs))
 }
 
 func until(u client.SentinelUntil) string {
@@ -138,11 +138,11 @@ func target(t client.SentinelTarget) string {
 	return t.Kind + " " + kit.Printable(t.URL)
 }
 
-func delivered(d *client.SentinelDelivered) string {
+func delivered(c *kit.CLI, d *client.SentinelDelivered) string {
 	if d == nil {
 		return ""
 	}
-	out := fmt.Sprintf("%d pending, %d dead, last %s", d.Active, d.Dead, d.LastStatus)
+	out := fmt.Sprintf("%d pending, %d %s, last %s", d.Active, d.Dead, c.Out.Wording("dead", "failed"), d.LastStatus)
 	if d.LastError != "" {
 		out += ": " + kit.Printable(d.LastError)
 	}
@@ -163,8 +163,9 @@ func sentinelListCmd(c *kit.CLI) *cobra.Command {
 	cc := &cobra.Command{
 		Use: "list", Short: "List sentinels, newest first", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
-			f.Limit = limit
+			f.Limit = kit.PageSize(limit)
 			return kit.List(c, api.Sentinels(ctx, f), kit.Listing[client.Sentinel]{Limit: limit, None: "no sentinels; create one with surehook sentinel watch",
+				Fit:  kit.Fit{Omit: []string{"PROVIDER", "UNTIL", "EVENTS"}, Shorten: []string{"TARGET", "WATCHES"}},
 				Head: []string{"ID", "STATUS", "UNTIL", "EVENTS", "PROVIDER", "TARGET", "WATCHES"}, Row: func(s client.Sentinel) []kit.Cell {
 					return []kit.Cell{kit.Text(s.ID), kit.State(s.Status), kit.Text(until(s.Until)), kit.Count(s.EventCount), kit.Text(s.Provider), kit.Text(target(s.Target)), kit.Text(kit.Printable(watchSummary(s)))}
 				}})
@@ -252,7 +253,7 @@ func sentinelProvidersCmd(c *kit.CLI) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return kit.List(c, kit.Each(all), kit.Listing[client.SentinelProvider]{None: "no providers", Head: []string{"NAME", "READY", "REASON"}, Row: func(p client.SentinelProvider) []kit.Cell {
+			return kit.List(c, kit.Each(all), kit.Listing[client.SentinelProvider]{None: "no providers", Fit: kit.Fit{Below: "REASON"}, Head: []string{"NAME", "READY", "REASON"}, Row: func(p client.SentinelProvider) []kit.Cell {
 				return []kit.Cell{kit.Text(p.Slug), kit.Text(yesNo(p.Ready)), kit.Optional(kit.Printable(p.Reason))}
 			}})
 		}),

@@ -40,6 +40,7 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				}
 			}
 			return kit.List(c, rows, kit.Listing[client.Profile]{None: "no custom profiles; add one with surehook profiles put",
+				Fit:  kit.Fit{Shorten: []string{"SIGNATURES"}},
 				Head: []string{"NAME", "DEFAULT", "ENVELOPE", "SIGNATURES", "UPDATED"}, Row: profileRow})
 		}),
 	}

@@ -16,6 +16,7 @@ import (
 func EndpointAttemptsCmd(c *kit.CLI) *cobra.Command {
 	var f client.AttemptFilter
 	var since, until kit.When
+	var limit int
 	cc := &cobra.Command{
 		Use: "attempts ID", Short: "List an endpoint's attempts, newest first", Args: kit.Exactly("ID"),
 		Long: `List an endpoint's attempts, newest first. To see an attempt's request and response,
@@ -28,16 +29,17 @@ pass its EVENT and ID columns to surehook events attempt.`,
 				}
 			}
 			f.Since, f.Until = since.Time, until.Time
+			f.Limit = kit.PageSize(limit)
 			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + args[0]
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
-			return kit.List(c, api.SearchAttempts(ctx, args[0], f), AttemptListing(f.Limit, none))
+			return kit.List(c, api.SearchAttempts(ctx, args[0], f), AttemptListing(limit, "ENDPOINT", none))
 		}),
 	}
 	fl := cc.Flags()
-	fl.StringVar(&f.Outcome, "outcome", "", "filter by outcome: succeeded, or failed (includes dead)")
-	fl.StringVar(&f.Status, "status", "", "filter by status: succeeded, failed (retry scheduled) or dead (final failure)")
+	fl.StringVar(&f.Outcome, "outcome", "", "filter by outcome: succeeded or failed")
+	fl.StringVar(&f.Status, "status", "", "filter by status: succeeded, failed (a failed attempt that left retries) or dead (the final attempt of a failed delivery)")
 	fl.StringVar(&f.Error, "error", "", "filter by error code, such as timeout or status_5xx")
 	fl.IntVar(&f.HTTPStatus, "http-status", 0, "filter by the response's HTTP status")
 	fl.StringVar(&f.EventType, "type", "", "filter by event type or prefix, such as order.*")
@@ -47,8 +49,23 @@ pass its EVENT and ID columns to surehook events attempt.`,
 	fl.Var(&until, "until", "attempted before this time, date or duration ago")
 	kit.Offer(cc, "outcome", "succeeded", "failed")
 	kit.Offer(cc, "status", "succeeded", "failed", "dead")
-	kit.LimitFlag(cc, &f.Limit, 50)
+	kit.LimitFlag(cc, &limit, 50)
 	return cc
+}
+
+// LastError describes an endpoint's latest failed attempt. It returns "" if none can be read.
+func LastError(ctx context.Context, api *client.Client, endpoint string) string {
+	for a, err := range api.SearchAttempts(ctx, endpoint, client.AttemptFilter{Outcome: "failed", Page: client.Page{Limit: 1}}) {
+		if err != nil {
+			return ""
+		}
+		cause := cmp.Or(kit.Deref(a.Message), kit.Deref(a.Error))
+		if a.HTTPStatus != 0 {
+			cause = "HTTP " + strconv.Itoa(a.HTTPStatus)
+		}
+		return fmt.Sprintf("%s, at %s\nsurehook events attempt %s %s", cause, kit.Moment(a.CreatedAt), a.EventID, a.ID)
+	}
+	return ""
 }
 
 // EventAttemptCmd returns the events attempt command.
@@ -72,7 +89,7 @@ Find attempt IDs with surehook endpoints attempts or surehook events get --attem
 				return c.Out.Value(a)
 			}
 			return c.Out.Fields("id", a.ID, "event", a.EventID, "endpoint", a.WebhookID, "attempt", strconv.Itoa(a.Attempt.Attempt),
-				"time", kit.Moment(a.CreatedAt), "result", a.Status, "error", kit.Deref(a.Error), "message", kit.Deref(a.Message),
+				"time", kit.Moment(a.CreatedAt), "result", c.Out.Wording(a.Status, cmp.Or(attemptStatus(a.Status).Label, a.Status)), "error", kit.Deref(a.Error), "message", kit.Deref(a.Message),
 				"duration", fmt.Sprintf("%.1f ms", a.DurationMS), "request", formatRequest(a.HTTPRequest), "response", formatResponse(a.HTTPResponse))
 		}),
 	}

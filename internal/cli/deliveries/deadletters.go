@@ -17,7 +17,7 @@ import (
 // DeadLettersCmd returns the dead-letters command.
 func DeadLettersCmd(c *kit.CLI) *cobra.Command {
 	dead := &cobra.Command{Use: "dead-letters", Short: "List, replay and discard failed deliveries", RunE: kit.Group,
-		Long: `A dead letter is a failed delivery that will not be retried automatically.
+		Long: `A failed delivery, or dead letter, has no retries left.
 
 For a relay, use --subscriber. Unless --server or SUREHOOK_URL is set, the command then
 connects to ` + relayURL + `. Set SUREHOOK_KEY to the relay's admin token.`}
@@ -36,12 +36,13 @@ type deadFlags struct {
 }
 
 func (d *deadFlags) add(cc *cobra.Command) {
-	cc.Flags().StringVar(&d.f.WebhookID, "webhook", "", "filter by endpoint ID")
+	cc.Flags().StringVar(&d.f.WebhookID, "endpoint", "", "filter by endpoint ID")
 	cc.Flags().StringVar(&d.subscriber, "subscriber", "", "filter by relay subscriber; use ID@v2 for schema version 2")
 	cc.Flags().StringVar(&d.f.TenantID, "tenant", "", "filter by tenant")
 	cc.Flags().Var(&d.since, "since", "failed at or after this time, date or duration ago (24h)")
 	cc.Flags().Var(&d.until, "until", "failed before this time, date or duration ago")
-	cc.MarkFlagsMutuallyExclusive("webhook", "subscriber")
+	kit.EndpointAlias(cc)
+	cc.MarkFlagsMutuallyExclusive("endpoint", "subscriber")
 }
 
 // any tells whether anything is selected.
@@ -89,18 +90,19 @@ func (d *deadFlags) refused(err error) error {
 func deadListCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	var limit int
-	all := &cobra.Command{Use: "list", Short: "List dead letters, newest first", Args: kit.Exactly()}
+	all := &cobra.Command{Use: "list", Short: "List failed deliveries, newest first", Args: kit.Exactly()}
 	all.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, _ []string) error {
 		f := d.filter()
-		f.Limit = limit
-		none := "no dead letters"
+		f.Limit = kit.PageSize(limit)
+		none := "no failed deliveries"
 		if d.any() {
-			none = "no dead letters match the filters"
+			none = "no failed deliveries match the filters"
 		}
 		if d.subscriber == "" {
 			none += "; for deliveries that are still being retried, run surehook events list --status pending"
 		}
 		return kit.List(c, api.DeadLetters(ctx, f), kit.Listing[client.DeadLetter]{Limit: limit, None: none,
+			Fit:  kit.Fit{Omit: []string{"ATTEMPTS", "TENANT", "TYPE"}},
 			Head: []string{"ID", "EVENT", "TYPE", "ENDPOINT", "ERROR", "ATTEMPTS", "FAILED AT", "TENANT"}, Row: func(d client.DeadLetter) []kit.Cell {
 				return []kit.Cell{kit.Text(d.ID), kit.Text(d.EventID), kit.Text(d.EventType), kit.Text(d.WebhookID), kit.Optional(kit.Deref(d.Error)), kit.Count(d.Attempts), kit.Stamp(&d.CreatedAt), kit.Optional(d.TenantID)}
 			}})
@@ -113,7 +115,7 @@ func deadListCmd(c *kit.CLI) *cobra.Command {
 func deadExportCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
 	export := &cobra.Command{
-		Use: "export", Short: "Export dead letters and their event data as JSON lines", Args: kit.Exactly(),
+		Use: "export", Short: "Export failed deliveries and their event data as JSON lines", Args: kit.Exactly(),
 		Example: "  surehook dead-letters export --subscriber siem > siem.jsonl",
 	}
 	export.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, _ []string) error {
@@ -140,9 +142,9 @@ const lettersPerRequest = 100
 func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
 	switch {
 	case len(ids) > 0 && d.any():
-		return kit.Usage("specify either dead letter IDs or filter flags, not both")
+		return kit.Usage("specify either IDs of failed deliveries or filter flags, not both")
 	case len(ids) == 0 && !d.any():
-		return kit.Usage("specify dead letter IDs or a filter, such as --webhook ID (or --subscriber ID for a relay)")
+		return kit.Usage("specify IDs of failed deliveries or a filter, such as --endpoint ID (or --subscriber ID for a relay)")
 	case len(ids) > 0:
 		for chunk := range slices.Chunk(ids, lettersPerRequest) {
 			if err := do(chunk); err != nil {
@@ -170,7 +172,7 @@ func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string
 
 func deadGetCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "get ID", Short: "Show a dead letter", Args: kit.Exactly("ID"),
+		Use: "get ID", Short: "Show a failed delivery", Args: kit.Exactly("ID"),
 		Example: "  surehook dead-letters get ded_…\n  surehook events get EVENT --attempts    # list the event's attempts",
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			d, err := api.DeadLetter(ctx, args[0])
@@ -192,10 +194,10 @@ func deadGetCmd(c *kit.CLI) *cobra.Command {
 
 func deadReplayCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
-	replay := &cobra.Command{Use: "replay ID…", Short: "Replay dead letters by ID or filter",
-		Long: `Replay dead letters. With a filter, the command queues all that it can, oldest event
+	replay := &cobra.Command{Use: "replay ID…", Short: "Replay failed deliveries by ID or filter",
+		Long: `Replay failed deliveries. With a filter, the command queues all that it can, oldest event
 first, and reports the others by reason. With IDs, it queues all of them or none.`,
-		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --webhook whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
+		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --endpoint whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
 	replay.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
 		if len(args) == 0 && d.any() {
 			return replayMatching(ctx, c, api, d.filter())
@@ -218,7 +220,7 @@ first, and reports the others by reason. With IDs, it queues all of them or none
 		}
 		c.Out.Line("%s queued", kit.Plural(sum.Queued, "delivery", "deliveries"))
 		if sum.Filtered > 0 {
-			c.Out.Line("%s not replayed: rejected by the endpoint's filter", kit.Plural(sum.Filtered, "dead letter", "dead letters"))
+			c.Out.Line("%s not replayed: rejected by the endpoint's filter", failedDeliveries(c, sum.Filtered))
 		}
 		return nil
 	})
@@ -254,7 +256,7 @@ func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f clien
 			if s.WebhookID != "" {
 				reason += " (" + s.WebhookID + ")"
 			}
-			c.Out.Line("%s not replayed: %s", kit.Plural(s.Count, "dead letter", "dead letters"), reason)
+			c.Out.Line("%s not replayed: %s", failedDeliveries(c, s.Count), reason)
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
@@ -265,7 +267,7 @@ func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f clien
 
 func deadDiscardCmd(c *kit.CLI) *cobra.Command {
 	var d deadFlags
-	discard := &cobra.Command{Use: "discard ID…", Short: "Discard dead letters by ID or filter, keeping their attempts"}
+	discard := &cobra.Command{Use: "discard ID…", Short: "Discard failed deliveries by ID or filter, keeping their attempts"}
 	discard.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
 		gone := 0
 		err := each100(ctx, api, &d, args, func(ids []string) error {
@@ -279,7 +281,7 @@ func deadDiscardCmd(c *kit.CLI) *cobra.Command {
 		if c.JSON {
 			return c.Out.Value(map[string]int{"discarded": gone})
 		}
-		c.Out.Line("%s discarded", kit.Plural(gone, "dead letter", "dead letters"))
+		c.Out.Line("%s discarded", failedDeliveries(c, gone))
 		return nil
 	})
 	d.add(discard)

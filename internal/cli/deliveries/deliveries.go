@@ -24,7 +24,7 @@ func EndpointStatsCmd(c *kit.CLI) *cobra.Command {
 				return err
 			}
 			return kit.List(c, kit.Each(buckets), kit.Listing[client.StatsBucket]{None: "no attempts in this period; try an earlier --since",
-				Head: []string{"FROM", "ATTEMPTS", "SUCCEEDED", "FAILED", "DEAD", "P50", "P99"}, Row: func(b client.StatsBucket) []kit.Cell {
+				Head: []string{"FROM", "ATTEMPTS", "SUCCEEDED", "FAILED", c.Out.Wording("DEAD", "FAILED (FINAL)"), "P50", "P99"}, Row: func(b client.StatsBucket) []kit.Cell {
 					p50, p99 := "–", "–"
 					if b.Attempts > 0 {
 						p50, p99 = kit.Duration(time.Duration(b.P50MS*1e6)), kit.Duration(time.Duration(b.P99MS*1e6))
@@ -70,10 +70,10 @@ survives restarts. --wait shows the job's progress until it finishes.`,
 	fl.Var(&f.since, "since", "events that occurred at or after this time, date or duration ago (24h)")
 	fl.Var(&f.until, "until", "events that occurred before this time (default now)")
 	fl.Var(&f.accepted, "accepted-since", "events that were accepted at or after this time, whenever they occurred")
-	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (dead letter, never succeeded), failed (latest attempt failed), succeeded (at least once) or undelivered (pending, dead or skipped; takes no time range)")
+	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (failed deliveries, which have no retries left), retrying (the last attempt failed; its older name is failed), succeeded (at least once) or undelivered (pending, failed or skipped; takes no time range)")
 	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
 	fl.BoolVar(&f.wait, "wait", false, "run as a background job and wait until it has queued all deliveries")
-	kit.Offer(cc, "status", "missed", "dead", "failed", "succeeded", "undelivered")
+	kit.Offer(cc, "status", "missed", "dead", "retrying", "failed", "succeeded", "undelivered")
 	return cc
 }
 
@@ -90,11 +90,12 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
 	for _, event := range f.in.IDs {
-		hint := "choose one with surehook events replay " + kit.Printable(event) + " --webhook " + id + " --tenant TENANT"
+		hint := "choose one with surehook events replay " + kit.Printable(event) + " --endpoint " + id + " --tenant TENANT"
 		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
 			return err
 		}
 	}
+	f.in.Status = replayStatus(c, f.in.Status)
 	f.in.Background = f.in.Background || f.wait
 	q, err := api.Replay(ctx, id, f.in)
 	if err != nil {
@@ -172,8 +173,12 @@ func job(c *kit.CLI, r client.Replay) error {
 	if r.State == "done" && r.Queued == 0 {
 		c.Hint("Nothing was queued: %s.", emptyReplayReason(r))
 	}
+	status := kit.Deref(r.Status)
+	if status == "failed" {
+		status = c.Out.Wording(status, "retrying")
+	}
 	return c.Out.Fields("id", r.ID, "endpoint", r.WebhookID, "state", r.State, "since", kit.Moment(kit.Deref(r.Since)), "until", kit.Moment(kit.Deref(r.Until)),
-		"status", kit.Deref(r.Status), "scanned", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", kit.Deref(r.Error))
+		"status", status, "scanned", looked, "queued", strconv.FormatInt(r.Queued, 10), "error", kit.Deref(r.Error))
 }
 
 func emptyReplayReason(r client.Replay) string {
@@ -191,12 +196,14 @@ func ReplaysCmd(c *kit.CLI) *cobra.Command {
 		Use: "list", Short: "List background replays, newest first", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			return kit.List(c, api.Replays(ctx, hook), kit.Listing[client.Replay]{None: "no background replays; start one with surehook endpoints replay --background",
+				Fit:  kit.Fit{Omit: []string{"SCANNED"}},
 				Head: []string{"ID", "ENDPOINT", "STATE", "SCANNED", "QUEUED", "STARTED"}, Row: func(r client.Replay) []kit.Cell {
 					return []kit.Cell{kit.Text(r.ID), kit.Text(r.WebhookID), kit.State(r.State), kit.Count(r.Scanned), kit.Count(r.Queued), kit.Stamp(&r.CreatedAt)}
 				}})
 		}),
 	}
-	all.Flags().StringVar(&hook, "webhook", "", "filter by endpoint ID")
+	all.Flags().StringVar(&hook, "endpoint", "", "filter by endpoint ID")
+	kit.EndpointAlias(all)
 	one := func(use, short string, do func(context.Context, *client.Client, string) error) *cobra.Command {
 		return &cobra.Command{Use: use + " ID", Short: short, Args: kit.Exactly("ID"),
 			RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error { return do(ctx, api, args[0]) })}
@@ -224,25 +231,27 @@ func Cmd(c *kit.CLI) *cobra.Command {
 	var limit int
 	cc := &cobra.Command{
 		Use: "deliveries", Short: "List the deliveries of an endpoint or event", Args: kit.Exactly(),
-		Example: "  surehook deliveries --webhook whk_… --status dead\n  surehook deliveries --event evt_…",
+		Example: "  surehook deliveries --endpoint whk_… --status failed\n  surehook deliveries --event evt_…",
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			switch {
 			case event != "":
 				return ShowEventDeliveries(ctx, c, api, tenant, event, limit)
 			case hook != "":
-				return kit.List(c, api.Deliveries(ctx, hook, status, client.Page{Limit: limit}), deliveries(limit, "no "+status+" deliveries for this endpoint; try another --status"))
+				rows := api.Deliveries(ctx, hook, StatusFilter(status), client.Page{Limit: kit.PageSize(limit)})
+				return kit.List(c, rows, deliveries(limit, "ENDPOINT", "no "+status+" deliveries for this endpoint; try another --status"))
 			}
-			return kit.Usage("specify --webhook ID or --event ID")
+			return kit.Usage("specify --endpoint ID or --event ID")
 		}),
 	}
-	cc.Flags().StringVar(&hook, "webhook", "", "list deliveries to this endpoint")
+	cc.Flags().StringVar(&hook, "endpoint", "", "list deliveries to this endpoint")
 	cc.Flags().StringVar(&event, "event", "", "list this event's deliveries to all endpoints")
 	cc.Flags().StringVar(&tenant, "tenant", "", "with --event: the event's tenant, if several tenants use its ID")
-	cc.Flags().StringVar(&status, "status", "pending", "with --webhook: pending, succeeded or dead")
-	cc.MarkFlagsMutuallyExclusive("webhook", "event")
+	cc.Flags().StringVar(&status, "status", "pending", "with --endpoint: pending, succeeded or failed, which the API calls dead")
+	cc.MarkFlagsMutuallyExclusive("endpoint", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
-	cc.MarkFlagsMutuallyExclusive("webhook", "tenant")
-	kit.Offer(cc, "status", "pending", "succeeded", "dead")
+	cc.MarkFlagsMutuallyExclusive("endpoint", "tenant")
+	kit.EndpointAlias(cc)
+	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead")
 	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }

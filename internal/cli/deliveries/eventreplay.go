@@ -24,13 +24,13 @@ func EventReplayCmd(c *kit.CLI) *cobra.Command {
 		Use:   "replay ID",
 		Short: "Send one event again",
 		Long: `Send an event again, with its original webhook-id, to every endpoint that has a delivery of
-it, whatever the outcome. --webhook chooses the endpoints instead. The event takes each
+it, whatever the outcome. --endpoint chooses the endpoints instead. The event takes each
 endpoint's next request. If ordering, a pause, Retry-After or its scheduled time delays it,
 the output says so.
 
 If an endpoint refuses the replay, for example because it is disabled, the others still get
 the event, and the exit code is not 0.`,
-		Example: "  surehook events replay evt_…\n  surehook events replay evt_… --webhook whk_…",
+		Example: "  surehook events replay evt_…\n  surehook events replay evt_… --endpoint whk_…",
 		Args:    kit.Exactly("ID"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := RefuseSharedID(ctx, api, tenant, args[0]); err != nil {
@@ -45,13 +45,14 @@ the event, and the exit code is not 0.`,
 				}
 			}
 			if len(endpoints) == 0 {
-				return kit.Fail(kit.ExitFailed, "choose an endpoint with --webhook ID", "the event has no deliveries")
+				return kit.Fail(kit.ExitFailed, "choose an endpoint with --endpoint ID", "the event has no deliveries")
 			}
 			return replayEvent(ctx, c, api, tenant, args[0], endpoints)
 		}),
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
-	cc.Flags().StringSliceVar(&endpoints, "webhook", nil, "IDs of the endpoints to send it to (default: those with a delivery)")
+	cc.Flags().StringSliceVar(&endpoints, "endpoint", nil, "IDs of the endpoints to send it to (default: those with a delivery)")
+	kit.EndpointAlias(cc)
 	return cc
 }
 

@@ -33,7 +33,7 @@ type pullFlags struct {
 func PullCmd(c *kit.CLI) *cobra.Command {
 	var f pullFlags
 	cc := &cobra.Command{
-		Use:   "pull WEBHOOK",
+		Use:   "pull ENDPOINT",
 		Short: "Print and acknowledge the events in an inbox",
 		Long: `Print the events in a pull endpoint's inbox, or with --session in a session's inbox, in
 order of arrival. Events are acknowledged after they are printed, unless --no-ack is
@@ -42,7 +42,7 @@ set. After an interruption, the next run repeats at most one page.
 Each line shows the event's ID, type and body. --json prints the whole item.
 --follow waits for new events and reconnects if the server is unavailable.`,
 		Example: "  surehook endpoints create --pull --type 'order.*'\n  surehook pull whk_01… --follow --json",
-		Args:    kit.Exactly("WEBHOOK"),
+		Args:    kit.Exactly("ENDPOINT"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.tenant != "" && !f.session {
 				return kit.Usage("--tenant requires --session")
@@ -103,6 +103,9 @@ func pull(ctx context.Context, c *kit.CLI, api *client.Client, in client.Inbox, 
 		if (f.limit > 0 && printed >= f.limit) || (!page.More && !f.follow) {
 			if printed == 0 && !c.JSON {
 				c.Hint("The inbox is empty. Use --follow to wait for events.")
+			}
+			if page.More {
+				c.Say(kit.MoreRows)
 			}
 			return nil
 		}

@@ -212,7 +212,7 @@ func (d *demo) report(r *result) error {
 		rows = append(rows, []kit.Cell{kit.Text(x.Endpoint), kit.Count(x.Delivered), kit.Count(x.Retried), kit.Count(x.Dead), disabled,
 			{Text: p50, Right: true}, {Text: p99, Right: true}, signatures})
 	}
-	if err := o.Table([]string{"ENDPOINT", "DELIVERED", "RETRIED", "DEAD", "DISABLED", "P50", "P99", "SIGNATURE FAILURES"}, rows); err != nil {
+	if err := o.Table([]string{"ENDPOINT", "DELIVERED", "RETRIED", o.Wording("DEAD", "FAILED"), "DISABLED", "P50", "P99", "SIGNATURE FAILURES"}, rows); err != nil {
 		return err
 	}
 	o.Line("")
@@ -227,8 +227,22 @@ func (d *demo) report(r *result) error {
 	o.Line("gone responded with 410 and was disabled, which sent one extra event (webhook.disabled) to good and flaky.")
 	o.Line("black-hole never responded, and did not delay the other endpoints.")
 	o.Line("It was sent %s. Its failed deliveries are kept as dead letters, which you can replay.", kit.Plural(r.Rows[len(r.Rows)-1].Dead, "event", "events"))
+	if !d.keep {
+		d.c.Say(nextSteps)
+	}
 	return nil
 }
+
+// nextSteps leads from the demo to the user's own first delivery.
+const nextSteps = `
+Next, send an event of your own. Start a server and a receiver, each in its own terminal:
+  surehook serve --allow-networks 127.0.0.0/8
+  surehook listen
+Then, with the admin key that the server prints:
+  export SUREHOOK_KEY=KEY
+  surehook endpoints create http://127.0.0.1:9000/hook --tenant acme
+  surehook events publish --tenant acme --type order.paid --data '{"total":42}'
+To look around the web console first, run: surehook demo --keep`
 
 // list prints a few lines under a title.
 func (d *demo) list(title string, lines []string) {

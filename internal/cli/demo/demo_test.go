@@ -37,6 +37,9 @@ func TestDemo(t *testing.T) {
 	if !strings.Contains(errs, "published 241 of 241") {
 		t.Errorf("no progress: %s", errs)
 	}
+	if !strings.Contains(errs, "surehook events publish --tenant") {
+		t.Errorf("want the next steps on standard error, got: %s", errs)
+	}
 	if s := out + errs; strings.Contains(s, "shk_") || strings.Contains(s, "whsec_") {
 		t.Error("prints a secret without --keep")
 	}

@@ -124,6 +124,7 @@ func setConcurrency(ctx context.Context, c *kit.CLI, api *client.Client, ids []s
 		changed = append(changed, w)
 	}
 	return kit.List(c, kit.Each(changed), kit.Listing[client.Webhook]{None: "no endpoints to change", Head: []string{"ID", "CONCURRENCY", "URL"},
+		Fit: kit.Fit{Shorten: []string{"URL"}},
 		Row: func(w client.Webhook) []kit.Cell {
 			return []kit.Cell{kit.Text(w.ID), kit.Text(describeConcurrency(w)), kit.Text(w.URL)}
 		}})

@@ -26,6 +26,22 @@ type hookFlags struct {
 	receiver    receiverFlags
 }
 
+// flagGroups are the sections of the help of endpoints create and update.
+var flagGroups = []kit.FlagGroup{
+	kit.Flags("Owner and labels", "partner uid metadata"),
+	kit.Flags("Selecting events", "subject identity filter"),
+	kit.Flags("Request format", "profile envelope signature method preset transform request-transform"),
+	kit.Flags("Retries and limits", "waits attempts timeout success-status rate concurrency initial-concurrency ordering"),
+	kit.Flags("Batches", "batch batch-max-events batch-max-wait"),
+	kit.Flags("Authentication",
+		"basic-auth-user basic-auth-password-file oauth2-token-url oauth2-client-id oauth2-secret-file oauth2-scope oauth2-audience oauth2-resource"),
+	kit.Flags("TLS", "tls-ca-file tls-cert-file tls-key-file tls-max-version"),
+	kit.Flags("Secondary signature", "secondary-signature secondary-secret-file secondary-header secondary-algorithm secondary-encoding "+
+		"secondary-prefix secondary-content secondary-timestamp-header"),
+	kit.Flags("AWS destinations", "destination aws-region aws-role-arn aws-access-key-id aws-secret-file aws-server-identity event-bus event-source"),
+	kit.Flags("Pull inboxes", "pull session"),
+}
+
 func (h *hookFlags) add(cc *cobra.Command) {
 	h.receiver.add(cc)
 	f := cc.Flags()

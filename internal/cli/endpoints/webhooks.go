@@ -21,7 +21,7 @@ import (
 
 // Cmd returns the endpoints command.
 func Cmd(c *kit.CLI) *cobra.Command {
-	return endpointGroup(c, "endpoints", "Manage endpoints")
+	return endpointGroup(c, "endpoints", "Manage endpoints, the URLs that receive events")
 }
 
 // WebhooksCmd returns the endpoints command under the name webhooks. It is a command instead of
@@ -106,6 +106,7 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 		c.Hint("Send a test event with: surehook endpoints test %s", made.ID)
 		return nil
 	})
+	c.GroupFlags(cc, "tenant type description uid header secret-file", flagGroups...)
 	return cc
 }
 
@@ -226,7 +227,7 @@ func hookListCmd(c *kit.CLI) *cobra.Command {
 	cc := &cobra.Command{
 		Use: "list", Short: "List endpoints", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
-			f.Limit = limit
+			f.Limit = kit.PageSize(limit)
 			switch {
 			case enabled:
 				f.Enabled = "true"
@@ -238,6 +239,7 @@ func hookListCmd(c *kit.CLI) *cobra.Command {
 				none = "no endpoints match the filters"
 			}
 			return kit.List(c, api.Webhooks(ctx, f), kit.Listing[client.Webhook]{Limit: limit, None: none,
+				Fit:  kit.Fit{Omit: []string{"TYPES", "FAILURES"}, Shorten: []string{"TYPES", "URL"}},
 				Head: []string{"ID", "STATE", "SCOPE", "TYPES", "FAILURES", "URL"}, Row: func(w client.Webhook) []kit.Cell {
 					owner := w.Scope
 					if id := kit.Deref(w.TenantID) + kit.Deref(w.PartnerID); id != "" {
@@ -296,7 +298,7 @@ without a test. The pylota profile requires the test and skips new events meanwh
 		cc.LocalNonPersistentFlags().VisitAll(func(fl *pflag.Flag) { names = append(names, fl.Name) })
 		names = slices.DeleteFunc(names, func(n string) bool { return n == "help" })
 		if !given(f, names) {
-			return kit.Usage("nothing to change: set at least one of --%s", strings.Join(names, ", --"))
+			return kit.Usage("nothing to change: set at least one flag, such as --new-url, --type or --enable")
 		}
 		p, err := h.patch(f)
 		if err != nil {
@@ -326,6 +328,7 @@ without a test. The pylota profile requires the test and skips new events meanwh
 		hintSkipped(c, w.ID, w.Skipped)
 		return nil
 	})
+	c.GroupFlags(cc, "new-url type description header enable disable clear", flagGroups...)
 	return cc
 }
 
@@ -467,7 +470,14 @@ func oneHook(ctx context.Context, c *kit.CLI, api *client.Client, id string) err
 	if p.Deliveries > 0 {
 		reason = kit.Deref(lane.WaitingReason)
 	}
-	return hook(c, w, "current limit", limit, "pending", waits, "waiting", reason)
+	if reason == "scheduled" && w.ConsecutiveFailures > 0 {
+		reason = c.Out.Wording(reason, "retry delay")
+	}
+	lastError := ""
+	if c.Env.StdoutTerminal && w.ConsecutiveFailures+w.ExpressionFailures > 0 {
+		lastError = deliveries.LastError(ctx, api, id)
+	}
+	return hook(c, w, "current limit", limit, "pending", waits, "waiting", reason, "last error", lastError)
 }
 
 // profileLabel names the profile of an endpoint that was read by itself, not in a list.

@@ -41,7 +41,7 @@ deduplicated, so it is safe to publish them again.
 
 The file may also be a JSON array of events or indented JSON, up to 64 MiB. Reported
 positions then count events, and an event that spans lines loses its indentation.`,
-		Example: "  surehook events publish --type order.paid --data '{\"total\":\"42.00\"}'\n  surehook events publish --type order.paid --tenant acme < body.json\n  surehook events publish --lines events.jsonl",
+		Example: "  surehook events publish --tenant acme --type order.paid --data '{\"total\":42}'\n  surehook events publish --tenant acme --type order.paid < body.json\n  surehook events publish --lines events.jsonl",
 		Args:    kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			if lines != "" {
@@ -58,22 +58,26 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringVar(&ev.Type, "type", "", "event type, such as order.paid")
 	f.StringVar(&data, "data", "-", "event data: JSON, @FILE, or - for standard input")
 	f.StringVar(&ev.ID, "id", "", "event ID, used for deduplication (default: generated)")
-	f.StringVar(&ev.TenantID, "tenant", "", "tenant that the event belongs to")
+	f.StringVar(&ev.TenantID, "tenant", "", "the customer whose endpoints receive the event; without it, only platform endpoints do")
 	f.StringVar(&ev.IdentityID, "identity", "", "identity that the event belongs to, such as a user or mailbox")
 	f.StringVar(&ev.Owner, "owner", "", "ordering key; events with the same owner form a sequence")
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
-	f.StringArrayVar(&ev.WebhookIDs, "webhook", nil, "send only to this endpoint, by ID or uid; may be repeated")
+	f.StringArrayVar(&ev.WebhookIDs, "endpoint", nil, "send only to this endpoint, by ID or uid; may be repeated")
 	f.StringVar(&ev.OccurredAt, "occurred-at", "", "time of the event in RFC 3339 format (default now)")
 	f.StringVar(&ev.DeliverAt, "deliver-at", "", "deliver at this time, or after this duration (2h, 7d); at most 30 days ahead")
 	f.StringArrayVar(&headers, "header", nil, "header to send with the event, as 'Name: value'; may be repeated")
 	f.BoolVar(&terminal, "terminal", false, "mark the event as the last about its first subject, which ends the sentinels that watch it")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "webhook", "occurred-at", "deliver-at", "header", "terminal"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "endpoint", "occurred-at", "deliver-at", "header", "terminal"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
-	publish.MarkFlagsMutuallyExclusive("terminal", "webhook")
+	publish.MarkFlagsMutuallyExclusive("terminal", "endpoint")
 	publish.MarkFlagsMutuallyExclusive("terminal", "header") // a terminal event is a CloudEvent
+	kit.EndpointAlias(publish)
+	c.GroupFlags(publish, "tenant type data id lines",
+		kit.Flags("Routing and order", "endpoint webhook subject identity owner terminal"),
+		kit.Flags("Times and headers", "deliver-at occurred-at header"))
 	return publish
 }
 
@@ -109,6 +113,16 @@ func publish(ctx context.Context, c *kit.CLI, api *client.Client, ev client.Even
 	if err != nil {
 		return err
 	}
+	if err := printReceipt(c, r); err != nil {
+		return err
+	}
+	if r.Deliveries == 0 && !r.Duplicate {
+		deliveries.ExplainNoDelivery(ctx, c, api, ev.TenantID, r.ID)
+	}
+	return nil
+}
+
+func printReceipt(c *kit.CLI, r client.Receipt) error {
 	if c.JSON {
 		return c.Out.Value(r)
 	}
@@ -127,7 +141,10 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 	cc := &cobra.Command{
 		Use: "list", Short: "List events, newest first", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
-			f.Since, f.Until, f.Limit = since.Time, until.Time, limit
+			f.Since = since.Time
+			f.Until = until.Time
+			f.Limit = kit.PageSize(limit)
+			f.Status = deliveries.StatusFilter(f.Status)
 			none := "no events; publish one with surehook events publish"
 			if f != (client.EventFilter{Page: f.Page}) {
 				none = "no events match the filters"
@@ -136,8 +153,9 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 				none += "; to find an event with another tenant or none, search without --tenant"
 			}
 			return kit.List(c, api.Events(ctx, f), kit.Listing[client.Event]{Limit: limit, None: none,
+				Fit:  kit.Fit{Omit: []string{"IDENTITY", "OWNER", "TENANT"}, Shorten: []string{"TYPE"}},
 				Head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, Row: func(e client.Event) []kit.Cell {
-					return []kit.Cell{kit.Text(e.ID), kit.Text(e.Type), kit.Optional(e.TenantID), kit.Stamp(&e.CreatedAt), kit.Optional(cmp.Or(scheduleSummary(e), fate(e.Deliveries))),
+					return []kit.Cell{kit.Text(e.ID), kit.Text(e.Type), kit.Optional(e.TenantID), kit.Stamp(&e.CreatedAt), outcome(c, e),
 						kit.Optional(e.Owner), kit.Optional(e.IdentityID)}
 				}})
 		}),
@@ -147,11 +165,12 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 	fl.StringVar(&f.Type, "type", "", "filter by event type or prefix, such as order.*")
 	fl.StringVar(&f.Search, "search", "", "only events with this text in their data, owner or identity")
 	fl.StringVar(&f.Subject, "subject", "", "filter by subject")
-	fl.StringVar(&f.WebhookID, "webhook", "", "only events with a delivery to this endpoint")
-	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or dead), or list scheduled or canceled events")
+	fl.StringVar(&f.WebhookID, "endpoint", "", "only events with a delivery to this endpoint")
+	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or failed, which the API calls dead), or list scheduled or canceled events")
 	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "accepted before this time, date or duration ago")
-	kit.Offer(cc, "status", "pending", "succeeded", "dead", "scheduled", "canceled")
+	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "scheduled", "canceled")
+	kit.EndpointAlias(cc)
 	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }
@@ -172,7 +191,7 @@ func eventGetCmd(c *kit.CLI) *cobra.Command {
 		case showEndpoints:
 			return deliveries.ShowEventEndpoints(ctx, c, api, tenant, id)
 		case showAttempts:
-			return kit.List(c, api.TenantEventAttempts(ctx, tenant, id), deliveries.AttemptListing(0, "no attempts for this event yet; see --deliveries"))
+			return kit.List(c, api.TenantEventAttempts(ctx, tenant, id), deliveries.AttemptListing(0, "EVENT", "no attempts for this event yet; see --deliveries"))
 		}
 		return showEvent(ctx, c, api, tenant, id)
 	}
@@ -235,14 +254,23 @@ func erasedWord(erased bool) string {
 	return ""
 }
 
+// outcome returns the cell with an event's schedule, or else the results of its deliveries.
+func outcome(c *kit.CLI, e client.Event) kit.Cell {
+	cell := kit.Optional(cmp.Or(scheduleSummary(e), fate(c, e.Deliveries)))
+	if e.Status == "scheduled" {
+		cell.Brief = "scheduled, " + kit.Stamp(&e.DeliverAt).Brief
+	}
+	return cell
+}
+
 // fate says in words what became of an event.
-func fate(f *client.Fate) string {
+func fate(c *kit.CLI, f *client.Fate) string {
 	var out []string
 	if f != nil {
 		for _, x := range []struct {
 			n    int
 			what string
-		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, "dead"}, {f.Disabled, "not sent (endpoint disabled)"}} {
+		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, c.Out.Wording("dead", "failed")}, {f.Disabled, "not sent (endpoint disabled)"}} {
 			if x.n > 0 {
 				out = append(out, fmt.Sprintf("%d %s", x.n, x.what))
 			}

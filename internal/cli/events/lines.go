@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -14,6 +15,9 @@ import (
 type imported struct {
 	accepted, duplicates, refused, last int
 	unit                                string // see eventfile.File
+
+	unrouted      int    // accepted events without a delivery
+	firstUnrouted string // the ID of the first of them
 }
 
 // publishLines imports a file; refused lines don't stop it.
@@ -47,6 +51,9 @@ func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file stri
 		say = c.Say // standard output is for the lines' own objects
 	}
 	say("%d accepted, %d already published, %d rejected", sum.accepted, sum.duplicates, sum.refused)
+	if sum.unrouted > 0 {
+		c.Say("%s no delivery. For the reason, run: surehook events get %s", kit.Plural(sum.unrouted, "event got", "events got"), sum.firstUnrouted)
+	}
 	switch {
 	case err != nil:
 		c.Say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
@@ -86,6 +93,10 @@ func countImported(c *kit.CLI, sum *imported, l client.Line) error {
 		sum.duplicates++
 	default:
 		sum.accepted++
+		if l.Deliveries == 0 {
+			sum.unrouted++
+			sum.firstUnrouted = cmp.Or(sum.firstUnrouted, l.ID)
+		}
 	}
 	if c.JSON {
 		return c.Out.Value(l)

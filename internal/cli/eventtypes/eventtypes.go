@@ -45,6 +45,7 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				return err
 			}
 			return kit.List(c, kit.Each(found), kit.Listing[client.EventType]{None: "no event types in the catalog; add one with surehook event-types put (optional for publishing)",
+				Fit:  kit.Fit{Shorten: []string{"DESCRIPTION"}},
 				Head: []string{"NAME", "VALIDATED", "DESCRIPTION"}, Row: func(t client.EventType) []kit.Cell {
 					validated := "–"
 					if t.Validate {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
@@ -19,6 +21,7 @@ type Env struct {
 	StdinTerminal  bool
 	StdoutTerminal bool
 	StderrTerminal bool
+	Width          int // columns of the terminal on standard output; 0 if there is none, or it reports no size
 }
 
 // Getenv returns an environment variable without surrounding white space.
@@ -48,6 +51,8 @@ type CLI struct {
 	Out     *Output // writes results; set after the flags are parsed
 	JSON    bool    // --json
 	URL     string  // --server
+
+	flagGroups map[*cobra.Command][]FlagGroup
 }
 
 // Say prints a message on standard error.

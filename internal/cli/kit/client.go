@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"iter"
+	"fmt"
 	"os"
 	"os/signal"
 	"strings"
@@ -56,59 +56,6 @@ func (c *CLI) Through(f func(ctx context.Context, api *client.Client, args []str
 	}
 }
 
-// Listing describes how List prints items of type T.
-type Listing[T any] struct {
-	Limit int            // rows at most; 0: all
-	Head  []string       // the column names
-	Row   func(T) []Cell // formats one item
-	None  string         // the message for an empty list
-}
-
-// List prints items as JSON lines or a table. If there are none, it says so on standard error.
-func List[T any](c *CLI, seq iter.Seq2[T, error], l Listing[T]) error {
-	var rows [][]Cell
-	n := 0
-	for v, err := range seq {
-		if err != nil {
-			return err
-		}
-		if c.JSON {
-			if err := c.Out.Value(v); err != nil {
-				return err
-			}
-		} else {
-			rows = append(rows, l.Row(v))
-		}
-		if n++; l.Limit > 0 && n == l.Limit {
-			break
-		}
-	}
-	switch {
-	case n == 0:
-		c.Say("%s", l.None)
-		return nil
-	case c.JSON:
-		return nil
-	}
-	return c.Out.Table(l.Head, rows)
-}
-
-// Each adapts a slice for List.
-func Each[T any](all []T) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for _, v := range all {
-			if !yield(v, nil) {
-				return
-			}
-		}
-	}
-}
-
-// LimitFlag adds --limit to a command, with otherwise as its default.
-func LimitFlag(cc *cobra.Command, limit *int, otherwise int) {
-	cc.Flags().IntVar(limit, "limit", otherwise, "maximum number of rows; 0 for all")
-}
-
 // When is a flag value for a time: RFC 3339, a date, or a duration ago.
 type When struct {
 	time.Time
@@ -150,7 +97,33 @@ func Moment(s string) string {
 }
 
 // Stamp returns a cell with a timestamp from the API, or with a dash if there is none.
-func Stamp(s *string) Cell { return Optional(Moment(Deref(s))) }
+func Stamp(s *string) Cell {
+	t, err := time.Parse(time.RFC3339, Deref(s))
+	if err != nil {
+		return Text(noValue)
+	}
+	return Cell{Text: Clock(t), Brief: relative(time.Until(t))}
+}
+
+// relative formats the distance to a time in one unit, such as "5m ago" or "in 2h".
+func relative(until time.Duration) string {
+	const day = 24 * time.Hour
+	var length string
+	switch d := until.Abs(); {
+	case d < 2*time.Minute:
+		length = fmt.Sprintf("%ds", d/time.Second)
+	case d < 2*time.Hour:
+		length = fmt.Sprintf("%dm", d/time.Minute)
+	case d < 2*day:
+		length = fmt.Sprintf("%dh", d/time.Hour)
+	default:
+		length = fmt.Sprintf("%dd", d/day)
+	}
+	if until > 0 {
+		return "in " + length
+	}
+	return length + " ago"
+}
 
 // Deref returns *s, or an empty string if s is nil.
 func Deref(s *string) string {
@@ -163,7 +136,7 @@ func Deref(s *string) string {
 // Optional returns a cell with s, or with a dash if s is empty.
 func Optional(s string) Cell {
 	if s == "" {
-		return Text("–")
+		return Text(noValue)
 	}
 	return Text(s)
 }

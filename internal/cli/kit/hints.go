@@ -115,7 +115,7 @@ func keyHint(d client.Details) string {
 	const from = "; an admin can create one with "
 	switch {
 	case d.Scope == "platform":
-		return "this requires a platform key" + from + "surehook keys create, without --tenant or --partner"
+		return "a platform key can do this" + from + "surehook keys create, without --tenant or --partner"
 	case d.Required != "":
 		return "this requires a key with the " + d.Required + " permission" + from + "surehook keys create --permission " + d.Required
 	}

@@ -2,13 +2,12 @@ package kit
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
 	"time"
-
-	"github.com/rivo/uniseg"
 )
 
 // Output writes results: JSON lines, or aligned tables with colours on a
@@ -18,11 +17,22 @@ type Output struct {
 	json     bool
 	colour   bool
 	terminal bool
+	width    int // of the terminal
 }
 
 // Output returns a writer for results that follows --json and the terminal's capabilities.
 func (c *CLI) Output() *Output {
-	return &Output{W: c.Env.Stdout, json: c.JSON, terminal: c.Env.StdoutTerminal, colour: c.colours(c.Env.StdoutTerminal)}
+	return &Output{W: c.Env.Stdout, json: c.JSON, terminal: c.Env.StdoutTerminal, colour: c.colours(c.Env.StdoutTerminal),
+		width: cmp.Or(c.Env.Width, DefaultWidth)}
+}
+
+// Wording returns the text for a terminal if the output is one. Otherwise it returns the piped
+// text, which scripts may depend on.
+func (o *Output) Wording(piped, terminal string) string {
+	if o.terminal {
+		return terminal
+	}
+	return piped
 }
 
 // colours follows https://no-color.org.
@@ -71,57 +81,6 @@ func (o *Output) tint(c Colour, s string) string {
 		return s
 	}
 	return string(c) + s + "\x1b[0m"
-}
-
-// Cell is one value in a table.
-type Cell struct {
-	Text   string // Table escapes it
-	Colour Colour // used only on a terminal
-	Right  bool   // aligned right, as numbers are
-}
-
-// Text returns a plain cell.
-func Text(s string) Cell { return Cell{Text: s} }
-
-// Count returns a right-aligned cell with a number.
-func Count[T int | int64](n T) Cell { return Cell{Text: fmt.Sprint(n), Right: true} }
-
-// Table writes a header and rows, in aligned columns two spaces apart.
-func (o *Output) Table(head []string, rows [][]Cell) error {
-	all := make([][]Cell, 0, len(rows)+1)
-	top := make([]Cell, len(head))
-	for i, h := range head {
-		top[i] = Cell{Text: h, Colour: Bold, Right: len(rows) > 0 && rows[0][i].Right}
-	}
-	all = append(append(all, top), rows...)
-	width := make([]int, len(head))
-	for _, row := range all {
-		for i, c := range row {
-			row[i].Text = OneLine(c.Text)
-			width[i] = max(width[i], uniseg.StringWidth(row[i].Text))
-		}
-	}
-	var b strings.Builder
-	for _, row := range all {
-		var line strings.Builder
-		for i, c := range row {
-			gap := strings.Repeat(" ", width[i]-uniseg.StringWidth(c.Text))
-			switch {
-			case c.Right:
-				line.WriteString(gap + o.tint(c.Colour, c.Text))
-			case i == len(row)-1:
-				line.WriteString(o.tint(c.Colour, c.Text))
-			default:
-				line.WriteString(o.tint(c.Colour, c.Text) + gap)
-			}
-			if i < len(row)-1 {
-				line.WriteString("  ")
-			}
-		}
-		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
-	}
-	_, err := io.WriteString(o.W, b.String())
-	return err
 }
 
 // Fields writes pairs of names and values as aligned lines. It omits empty values.

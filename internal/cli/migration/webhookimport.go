@@ -95,6 +95,9 @@ A refused row does not stop the others, and makes the exit code 1.`,
 		}
 		return im.run(ctx, c, in)
 	})
+	c.GroupFlags(cc, "dry-run update sync tenant profile",
+		kit.Flags("Reading the file", "dialect ignore-columns empty-event-types"),
+		kit.Flags("Risky changes", "allow-platform allow-old-secrets allow-moved-credentials"))
 	return cc
 }
 

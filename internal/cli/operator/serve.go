@@ -18,17 +18,27 @@ func ServeCmd(c *kit.CLI) *cobra.Command {
 	var docs bool
 	serve := &cobra.Command{
 		Use:   "serve",
-		Short: "Run a server",
-		Long: `Run the REST API, the web console and the delivery workers.
+		Short: "Run a server: the API, the web console and the delivery workers",
+		Long: `Run the REST API, the web console and the delivery workers. The first start prints an
+admin API key. No flag is required: by default, the store is SQLite in ./surehook-data.
+
+To publish from an outbox table, create it in your application's database with the SQL from
+surehook outbox schema, and pass that database to --outbox. It may be the same as --database.
 
 Flags take precedence over environment variables (shown in brackets), which take
-precedence over the YAML file. The file uses flag names as keys. SUREHOOK_MASTER_KEY
-and SUREHOOK_ADMIN_KEY can be set only in the environment.
+precedence over the YAML file. The file uses flag names as keys.
 
 On SIGTERM or SIGINT, the server finishes attempts in flight and exits with 0. A second
 signal cancels them, and they are retried after a restart. SIGHUP reloads TLS files.`,
-		Example: "  surehook serve\n  surehook serve --data /var/lib/surehook --listen 0.0.0.0:8080\n  surehook serve --config surehook.yaml",
-		Args:    kit.Exactly(),
+		Example: `  surehook serve
+  surehook serve --allow-networks 127.0.0.0/8    # deliver to this machine
+  surehook serve --data /var/lib/surehook --listen 0.0.0.0:8080
+
+  # On PostgreSQL, with an outbox table in the application's database:
+  surehook outbox schema postgres | psql postgres://user@host/app
+  surehook serve --database postgres://user@host/surehook \
+    --outbox postgres://user@host/app`,
+		Args: kit.Exactly(),
 		RunE: func(cc *cobra.Command, _ []string) error {
 			if docs {
 				return settings(c)
@@ -53,7 +63,7 @@ signal cancels them, and they are retried after a restart. SIGHUP reloads TLS fi
 	kit.Offer(serve, "log-level", "debug", "info", "warn", "error")
 	kit.Offer(serve, "log-format", "json", "text")
 	kit.Offer(serve, "metrics-auth", "open", "key")
-	serve.Flags().SortFlags = false
+	c.GroupFlags(serve, "listen data database outbox allow-networks public-url config", kit.SettingGroups()...)
 	return serve
 }
 

@@ -134,6 +134,10 @@ it to --forward. Add --sign-again to replace expired timestamps and signatures.`
 	f.IntVar(&l.left, "count", 0, "exit after this many requests")
 	f.BoolVar(&l.full, "full", false, "print all headers and the whole body instead of its first 2 KiB")
 	f.BoolVar(&l.raw, "raw", false, "print bodies without reformatting")
+	c.GroupFlags(listen, "addr secret-file forward count full",
+		kit.Flags("Signatures", "secret scheme profile tenant uid url"),
+		kit.Flags("Simulating a failing receiver", "status fail delay"),
+		kit.Flags("Output and recordings", "raw record replay sign-again"))
 	return listen
 }
 

@@ -67,7 +67,7 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 	}
 	f := cc.Flags()
 	f.StringVar(&draft, "profile", "", "compare with the profile in this file, or a stored or built-in one, instead of each endpoint's own")
-	f.StringVar(&in.WebhookID, "webhook", "", "ID of the endpoint of all requests")
+	f.StringVar(&in.WebhookID, "endpoint", "", "ID of the endpoint of all requests")
 	f.StringVar(&in.TenantID, "tenant", "", "tenant of all requests")
 	f.StringVar(&onlyTenant, "only-tenant", "", "report on the tenant with this ID, and skip other tenants' requests")
 	f.StringVar(&in.UID, "uid", "", "uid of the endpoint of all requests")
@@ -77,8 +77,12 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 	f.StringVar(&in.TypeField, "type-field", "", "the body's field with the event's type, such as topic or meta.event")
 	f.StringVar(&in.EventType, "type", "", "event type of the requests that state none")
 	f.BoolVar(&requireReady, "require-ready", false, "exit with 1 unless every listed tenant is ready to switch")
-	cc.MarkFlagsMutuallyExclusive("webhook", "tenant", "only-tenant")
-	cc.MarkFlagsMutuallyExclusive("webhook", "uid", "only-tenant")
+	cc.MarkFlagsMutuallyExclusive("endpoint", "tenant", "only-tenant")
+	cc.MarkFlagsMutuallyExclusive("endpoint", "uid", "only-tenant")
+	kit.EndpointAlias(cc)
+	c.GroupFlags(cc, "profile tenant uid endpoint require-ready",
+		kit.Flags("Identifying requests", "only-tenant type type-field webhook"),
+		kit.Flags("Accepted differences", "ignore-header event-header accept-unsigned"))
 	return cc
 }
 

@@ -152,6 +152,9 @@ Exits with 4 if the request fails verification.`,
 	fs.StringVar(&f.sig, "signature", "", "value of webhook-signature, or of the scheme's own header")
 	fs.DurationVar(&f.tolerance, "tolerance", signing.Tolerance, "maximum difference between the timestamp and now; 0 skips the check")
 	fs.Int64Var(&f.at, "now", 0, "current time in Unix seconds (default: the system clock)")
+	c.GroupFlags(verify, "secret-file secret scheme id timestamp signature",
+		kit.Flags("Time", "tolerance now"),
+		kit.Flags("Profiles", "profile tenant uid url"))
 	return verify
 }
 

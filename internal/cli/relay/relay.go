@@ -93,7 +93,7 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 	kit.Offer(relay, "log-format", "json", "text")
 	relay.MarkFlagsMutuallyExclusive("admin-addr", "listen")
 	relay.MarkFlagsMutuallyExclusive("check", "validate-only")
-	relay.Flags().SortFlags = false
+	c.GroupFlags(relay, "config validate-only check listen data database", kit.SettingGroups()...)
 	return relay
 }
 

@@ -30,6 +30,7 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				return err
 			}
 			return kit.List(c, kit.Each(items), kit.Listing[client.Source]{None: "no sources; start the server with --outbox URL or --sources FILE", Row: sourceRow,
+				Fit:  kit.Fit{Below: "NOTES", Omit: []string{"SKIPPED", "DUPLICATE", "TYPE"}},
 				Head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
@@ -99,8 +100,9 @@ first 4 KiB.`,
 		Example: "  surehook sources refusals orders\n  surehook sources refusals orders --limit 1 --json",
 		Args:    kit.Exactly("NAME"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
-			return kit.List(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: limit}), kit.Listing[client.SourceRefusal]{Limit: limit,
-				None: "no refused messages are listed", Head: []string{"ID", "TIME", "POSITION", "REASON", "BYTES", "BODY"}, Row: refusalRow})
+			return kit.List(c, api.SourceRefusals(ctx, args[0], client.Page{Limit: kit.PageSize(limit)}), kit.Listing[client.SourceRefusal]{Limit: limit,
+				None: "no refused messages are listed", Head: []string{"ID", "TIME", "POSITION", "REASON", "BYTES", "BODY"}, Row: refusalRow,
+				Fit: kit.Fit{Below: "REASON", Omit: []string{"BYTES"}, Shorten: []string{"BODY"}}})
 		}),
 	}
 	kit.LimitFlag(refusals, &limit, 50)

@@ -26,6 +26,7 @@ func PartnersCmd(c *kit.CLI) *cobra.Command {
 		Use: "list", Short: "List registered partners", Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
 			return kit.List(c, api.Partners(ctx), kit.Listing[client.Partner]{None: "no registered partners; add one with surehook partners put (optional)",
+				Fit:  kit.Fit{Shorten: []string{"NAME"}},
 				Head: []string{"ID", "NAME", "STATUS", "UPDATED"}, Row: func(p client.Partner) []kit.Cell {
 					return []kit.Cell{kit.Text(p.ID), kit.Optional(kit.Printable(p.Name)), kit.State(p.Status), kit.Stamp(&p.UpdatedAt)}
 				}})
@@ -60,7 +61,7 @@ func partnerPutCmd(c *kit.CLI) *cobra.Command {
 
 While a partner is suspended, its endpoints and its tenants' endpoints receive only test
 events. Deliveries are held and resume within a minute of reactivation. Deliveries that
-are then outside the replay window become dead letters.`,
+are then outside the replay window become failed deliveries.`,
 		Example: "  surehook partners put hub --status suspended\n  surehook partners put hub --status active",
 		Args:    kit.Exactly("ID"),
 	}

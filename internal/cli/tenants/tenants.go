@@ -51,6 +51,7 @@ func tenantListCmd(c *kit.CLI) *cobra.Command {
 		}
 		return kit.List(c, api.SearchTenants(ctx, search), kit.Listing[client.Tenant]{
 			None: none,
+			Fit:  kit.Fit{Omit: []string{"CREATED", "RETENTION DAYS", "PARTNER", "UID"}, Shorten: []string{"NAME"}},
 			Head: []string{"ID", "NAME", "PARTNER", "RETENTION DAYS", "CREATED", "UID", "STATUS"},
 			Row: func(t client.Tenant) []kit.Cell {
 				return []kit.Cell{kit.Text(t.ID), kit.Optional(kit.Printable(t.Name)), kit.Optional(kit.Deref(t.PartnerID)), kit.Optional(days(t.EventsDays)), kit.Stamp(&t.CreatedAt), kit.Optional(kit.Printable(t.UID)), kit.Optional(t.Status)}
@@ -126,7 +127,7 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 	f.StringVar(&in.name, "name", "", "display name")
 	f.StringVar(&in.partner, "partner", "", "ID of the tenant's partner")
 	f.StringVar(&in.status, "status", "", "active or suspended")
-	f.IntVar(&in.eventsDays, "events-days", 0, "days to keep the tenant's events, attempts and dead letters; 0 for the server's retention")
+	f.IntVar(&in.eventsDays, "events-days", 0, "days to keep the tenant's events, attempts and failed deliveries; 0 for the server's retention")
 	f.IntVar(&in.textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
 	f.StringArrayVar(&in.metadata, "metadata", nil, kit.MetadataHelp)
 	f.StringSliceVar(&in.contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
@@ -151,6 +152,9 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 		}
 		return tenant(c, t)
 	})
+	c.GroupFlags(put, "name partner status contact-email metadata clear",
+		kit.Flags("Quotas", "events-per-day bytes-per-day deliveries-per-day"),
+		kit.Flags("Stored events", "events-days text-bytes"))
 	return put
 }
 

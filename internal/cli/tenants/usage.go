@@ -44,10 +44,11 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 			filter.Since = since.Time
 			filter.Until = until.Time
 			filter.Limit = cmp.Or(top, usagePage)
+			rows := topRows(api.Usage(ctx, filter), top)
 			if asCSV {
-				return writeUsageCSV(c.Env.Stdout, api.Usage(ctx, filter), top)
+				return writeUsageCSV(c.Env.Stdout, rows)
 			}
-			return kit.List(c, api.Usage(ctx, filter), usageListing(filter.RankBy != "", top))
+			return kit.List(c, rows, usageListing(filter.RankBy != ""))
 		}),
 	}
 	fl := cc.Flags()
@@ -62,21 +63,34 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 	return cc
 }
 
-func usageListing(ranked bool, limit int) kit.Listing[client.Usage] {
+// topRows returns the first n rows, or all if n is 0.
+func topRows(rows iter.Seq2[client.Usage, error], n int) iter.Seq2[client.Usage, error] {
+	return func(yield func(client.Usage, error) bool) {
+		count := 0
+		for u, err := range rows {
+			count++
+			if !yield(u, err) || count == n {
+				return
+			}
+		}
+	}
+}
+
+func usageListing(ranked bool) kit.Listing[client.Usage] {
 	first := 0
 	if ranked {
 		first = 1 // a ranking has no days
 	}
-	return kit.Listing[client.Usage]{Limit: limit, None: "no usage",
+	return kit.Listing[client.Usage]{None: "no usage",
 		Head: []string{"DAY", "TENANT", "EVENTS", "BYTES", "DELIVERIES", "ATTEMPTS"}[first:],
 		Row: func(u client.Usage) []kit.Cell {
 			return []kit.Cell{kit.Text(u.Day), kit.Optional(kit.Deref(u.TenantID)), kit.Count(u.Events), kit.Count(u.Bytes), kit.Count(u.Deliveries), kit.Count(u.Attempts)}[first:]
 		}}
 }
 
-// writeUsageCSV writes up to limit rows, or all if it is 0. It writes nothing if a page
+// writeUsageCSV writes the rows as CSV. It writes nothing if a page
 // cannot be read, so that a partial report is never taken for a whole one.
-func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error], limit int) error {
+func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error]) error {
 	records := [][]string{{"tenant_id", "day", "events", "bytes", "deliveries", "attempts"}}
 	for u, err := range rows {
 		if err != nil {
@@ -87,9 +101,6 @@ func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error], limit int) 
 			record = append(record, strconv.FormatInt(n, 10))
 		}
 		records = append(records, record)
-		if len(records)-1 == limit {
-			break
-		}
 	}
 	return csv.NewWriter(w).WriteAll(records)
 }

@@ -1,0 +1,64 @@
+package deliveries
+
+import (
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
+)
+
+// The API calls a failed delivery dead, and a retry's delay scheduled. A terminal shows the words
+// of the manual instead. Other output keeps the API's values, because scripts read them.
+
+// StatusFilter returns the API's value for a delivery status that was given with --status.
+func StatusFilter(status string) string {
+	if status == "failed" {
+		return "dead"
+	}
+	return status
+}
+
+// deliveryStatus returns a cell with the status of a delivery, which is the zero value if an
+// endpoint got none.
+func deliveryStatus(status string, d client.Delivery) kit.Cell {
+	cell := kit.State(status)
+	switch {
+	case status == "dead":
+		cell.Label = "failed"
+	case status == "pending" && d.LastError != nil:
+		cell.Label = "retrying"
+	}
+	return cell
+}
+
+// waitingReason returns a cell that says why a delivery is pending.
+func waitingReason(d client.Delivery) kit.Cell {
+	cell := kit.Optional(kit.Deref(d.WaitingReason))
+	if cell.Text == "scheduled" && d.Attempts > 0 {
+		cell.Label = "retry delay"
+	}
+	return cell
+}
+
+func attemptStatus(status string) kit.Cell {
+	cell := kit.State(status)
+	if status == "dead" {
+		cell.Label = "failed (final)"
+	}
+	return cell
+}
+
+// replayStatus returns the API's value for the --status of a replay. In the API, failed selects
+// deliveries by their last attempt, and the flag keeps that meaning.
+func replayStatus(c *kit.CLI, status string) string {
+	switch status {
+	case "retrying":
+		return "failed"
+	case "failed":
+		c.Say("note: --status failed is the older name of --status retrying. For failed deliveries, which have no retries left, use --status dead.")
+	}
+	return status
+}
+
+// failedDeliveries returns a count with its noun.
+func failedDeliveries(c *kit.CLI, n int) string {
+	return c.Out.Wording(kit.Plural(n, "dead letter", "dead letters"), kit.Plural(n, "failed delivery", "failed deliveries"))
+}
