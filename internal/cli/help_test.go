@@ -27,6 +27,19 @@ func commandPath(cc *cobra.Command, more ...string) []string {
 	return append(strings.Fields(commandName(cc)), more...)
 }
 
+// offeredFlags returns the completions of "--", before and after the required flags are given.
+func offeredFlags(t *testing.T, cc *cobra.Command) string {
+	t.Helper()
+	args := slices.Concat([]string{"__complete"}, commandPath(cc))
+	offered := output(t, append(args, "--")...)
+	cc.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Annotations[cobra.BashCompOneRequiredFlag] != nil {
+			args = append(args, "--"+f.Name, "value")
+		}
+	})
+	return offered + output(t, append(args, "--")...)
+}
+
 func TestHelpStartsWithTheFirstCommands(t *testing.T) {
 	help := output(t, "--help")
 	var listed []string
@@ -52,7 +65,7 @@ func TestHelpAndCompletionOfferEveryFlagAndCommand(t *testing.T) {
 			t.Errorf("completion does not offer %s", commandName(cc))
 		}
 		help := output(t, commandPath(cc, "--help")...)
-		offered := output(t, slices.Concat([]string{"__complete"}, commandPath(cc, "--"))...)
+		offered := offeredFlags(t, cc)
 		cc.InheritedFlags() // merges them into Flags
 		cc.Flags().VisitAll(func(f *pflag.Flag) {
 			rows := regexp.MustCompile(`(?m)^  (-\w, |    )--`+f.Name+`( |$)`).FindAllString(help, -1)

@@ -34,7 +34,7 @@ func MigrateStoreCmd(c *kit.CLI) *cobra.Command {
 		Use:   "migrate-store",
 		Short: "Migrate a stopped server from SQLite to PostgreSQL",
 		Long: `Copy a SQLite database into an empty PostgreSQL schema, including endpoints, encrypted
-secrets, events, pending deliveries, dead letters, attempts, API keys, replays and the
+secrets, events, pending and failed deliveries, attempts, API keys, replays and the
 audit log. No server may be running on either database.
 
 If the command is interrupted, run it again to resume. Servers cannot start on the

@@ -16,7 +16,7 @@ func TestUsageCSVHasNoFormulas(t *testing.T) {
 	} {
 		var out strings.Builder
 		rows := []client.Usage{{TenantID: &tenant, Events: 1, Bytes: 2, Deliveries: 3, Attempts: 4}, {}}
-		if err := writeUsageCSV(&out, kit.Each(rows), 1); err != nil {
+		if err := writeUsageCSV(&out, topRows(kit.Each(rows), 1)); err != nil {
 			t.Fatal(err)
 		}
 		if out.String() != "tenant_id,day,events,bytes,deliveries,attempts\n"+want+",,1,2,3,4\n" {
@@ -31,7 +31,7 @@ func TestUsageCSVIsEmptyAfterAnError(t *testing.T) {
 		if yield(client.Usage{}, nil) {
 			yield(client.Usage{}, errors.New("the second page failed"))
 		}
-	}, 0)
+	})
 	if err == nil || out.Len() > 0 {
 		t.Errorf("%v, %q", err, out.String())
 	}
