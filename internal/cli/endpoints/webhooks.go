@@ -239,7 +239,7 @@ func hookListCmd(c *kit.CLI) *cobra.Command {
 				none = "no endpoints match the filters"
 			}
 			return kit.List(c, api.Webhooks(ctx, f), kit.Listing[client.Webhook]{Limit: limit, None: none,
-				Fit:  kit.Fit{Omit: []string{"TYPES", "FAILURES"}, Shorten: []string{"TYPES", "URL"}},
+				Fit:  kit.Fit{Omit: []string{"FAILURES", "TYPES"}, Shorten: []string{"TYPES", "URL"}},
 				Head: []string{"ID", "STATE", "SCOPE", "TYPES", "FAILURES", "URL"}, Row: func(w client.Webhook) []kit.Cell {
 					owner := w.Scope
 					if id := kit.Deref(w.TenantID) + kit.Deref(w.PartnerID); id != "" {

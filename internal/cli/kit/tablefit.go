@@ -18,7 +18,7 @@ type Fit struct {
 }
 
 // shortestText is the width below which free text is not cut.
-const shortestText = 20
+const shortestText = 28
 
 func (t *table) fit(width int, fit Fit) {
 	first := t.columns[0]

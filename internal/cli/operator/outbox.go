@@ -21,7 +21,12 @@ func OutboxCmd(c *kit.CLI) *cobra.Command {
 		Long: `Print the SQL that creates the outbox table, for your application's own migration.
 DATABASE is postgres, mysql (also for MariaDB) or sqlite. It needs no running server.
 Then give the database's URL to serve, with --outbox or in the sources file.
-Whoever can insert into the table can publish events for every tenant.`,
+Whoever can insert into the table can publish events for every tenant.
+
+To publish, insert a row whose event column has the JSON of POST /v1/events:
+
+  INSERT INTO surehook_outbox (event)
+  VALUES ('{"tenant_id":"acme","type":"order.paid","data":{"total":42}}');`,
 		Example: "  surehook outbox schema postgres\n  surehook outbox schema mysql --table billing_outbox",
 		Args:    kit.Exactly("DATABASE"),
 		RunE: func(_ *cobra.Command, args []string) error {
