@@ -144,7 +144,7 @@ type PortalLinkInput struct {
 	Layout      string   `json:"layout,omitempty"`     // standalone (default) or embedded
 	ReturnURL   string   `json:"return_url,omitempty"` // a page of your application to link back to
 
-	// DisabledFeatures are any of transforms, authentication, destinations and operational_events.
+	// DisabledFeatures are any of transforms, authentication, destinations, formats, limits and operational_events.
 	DisabledFeatures []string `json:"disabled_features,omitempty"`
 
 	// Page is the page that the link opens, such as /endpoints/ID or /events/ID. The default is the overview.

@@ -20,6 +20,8 @@ const (
 	FeatureTransforms        Feature = endpointsettings.Transforms     // the expressions and their previews
 	FeatureAuthentication    Feature = endpointsettings.Authentication // receiver credentials
 	FeatureDestinations      Feature = endpointsettings.Destinations   // SQS, S3 and EventBridge
+	FeatureFormats           Feature = endpointsettings.Formats        // the body format, signature scheme, method and batches
+	FeatureLimits            Feature = "limits"                        // the timeout, retries, rate and concurrency
 	FeatureOperationalEvents Feature = "operational_events"            // the surehook:* event types
 )
 
@@ -28,6 +30,8 @@ var featureNames = map[Feature]string{
 	FeatureTransforms:        "filters and transforms",
 	FeatureAuthentication:    "receiver authentication settings",
 	FeatureDestinations:      "AWS destinations",
+	FeatureFormats:           "request format settings",
+	FeatureLimits:            "delivery limits",
 	FeatureOperationalEvents: "operational events",
 }
 
@@ -44,7 +48,7 @@ func (Feature) Schema(huma.Registry) *huma.Schema {
 func CheckFeatureNames(disabled []Feature) error {
 	for i, f := range disabled {
 		if featureNames[f] == "" {
-			return surehook.Invalid(fmt.Sprintf("disabled_features[%d]", i), "must be transforms, authentication, destinations or operational_events")
+			return surehook.Invalid(fmt.Sprintf("disabled_features[%d]", i), "must be transforms, authentication, destinations, formats, limits or operational_events")
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package endpoints
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -18,6 +19,9 @@ func checkFeatures(c *access.Principal, b *WebhookInput) error {
 			return c.Require(f)
 		}
 	}
+	if err := c.RequireIf(b.Limits.overrides(), access.FeatureLimits); err != nil {
+		return err
+	}
 	return c.RequireIf(slices.ContainsFunc(b.EventTypes.Value, surehook.IsOperational), access.FeatureOperationalEvents)
 }
 
@@ -30,7 +34,7 @@ func restrictPatch(c *access.Principal, ep *surehook.Endpoint, b *WebhookPatch) 
 			return err
 		}
 	}
-	return cmp.Or(keepReceiver(c, ep, b.URL), keepOperationalTypes(c, ep, b))
+	return cmp.Or(keepLimits(c, b), keepReceiver(c, ep, b.URL), keepOperationalTypes(c, ep, b))
 }
 
 // keepSettings removes a disabled feature's settings from a patch. It accepts only null, an
@@ -38,7 +42,10 @@ func restrictPatch(c *access.Principal, ep *surehook.Endpoint, b *WebhookPatch) 
 func keepSettings(c *access.Principal, f access.Feature, ep *surehook.Endpoint, b *WebhookPatch) error {
 	for _, setting := range endpointsettings.Of(string(f)) {
 		field := setting.In(b)
-		value, changes := field.Interface().(apitypes.AnyOptional).Given()
+		if !field.IsValid() { // only a new endpoint has this setting
+			continue
+		}
+		value, changes := givenValue(field)
 		if text, ok := value.(string); ok && changes {
 			changes = text != "" && text != setting.In(ep).String()
 		}
@@ -47,6 +54,31 @@ func keepSettings(c *access.Principal, f access.Feature, ep *surehook.Endpoint, 
 		}
 		field.SetZero()
 	}
+	return nil
+}
+
+// givenValue returns the value in a field of a patch, which is an Optional or a pointer.
+func givenValue(field reflect.Value) (value any, given bool) {
+	if optional, ok := field.Interface().(apitypes.AnyOptional); ok {
+		return optional.Given()
+	}
+	if field.IsNil() {
+		return nil, false
+	}
+	return field.Elem().Interface(), true
+}
+
+// keepLimits is keepSettings for the limits, which a patch replaces together.
+func keepLimits(c *access.Principal, b *WebhookPatch) error {
+	if c.Allows(access.FeatureLimits) {
+		return nil
+	}
+	setsConcurrency := b.Concurrency != nil && *b.Concurrency != 0
+	if setsConcurrency || b.Limits.Value.overrides() {
+		return c.Require(access.FeatureLimits)
+	}
+	b.Limits = apitypes.Optional[Limits]{}
+	b.Concurrency = nil
 	return nil
 }
 

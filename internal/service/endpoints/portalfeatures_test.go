@@ -47,6 +47,11 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		`{"tls":{"max_version":"1.2"}}`:                 access.FeatureAuthentication,
 		`{"secondary_signature":{"format":"github"}}`:   access.FeatureAuthentication,
 		`{"destination":{"type":"sqs"}}`:                access.FeatureDestinations,
+		`{"envelope":"thin"}`:                           access.FeatureFormats,
+		`{"method":"PUT"}`:                              access.FeatureFormats,
+		`{"batch":{}}`:                                  access.FeatureFormats,
+		`{"limits":{"timeout_ms":500}}`:                 access.FeatureLimits,
+		`{"limits":{"waits_ms":[500]}}`:                 access.FeatureLimits,
 		`{"event_types":["surehook:endpoint.created"]}`: access.FeatureOperationalEvents,
 	}
 	for _, off := range allFeatures() {
@@ -82,6 +87,12 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		}
 		_, err := s.Endpoints.DestinationSetup(t.Context(), c, endpoints.DestinationSetupRequest{})
 		check("policies", access.FeatureDestinations, err)
+
+		_, err = s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url, Signature: "v1a"}})
+		check("create with a signature scheme", access.FeatureFormats, err)
+		plain := must(s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url}}))
+		_, err = s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{ID: plain.ID}, endpoints.WebhookPatch{Concurrency: new(2)}})
+		check("update the concurrency", access.FeatureLimits, err)
 	}
 }
 
@@ -89,18 +100,26 @@ func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 	s := servicetest.New(t)
 	operator := s.Caller(t, servicetest.Keys[0])
 	in := decoded[endpoints.WebhookInput](`{"tenant_id":"acme","filter":"true","transform":"event","basic_auth":{"username":"a","password":"b"},
+		"envelope":"thin","method":"PUT","limits":{"attempts":3,"concurrency":2},
 		"event_types":["order.paid","surehook:endpoint.disabled"]}`)
 	in.URL = servicetest.FailingReceiver(t)
 	id := apitypes.ByWebhook{ID: must(s.Endpoints.CreateWebhook(t.Context(), operator, endpoints.CreateWebhookRequest{Body: in})).ID}
 	before := must(s.Store.Endpoint(t.Context(), id.ID))
 	c := s.PortalUser(t, managingLink(allFeatures()...))
 
-	patch := decoded[endpoints.WebhookPatch](`{"paused":true,"filter":null,"transform":null,"basic_auth":null,"destination":null,"event_types":["order.sent"]}`)
+	patch := decoded[endpoints.WebhookPatch](`{"paused":true,"filter":null,"transform":null,"basic_auth":null,"destination":null,
+		"envelope":"thin","method":null,"limits":{},"concurrency":0,"event_types":["order.sent"]}`)
 	patch.URL = new(in.URL + "/new")
 	must(s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{id, patch}))
 	after := must(s.Store.Endpoint(t.Context(), id.ID))
 	if after.Filter != before.Filter || after.Transform != before.Transform || !reflect.DeepEqual(after.Credentials, before.Credentials) {
 		t.Errorf("the update changed the operator's settings: %+v", after)
+	}
+	if after.Envelope != before.Envelope || after.Method != before.Method {
+		t.Errorf("the format is %s with %s, want thin with PUT as before", after.Envelope, after.Method)
+	}
+	if after.Limits.Attempts != 3 || after.Limits.Concurrency != 2 {
+		t.Errorf("the limits are %+v, want 3 attempts and a concurrency of 2 as before", after.Limits)
 	}
 	if !after.Limits.Paused || !slices.Equal(after.EventTypes, []string{"order.sent", surehook.TypeEndpointDisabled}) {
 		t.Errorf("paused = %v, types = %v", after.Limits.Paused, after.EventTypes)

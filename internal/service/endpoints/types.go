@@ -36,6 +36,9 @@ func (l *Limits) domain() surehook.Limits {
 	return out
 }
 
+// overrides reports whether any limit is set.
+func (l *Limits) overrides() bool { return !reflect.ValueOf(l.domain()).IsZero() }
+
 func viewLimits(l surehook.Limits) Limits {
 	out := Limits{Attempts: l.Attempts, TimeoutMS: l.Timeout.Milliseconds(), RatePerSecond: l.Rate, Concurrency: l.Concurrency}
 	out.InitialConcurrency = l.InitialConcurrency

@@ -175,8 +175,10 @@ func returnURLName(holder string) string { return "portal-return:" + holder }
 func (PortalLinkInput) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
 	features := s.Properties["disabled_features"]
 	features.Description = fmt.Sprintf("Features that the customer can neither set nor change: transforms (%s), authentication (%s), "+
-		"destinations (AWS) and operational_events (surehook:* types). Endpoints keep their existing settings.",
+		"destinations (AWS), formats (%s), limits (timeout, retries, rate and concurrency) "+
+		"and operational_events (surehook:* types). Endpoints keep their existing settings.",
 		strings.Join(endpointsettings.NamesIn(endpointsettings.Transforms), ", "),
-		strings.Join(endpointsettings.NamesIn(endpointsettings.Authentication), ", "))
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Authentication), ", "),
+		strings.Join(endpointsettings.NamesIn(endpointsettings.Formats), ", "))
 	return s
 }

@@ -73,7 +73,9 @@ class EndpointChanges(EndpointFields, total=False):
 class PortalOptions(TypedDict, total=False):
     permissions: Sequence[str]
     page: str
-    disabled_features: Sequence[Literal["authentication", "destinations", "operational_events", "transforms"]]
+    disabled_features: Sequence[
+        Literal["authentication", "destinations", "formats", "limits", "operational_events", "transforms"]
+    ]
     expires_in: int
     theme: Literal["light", "dark", "system"]
     layout: Literal["standalone", "embedded"]

@@ -61,7 +61,7 @@ export interface NewEndpoint extends EndpointChanges {
 export interface PortalOptions {
   permissions?: string[];
   page?: string;
-  disabled_features?: ("authentication" | "destinations" | "operational_events" | "transforms")[];
+  disabled_features?: ("authentication" | "destinations" | "formats" | "limits" | "operational_events" | "transforms")[];
   expires_in?: number;
   theme?: "light" | "dark" | "system";
   layout?: "standalone" | "embedded";

@@ -33,6 +33,7 @@ const (
 	Transforms     = "transforms"
 	Authentication = "authentication"
 	Destinations   = "destinations"
+	Formats        = "formats"
 )
 
 type endpoint = surehook.Endpoint
@@ -93,8 +94,8 @@ var table = withGoNames([]Setting{
 		name: "profile", field: func(e *endpoint) any { return &e.Profile }, redirects: true,
 		values: []guardedValue{{"the svix profile", FormatReceiverSettings, hasSvixProfile}},
 	},
-	{name: "envelope", field: func(e *endpoint) any { return &e.Envelope }, redirects: true},
-	{name: "signature", field: func(e *endpoint) any { return &e.Signature }},
+	{name: "envelope", field: func(e *endpoint) any { return &e.Envelope }, feature: Formats, redirects: true},
+	{name: "signature", field: func(e *endpoint) any { return &e.Signature }, feature: Formats},
 	{name: "headers", field: func(e *endpoint) any { return &e.Headers }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Waits }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Attempts }},
@@ -135,10 +136,12 @@ var table = withGoNames([]Setting{
 		name: "method", field: func(e *endpoint) any { return &e.Method }, format: FormatDeliveryOptions, nativeOnly: true, shapesRequest: true,
 		values:   []guardedValue{{"the method DELETE", FormatRequestTransform, sendsDelete}},
 		excludes: []exclusion{{"destination", "the service determines the method"}},
+		feature:  Formats,
 	},
 	{
 		name: "batch", field: func(e *endpoint) any { return &e.Batch }, format: FormatDeliveryOptions, nativeOnly: true, shapesRequest: true,
 		excludes: []exclusion{{"destination", "each event becomes a message or an object of its own"}},
+		feature:  Formats,
 	},
 	{name: "metadata", field: func(e *endpoint) any { return &e.Metadata }},
 	{
