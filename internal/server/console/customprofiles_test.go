@@ -59,7 +59,7 @@ func TestACustomerCreatesAndRotatesUnderADefaultCustomProfile(t *testing.T) {
 		b.sees(b.get("/portal/endpoints/new"), 200, "Default (3)", "in addition to 2xx, 409")
 		b.omits(append(builtInOnly, `name="profile"`)...)
 
-		b.sees(b.post("/portal/endpoints", "url", r.URL, "profile", "standard", "envelope", "thin", "signature", "v1a"), 201,
+		b.sees(b.post("/portal/endpoints", "url", r.URL, "profile", "standard", "envelope", "thin", "signature", "v1a"), 200,
 			"<code>t={timestamp},v1={signature}</code>", "HMAC-SHA256", "joined by <code>,v1=</code>", "without an envelope", "2xx, 409", "&lt;i&gt;note")
 		b.omits("Standard Webhooks", "webhook-id", "whsec_", "<i>note", "/profiles/")
 		first := b.secret()
@@ -96,7 +96,7 @@ func TestThePortalIgnoresAProfileThatItDidNotOffer(t *testing.T) {
 	s.rest("PUT", "/v1/profiles/acme", `{`+acmeFormat+`}`)
 	b := s.portal("acme", "read", "webhooks:manage")
 	for _, name := range []string{"acme", "svix"} {
-		b.sees(b.post("/portal/endpoints", "url", unusedURL, "profile", name), 201)
+		b.sees(b.post("/portal/endpoints", "url", unusedURL, "profile", name), 200)
 		path := "/v1/webhooks/" + s.onlyEndpoint()
 		if got := s.rest("GET", path, "")["profile"]; got != "standard" {
 			t.Errorf("asking for %s gave %s", name, got)
@@ -115,7 +115,7 @@ func TestOnlyThePlatformIsOfferedCustomProfiles(t *testing.T) {
 
 	b := s.signIn(adminKey)
 	b.sees(b.get("/console/endpoints/new"), 200, `custom-profile">legacy</option>`)
-	b.sees(b.post("/console/endpoints", "url", unusedURL, "tenant_id", "acme", "profile", "legacy", "signature", "v1a", "batch_max_events", "5"), 201,
+	b.sees(b.post("/console/endpoints", "url", unusedURL, "tenant_id", "acme", "profile", "legacy", "signature", "v1a", "batch_max_events", "5"), 200,
 		`href="/console/profiles/legacy"`)
 
 	portal := s.portal("acme", "read", "webhooks:manage")
@@ -150,7 +150,7 @@ func TestAProfileThatSendsTheSecret(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/profiles/token", `{"default":true,`+tokenFormat+`}`)
 	b := s.portal("acme", "read", "webhooks:manage")
-	b.sees(b.post("/portal/endpoints", "url", "http://127.0.0.1:9/a"), 201, "secret itself", "there is no overlap")
+	b.sees(b.post("/portal/endpoints", "url", "http://127.0.0.1:9/a"), 200, "secret itself", "there is no overlap")
 	secret := b.secret()
 	page := "/portal/endpoints/" + s.onlyEndpoint()
 	b.lacks(b.get(page+"?tab=settings"), secret)
@@ -164,7 +164,7 @@ func TestAnUnsignedProfileShowsNoSecret(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/profiles/plain", `{"default":true}`)
 	b := s.portal("acme", "read", "webhooks:manage")
-	b.sees(b.post("/portal/endpoints", "url", unusedURL), 201, "Requests are not signed")
+	b.sees(b.post("/portal/endpoints", "url", unusedURL), 200, "Requests are not signed")
 	b.omits(`id="secret"`, "Rotate the secret")
 }
 

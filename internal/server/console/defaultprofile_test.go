@@ -22,7 +22,7 @@ func TestFormsUseTheDefaultProfile(t *testing.T) {
 		{console, "/console/endpoints", "pylota", []string{"url", unusedURL, "tenant_id", "acme"}},
 		{console, "/console/endpoints", "standard", []string{"url", unusedURL, "tenant_id", "acme", "profile", "standard"}},
 	} {
-		c.browser.sees(c.browser.post(c.path, c.form...), 201)
+		c.browser.sees(c.browser.post(c.path, c.form...), 200)
 		path := "/v1/webhooks/" + s.onlyEndpoint()
 		if got := s.rest("GET", path, "")["profile"]; got != c.want {
 			t.Errorf("%s with %v has the profile %s, want %s", c.path, c.form, got, c.want)

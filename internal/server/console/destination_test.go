@@ -158,7 +158,7 @@ func TestPortalCreatesAndTestsDestinations(t *testing.T) {
 
 			hiddenFields := []string{"event_bus", "orders", "role_arn", roleARN, "http_method", "PUT", "batch_max_events", "5", "success_statuses", "409", "preset", "slack"}
 			p := b.post("/portal/endpoints", withKeys(destinationForm(kind, c.url, append(hiddenFields, "test", "yes")...))...)
-			b.sees(p, 201, "Test succeeded", c.result, c.policy, "<dd>eu-west-1</dd>", "<dd>Access key</dd>")
+			b.sees(p, 200, "Test succeeded", c.result, c.policy, "<dd>eu-west-1</dd>", "<dd>Access key</dd>")
 			b.omits(keyID, keySecret, "<dt>Method")
 			aws.wantKey(t, keyID)
 			if shown := strings.Contains(p.Body, "whsec_"); shown != (kind != "eventbridge") {
@@ -278,16 +278,16 @@ func TestDestinationRoles(t *testing.T) {
 	acme := s.externalID("tenant_id=acme")
 	b.sees(b.get("/portal/endpoints/new?target=sqs"), 200, "auth-role", acme, serverARN, "Replace the words in capital letters")
 	create := destinationForm("sqs", queueURL, "auth", "role", "role_arn", roleARN, "test", "yes")
-	b.sees(b.post("/portal/endpoints", create...), 201, "Test failed", "must allow sts:AssumeRole", "whsec_", roleARN, acme, serverARN)
+	b.sees(b.post("/portal/endpoints", create...), 200, "Test failed", "must allow sts:AssumeRole", "whsec_", roleARN, acme, serverARN)
 	aws.trusted.Store(acme, true)
-	b.sees(b.post("/portal/endpoints", create...), 201, "Test succeeded")
+	b.sees(b.post("/portal/endpoints", create...), 200, "Test succeeded")
 	aws.wantKey(t, "ASIAROLE")
 	aws.trusted.Store("", true)
 	b.seesFieldError(b.post("/portal/endpoints", create...), "role_arn", "the role can be assumed without")
 	b.lacks(b.post("/portal/destination-policies", "target", "sqs", "tenant_id", "globex"), s.externalID("tenant_id=globex"))
 
 	b = s.signIn(adminKey)
-	b.sees(b.post("/console/endpoints", destinationForm("s3", bucketURL, "auth", "server", "scope", "platform", "test", "yes")...), 201, "Test succeeded", "The server’s identity")
+	b.sees(b.post("/console/endpoints", destinationForm("s3", bucketURL, "auth", "server", "scope", "platform", "test", "yes")...), 200, "Test succeeded", "The server’s identity")
 	aws.wantKey(t, "AKIASERVER")
 }
 

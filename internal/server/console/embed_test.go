@@ -139,9 +139,8 @@ func checkResultsInView(h *hostApp, width int64) {
 	f.use(`form[action$="/pause"] button`)
 	h.inView(f, ".note.good")
 
-	h.run(`history.back()`) // to the response to a POST
-	f.see("Rotate the secret")
-	f.hides(`id="secret"`)
+	h.run(`history.back()`)
+	f.see("Your new signing secret")
 	f.use(`main a[href$="/expressions"]`)
 	f.reveal("#event-data")
 	h.inView(f, ".side nav, .side .brand")

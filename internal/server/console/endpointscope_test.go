@@ -27,9 +27,9 @@ func TestPlatformScopeIsAnExplicitChoice(t *testing.T) {
 	if n := len(s.rest("GET", "/v1/webhooks", "")["items"].([]any)); n != 0 {
 		t.Errorf("%d endpoints were created", n)
 	}
-	b.sees(b.post("/console/endpoints", "url", unusedURL, "scope", "platform"), http.StatusCreated, banner)
+	b.sees(b.post("/console/endpoints", "url", unusedURL, "scope", "platform"), http.StatusOK, banner)
 	p := b.post("/console/endpoints", "url", unusedURL, "tenant_id", "acme")
-	b.sees(p, http.StatusCreated)
+	b.sees(p, http.StatusOK)
 	b.lacks(p, banner)
 }
 
@@ -59,7 +59,7 @@ func TestMisspelledNamesGetAWarning(t *testing.T) {
 	s.rest("PUT", "/v1/event-types/order.paid", `{}`)
 	s.rest("PUT", "/v1/tenants/initech", `{}`)
 	b.lacks(create("initech", "order.paid, order.*, *, surehook:endpoint.failing"), "Check the spelling")
-	b.sees(create("Initech", "order.paid, order.payed, orders.*"), http.StatusCreated, "matches order.payed, orders.*.", "Did you mean initech?")
+	b.sees(create("Initech", "order.paid, order.payed, orders.*"), http.StatusOK, "matches order.payed, orders.*.", "Did you mean initech?")
 	hook := s.hook(`{"url":"` + unusedURL + `"}`)
 	b.sees(b.post("/console/endpoints/"+hook, "url", unusedURL, "other_types", "Order.paid"), http.StatusOK, "matches Order.paid.")
 }

@@ -159,7 +159,6 @@ func TestBrowserPortalInAFrame(t *testing.T) {
 		f.press("Copy")
 		f.see("Copied")
 		f.press("Send test event")
-		f.press("Send")
 		f.see("Test succeeded")
 		r.Use(func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusGone}

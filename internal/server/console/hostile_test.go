@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -79,7 +80,7 @@ func TestHostileTextIsInert(t *testing.T) {
 	})
 }
 
-// No page holds a secret but the answer that made it, and that one once.
+// Only the page that a form leads to has its secret, and only for a while.
 func TestSecretsAreShownOnce(t *testing.T) {
 	withoutBarePrefix := strings.NewReplacer("&#43;", "+", "&#34;whsec_&#34;", "") // verification code names the prefix
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
@@ -89,7 +90,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		b.get("/console/endpoints/new")
 		p := b.post("/console/endpoints", "scope", "platform", "url", r.URL+"/in?token=receivers-own", "other_types", "order.*", "once", "a-form")
 		secret := regexp.MustCompile(`whsec_[A-Za-z0-9+/=]{20,}`).FindString(strings.ReplaceAll(p.Body, "&#43;", "+"))
-		if p.Status != 201 || secret == "" {
+		if p.Status != 200 || secret == "" {
 			t.Fatalf("%d %.800s", p.Status, p.Body)
 		}
 		id := regexp.MustCompile(`whk_[0-9A-Z]{26}`).FindString(p.Body)
@@ -101,16 +102,17 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		b.get("/console/keys")
 		p = b.post("/console/keys", "name", "ci", "permissions", "read", "once", "third")
 		key := regexp.MustCompile(`shk_[a-z0-9]{40,}`).FindString(p.Body)
-		if p.Status != 201 || key == "" {
+		if p.Status != 200 || key == "" {
 			t.Fatalf("%d %.800s", p.Status, p.Body)
 		}
-		// The same forms again, as a reload sends them: nothing is made, and nothing shown.
+		// The same forms again, later: nothing is created, and nothing shown.
+		s.leap(11 * time.Minute)
 		for _, f := range [][]string{{"/console/endpoints", "scope", "platform", "url", r.URL + "/in?token=receivers-own", "other_types", "order.*", "once", "a-form"}, {"/console/endpoints/" + id + "/rotate", "overlap_hours", "1", "once", "another"},
 			{"/console/keys", "name", "ci", "permissions", "read", "once", "third"}} {
 			b.get("/console/keys")
 			p := b.post(f[0], f[1:]...)
 			for _, s := range []string{secret, second, key, "whsec_"} {
-				if p.Status >= 300 || strings.Contains(withoutBarePrefix.Replace(p.Body), s) || !strings.Contains(p.Body, "already submitted") {
+				if p.Status >= 300 || strings.Contains(withoutBarePrefix.Replace(p.Body), s) || !strings.Contains(p.Body, secretGone) {
 					t.Errorf("%s, reloaded: %d holds a secret, or doesn't say where it is", f[0], p.Status)
 				}
 			}

@@ -66,7 +66,6 @@ func TestBrowserUnderAPathPrefixBehindNginx(t *testing.T) {
 			b.fill("#tenant_id", "acme")
 			b.press("Create")
 			b.press("Send test event")
-			b.press("Send")
 			b.see("Test succeeded")
 			b.wait(staysUnderPrefix)
 			for page := range strings.FieldsSeq("/ /endpoints /events /dead-letters /replays /event-types /sentinels /sessions /tenants /partners /keys /audit /system") {

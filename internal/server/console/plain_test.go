@@ -94,7 +94,7 @@ func TestFormsSpeakPlainly(t *testing.T) {
 		b.lacks(p, "expected ")
 	}
 	b.get("/console/endpoints/new")
-	b.sees(b.post("/console/endpoints", "scope", "platform", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusCreated, "<dt>Timeout</dt><dd>4.35 s")
+	b.sees(b.post("/console/endpoints", "scope", "platform", "url", "http://127.0.0.1:9/x", "timeout", "4.35"), http.StatusOK, "<dt>Timeout</dt><dd>4.35 s")
 }
 
 // The form makes a partner's endpoint, too, an inbox or not; who isn't the platform can't
@@ -104,7 +104,7 @@ func TestAPartnersEndpoint(t *testing.T) {
 	b := s.signIn(adminKey)
 	for _, more := range [][]string{{"url", "http://127.0.0.1:9/x"}, {"target", "pull"}} {
 		b.sees(b.get("/console/endpoints/new"), http.StatusOK, `name="partner_id"`)
-		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusCreated)
+		b.sees(b.post("/console/endpoints", append(more, "partner_id", "north")...), http.StatusOK)
 		b.sees(b.get(settingsTab.FindString(b.last)), http.StatusOK, "<dt>Scope</dt><dd>partner north</dd>")
 	}
 	b.get("/console/endpoints/new")

@@ -224,7 +224,7 @@ func TestPortalThatReads(t *testing.T) {
 		t.Errorf("an endpoint of another tenant: %d", p.Status)
 	}
 	m.get("/portal/endpoints/new")
-	if p := m.post("/portal/endpoints", "url", "http://127.0.0.1:9/x"); p.Status != http.StatusCreated {
+	if p := m.post("/portal/endpoints", "url", "http://127.0.0.1:9/x"); p.Status != http.StatusOK {
 		t.Errorf("%d %s", p.Status, p.Body)
 	}
 }

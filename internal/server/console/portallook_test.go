@@ -126,7 +126,7 @@ func TestPortalOffersInboxesOnlyWithPull(t *testing.T) {
 	b.lacks(b.get("/portal/endpoints/new"), "to-inbox")
 	b = s.portal("acme", "read", "webhooks:manage", "events:pull")
 	b.holds(b.get("/portal/endpoints/new"), http.StatusOK, "to-inbox")
-	b.holds(b.post("/portal/endpoints", "target", "pull"), http.StatusCreated, "Inbox")
+	b.holds(b.post("/portal/endpoints", "target", "pull"), http.StatusOK, "Inbox")
 }
 
 func TestBrowserPortalLogosFit(t *testing.T) {

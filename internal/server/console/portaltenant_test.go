@@ -62,7 +62,7 @@ func TestAFormSurvivesMoreLinksForItsTenant(t *testing.T) {
 		b.openPortal("acme")
 		b.openPortal("acme")
 		b.sees(b.do("POST", home+"endpoints", form, "Origin", "https://other.example"), http.StatusForbidden)
-		b.sees(b.do("POST", home+"endpoints", form), http.StatusCreated)
+		b.sees(b.do("POST", home+"endpoints", form), http.StatusOK)
 
 		other := s.browser()
 		other.openPortal("acme")
@@ -101,7 +101,7 @@ func TestAPortalFormFromAnEarlierSessionCanBeResubmitted(t *testing.T) {
 	b.openPortal("acme")
 	b.lacks(b.do("POST", home+"endpoints", form, "Origin", "https://other.example"), "127.0.0.1:9/in")
 	b.holds(b.do("POST", home+"endpoints", form), http.StatusForbidden, `action="`+home+`endpoints"`, `value="http://127.0.0.1:9/in"`)
-	b.sees(b.post(home+"endpoints", "url", "http://127.0.0.1:9/in"), http.StatusCreated)
+	b.sees(b.post(home+"endpoints", "url", "http://127.0.0.1:9/in"), http.StatusOK)
 }
 
 func TestEveryPortalLinkNamesItsTenant(t *testing.T) {

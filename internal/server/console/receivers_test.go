@@ -116,7 +116,7 @@ func TestFormsSaveMetadataAndSuccessStatuses(t *testing.T) {
 	b := s.signIn(adminKey)
 	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "metadata", `{"a":1}`), 400, "must be a JSON object")
 	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "3xx"), 400, "must be status codes")
-	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "302 409", "metadata", `{"a":"b"}`, "preset", "teams"), 201, "2xx, 302, 409", "a: b", "Built by a")
+	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "302 409", "metadata", `{"a":"b"}`, "preset", "teams"), 200, "2xx, 302, 409", "a: b", "Built by a")
 	b.post("/console/tenants", "id", "t", "metadata", `{"plan":"gold"}`)
 	b.post("/console/tenants", "id", "t", "name", "T", "metadata", "")
 	b.sees(b.get("/console/tenants?change=t"), 200, "gold")

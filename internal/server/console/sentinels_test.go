@@ -96,7 +96,7 @@ func TestSessionsAndInboxes(t *testing.T) {
 		b.get("/console/endpoints/new")
 		b.sees(b.post("/console/endpoints", "scope", "platform", "target", "pull", "session_id", "nobody", "urgency", "fyi", "description", "to a laptop"), 409, `value="nobody"`, `value="fyi"`, `value="to a laptop"`, `value="pull" checked`)
 		p := b.post("/console/endpoints", "target", "pull", "tenant_id", "acme", "description", "to a laptop", "url", "left over", "attempts", "3")
-		b.sees(p, 201, "0 events", `/events?wait=60&#34;`, "$SUREHOOK_KEY")
+		b.sees(p, 200, "0 events", `/events?wait=60&#34;`, "$SUREHOOK_KEY")
 		s.publish(`{"type":"order.paid","tenant_id":"acme","subjects":["order:1"],"data":{}}`)
 		s.until("both wait", func() bool {
 			return strings.Count(b.get("/console/endpoints").Body, "1 pending event") == 1 && strings.Contains(b.get("/console/sessions").Body, `<td class="num">2</td>`)

@@ -52,7 +52,6 @@ func TestBrowserAnEndpointsLife(t *testing.T) {
 			t.Errorf("%q", secret)
 		}
 		b.press("Send test event")
-		b.press("Send")
 		b.see("Test succeeded")
 		r.Wait(t, 1)
 		b.press("Settings")

@@ -104,7 +104,6 @@ func TestBrowserAnswersAreAccessible(t *testing.T) {
 	b.see("Your signing secret")
 	b.looks("a secret that is shown", "answer-secret", true)
 	b.press("Send test event")
-	b.press("Send")
 	b.see("Test failed")
 	b.looks("a test that failed", "answer-test", true)
 	s.many(2, `{"type":"order.paid","data":1}`) // at once: the first answer disables the endpoint

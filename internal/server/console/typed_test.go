@@ -103,7 +103,7 @@ func TestAFormThatWasChanged(t *testing.T) {
 			made int
 		}{{"/one", 1}, {"/one", 1}, {"/two", 2}, {"/one", 2}, {"/two", 2}} {
 			b.get("/console/endpoints/new")
-			b.sees(b.post("/console/endpoints", "scope", "platform", "url", r.URL+want.path, "once", "a-form"), 201, want.path)
+			b.sees(b.post("/console/endpoints", "scope", "platform", "url", r.URL+want.path, "once", "a-form"), 200, want.path)
 			if n := len(s.rest("GET", "/v1/webhooks", "")["items"].([]any)); n != want.made {
 				t.Errorf("after %s: %d endpoints, want %d", want.path, n, want.made)
 			}

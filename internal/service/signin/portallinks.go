@@ -3,7 +3,6 @@ package signin
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"net/url"
 	"slices"
@@ -149,24 +148,12 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 // SealReturnURL encrypts a portal's return URL, so that a browser can hold it but not
 // change it. It opens only for the same holder: a link's token, or a tenant's tag.
 func (s *Service) SealReturnURL(returnURL, holder string) (string, error) {
-	sealed, err := s.e.SealAnswer(returnURLName(holder), []byte(returnURL))
-	if err != nil {
-		return "", fmt.Errorf("sealing the return URL: %w", err)
-	}
-	return base64.RawURLEncoding.EncodeToString(sealed), nil
+	return s.Seal(returnURLName(holder), []byte(returnURL))
 }
 
 // OpenReturnURL reverses SealReturnURL. It returns "" for any other text.
 func (s *Service) OpenReturnURL(sealed, holder string) string {
-	raw, err := base64.RawURLEncoding.DecodeString(sealed)
-	if err != nil {
-		return ""
-	}
-	plain, err := s.e.OpenAnswer(returnURLName(holder), raw)
-	if err != nil {
-		return ""
-	}
-	return string(plain)
+	return string(s.Open(returnURLName(holder), sealed))
 }
 
 func returnURLName(holder string) string { return "portal-return:" + holder }

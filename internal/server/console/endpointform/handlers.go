@@ -112,15 +112,7 @@ func create(v *session.Visit) error {
 	if err != nil {
 		return render(v, "", f, err)
 	}
-	v.R.SetPathValue("id", made.ID)
-	p := endpointpages.Page{Secret: v.FirstTime(made.Secret), Again: v.Repeated}
-	if !display.Endpoint(made.WebhookView).UsesSecret() {
-		p = endpointpages.Page{}
-	}
-	if v.R.PostForm.Has("test") {
-		endpointpages.TestSaved(v, &p)
-	}
-	return endpointpages.Render(v, http.StatusCreated, p)
+	return endpointpages.ShowCreated(v, display.Endpoint(made.WebhookView), made.Secret, v.R.PostForm.Has("test"))
 }
 
 func edit(v *session.Visit) error {

@@ -29,10 +29,7 @@ type Page struct {
 	Tab      string
 	Tabs     []endpointTab
 	Tested   *display.Attempt // the test that this request has sent
-	Secret   string           // a new secret, which is shown only once
-	Again    bool             // the request is a repeat, and the secret was shown the first time
-	Rotated  bool
-	Saved    bool // by this request
+	Saved    bool             // by this request
 	Policies *Policies
 	Warnings []string         // about the settings that were just saved
 	Latest   *display.Attempt // the latest attempt, if the endpoint is failing
@@ -43,7 +40,10 @@ type Page struct {
 	Pulled   format.Time     // when events were last acknowledged
 	Command  string          // a command that pulls the events
 
-	SecondaryOffer string // set if a rotation left the old secret in the secondary signature
+	Result     result // of the form that led here
+	Receipt    string // the query that shows Result again; empty if there is none
+	SecretGone bool   // the URL asks for a secret that is no longer shown
+	Created    bool   // the form that led here created the endpoint
 
 	Format *typepage.Format // of a custom profile
 	Sample *typepage.Sample // nil if a transform builds the body
@@ -97,7 +97,12 @@ func show(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	return Render(v, http.StatusOK, Page{Tested: tested})
+	p := Page{Tested: tested, Receipt: secretQuery(v).Encode(), Created: v.Query("done") == "created"}
+	p.SecretGone = v.ReadSecret(&p.Result)
+	if tested == nil {
+		p.Problem = p.Result.Unsent
+	}
+	return Render(v, http.StatusOK, p)
 }
 
 // pulled adds the state of the endpoint's inbox, and how to read it.
@@ -152,7 +157,7 @@ func Render(v *session.Visit, status int, p Page) error {
 	if p.Endpoint, err = display.EndpointInPath(v); err != nil {
 		return err
 	}
-	if status == http.StatusCreated || p.Saved || v.R.URL.Query().Get("done") == "saved" {
+	if p.Created || p.Saved || v.R.URL.Query().Get("done") == "saved" {
 		p.Warnings = spellingWarnings(v, p.Endpoint)
 	}
 	if p.Lane, err = session.Call(v, v.Service.Status.GetWebhookQueue, p.Endpoint.Ref()); err != nil {

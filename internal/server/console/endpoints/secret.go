@@ -2,7 +2,7 @@ package endpoints
 
 import (
 	"math"
-	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
-// rotate shows the new secret in its response, so that it appears in no URL and on no other page.
+// rotate replaces the secret, and shows the new one unless the user chose it.
 func rotate(v *session.Visit) error {
 	hours, ok := forms.Number(v.R.PostForm.Get("overlap_hours"))
 	if !ok {
@@ -33,20 +33,17 @@ func rotate(v *session.Visit) error {
 	if err != nil {
 		return ShowRefused(v, err)
 	}
-	page := Page{Rotated: true}
+	r := result{Rotated: true}
 	if out.SecondaryUsesOldSecret {
-		page.SecondaryOffer, err = v.Service.Endpoints.OfferSecondarySecret(in.ID, out.Secret)
+		r.SecondaryOffer, err = v.Service.Endpoints.OfferSecondarySecret(in.ID, out.Secret)
 		if err != nil {
 			return err
 		}
 	}
 	if in.Body.Secret == "" {
-		page.Secret = v.FirstTime(out.Secret)
-		page.Again = v.Repeated
-	} else if page.SecondaryOffer == "" {
-		return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=rotated")
+		r.Secret = out.Secret
 	}
-	return Render(v, http.StatusOK, page)
+	return showResult(v, in.ID, url.Values{"done": {"rotated"}}, r)
 }
 
 // replaceSecondary accepts the offer that rotate made.
@@ -74,7 +71,7 @@ func revokePrevious(v *session.Visit) error {
 	return v.Redirect("/endpoints/" + format.Segment(v.R.PathValue("id")) + "?done=revoked")
 }
 
-// revealSecret shows the current secret in its own response, like rotate.
+// revealSecret shows the current secret in the same way as a new one.
 func revealSecret(v *session.Visit) error {
 	out, err := session.Call(v, v.Service.Endpoints.RevealSecret, v.ByWebhook())
 	if refused, ok := forms.InvalidInput(err); ok {
@@ -83,5 +80,5 @@ func revealSecret(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	return Render(v, http.StatusOK, Page{Secret: out.Secret})
+	return showResult(v, v.ByWebhook().ID, url.Values{"tab": {"settings"}}, result{Secret: out.Secret})
 }

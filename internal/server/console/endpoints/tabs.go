@@ -113,7 +113,7 @@ func (p *Page) chooseTab(v *session.Visit) {
 	if v.R.Method == http.MethodPost {
 		result = path.Base(v.R.URL.Path)
 	}
-	if result == "endpoints" && !p.Endpoint.Pulled() { // just created; an inbox's overview shows how to pull
+	if p.Created && !p.Endpoint.Pulled() { // an inbox's overview shows how to pull
 		result = "saved"
 	}
 	if p.Saved {

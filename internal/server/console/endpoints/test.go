@@ -3,7 +3,6 @@ package endpoints
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -68,8 +67,9 @@ func testEndpoint(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	result := url.Values{"tested": {a.EventID}}
-	return v.Redirect("/endpoints/" + format.Segment(a.WebhookID) + "?" + result.Encode())
+	query := secretQuery(v) // a test from the page with a secret returns to it
+	query.Set("tested", a.EventID)
+	return v.Redirect("/endpoints/" + format.Segment(a.WebhookID) + "?" + query.Encode())
 }
 
 // testResult returns the attempt of the test that the URL names. It is nil if there is none,
@@ -97,14 +97,18 @@ func testResult(v *session.Visit) (*display.Attempt, error) {
 }
 
 // TestSaved sends a test to the endpoint that a form has just saved. An error becomes a note,
-// because the page may be the only one to show the signing secret.
+// because the form has succeeded.
 func TestSaved(v *session.Visit, p *Page) {
 	a, err := sendTest(v, testPage{})
 	if err != nil {
-		p.Problem = "The endpoint was saved, but the test was not sent. " + err.Error()
+		p.Problem = unsentNote(err)
 		return
 	}
 	p.Tested = a
+}
+
+func unsentNote(err error) string {
+	return "The endpoint was saved, but the test was not sent. " + err.Error()
 }
 
 func sendTest(v *session.Visit, p testPage) (*display.Attempt, error) {

@@ -22,10 +22,12 @@ func render(v *session.Visit, status int, form forms.State) error {
 }
 
 func list(v *session.Visit) error {
-	return render(v, http.StatusOK, forms.State{})
+	var form forms.State
+	form.Gone = v.ReadSecret(&form.Secret)
+	return render(v, http.StatusOK, form)
 }
 
-// create makes a key, and shows it this once.
+// create makes a key, and leads to the list, which shows it.
 func create(v *session.Visit) error {
 	f := v.R.PostForm
 	perms := append(append([]string{}, f["permissions"]...), forms.Split(f.Get("others"))...)
@@ -43,7 +45,7 @@ func create(v *session.Visit) error {
 	if err != nil {
 		return tables.ShowRefused(v, render, err)
 	}
-	return render(v, http.StatusCreated, forms.State{Secret: v.FirstTime(made.Key), Again: v.Repeated, For: made.Name})
+	return v.RedirectWithSecret("/keys", nil, made.Key)
 }
 
 // TenantIDs lists the tenants that the page names.

@@ -12,10 +12,9 @@ type State struct {
 	Form     url.Values // the submitted values
 	Problems map[string]string
 	Problem  string
-	Secret   string // a key or a link that this request has created
-	For      string // whom Secret is for
+	Secret   string // a key or a link that the form has created
 	Within   string // how long a link is valid
-	Again    bool   // the request is a repeat, and Secret was shown the first time
+	Gone     bool   // the URL asks for a Secret that is no longer shown
 	Unsure   bool   // the confirmation checkbox of an irreversible action was not selected
 }
 

@@ -33,7 +33,11 @@ func (s *Site) SetCookie(w http.ResponseWriter, token string, lasts time.Duratio
 }
 
 func (s *Site) writeCookie(w http.ResponseWriter, name, token string, lasts time.Duration) {
-	c := &http.Cookie{Name: name, Value: token, Path: s.Base, HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int(lasts.Seconds()),
+	s.writeCookieAt(w, s.Base, name, token, lasts)
+}
+
+func (s *Site) writeCookieAt(w http.ResponseWriter, path, name, token string, lasts time.Duration) {
+	c := &http.Cookie{Name: name, Value: token, Path: path, HttpOnly: true, SameSite: http.SameSiteStrictMode, MaxAge: int(lasts.Seconds()),
 		Secure: s.Settings.TLS || s.Settings.Public != nil && s.Settings.Public.Scheme == "https"}
 	if token == "" {
 		c.MaxAge = -1

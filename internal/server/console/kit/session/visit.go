@@ -43,7 +43,7 @@ type Visit struct {
 	tagged   bool   // the request's path named the session's tenant
 	Key      *surehook.APIKey
 	caller   *access.Principal
-	Repeated bool // the request repeats a completed one, because the page was reloaded
+	Repeated bool // the request repeats a completed one, because its form was sent twice
 }
 
 // May reports whether the session's key has a permission.
@@ -85,15 +85,6 @@ func (v *Visit) Once() apitypes.Idempotency {
 	typed.Del("form") // the CSRF token changes at each sign-in, but the request stays the same
 	sum := sha256.Sum256([]byte(typed.Encode()))
 	return apitypes.Idempotency{IdempotencyKey: base64.RawURLEncoding.EncodeToString(sum[:])}
-}
-
-// FirstTime gives a secret when it is first shown. A page that is reloaded sends its form
-// again, and gets the same answer from the service: by then somebody else may be looking.
-func (v *Visit) FirstTime(secret string) string {
-	if v.Repeated {
-		return ""
-	}
-	return secret
 }
 
 // Download responds with a file that browsers save and never render.

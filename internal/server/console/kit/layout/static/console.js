@@ -87,11 +87,26 @@
 
   // A form that takes a while says so, and is sent once.
   document.addEventListener("submit", function (e) {
+    if (e.defaultPrevented) return; // htmx sends it
     if (e.target.dataset.sent) { e.preventDefault(); return; }
     if (e.target.method !== "post") return;
     if ((e.submitter?.formTarget || e.target.target) === "_blank") return; // this page stays in use
     e.target.dataset.sent = "1";
     e.target.setAttribute("aria-busy", "true");
+  });
+  // htmx ignores a failed request, so a form that it sends names the element for the reason.
+  document.addEventListener("htmx:afterRequest", function (e) {
+    const note = document.getElementById(e.target.dataset.failure ?? "");
+    if (!note) return;
+    note.textContent = "";
+    if (e.detail.successful) return;
+    const page = new DOMParser().parseFromString(e.detail.xhr.responseText, "text/html");
+    note.textContent = page.querySelector('[role="alert"], .gate h1 + p')?.textContent ?? "The server did not respond. Try again.";
+  });
+  // A test's result can arrive below the window. In a frame, frame.js scrolls to it.
+  document.addEventListener("htmx:afterSettle", function (e) {
+    if (e.target.id !== "main") return;
+    if (parent === window) document.getElementById("test-result")?.scrollIntoView({ block: "nearest" });
   });
   // A background request may find the session ended, as after signing out. Its reload
   // must not cancel the navigation of a form that was just sent.

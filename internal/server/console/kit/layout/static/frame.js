@@ -96,6 +96,12 @@
     reportHeight();
     scrollTo(find('[role="alert"]'));
   });
+  // A test's result arrives without a new page.
+  document.addEventListener("htmx:afterSettle", function (event) {
+    if (event.target.id !== "main") return;
+    reportHeight();
+    scrollTo(find("#test-result"));
+  });
   document.addEventListener("DOMContentLoaded", function () {
     if (posted) forgetPost();
     const byUser = causedByUser();
