@@ -203,6 +203,8 @@ func (e *Engine) wireServerParts() {
 	common.EndpointCount = e.index.Len
 	common.RevealSecret = e.rotator.reveal
 	common.CheckConnections = connectionChecker{client: e.client, sender: e.disp.Sender(), gate: e.gate}.check
+	common.AllowNetworks = e.opt.AllowNetworks
+	common.AllowHTTP = e.opt.AllowHTTP
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched
 	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
 }

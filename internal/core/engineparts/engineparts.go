@@ -4,6 +4,7 @@ package engineparts
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -50,6 +51,9 @@ type Common struct {
 	ChargeTestData func(ctx context.Context, ev *surehook.Event) error
 	// CheckConnections is egress.Client.CheckConnections with an endpoint's settings.
 	CheckConnections func(ctx context.Context, ep *surehook.Endpoint) (checks []egress.ConnectionCheck, unchecked int, err error)
+	// AllowNetworks and AllowHTTP are the engine's options of those names.
+	AllowNetworks []netip.Prefix
+	AllowHTTP     bool
 	// EndpointLimit is the limit that the engine applies when it creates or updates an endpoint.
 	EndpointLimit storage.EndpointLimit
 	// EndpointCount returns the number of endpoints and sentinels in memory.

@@ -178,7 +178,7 @@ func TestBrowserFirstEndpointForm(t *testing.T) {
 	b.press("Create endpoint")
 	b.see("Advanced settings")
 	controls := ask[[]string](b, `[...document.querySelectorAll("main :is(input, select, textarea, button)")].filter(c => c.checkVisibility()).map(c => c.name || c.textContent)`)
-	if got := slices.Compact(controls); !slices.Equal(got, []string{"url", "types", "Create"}) {
+	if got := slices.Compact(controls); !slices.Equal(got, []string{"url", "description", "types", "Create"}) {
 		t.Errorf("a new customer sees %q", got)
 	}
 	b.quiet()

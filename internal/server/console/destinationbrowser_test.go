@@ -27,7 +27,8 @@ func TestBrowserConsoleDestination(t *testing.T) {
 	b.dark(false)
 	b.signIn(adminKey)
 	b.open("/console/endpoints/new")
-	b.click(".more > summary")
+	b.click("#format-group > summary")
+	b.click("#delivery-group > summary")
 	b.click(".choice > summary")
 	b.visible(true, "#http_method")
 	const chooseProfile = `document.querySelector("#profile").value = %q`

@@ -59,5 +59,5 @@ func TestFormEditsTheInitialConcurrency(t *testing.T) {
 	b.sees(b.post(page, "url", url, "concurrency", "8", "initial_concurrency", "9"), 400, "must not exceed the concurrency cap of 8")
 	b.post(page, "url", url, "initial_concurrency", "512")
 	b.sees(b.get(page+"/edit"), 200, `name="initial_concurrency" inputmode="numeric" value="512"`)
-	b.sees(b.get(page+"?tab=settings"), 200, "a burst starts with 512")
+	b.sees(b.get(page+"?tab=settings"), 200, "starts with 512")
 }

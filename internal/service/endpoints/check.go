@@ -3,6 +3,7 @@ package endpoints
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -58,6 +59,18 @@ func viewAddressCheck(c egress.ConnectionCheck) AddressCheck {
 		view.Address = c.Address.String()
 	}
 	return view
+}
+
+// URLRules are the exceptions to the rule that an endpoint needs HTTPS and a public host name.
+type URLRules struct {
+	HTTP     bool           // public hosts may use plain HTTP
+	Networks []netip.Prefix // the allowed private networks, which only the operator may see
+}
+
+// URLRules returns this node's settings for endpoint URLs.
+func (s *Service) URLRules() URLRules {
+	parts := engineparts.Of(s.e)
+	return URLRules{HTTP: parts.AllowHTTP, Networks: parts.AllowNetworks}
 }
 
 // CheckURLInput is a URL to check.

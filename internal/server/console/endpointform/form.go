@@ -6,9 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
@@ -58,6 +56,7 @@ type formPage struct {
 	Form        endpointForm
 	Problems    map[string]string // by field
 	Problem     string            // an error that concerns the whole form
+	Verdict     urlVerdict
 	Types       []display.EventType
 	Groups      []typeGroup
 	Operational []display.EventType // the types that the server itself publishes
@@ -68,25 +67,6 @@ type formPage struct {
 
 // Ticked reports whether an event type is selected.
 func (p formPage) Ticked(name string) bool { return slices.Contains(p.Form.Types, name) }
-
-// basicFields are the fields outside the advanced settings, by the names of their problems.
-var basicFields = []string{"url", "event_types", "tenant_id", "partner_id", "scope", "destination", "session_id", "urgency"}
-
-// OpensAdvanced reports whether the advanced settings start unfolded: for a problem, a
-// subscription that is only shown there, or a header value that must be entered again.
-func (p formPage) OpensAdvanced() bool {
-	for path := range p.Problems {
-		if name, _, _ := strings.Cut(path, "."); !slices.Contains(basicFields, name) {
-			return true
-		}
-	}
-	return p.OperationalTicked() || slices.ContainsFunc(p.Form.Headers, headerRow.Reenter)
-}
-
-// OperationalTicked reports whether an operational type is chosen.
-func (p formPage) OperationalTicked() bool {
-	return slices.ContainsFunc(p.Form.Types, surehook.IsOperational)
-}
 
 func readEndpointForm(q url.Values) endpointForm {
 	t := func(name string) string { return parse.Trim(q.Get(name)) }

@@ -47,6 +47,7 @@ func render(v *session.Visit, id string, f endpointForm, err error) error {
 			}
 		}
 	}
+	p.Verdict = explainURL(v, f.URL, p.Problems["url"])
 	if err := addDestination(v, &p); err != nil {
 		return err
 	}
@@ -182,16 +183,8 @@ func save(v *session.Visit) error {
 	if f.Envelope == e.Envelope {
 		in.Envelope = nil // a profile may replace the standard envelope with its own
 	}
-	if in.Limits.Set && len(e.Limits.WaitsMS) > 0 {
-		in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form has no field for them
-	}
-	if in.Limits.Set && e.Legacy {
-		switch f.Requests {
-		case strconv.Itoa(e.Effective.Concurrency):
-			in.Limits.Value.Concurrency = 0 // unchanged, so it does not become a chosen cap
-		case "", "0":
-			in.Concurrency = new(0)
-		}
+	if in.Limits.Set && v.Allows(access.FeatureLimits) {
+		f.keepStoredLimits(e, &in)
 	}
 	if _, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in}); err != nil {
 		return render(v, id, f, err)
@@ -204,28 +197,23 @@ func save(v *session.Visit) error {
 	return endpointpages.Render(v, http.StatusOK, p)
 }
 
-// checkURL validates a URL while the user types it.
-func checkURL(v *session.Visit) error {
-	given := strings.TrimSpace(v.R.PostForm.Get("url"))
-	if given == "" {
-		return v.Part("endpoint-form.html", "url-verdict", nil)
+// keepStoredLimits adjusts a patch for the limits that the form's fields cannot express.
+func (f endpointForm) keepStoredLimits(e display.Endpoint, in *endpoints.WebhookPatch) {
+	in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form has no field for them
+	if !e.Legacy {
+		return
 	}
-	out, err := session.Call(v, v.Service.Endpoints.CheckURL, endpoints.CheckURLInput{URL: given})
-	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Status < 500 {
-		out, err = endpoints.URLCheck{Reason: p.Detail}, nil
+	switch f.Requests {
+	case strconv.Itoa(e.Effective.Concurrency):
+		in.Limits.Value.Concurrency = 0 // unchanged, so it does not become a chosen cap
+	case "", "0":
+		in.Concurrency = new(0)
 	}
-	if err != nil {
-		return err
-	}
-	if v.Portal() {
-		out.Reason = forms.OperatorHints.Replace(out.Reason)
-	}
-	return v.Part("endpoint-form.html", "url-verdict", out)
 }
 
 func showNew(v *session.Visit) error {
 	q := v.R.URL.Query()
-	return render(v, "", endpointForm{Tenant: q.Get("tenant_id"), Partner: q.Get("partner_id"), Destination: readDestinationFields(forms.Only(q, "target"))}, nil)
+	return render(v, "", endpointForm{URL: q.Get("url"), Tenant: q.Get("tenant_id"), Partner: q.Get("partner_id"), Destination: readDestinationFields(forms.Only(q, "target"))}, nil)
 }
 
 // checkScope adds the problems of a new endpoint's scope. An empty tenant never means
