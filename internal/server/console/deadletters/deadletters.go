@@ -25,6 +25,7 @@ type page struct {
 	paging.List[display.DeadLetter]
 	Query   url.Values
 	More    string
+	Menu    []display.EndpointChoice
 	Outcome *outcome
 	Problem string
 	Chosen  []string // the dead letters that were selected in the submitted form
@@ -110,6 +111,7 @@ func listRequest(filter url.Values) (history.ListDeadLettersRequest, error) {
 
 func render(v *session.Visit, status int, p page) error {
 	p.Query = forms.Only(v.R.URL.Query(), filterNames...)
+	p.Menu = display.EndpointMenu(v, p.Query.Get("webhook_id"))
 	in, err := listRequest(p.Query)
 	if err != nil {
 		p.Problem = err.Error()

@@ -22,6 +22,7 @@ type listPage struct {
 	Query   url.Values
 	More    string
 	Types   []display.EventType
+	Menu    []display.EndpointChoice
 	Problem string
 	Missed  bool // the requested event was not found
 	Days    int  // how long events are kept; 0: forever, or unknown
@@ -37,7 +38,7 @@ func list(v *session.Visit) error {
 		return findEvent(v, id, given.Get("tenant_id"))
 	}
 	shown := forms.Only(given, "search", "tenant_id", "type", "subject", "webhook_id", "status", "since", "until")
-	p := listPage{Query: shown}
+	p := listPage{Query: shown, Menu: display.EndpointMenu(v, shown.Get("webhook_id"))}
 	times, err := forms.ReadRange(shown)
 	if err != nil {
 		p.Problem = err.Error()
