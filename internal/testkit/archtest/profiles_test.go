@@ -72,7 +72,7 @@ func profileTable(all ...profile.Profile) string {
 	for _, o := range outcomes {
 		var decided []string
 		for _, p := range all {
-			decided = append(decided, decisions[profile.Classify(p, o.code, o.status)])
+			decided = append(decided, decision(p, o.code, o.status))
 		}
 		cells := strings.Join(decided, " | ")
 		if names[cells] == nil {
@@ -84,6 +84,15 @@ func profileTable(all ...profile.Profile) string {
 		b.WriteString("| " + strings.Join(names[cells], ", ") + " | " + cells + " |\n")
 	}
 	return b.String()
+}
+
+// decision names the result of an outcome. The dispatcher holds a delivery whose secret is
+// unavailable before the profile sees it, unless the profile has a fixed schedule.
+func decision(p profile.Profile, code surehook.Code, status int) string {
+	if code == surehook.SecretUnavailable && !p.FixedSchedule {
+		return "[held](retries.md#failures-on-the-servers-side), with no attempt"
+	}
+	return decisions[profile.Classify(p, code, status)]
 }
 
 var decisions = map[profile.Decision]string{profile.Succeeded: "success", profile.Retry: "retry", profile.Dead: "dead letter", profile.Disable: "disable"}
