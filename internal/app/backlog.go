@@ -35,10 +35,10 @@ const (
 )
 
 var (
-	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested, or tenant or partner suspended) or waiting (scheduled for later).", []string{"state"}, nil)
-	ageDesc     = prometheus.NewDesc("outbox_undispatched_age_seconds", "Age of the oldest event in the outbox, including rejected events that await a retry; 0 if it is empty.", nil, nil)
+	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested, or tenant or partner suspended) or waiting (retrying, or of a scheduled event).", []string{"state"}, nil)
+	ageDesc     = prometheus.NewDesc("outbox_undispatched_age_seconds", "Age of the oldest unread event from surehook.enqueue, including rejected events that await a retry; 0 if there is none.", nil, nil)
 	dueDesc     = prometheus.NewDesc("surehook_oldest_due_seconds", "How long the oldest delivery in the state due has been overdue; 0 if there is none.", nil, nil)
-	unsentDesc  = prometheus.NewDesc("surehook_oldest_unsent_seconds", "How long the oldest delivery without an attempt has been waiting, including at ordered endpoints; 0 if there is none. It excludes held and scheduled deliveries, and inboxes.", nil, nil)
+	unsentDesc  = prometheus.NewDesc("surehook_oldest_unsent_seconds", "How long the oldest delivery without an attempt has been waiting, including at ordered endpoints; 0 if there is none. It excludes held deliveries, scheduled events and inboxes.", nil, nil)
 	jobAgeDesc  = prometheus.NewDesc("surehook_job_last_success_age_seconds", "Time since a background job last succeeded on this node, or since the node took it on. Only the leader reports the jobs that run on one node.", []string{"name"}, nil)
 	lanesDesc   = prometheus.NewDesc("surehook_lanes", "Endpoints with a delivery queue on this node.", nil, nil)
 	queuedDesc  = prometheus.NewDesc("surehook_lane_rows", "Deliveries queued in memory.", nil, nil)

@@ -15,9 +15,9 @@ type SkippedView struct {
 	Events        int                `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
 	Failed        int                `json:"failed" doc:"The number of other replayable events whose deliveries became dead letters in the outage."`
 	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
-	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped and failed events, replay from this time with status missed."`
+	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped events and failed deliveries, replay from this time with status missed."`
 	AcceptedSince *time.Time         `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
-	Replay        string             `json:"replay,omitempty" doc:"The API request that replays the skipped and failed events."`
+	Replay        string             `json:"replay,omitempty" doc:"The API request that replays the skipped events and failed deliveries."`
 }
 
 // CountSkipped counts events skipped while disabled.
