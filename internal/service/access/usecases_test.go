@@ -334,6 +334,9 @@ var withoutRule = []string{
 	"AcceptSecondarySecret", "SubscriptionWarnings",
 	// They return only what the public catalog shows, or what the caller gave them.
 	"CatalogTypes", "DefaultProfile", "DestinationTypes", "ExampleRequest", "NewRequestID", "OfferSecondarySecret", "OpenReturnURL", "RecentDefaultProfile", "SealReturnURL",
+	"OpenFromBrowser", "SealForBrowser",
+	// It returns settings of the server, which the console shows only to the operator.
+	"URLRules",
 	// They make the node read its stored state again.
 	"AccessChanged", "ForgetDefault", "ForgetKeys",
 	// They are for the server itself, and for the sources that the operator declared.

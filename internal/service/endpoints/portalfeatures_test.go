@@ -36,7 +36,6 @@ func decoded[T any](text string) (v T) {
 }
 
 func TestDisabledFeaturesCannotBeSet(t *testing.T) {
-	s := servicetest.New(t)
 	url := servicetest.FailingReceiver(t)
 	uses := map[string]access.Feature{
 		`{"filter":"true"}`:                             access.FeatureTransforms,
@@ -55,6 +54,7 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		`{"event_types":["surehook:endpoint.created"]}`: access.FeatureOperationalEvents,
 	}
 	for _, off := range allFeatures() {
+		s := servicetest.New(t) // one tenant's limit would not hold the endpoints of every round
 		c := s.PortalUser(t, managingLink(off))
 		check := func(request string, used access.Feature, err error) {
 			t.Helper()
@@ -87,12 +87,23 @@ func TestDisabledFeaturesCannotBeSet(t *testing.T) {
 		}
 		_, err := s.Endpoints.DestinationSetup(t.Context(), c, endpoints.DestinationSetupRequest{})
 		check("policies", access.FeatureDestinations, err)
+	}
+}
 
-		_, err = s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url, Signature: "v1a"}})
-		check("create with a signature scheme", access.FeatureFormats, err)
-		plain := must(s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url}}))
-		_, err = s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{apitypes.ByWebhook{ID: plain.ID}, endpoints.WebhookPatch{Concurrency: new(2)}})
-		check("update the concurrency", access.FeatureLimits, err)
+// Only a new endpoint has a signature scheme, and only an update has a concurrency outside its limits.
+func TestDisabledFeaturesCoverTheSignatureAndTheConcurrency(t *testing.T) {
+	s := servicetest.New(t)
+	c := s.PortalUser(t, managingLink(access.FeatureFormats, access.FeatureLimits))
+	in := endpoints.WebhookInput{URL: servicetest.FailingReceiver(t)}
+	id := apitypes.ByWebhook{ID: must(s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: in})).ID}
+	_, err := s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{id, endpoints.WebhookPatch{Concurrency: new(2)}})
+	if surehook.CodeOf(err) != surehook.Forbidden {
+		t.Errorf("setting the concurrency returned %v, want it forbidden", err)
+	}
+	in.Signature = "v1a"
+	_, err = s.Endpoints.CreateWebhook(t.Context(), c, endpoints.CreateWebhookRequest{Body: in})
+	if surehook.CodeOf(err) != surehook.Forbidden {
+		t.Errorf("choosing a signature scheme returned %v, want it forbidden", err)
 	}
 }
 

@@ -148,12 +148,12 @@ func (s *Service) portalLinkURL(token string, in PortalLinkInput) (string, error
 // SealReturnURL encrypts a portal's return URL, so that a browser can hold it but not
 // change it. It opens only for the same holder: a link's token, or a tenant's tag.
 func (s *Service) SealReturnURL(returnURL, holder string) (string, error) {
-	return s.Seal(returnURLName(holder), []byte(returnURL))
+	return s.SealForBrowser(returnURLName(holder), []byte(returnURL))
 }
 
 // OpenReturnURL reverses SealReturnURL. It returns "" for any other text.
 func (s *Service) OpenReturnURL(sealed, holder string) string {
-	return string(s.Open(returnURLName(holder), sealed))
+	return string(s.OpenFromBrowser(returnURLName(holder), sealed))
 }
 
 func returnURLName(holder string) string { return "portal-return:" + holder }

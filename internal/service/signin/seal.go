@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Seal encrypts a value with the master key, so that a browser can hold it but neither read
+// SealForBrowser encrypts a value with the master key, so that a browser can hold it but neither read
 // nor change it. Every node can open it, under the same name only.
-func (s *Service) Seal(name string, plain []byte) (string, error) {
+func (s *Service) SealForBrowser(name string, plain []byte) (string, error) {
 	sealed, err := s.e.SealAnswer(name, plain)
 	if err != nil {
 		return "", fmt.Errorf("sealing a value for the browser: %w", err)
@@ -15,8 +15,8 @@ func (s *Service) Seal(name string, plain []byte) (string, error) {
 	return base64.RawURLEncoding.EncodeToString(sealed), nil
 }
 
-// Open reverses Seal. It returns nil for any other text.
-func (s *Service) Open(name, sealed string) []byte {
+// OpenFromBrowser reverses SealForBrowser. It returns nil for any other text.
+func (s *Service) OpenFromBrowser(name, sealed string) []byte {
 	raw, err := base64.RawURLEncoding.DecodeString(sealed)
 	if err != nil {
 		return nil
