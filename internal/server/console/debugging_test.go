@@ -121,7 +121,7 @@ func TestBrowserSendsCatalogTestEventWithCustomHeaders(t *testing.T) {
 		b.press("Add another header")
 	}
 	b.press("Create")
-	b.press("Send test event")
+	b.press("choose an event type")
 	b.wait(`document.querySelector("#data")`)
 	b.fill("#data", "{broken")
 	b.press("Send")

@@ -137,6 +137,7 @@ func checkResultsInView(h *hostApp, width int64) {
 	f.secret(first)
 	h.inView(f, ".secret")
 	f.use(`form[action$="/pause"] button`)
+	f.see("Endpoint paused")
 	h.inView(f, ".note.good")
 
 	h.run(`history.back()`)

@@ -161,12 +161,12 @@ func TestBrowserANewSecretSurvivesATestAndBack(t *testing.T) {
 		b.press("Send test event")
 		b.see("Test succeeded")
 		stillShown("a test that was sent later than the cookie lasts")
+		b.quiet()
 
 		s.rest("DELETE", "/v1/webhooks/"+ask[string](b, `location.pathname.split("/").pop()`), "")
 		b.press("Send test event")
 		b.see("This item does not exist")
 		stillShown("a refused test")
-		b.quiet()
 	})
 }
 

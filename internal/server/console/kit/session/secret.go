@@ -60,7 +60,7 @@ func (v *Visit) sealSecret(receipt string, value any) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("encoding a secret: %w", err)
 	}
-	sealed, err := v.Service.SignIn.Seal(v.secretName(receipt), plain)
+	sealed, err := v.Service.SignIn.SealForBrowser(v.secretName(receipt), plain)
 	if len(sealed) > maxSealedSecret {
 		return "", ErrSecretTooLarge
 	}
@@ -80,7 +80,7 @@ func (v *Visit) ReadSecret(into any) (gone bool) {
 	}
 	var value json.RawMessage
 	envelope := secretEnvelope{Value: &value}
-	if json.Unmarshal(v.Service.SignIn.Open(v.secretName(receipt), cookie.Value), &envelope) != nil {
+	if json.Unmarshal(v.Service.SignIn.OpenFromBrowser(v.secretName(receipt), cookie.Value), &envelope) != nil {
 		return true
 	}
 	if v.Now().After(envelope.Until) {
