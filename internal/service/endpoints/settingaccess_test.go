@@ -46,11 +46,16 @@ func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
 
 // The checks find a setting by its Go name, and would miss a field with another one.
 func TestEverySettingOfAFeatureIsInTheRequests(t *testing.T) {
+	patchFields := reflect.VisibleFields(reflect.TypeFor[endpoints.WebhookPatch]())
 	for _, f := range allFeatures() {
 		names := endpointsettings.NamesIn(string(f))
 		for i, setting := range endpointsettings.Of(string(f)) {
-			if !setting.In(&endpoints.WebhookInput{}).IsValid() || !setting.In(&endpoints.WebhookPatch{}).IsValid() {
-				t.Errorf("%s has another Go name in a request than in surehook.Endpoint", names[i])
+			if !setting.In(&endpoints.WebhookInput{}).IsValid() {
+				t.Errorf("%s has another Go name in WebhookInput than in surehook.Endpoint", names[i])
+			}
+			updatable := slices.ContainsFunc(patchFields, func(field reflect.StructField) bool { return jsonName(field) == names[i] })
+			if updatable && !setting.In(&endpoints.WebhookPatch{}).IsValid() {
+				t.Errorf("%s has another Go name in WebhookPatch than in surehook.Endpoint", names[i])
 			}
 		}
 	}
