@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// readSecret asks for the signing secret, which keeps it out of the shell's history and the process list.
-const readSecret = "printf 'Signing secret: '; read -r SUREHOOK_SECRET; export SUREHOOK_SECRET; "
+// listenPrompt asks for the signing secret, which keeps it out of the shell's history and the process list.
+const listenPrompt = "printf 'Signing secret: '; read -r SUREHOOK_SECRET; export SUREHOOK_SECRET; "
 
 // ListenCommand returns a command that receives the endpoint's requests. It is empty unless the
 // URL is plain HTTP on the server's own machine, with a built-in profile.
@@ -22,7 +22,7 @@ func (p Page) ListenCommand() string {
 	if address == "" {
 		return ""
 	}
-	command := readSecret + "surehook listen --addr " + address
+	command := listenPrompt + "surehook listen --addr " + address
 	if e.Scheme() == "purple-wolf" {
 		command += " --scheme purple-wolf"
 	}
