@@ -14,6 +14,9 @@ var activityTests = map[string]func(*env){
 	"Activity/the last success precedes the failures": withActivity(lastSuccess),
 	"Activity/scheduled events can be hidden":         withActivity(hiddenBacklog),
 	"Activity/an endpoint is unproven until it works": withActivity(unprovenEndpoints),
+	"Activity/a tenant sums its endpoints":            withActivity(tenantSums),
+	"Activity/a large tenant hides no other":          withActivity(largeTenant),
+	"Activity/why deliveries are pending":             withActivity(pendingCauses),
 }
 
 // withActivity skips a test for a custom store.
@@ -97,7 +100,7 @@ func troubledOrder(e *env, activity storage.Activity) {
 func troubledScope(e *env, activity storage.Activity) {
 	e.ok(e.s.PutTenant(e.ctx, &surehook.Tenant{ID: "acme", Partner: "reseller"}, nil))
 	troubledIn := func(tenant string) []int64 {
-		ofTenant := func(ep *surehook.Endpoint) { ep.Tenant = tenant }
+		ofTenant := inTenant(tenant)
 		failing := e.endpoint(ofTenant)
 		e.attempt(failing, 2, surehook.Again)
 		behind := e.endpoint(ofTenant)
@@ -105,11 +108,17 @@ func troubledScope(e *env, activity storage.Activity) {
 		return []int64{failing.Key, behind.Key}
 	}
 	own := troubledIn("acme")
-	troubledIn("globex")
+	others := troubledIn("globex")
 	e.clock.Advance(storage.OverdueAfter + time.Second)
 	e.same("the tenant's view", e.troubled(activity, surehook.Viewer{Tenant: "acme"}, 10), own)
 	e.same("its partner's view", e.troubled(activity, surehook.Viewer{Partner: "reseller"}, 10), own)
 	e.same("the view of a tenant without endpoints", e.troubled(activity, surehook.Viewer{Tenant: "initech"}, 10), []int64(nil))
+
+	both, err := activity.Endpoints(e.ctx, []int64{own[0], others[0]})
+	e.ok(err)
+	visible, err := activity.Visible(e.ctx, surehook.Viewer{Partner: "reseller"}, []string{both[0].ID, both[1].ID, "whk_unknown"})
+	e.ok(err)
+	e.same("the endpoints that the partner can name", visible, map[int64]string{own[0]: both[0].ID})
 }
 
 func recentRate(e *env, activity storage.Activity) {
@@ -157,4 +166,59 @@ func unprovenEndpoints(e *env, activity storage.Activity) {
 	got, err := activity.Standing(e.ctx, surehook.Viewer{})
 	e.ok(err)
 	e.same("the counts", got, storage.Standing{Standing: surehook.Standing{Healthy: 2, Failing: 1, DeadLetters: 1}, Unproven: 1})
+}
+
+func inTenant(tenant string) func(*surehook.Endpoint) {
+	return func(ep *surehook.Endpoint) { ep.Tenant = tenant }
+}
+
+func pausedEndpoint(ep *surehook.Endpoint) { ep.Limits.Paused = true }
+
+func tenantSums(e *env, activity storage.Activity) {
+	acme := inTenant("acme")
+	e.endpoint(acme)
+	e.disableFor(e.endpoint(acme), surehook.ReasonGone)
+	e.publish(false, e.endpoint(acme, pausedEndpoint))
+	e.attempt(e.endpoint(acme), 2, surehook.Again)
+	unreliable := e.endpoint(acme)
+	e.attempt(unreliable, 3, surehook.Bury)
+	e.attempt(unreliable, 17, surehook.Finish)
+	failedOnce := e.endpoint(inTenant("globex"))
+	e.attempt(failedOnce, 1, surehook.Bury)
+	e.attempt(failedOnce, 1, surehook.Finish)
+
+	got, err := activity.OfTenants(e.ctx, surehook.Viewer{}, []string{"acme", "globex", "initech"})
+	e.ok(err)
+	e.same("the tenants", got, map[string]storage.TenantActivity{
+		"acme":   {Endpoints: 5, Disabled: 1, Paused: 1, Failing: 1, Unproven: 1, Unreliable: 1, Pending: 3},
+		"globex": {Endpoints: 1},
+	})
+}
+
+func largeTenant(e *env, activity storage.Activity) {
+	for range storage.MaxTenantEndpoints + 1 {
+		e.endpoint(inTenant("acme"))
+	}
+	e.endpoint(inTenant("globex"))
+	got, err := activity.OfTenants(e.ctx, surehook.Viewer{}, []string{"acme", "globex"})
+	e.ok(err)
+	e.same("the tenants", got, map[string]storage.TenantActivity{
+		"acme":   {Endpoints: storage.MaxTenantEndpoints, Unproven: storage.MaxTenantEndpoints, More: true},
+		"globex": {Endpoints: 1, Unproven: 1},
+	})
+}
+
+func pendingCauses(e *env, activity storage.Activity) {
+	retrying := e.endpoint(inTenant("acme"))
+	failing := e.endpoint()
+	e.attempt(failing, 1, surehook.Bury)
+	d := e.publish(true, retrying, failing, e.endpoint(pausedEndpoint), e.endpoint())[0]
+	e.record(e.outcome(d, surehook.Again))
+	causes := func(v surehook.Viewer) storage.PendingCauses {
+		found, err := activity.PendingCauses(e.ctx, v, []int64{d.EventKey}, 100)
+		e.ok(err)
+		return found[d.EventKey]
+	}
+	e.same("the platform's view", causes(surehook.Viewer{}), storage.PendingCauses{Paused: 1, Retrying: 1, BehindFailures: 1})
+	e.same("the tenant's view", causes(surehook.Viewer{Tenant: "acme"}), storage.PendingCauses{Retrying: 1})
 }

@@ -251,3 +251,24 @@ func (s *Service) fates(ctx context.Context, c *access.Principal, events []*sure
 	}
 	return fates, nil
 }
+
+// addPendingCauses says what the pending deliveries in the result of fates wait for.
+func (s *Service) addPendingCauses(ctx context.Context, c *access.Principal, fates map[int64]*Fate) error {
+	var events []int64
+	for key, fate := range fates {
+		if fate.Pending > 0 {
+			events = append(events, key)
+		}
+	}
+	if len(events) == 0 {
+		return nil
+	}
+	causes, err := s.caps.Activity.PendingCauses(ctx, c.Viewer(), events, mostFates)
+	if err != nil {
+		return err
+	}
+	for _, key := range events {
+		fates[key].Causes = causes[key]
+	}
+	return nil
+}

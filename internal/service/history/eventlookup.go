@@ -55,6 +55,9 @@ func (s *Service) FindEvents(ctx context.Context, c *access.Principal, in FindEv
 	if err != nil {
 		return nil, err
 	}
+	if err := s.addPendingCauses(ctx, c, fates); err != nil {
+		return nil, err
+	}
 	for _, key := range keys {
 		v := s.viewEvent(c, l.found[key])
 		v.Deliveries = fates[key]

@@ -58,6 +58,8 @@ type Fate struct {
 	Dead      int  `json:"dead"`
 	Disabled  int  `json:"disabled,omitempty" doc:"The number of subscribed endpoints that got no delivery, and were disabled when the event was accepted."`
 	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
+
+	Causes storage.PendingCauses `json:"-"` // see ListEventsRequest.PendingCauses
 }
 
 // mostFates limits each count in a Fate.
@@ -102,6 +104,8 @@ type ListEventsRequest struct {
 
 	// Excerpts sets each event's Match in a search, from data that the caller may read.
 	Excerpts bool `json:"-"`
+	// PendingCauses sets the Causes of each event's Deliveries.
+	PendingCauses bool `json:"-"`
 }
 
 // ListEvents lists events.
@@ -140,6 +144,11 @@ func (s *Service) ListEvents(ctx context.Context, c *access.Principal, in ListEv
 	fates, err := s.fates(ctx, c, rows)
 	if err != nil {
 		return nil, err
+	}
+	if in.PendingCauses {
+		if err := s.addPendingCauses(ctx, c, fates); err != nil {
+			return nil, err
+		}
 	}
 	out := paging.NewList("events", p, rows, key, func(e *surehook.Event) (EventView, bool) {
 		v := s.viewEvent(c, e)

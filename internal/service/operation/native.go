@@ -183,3 +183,10 @@ var (
 var (
 	CreatePortalLink = declare(Spec{ID: "createPortalLink", Access: createPortal, Cost: Change})
 )
+
+// Operations on the health of endpoints and tenants that only the console uses.
+var (
+	ListEndpointActivity = declare(Spec{ID: "listEndpointActivity", Access: read, Cost: Lookup})
+	ListTenantActivity   = declare(Spec{ID: "listTenantActivity", Access: readPartner, Cost: Lookup})
+	ListTroubledTenants  = declare(Spec{ID: "listTroubledTenants", Access: readPartner, Cost: Expensive})
+)

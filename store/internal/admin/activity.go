@@ -21,6 +21,19 @@ func (x activity) Endpoints(ctx context.Context, keys []int64) ([]*surehook.Endp
 	return inOrder(keys, byKey), err
 }
 
+func (x activity) Visible(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error) {
+	var q Query
+	q.Add(`e.id = ANY(?::text[]) AND `+unindexed+`e.deleted = false`, TextArray(ids))
+	q.VisibleTo(v, `e.key`)
+	found := make(map[int64]string, len(ids))
+	var key int64
+	var id string
+	err := x.db.ReadOnce(ctx, func(tx Tx) error {
+		return tx.Query(`SELECT e.key, e.id FROM surehook.endpoints e`+q.Where(), q.Args, []any{&key, &id}, func() { found[key] = id })
+	})
+	return found, err
+}
+
 func (x activity) OfEndpoints(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]storage.EndpointActivity, error) {
 	if len(endpoints) == 0 {
 		return map[int64]storage.EndpointActivity{}, nil

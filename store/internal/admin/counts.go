@@ -8,6 +8,9 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
+// unprovenSQL holds for an endpoint e with a URL that has never had a successful attempt.
+const unprovenSQL = `(e.last_success_at = 0 AND e.inbox = 0)`
+
 // Standing counts the endpoints that v may see by state, and their pending deliveries and dead letters.
 func (s Store) Standing(ctx context.Context, v surehook.Viewer) (surehook.Standing, error) {
 	out, err := activity(s).Standing(ctx, v)
@@ -32,7 +35,7 @@ func (x activity) Standing(ctx context.Context, v surehook.Viewer) (out storage.
 		return tx.Query(`SELECT count(*) FILTER (WHERE state = 'healthy'), count(*) FILTER (WHERE state = 'failing'),
 			count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'), count(*) FILTER (WHERE unproven AND state = 'healthy'),
 			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
-			FROM (SELECT `+row.StateSQL+` AS state, e.last_success_at = 0 AND e.inbox = 0 AS unproven FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
+			FROM (SELECT `+row.StateSQL+` AS state, `+unprovenSQL+` AS unproven FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
 				AND `+notASentinel+`) states`,
 			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
 	})
