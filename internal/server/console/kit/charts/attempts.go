@@ -43,8 +43,6 @@ func countTop(bs []Bucket) float64 {
 	return axisTop(bs, func(b Bucket) float64 { return float64(b.Attempts) })
 }
 
-func latencyTop(bs []Bucket) float64 { return axisTop(bs, func(b Bucket) float64 { return b.P99MS }) }
-
 // CountLabels labels the grid lines of the bar chart, from the top.
 func (c Attempts) CountLabels() []string {
 	top := int64(countTop(c.Buckets))
@@ -52,10 +50,7 @@ func (c Attempts) CountLabels() []string {
 }
 
 // LatencyLabels labels the grid lines of the line chart, from the top.
-func (c Attempts) LatencyLabels() []string {
-	top := int64(latencyTop(c.Buckets))
-	return []string{format.Delay(top), format.Delay(top / 2), "0"}
-}
+func (c Attempts) LatencyLabels() []string { return newLatencyAxis(c.Buckets).labels() }
 
 const (
 	chartW, chartH = 720, 160
@@ -68,7 +63,7 @@ func bars(bs []Bucket) template.HTML {
 	most := countTop(bs)
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
-	grid(&s)
+	grid(&s, linearSteps)
 	w := float64(chartW) / float64(max(len(bs), 1))
 	for i, b := range bs {
 		y := float64(chartH)
@@ -92,9 +87,16 @@ func bars(bs []Bucket) template.HTML {
 // marks is into how many parts of the same length a picture's time is divided.
 const marks = 4
 
-func grid(s *strings.Builder) {
-	for _, y := range []int{chartPad, (chartH + chartPad) / 2, chartH - 1} {
-		fmt.Fprintf(s, `<line class="grid" x1="0" x2="%d" y1="%d" y2="%d"/>`, chartW, y, y)
+// linearSteps is into how many parts the grid divides a linear axis.
+const linearSteps = 2
+
+// yAt converts a height from 0 to 1 to a coordinate at which a line is visible.
+func yAt(height float64) float64 { return chartH - 1 - height*(chartH-1-chartPad) }
+
+func grid(s *strings.Builder, steps int) {
+	for i := range steps + 1 {
+		y := yAt(float64(i) / float64(steps))
+		fmt.Fprintf(s, `<line class="grid" x1="0" x2="%d" y1="%.0f" y2="%.0f"/>`, chartW, y, y)
 	}
 	for i := range marks {
 		x := i * chartW / marks
@@ -128,10 +130,10 @@ func tips(s *strings.Builder, bs []Bucket, w float64) {
 
 // lines draws the latencies; steps without attempts are gaps.
 func lines(bs []Bucket) template.HTML {
-	most := latencyTop(bs)
+	scale := newLatencyAxis(bs)
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
-	grid(&s)
+	grid(&s, scale.top-scale.bottom)
 	w := float64(chartW) / float64(max(len(bs), 1))
 	for _, of := range []struct {
 		class string
@@ -144,7 +146,8 @@ func lines(bs []Bucket) template.HTML {
 				pen = "M"
 				continue
 			}
-			x, y := float64(i)*w, chartH-of.value(b)/most*(chartH-chartPad)
+			x := float64(i) * w
+			y := yAt(scale.height(of.value(b)))
 			fmt.Fprintf(&path, "%s%.1f %.1fL%.1f %.1f", pen, x, y, x+w, y)
 			pen = "L"
 		}

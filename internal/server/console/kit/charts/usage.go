@@ -55,7 +55,7 @@ func (c Usage) plot(title string, value func(tenants.UsageView) int64, format fu
 	top := axisTop(c, func(u tenants.UsageView) float64 { return float64(value(u)) })
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
-	grid(&s)
+	grid(&s, linearSteps)
 	width := float64(chartW) / float64(len(c))
 	for i, u := range c {
 		if value(u) == 0 {
