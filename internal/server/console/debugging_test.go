@@ -147,7 +147,7 @@ func TestEventPageExplainsWhyNothingWasSent(t *testing.T) {
 		return "/portal/events/" + s.publish(`{"tenant_id":"acme","type":"order.paid","data":1}`)
 	}
 	first := publish()
-	b.sees(b.get(first), 200, "<b>Not sent</b>: you have no endpoints")
+	b.sees(b.get(first), 200, "Not delivered: you have no endpoints")
 	for setting, want := range map[string]string{`"event_types":["user.*"]`: "not subscribed to order.paid", `"subjects":["a"]`: "subject filter",
 		`"identity_ids":["a"]`: "identity filter", `"enabled":false`: "has been disabled since"} {
 		b.omits(want)

@@ -3,7 +3,6 @@ package console_test
 import (
 	"html"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -55,12 +54,6 @@ func TestEndpointsHaveNames(t *testing.T) {
 		page := b.get("/console/events/" + event)
 		page.Body = html.UnescapeString(page.Body)
 		b.sees(page, 200, "all events, subjects order:*", "order.paid, urgency fyi", "sentinel all of order:")
-		_, fanned, _ := strings.Cut(page.Body, `<li class="step good"><span class="time"><time datetime="`)
-		accepted, fanned, _ := strings.Cut(fanned, `"`)
-		_, fanned, ok := strings.Cut(fanned, `<li class="step good"><span class="time"><time datetime="`)
-		if !ok || !strings.HasPrefix(fanned, accepted) || !strings.Contains(fanned, "Queued") {
-			t.Errorf("when it was fanned out: %.200s", fanned)
-		}
 		made := s.rest("GET", "/v1/webhooks/"+hook, "")["created_at"].(string)
 		at, err := time.Parse(time.RFC3339, made)
 		if err != nil {

@@ -30,7 +30,7 @@ func TestAnEndpointThatLosesEventsToItsExpressionIsFailing(t *testing.T) {
 		b.sees(b.get("/console/"), 200, "Needs attention", "12 consecutive failures", "?tenant_id=acme")
 		b.sees(b.get("/console/endpoints"), 200, "12 failures", ">filtered</span>")
 		b.sees(b.get("/console/endpoints/"+broken), 200, "Latest error", "order_no&#34; is missing")
-		b.sees(b.get("/console/events/"+event), 200, "<b>Not sent</b> to 1 other endpoint", "the event has no field totl")
+		b.sees(b.get("/console/events/"+event), 200, "Not sent to 1 other endpoint", "the event has no field totl")
 		b.sees(b.get("/console/dead-letters"), 200, "/console/events/"+event+"?tenant_id=acme")
 		if p := b.get("/console/chart?endpoint=" + broken); strings.Contains(p.Body, "No attempts in this period") {
 			t.Errorf("%s", p.Body)

@@ -99,6 +99,6 @@ func TestThePortalSaysWhatChangedAfterADelivery(t *testing.T) {
 	s.rest("DELETE", "/v1/webhooks/"+deleted, "")
 	b := s.portal("acme", "read")
 	page := b.get("/portal/events/" + event)
-	b.sees(page, http.StatusOK, "went to an earlier URL", "The endpoint was deleted at", "for 2 endpoints")
+	b.sees(page, http.StatusOK, "went to an earlier URL", "The endpoint was deleted at", "Delivered to all 2 endpoints")
 	b.lacks(page, "Not sent")
 }

@@ -74,9 +74,16 @@ type Event history.EventView
 // Fate counts the deliveries of a listed event by status.
 func (e Event) Fate() history.Fate { return format.ValueOrZero(e.Deliveries) }
 
+// OtherPending counts the pending deliveries of a listed event that have no particular cause.
+func (e Event) OtherPending() int {
+	fate := e.Fate()
+	return max(fate.Pending-fate.Causes.Retrying-fate.Causes.Paused-fate.Causes.BehindFailures, 0) // the counts are from different snapshots
+}
+
 // ListEvents reads a page of events. In a search, the page's whole-value matches come first.
 func ListEvents(v *session.Visit, in history.ListEventsRequest) (paging.List[Event], error) {
 	in.Excerpts = true
+	in.PendingCauses = true
 	l, err := session.Call(v, v.Service.History.ListEvents, in)
 	var whole, partial []history.EventView
 	for _, e := range l.Items {

@@ -15,7 +15,7 @@ import (
 var waitDescriptions = map[apitypes.NullString]string{
 	"in_flight":       "the request is in flight",
 	"ready":           "the next attempt is about to start",
-	"scheduled":       "the next attempt is scheduled",
+	"scheduled":       "the next attempt is not due yet",
 	"sequence":        "an earlier event in the same sequence is still pending",
 	"pull":            "the inbox has not been pulled",
 	"paused":          "the endpoint is paused",
@@ -111,7 +111,7 @@ func Funcs(portal bool) template.FuncMap {
 		}
 		return name
 	}
-	return template.FuncMap{"reason": g.reason, "advice": g.advice, "testAdvice": g.testAdvice, "destinationAdvice": g.destinationAdvice, "why": g.why, "status": status,
+	return template.FuncMap{"reason": g.reason, "cause": g.cause, "advice": g.advice, "testAdvice": g.testAdvice, "destinationAdvice": g.destinationAdvice, "why": g.why, "status": status,
 		"waiting": describeWait}
 }
 
@@ -130,6 +130,16 @@ func (g glossary) reason(code any, status int) string {
 		return "HTTP " + line
 	}
 	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(s.What, "."), line)
+}
+
+// cause is reason as a short clause within a sentence.
+func (g glossary) cause(code any, status int) string {
+	if strings.HasPrefix(fmt.Sprint(code), "status_") && status != 0 {
+		return "HTTP " + strconv.Itoa(status)
+	}
+	sentence := strings.TrimSuffix(g.reason(code, status), ".")
+	first, rest, _ := strings.Cut(sentence, " ")
+	return strings.TrimSpace(strings.ToLower(first) + " " + rest)
 }
 
 // advice says what to do about it.

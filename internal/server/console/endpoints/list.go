@@ -1,7 +1,9 @@
 package endpoints
 
 import (
+	"cmp"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/display"
@@ -14,24 +16,27 @@ import (
 
 // listPage lists endpoints.
 type listPage struct {
-	paging.List[display.Endpoint]
+	paging.List[display.EndpointRow]
 	Query url.Values
 	More  string
 }
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "search", "state", "tenant_id", "partner_id", "scope")
-	l, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: v.Listing(tables.Rows), Search: shown.Get("search"), State: forms.Choice(shown.Get("state")),
+	l, err := display.ListEndpointRows(v, endpoints.ListWebhooksRequest{Listing: v.Listing(tables.Rows), Search: shown.Get("search"), State: forms.Choice(shown.Get("state")),
 		TenantID: shown.Get("tenant_id"), PartnerID: shown.Get("partner_id"), Scope: forms.Choice(shown.Get("scope"))})
 	if err != nil {
 		return err
+	}
+	if shown.Get("state") == "failing" {
+		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending, a.Pending) })
 	}
 	return v.Show("endpoints.html", listPage{l, shown, tables.More(shown, l.Next)})
 }
 
 // TenantIDs lists the tenants that the page names.
 func (p listPage) TenantIDs() []string {
-	return display.EndpointTenants(p.Items)
+	return display.RowTenants(p.Items)
 }
 
 // CreateLink opens the endpoint form for the tenant or partner whose endpoints are listed.

@@ -22,6 +22,7 @@ import (
 // Page is one endpoint with what happens there.
 type Page struct {
 	Endpoint display.Endpoint
+	Health   display.EndpointRow
 	Attempts paging.List[display.Attempt]
 	More     string
 	Chart    *charts.Attempts
@@ -156,6 +157,9 @@ func Render(v *session.Visit, status int, p Page) error {
 		p.Warnings = spellingWarnings(v, p.Endpoint)
 	}
 	if p.Lane, err = session.Call(v, v.Service.Status.GetWebhookQueue, p.Endpoint.Ref()); err != nil {
+		return err
+	}
+	if p.Health, err = display.WithActivity(v, p.Endpoint); err != nil {
 		return err
 	}
 	p.now = v.Now()

@@ -28,6 +28,7 @@ type listPage struct {
 
 	MoreTenants bool // more tenants share the ID than are listed
 	Elsewhere   *display.Elsewhere
+	Refused     []display.Refused // set if a search found no event
 }
 
 func list(v *session.Visit) error {
@@ -66,14 +67,25 @@ func list(v *session.Visit) error {
 		if len(found) > 0 {
 			return showFound(v, shown.Get("search"), found, more)
 		}
-		if in.TenantID != "" && in.Cursor == "" { // an earlier page may have had matches
-			if p.Elsewhere, err = display.FindElsewhere(v, in.TenantID, in.Search); err != nil {
+		if in.Cursor == "" { // an earlier page may have had matches
+			if err := p.searchFurther(v, in); err != nil {
 				return err
 			}
 		}
 	}
 	p.More = tables.More(shown, p.Next)
 	return v.ShowAs(status, "events.html", p)
+}
+
+// searchFurther looks where an event that is not in the list may have ended up.
+func (p *listPage) searchFurther(v *session.Visit, in history.ListEventsRequest) (err error) {
+	if in.TenantID != "" {
+		if p.Elsewhere, err = display.FindElsewhere(v, in.TenantID, in.Search); err != nil {
+			return err
+		}
+	}
+	p.Refused, err = display.SearchRefused(v, in.Search)
+	return err
 }
 
 func (p listPage) searchFoundNothing() bool {

@@ -32,7 +32,8 @@ type delivery struct {
 	Endpoint *display.Endpoint   // nil if the endpoint no longer exists
 	Lane     status.WebhookQueue // set for a pending delivery
 	Overdue  bool
-	Note     string // a later change of the endpoint
+	Note     string           // a later change of the endpoint
+	Blocker  *display.Attempt // the failed attempt of another event that this delivery waits behind
 }
 
 // page is an event's way.
@@ -48,6 +49,7 @@ type page struct {
 	NotSent        string // the reason, if there are no deliveries
 	Exclusions     []exclusion
 	NextExclusions string // the cursor of further endpoints
+	Continued      bool   // the page shows such further endpoints
 	Retry          *retryStatus
 	Attempts       []display.Attempt // of an event without deliveries, such as a test
 }
@@ -94,6 +96,7 @@ func show(v *session.Visit) error {
 			return err
 		}
 	}
+	p.sortDeliveries() // only the first few endpoints are looked up
 	ids := make([]string, len(p.Deliveries))
 	for i, d := range p.Deliveries {
 		ids[i] = d.WebhookID
@@ -108,9 +111,11 @@ func show(v *session.Visit) error {
 		}
 		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
 			d.Lane, _ = session.Call(v, v.Service.Status.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // the endpoint may have been deleted in the meantime
-			d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 		}
+		d.Overdue = d.NextAttemptAt.Time().Before(v.Now())
 	}
+	p.sortDeliveries() // a delivery to a paused endpoint is not retrying
+	p.findBlocker(v)
 	p.followRetry(v)
 	return v.Show("event.html", p)
 }

@@ -39,13 +39,14 @@ type searchPage struct {
 	Problem   string
 	Tenants   paging.List[tenants.TenantView]
 	NoRecord  paging.List[string] // tenants that have endpoints but are not registered
-	Endpoints paging.List[display.Endpoint]
+	Endpoints paging.List[display.EndpointRow]
 	ByID      []display.Event
 	MoreByID  bool
 	InData    []dataMatches
 	// Candidates is set if the first words match too many tenants to search the events of each.
 	Candidates *tenantCandidates
 	Elsewhere  *display.Elsewhere
+	Refused    []display.Refused // set if no event was found
 }
 
 // dataMatches is the first page of events that contain a text.
@@ -124,7 +125,7 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 	if len(p.ByID) > 0 && utf8.RuneCountInString(p.Text) > maxSearchText {
 		return nil
 	}
-	if p.Endpoints, err = display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
+	if p.Endpoints, err = display.ListEndpointRows(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: searchRows}, Search: p.Text}); err != nil {
 		return err
 	}
 	if p.Tenants, err = searchTenants(v, p.Text, searchRows); err != nil {
@@ -138,7 +139,14 @@ func (p *searchPage) fill(v *session.Visit) (err error) {
 	if p.Named() {
 		return nil
 	}
-	return p.searchData(v)
+	if err := p.searchData(v); err != nil {
+		return err
+	}
+	if len(p.events()) == 0 {
+		words := strings.Fields(p.Text)
+		p.Refused, err = display.SearchRefused(v, words[len(words)-1]) // the other words may be a tenant's name
+	}
+	return err
 }
 
 // searchTenants finds none for a tenant's own session, which may not list tenants.
@@ -202,5 +210,5 @@ func (p *searchPage) addMatches(v *session.Visit, m dataMatches) (err error) {
 
 // TenantIDs lists the tenants that the page names.
 func (p searchPage) TenantIDs() []string {
-	return slices.Concat(display.EndpointTenants(p.Endpoints.Items), display.EventTenants(p.events()), p.Elsewhere.TenantIDs())
+	return slices.Concat(display.RowTenants(p.Endpoints.Items), display.EventTenants(p.events()), p.Elsewhere.TenantIDs())
 }

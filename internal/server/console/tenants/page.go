@@ -35,7 +35,7 @@ type tenantPage struct {
 	forms.State
 	Tenant     tenants.TenantView
 	Registered bool
-	Endpoints  paging.List[display.Endpoint]
+	Endpoints  paging.List[display.EndpointRow]
 	Letters    paging.List[display.DeadLetter]
 	Usage      charts.Usage
 	Email      status.EmailFailures // for platform sessions only
@@ -59,7 +59,7 @@ func showTenant(v *session.Visit, name string, httpStatus int, form forms.State)
 	maps.Copy(p.Form, form.Form)
 	id := p.Tenant.ID
 	first := paging.Listing{Limit: tenantRows}
-	if p.Endpoints, err = display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
+	if p.Endpoints, err = display.ListEndpointRows(v, endpoints.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {
 		return err
 	}
 	if p.Letters, err = display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: first, TenantID: id}); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service/apitypes"
+	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/service/tenants"
 )
 
@@ -21,16 +22,21 @@ type tenantsPage struct {
 	tables.Page[tenants.TenantView]
 	Unregistered     []string
 	MoreUnregistered string
+	Health           map[string]status.TenantActivity // by ID
+	Troubled         bool                             // the page loads the tenants that are worst off
 }
 
 func list(v *session.Visit) error {
 	if id := v.Query("change"); id != "" { // the address of the edit form in earlier releases
 		return v.Redirect(layout.TenantPath(id) + "#settings")
 	}
+	if v.Query("show") == "troubled" {
+		return showTroubled(v)
+	}
 	return showTenants(v, http.StatusOK, forms.State{})
 }
 
-func showTenants(v *session.Visit, status int, form forms.State) error {
+func showTenants(v *session.Visit, httpStatus int, form forms.State) error {
 	var p tenantsPage
 	p.State = form
 	p.Query = forms.Only(v.R.URL.Query(), "search", "show")
@@ -59,7 +65,11 @@ func showTenants(v *session.Visit, status int, form forms.State) error {
 			p.MoreUnregistered = "?" + next.Encode()
 		}
 	}
-	return v.ShowAs(status, "tenants.html", p)
+	if err := p.loadHealth(v); err != nil {
+		return err
+	}
+	p.Troubled = len(p.Query) == 0 && v.Query("cursor") == "" && len(p.Health) > 0
+	return v.ShowAs(httpStatus, "tenants.html", p)
 }
 
 func tenantFilter(search, show string) url.Values {

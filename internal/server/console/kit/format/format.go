@@ -43,6 +43,7 @@ var Funcs = template.FuncMap{
 	"plural":       func(n any, one, many string) string { return Plural(whole(n), one, many) },
 	"percent":      percent,
 	"dict":         dict,
+	"filled":       filled,
 	"inert":        inertValue,
 	"exact":        func(s string) exactText { return exactText(s) },
 	"base64":       base64.StdEncoding.EncodeToString,
