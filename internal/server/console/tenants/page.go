@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
+	"github.com/surehook/surehook/internal/server/console/kit/layout"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/usage"
 	"github.com/surehook/surehook/internal/service/access"
@@ -43,6 +44,24 @@ type tenantPage struct {
 
 // Title is the tenant's name, uid or ID.
 func (p tenantPage) Title() string { return cmp.Or(p.Tenant.Name, p.Tenant.UID, p.Tenant.ID) }
+
+// createdLink is a portal link on its way from the form to the tenant's page.
+type createdLink struct {
+	URL       string
+	ExpiresAt time.Time
+}
+
+// show responds with a tenant's page, and with the portal link that its form created, until that expires.
+func show(v *session.Visit) error {
+	var link createdLink
+	v.ReadSecret(&link)
+	var form forms.State
+	if left := link.ExpiresAt.Sub(v.Now()); left > 0 {
+		form.Secret = link.URL
+		form.Within = format.Duration(max(left.Round(time.Minute), time.Minute))
+	}
+	return showPathTenant(v, http.StatusOK, form)
+}
 
 func showPathTenant(v *session.Visit, status int, form forms.State) error {
 	return showTenant(v, parse.TenantSegment(v.R.PathValue("id")), status, form)
@@ -86,7 +105,7 @@ func findTenant(v *session.Visit, name string) (tenant tenants.TenantView, regis
 	return tenant, err == nil, err
 }
 
-// portalLink creates a link to a tenant's portal, and either follows it or shows it once.
+// portalLink creates a link to a tenant's portal, and either follows it or leads to the page that shows it.
 func portalLink(v *session.Visit) error {
 	in := signin.PortalLinkInput{TenantID: parse.TenantSegment(v.R.PathValue("id"))}
 	if v.R.PostForm.Get("manage") == "yes" {
@@ -103,8 +122,7 @@ func portalLink(v *session.Visit) error {
 		return openPortal(v, link)
 	}
 	link.MakeAbsolute(v.R.Host, v.R.TLS != nil)
-	within := format.Duration(link.ExpiresAt.Time().Sub(v.Now()).Round(time.Minute))
-	return showPathTenant(v, http.StatusOK, forms.State{Secret: link.URL, Within: within})
+	return v.RedirectWithSecret(layout.TenantPath(in.TenantID), nil, createdLink{URL: link.URL, ExpiresAt: link.ExpiresAt.Time()})
 }
 
 // openPortal follows a link on the console's own host, because the content security

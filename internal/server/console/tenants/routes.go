@@ -3,9 +3,7 @@ package tenants
 
 import (
 	"embed"
-	"net/http"
 
-	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -18,7 +16,7 @@ var templates embed.FS
 func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/tenants", list)
-	s.Get("/tenants/{id}", func(v *session.Visit) error { return showPathTenant(v, http.StatusOK, forms.State{}) })
+	s.Get("/tenants/{id}", show)
 	s.Post("/tenants", operation.PutTenant, saveTenant)
 	s.Post("/tenants/{id}/delete", operation.PutTenant, func(v *session.Visit) error {
 		return tables.Remove(v, v.Service.Tenants.DeleteTenant, showPathTenant, "/tenants?done=deleted")
