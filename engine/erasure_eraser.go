@@ -284,7 +284,7 @@ func (er *eraser) awaitFanOut(ctx context.Context, sel surehook.Erasure, ids []s
 		case <-ctx.Done():
 			return gone, ctx.Err()
 		case <-limit:
-			return gone, surehook.Errorf(surehook.Unavailable, "cannot erase events that are still in the outbox (%d); try again shortly", n)
+			return gone, surehook.Errorf(surehook.Unavailable, "cannot erase events that are still enqueued (%d); try again shortly", n)
 		case <-time.After(erasePoll):
 		}
 	}

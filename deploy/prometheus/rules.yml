@@ -165,7 +165,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | printf \"%.0f\" }} deliveries of class {{ $labels.event_class }} became dead letters in the last hour"
+          summary: "{{ $value | printf \"%.0f\" }} deliveries of class {{ $labels.event_class }} failed in the last hour"
           description: "`surehook dead-letters list` shows the cause. Replay them before their events expire."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdeadlettersgrowing
 
@@ -183,7 +183,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "An event has waited {{ $value | humanizeDuration }} in the outbox"
+          summary: "An enqueued event has waited {{ $value | humanizeDuration }}"
           description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookundispatched
 

@@ -94,7 +94,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, event_class: inbound}
             exp_annotations:
-              summary: "60 deliveries of class inbound became dead letters in the last hour"
+              summary: "60 deliveries of class inbound failed in the last hour"
               description: "`surehook dead-letters list` shows the cause. Replay them before their events expire."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookdeadlettersgrowing
       - {eval_time: 4h, alertname: SurehookDeadLettersGrowing} # they grow no longer
@@ -126,7 +126,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: "An event has waited 5m 0s in the outbox"
+              summary: "An enqueued event has waited 5m 0s"
               description: "No delivery node is running, or the store rejects the event. Search the log for failures of the job outbox."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookundispatched
 

@@ -52,10 +52,10 @@ func PortalLinksCmd(c *kit.CLI) *cobra.Command {
 	f.StringVar(&in.Layout, "layout", "", "standalone, or embedded for a frame (default standalone)")
 	f.StringVar(&in.Page, "page", "", "page that the link opens, such as /endpoints/ID or /events/ID (default the overview)")
 	f.StringVar(&in.ReturnURL, "return-url", "", "page of your application that the portal links back to")
-	f.StringSliceVar(&in.DisabledFeatures, "disable-feature", nil, "features to turn off: transforms, authentication, destinations or operational_events")
+	f.StringSliceVar(&in.DisabledFeatures, "disable-feature", nil, "features to turn off: transforms, authentication, destinations, formats, limits or operational_events")
 	_ = create.MarkFlagRequired("tenant") // fails only for an undeclared flag
 	kit.Offer(create, "permission", "read", "webhooks:manage", "webhooks:reveal", "events:pull")
-	kit.Offer(create, "disable-feature", "transforms", "authentication", "destinations", "operational_events")
+	kit.Offer(create, "disable-feature", "transforms", "authentication", "destinations", "formats", "limits", "operational_events")
 	kit.Offer(create, "theme", "light", "dark", "system")
 	kit.Offer(create, "layout", "standalone", "embedded")
 

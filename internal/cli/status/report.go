@@ -49,7 +49,7 @@ func deliveryFacts(d *client.DeliverySummary) []string {
 	}
 	backlog := kit.Plural(d.Pending, "pending delivery", "pending deliveries")
 	if d.DeadLetters > 0 {
-		backlog += ", " + kit.Plural(d.DeadLetters, "dead letter", "dead letters")
+		backlog += ", " + kit.Plural(d.DeadLetters, "failed delivery", "failed deliveries")
 	}
 	return []string{"delay", delay, "backlog", backlog, "endpoints", endpoints(d)}
 }
@@ -117,5 +117,5 @@ func attention(out *kit.Output, d *client.DeliverySummary) error {
 		}
 		rows = append(rows, []kit.Cell{kit.Text(e.WebhookID), kit.Optional(kit.Deref(e.TenantID)), kit.State(e.State), kit.Count(e.Pending), kit.Optional(failure), kit.Optional(e.URL)})
 	}
-	return out.Table([]string{"ID", "TENANT", "STATE", "PENDING", "LAST ERROR", "URL"}, rows)
+	return out.FitTable([]string{"ID", "TENANT", "STATE", "PENDING", "LAST ERROR", "URL"}, rows, kit.Fit{Omit: []string{"URL"}, Shorten: []string{"URL"}})
 }

@@ -49,7 +49,7 @@ var deliveryCodes = []reference.Code{
 	deliveryCode(surehook.EventDamaged, "The stored event is damaged and cannot be decoded, so it was not sent.",
 		"Check the database's storage. Restore the row from a backup and replay, or publish a new event."),
 	deliveryCode(surehook.EventIDConflict, "Another event took this event's ID while it was enqueued. It is kept under a new ID.",
-		"Replay the dead letter if the receiver needs both events. Give different events different IDs."),
+		"Replay the failed delivery if the receiver needs both events. Give different events different IDs."),
 	deliveryCode(surehook.EndpointDisabled, "The endpoint was disabled while the delivery was pending.",
 		"Enable the endpoint, then replay with status `missed`."),
 	deliveryCode(surehook.PayloadTooLarge, "The request body exceeds the limit of the endpoint's profile or destination.",

@@ -39,7 +39,7 @@ type BatchInput struct {
 type Receipt struct {
 	ID         string `json:"id" doc:"The event's ID."`
 	Duplicate  bool   `json:"duplicate" doc:"Whether an event with the same ID and content already existed."`
-	Deliveries int    `json:"deliveries" doc:"The number of endpoints visible to the API key that will receive the event. It is 0 for a duplicate, or while earlier events of the same owner are in the outbox."`
+	Deliveries int    `json:"deliveries" doc:"The number of endpoints visible to the API key that will receive the event. It is 0 for a duplicate, or while earlier events of the same owner are still enqueued."`
 
 	DeliverAt *apitypes.Timestamp `json:"deliver_at,omitempty" doc:"For a duplicate of a scheduled event, the stored delivery time, which a repeat does not change."`
 	Status    string              `json:"status,omitempty" enum:"scheduled,canceled" doc:"For a duplicate, present while the stored event waits for deliver_at, or if it was canceled."`

@@ -112,7 +112,7 @@ func TestBrowserFromFailureToReplay(t *testing.T) {
 		b.do(chromedp.Click(`input[data-all=ids]`))
 		b.press("Replay")
 		b.see("3 deliveries queued for replay")
-		b.see("No dead letters")
+		b.see("No failed deliveries")
 		b.picture("replayed")
 		r.Wait(t, 6)
 		b.open("/console/endpoints/" + hook + "?tab=replay")

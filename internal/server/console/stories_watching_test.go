@@ -66,7 +66,7 @@ func TestBrowserAnInboxAndAClosedSession(t *testing.T) {
 		b.press("Close session")
 		b.told("Session closed.")
 		b.see("The session ended")
-		b.menu("Dead letters")
+		b.menu("Failed deliveries")
 		b.see("The session ended before the event was pulled")
 		b.menu("Sentinels")
 		b.see("orphaned")
@@ -108,7 +108,7 @@ func TestBrowserAnswersAreAccessible(t *testing.T) {
 	b.looks("a test that failed", "answer-test", true)
 	s.many(2, `{"type":"order.paid","data":1}`) // at once: the first answer disables the endpoint
 	s.until("both are dead", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 2.0 })
-	b.menu("Dead letters")
+	b.menu("Failed deliveries")
 	b.tick(`input[data-all="ids"]`)
 	b.press("Discard")
 	b.told("Select Confirm to discard")

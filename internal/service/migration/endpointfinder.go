@@ -58,10 +58,10 @@ func (m endpointMatch) String() string {
 // failure explains a match of no endpoint, or of several.
 func (m endpointMatch) failure() RequestDifference {
 	d := RequestDifference{Kind: string(recorded.NoEndpoint), Message: "no endpoint that receives webhooks has this " + m.query.String(),
-		Hint: "import the endpoint, or name it with --webhook, or with --tenant and --uid"}
+		Hint: "import the endpoint, or name it with --endpoint, or with --tenant and --uid"}
 	if len(m.endpoints) > 1 {
 		d.Message = "several endpoints have this " + m.query.String()
-		d.Hint = "the signature does not single one out, or they are too many to try; check the secret, or name the endpoint with --webhook, or with --tenant and --uid"
+		d.Hint = "the signature does not single one out, or they are too many to try; check the secret, or name the endpoint with --endpoint, or with --tenant and --uid"
 	}
 	if m.signed {
 		d.Hint = "they also share the secret; record with the original Host header, or give each a path of its own"

@@ -95,7 +95,7 @@ func decision(p profile.Profile, code surehook.Code, status int) string {
 	return decisions[profile.Classify(p, code, status)]
 }
 
-var decisions = map[profile.Decision]string{profile.Succeeded: "success", profile.Retry: "retry", profile.Dead: "dead letter", profile.Disable: "disable"}
+var decisions = map[profile.Decision]string{profile.Succeeded: "success", profile.Retry: "retry", profile.Dead: "fail", profile.Disable: "disable"}
 
 var outcomes = []struct {
 	name   string

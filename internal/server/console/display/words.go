@@ -103,7 +103,7 @@ func Funcs(portal bool) template.FuncMap {
 	}
 	status := func(value any) string {
 		name := fmt.Sprint(value)
-		if portal && name == "dead" {
+		if name == "dead" {
 			return "failed"
 		}
 		if name == "unproven" {

@@ -3,8 +3,6 @@ package overview
 import (
 	"cmp"
 	"encoding/json"
-	"net/netip"
-	"net/url"
 	"strings"
 
 	"github.com/surehook/surehook/internal/core/event/accept"
@@ -46,9 +44,7 @@ func commandsFor(v *session.Visit, e *display.Endpoint) (commands, error) {
 	} else {
 		c.Tenant = string(e.TenantID)
 	}
-	if address, ok := localAddress(e.URL); ok {
-		c.Listen = "surehook listen --addr " + shell.Arg(address)
-	}
+	c.Listen = e.ListenCommand()
 	event, err := sampleEvent(v, e)
 	if err != nil {
 		return c, err
@@ -58,16 +54,6 @@ func commandsFor(v *session.Visit, e *display.Endpoint) (commands, error) {
 	body, err := json.Marshal(event)
 	c.Body = shell.Arg(string(body))
 	return c, err
-}
-
-// localAddress returns the address to listen on for a plain HTTP URL on this machine.
-func localAddress(rawURL string) (string, bool) {
-	u, err := url.Parse(rawURL)
-	if err != nil || u.Scheme != "http" || u.Port() == "" {
-		return "", false
-	}
-	ip, _ := netip.ParseAddr(u.Hostname()) // the zero address is not loopback
-	return u.Host, ip.IsLoopback() || u.Hostname() == "localhost"
 }
 
 // sample is an event in the form of the API.

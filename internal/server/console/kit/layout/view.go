@@ -21,14 +21,6 @@ func (v View) Shows(section string) bool {
 // Allows reports whether the session may use a feature that a portal link can turn off.
 func (v View) Allows(f access.Feature) bool { return v.Caller != nil && v.Caller.Allows(f) }
 
-// DeadLetters is the title of the list of dead deliveries.
-func (v View) DeadLetters() string {
-	if v.Portal {
-		return "Failed deliveries"
-	}
-	return "Dead letters"
-}
-
 // Look is how a portal link asks to be shown. It is part of every path after the
 // tenant's tag, so each tab or frame keeps its own, even after the session has ended.
 type Look struct {

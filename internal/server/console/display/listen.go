@@ -1,4 +1,4 @@
-package endpoints
+package display
 
 import (
 	"cmp"
@@ -6,15 +6,13 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
-)
 
-// listenPrompt asks for the signing secret, which keeps it out of the shell's history and the process list.
-const listenPrompt = "printf 'Signing secret: '; read -r SUREHOOK_SECRET; export SUREHOOK_SECRET; "
+	"github.com/surehook/surehook/internal/server/console/kit/shell"
+)
 
 // ListenCommand returns a command that receives the endpoint's requests. It is empty unless the
 // URL is plain HTTP on the server's own machine, with a built-in profile.
-func (p Page) ListenCommand() string {
-	e := p.Endpoint
+func (e Endpoint) ListenCommand() string {
 	if e.Destination != nil || e.CustomProfile() {
 		return ""
 	}
@@ -22,14 +20,14 @@ func (p Page) ListenCommand() string {
 	if address == "" {
 		return ""
 	}
-	command := listenPrompt + "surehook listen --addr " + address
+	command := "surehook listen --addr " + shell.Arg(address)
 	if e.Scheme() == "purple-wolf" {
 		command += " --scheme purple-wolf"
 	}
 	return command
 }
 
-// loopbackAddress returns the address of a local http URL as a shell word, or "".
+// loopbackAddress returns the address of a local http URL, or "".
 func loopbackAddress(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil || u.Scheme != "http" {
@@ -43,9 +41,5 @@ func loopbackAddress(raw string) string {
 	if err != nil || !ip.IsLoopback() {
 		return ""
 	}
-	address := net.JoinHostPort(ip.WithZone("").String(), cmp.Or(u.Port(), "80"))
-	if ip.Is6() {
-		return "'" + address + "'" // a shell would expand the brackets
-	}
-	return address
+	return net.JoinHostPort(ip.WithZone("").String(), cmp.Or(u.Port(), "80"))
 }
