@@ -83,7 +83,7 @@ func (g guide) Version() string {
 		state += fmt.Sprint(e.ID, e.State(), e.LastError)
 	}
 	if e := g.Event; e != nil {
-		state += fmt.Sprint(e.ID, e.Fate)
+		state += fmt.Sprint(e.ID, e.Fate())
 	}
 	return strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(state))), 36)
 }
