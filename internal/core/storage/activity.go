@@ -14,10 +14,10 @@ const (
 	MaxTenantEndpoints = 500
 	// OverdueAfter is how long a due delivery can wait for its first attempt before its endpoint needs attention.
 	OverdueAfter = 5 * time.Minute
-
-	// A success rate is computed from an endpoint's newest RecentAttempts attempts within RecentPeriod.
+	// RecentAttempts is how many of an endpoint's newest attempts its success rate covers.
 	RecentAttempts = 100
-	RecentPeriod   = 24 * time.Hour
+	// RecentPeriod is how old those attempts may be.
+	RecentPeriod = 24 * time.Hour
 )
 
 // Activity describes how endpoints are doing. It reads the rows that deliveries leave anyway,
