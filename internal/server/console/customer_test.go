@@ -148,7 +148,7 @@ func TestEventListShowsTheOutcomeOfTests(t *testing.T) {
 func TestOverviewLinksToAllEndpointsThatNeedAttention(t *testing.T) {
 	s := lite(t)
 	for range 7 {
-		s.rest("PATCH", "/v1/webhooks/"+s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`), `{"enabled":false}`)
+		s.rest("PATCH", "/v1/webhooks/"+s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`), `{"url":"http://127.0.0.1:9/untested"}`)
 	}
 	b := s.portal("acme", "read")
 	b.sees(b.get("/portal/"), http.StatusOK, `endpoints?state=disabled">View 7 disabled`)

@@ -236,9 +236,7 @@ func TestBrowserWithoutTLS(t *testing.T) {
 	s.srv.URL = strings.Replace(s.srv.URL, "127.0.0.1", "hooks.surehook.test", 1)
 	b := s.tab(t)
 	b.signIn(adminKey)
-	b.press("Create endpoint")
-	b.do(chromedp.SendKeys("#url", "http://127.0.0.1:9/in"))
-	b.tick("#all-tenants")
+	b.press("Create endpoint") // the guide fills in the form
 	b.press("Create")
 	secret := b.secret("")
 	b.press("Copy") // which browsers allow with TLS alone

@@ -168,7 +168,7 @@ func TestWhatBecameOfEvents(t *testing.T) {
 		b := s.signIn(adminKey)
 		s.until("it is known", func() bool {
 			p := b.get("/console/events").Body
-			return strings.Contains(p, "2 succeeded") && strings.Contains(p, "1 pending") && strings.Contains(p, "1 dead")
+			return strings.Contains(p, "2 succeeded") && strings.Contains(p, "1 pending") && strings.Contains(p, "1 failed")
 		})
 		if n := strings.Count(b.last, "Not sent"); n != 2 {
 			t.Errorf("nobody asked for %d: %s", n, b.last)

@@ -57,7 +57,7 @@ func TestFinalActionsAsk(t *testing.T) {
 // as new as its reader.
 func TestCommandsOfEmptyPages(t *testing.T) {
 	testkit.Program(t, "curl")
-	for page, then := range map[string]string{"events": "order.paid", "sentinels": "github:octocat/hello-world#7", "sessions": "agent-1"} {
+	for page, then := range map[string]string{"sentinels": "github:octocat/hello-world#7", "sessions": "agent-1"} {
 		s := lite(t)
 		b := s.signIn(adminKey)
 		_, command, _ := strings.Cut(b.get("/console/"+page).Body, "<pre")

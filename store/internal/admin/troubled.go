@@ -11,10 +11,10 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// brokenSQL holds for an endpoint e that is failing, or that Surehook has disabled for its receiver's failures.
+// brokenSQL holds for an endpoint e that is failing, or that Surehook has disabled for its receiver's failures or until a test.
 // The first condition is implied by the second, and is cheaper for the many endpoints that are healthy.
 const brokenSQL = `(e.enabled = false OR e.consecutive_failures > 0 OR e.expression_failures > 0) AND (` + row.StateSQL + ` = 'failing'
-	OR e.enabled = false AND e.disabled_reason IN ('` + surehook.ReasonFailing + `', '` + surehook.ReasonGone + `'))`
+	OR e.enabled = false AND e.disabled_reason IN ('` + surehook.ReasonFailing + `', '` + surehook.ReasonGone + `', '` + surehook.ReasonURLChanged + `'))`
 
 // unattempted is the condition of the index pending_first.
 const unattempted = `owner IS NULL AND attempt = 0 AND replayed = 0`
