@@ -17,6 +17,8 @@ import (
 var onlineIndexes = []onlineIndex{
 	// Every row meets the condition. Only queries that state it use the index, so claims keep their plans.
 	{name: "pending_endpoint", table: "pending", definition: "(endpoint_key, event_key) WHERE first_attempt >= 0"},
+	// Healthy endpoints are not in it, so their deliveries never write to it.
+	{name: "endpoints_broken", table: "endpoints", definition: "(key) WHERE enabled = false OR consecutive_failures > 0 OR expression_failures > 0"},
 	{name: "endpoints_deleted", table: "endpoints", definition: "(tenant) WHERE deleted = true"},
 	{name: "endpoints_deleted_uid", table: "endpoints", definition: "(tenant, uid, key) WHERE uid <> '' AND deleted = true"},
 	{name: "events_scheduled", table: "events", definition: "(deliver_at) WHERE deliver_at > 0"},

@@ -13,8 +13,8 @@ import (
 )
 
 // getStatus makes the runbook's links absolute.
-func (s *server) getStatus(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*status.Status, error) {
-	out, err := s.svc.Status.GetStatus(ctx, c, in)
+func (s *server) getStatus(ctx context.Context, c *access.Principal, _ apitypes.NoInput) (*status.Status, error) {
+	out, err := s.svc.Status.GetStatus(ctx, c, status.GetStatusRequest{})
 	if err != nil {
 		return nil, err
 	}

@@ -136,7 +136,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"GetDeadLetter", apitypes.ByID{ID: f.dead[0].ID}, read},
 		{"ListReplays", history.ListReplaysRequest{}, list},
 		{"GetReplay", apitypes.ByID{ID: f.replay}, read},
-		{"GetStatus", apitypes.NoInput{}, list},
+		{"GetStatus", status.GetStatusRequest{}, list},
 		{"GetOverview", status.GetOverviewRequest{}, list},
 		{"GetStats", status.StatsWindow{}, list},
 		{"GetSystemStatus", apitypes.NoInput{}, readPlatform},

@@ -44,9 +44,15 @@ type DeliverySummary struct {
 	Attention   []TroubledEndpoint `json:"needs_attention" doc:"Up to five endpoints that need attention, with the largest backlog first."`
 }
 
+// GetStatusRequest is the input of GetStatus.
+type GetStatusRequest struct {
+	// VerdictOnly leaves out Deliveries, which takes a scan of the endpoints.
+	VerdictOnly bool `json:"-"`
+}
+
 // GetStatus returns the verdict that `surehook status` and the console show. It finds the problems before it
 // waits for its turn, because a problem can be the reason why no turn or connection is free.
-func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*Status, error) {
+func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in GetStatusRequest) (*Status, error) {
 	if err := s.gate.Admit(c, operation.GetStatus); err != nil {
 		return nil, err
 	}
@@ -55,7 +61,7 @@ func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in apitype
 		diagnose = s.operatorVerdict
 	}
 	out, err := diagnose(ctx)
-	if err == nil {
+	if err == nil && !in.VerdictOnly {
 		out.Deliveries, err = s.deliveries(ctx, c, in)
 	}
 	switch {
@@ -141,7 +147,7 @@ func (s *Service) tenantVerdict(ctx context.Context) (*Status, error) {
 	return out, nil
 }
 
-func (s *Service) deliveries(ctx context.Context, c *access.Principal, in apitypes.NoInput) (*DeliverySummary, error) {
+func (s *Service) deliveries(ctx context.Context, c *access.Principal, in GetStatusRequest) (*DeliverySummary, error) {
 	if err := s.gate.Begin(c, operation.GetStatus, &in); err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 func statusFor(t *testing.T, n *servicetest.Node, tenant string) *status.Status {
 	t.Helper()
 	caller := n.Caller(t, apikeys.KeyInput{Name: "reader", TenantID: tenant, Permissions: []string{"read"}})
-	return servicetest.Must(n.Status.GetStatus(t.Context(), caller, apitypes.NoInput{}))
+	return servicetest.Must(n.Status.GetStatus(t.Context(), caller, status.GetStatusRequest{}))
 }
 
 func TestEachCallerSeesOnlyItsOwnDeliveries(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
+// hasFailuresSQL holds for an endpoint e that is failing, unless it is disabled or paused.
+const hasFailuresSQL = `(e.consecutive_failures > 0 OR e.expression_failures > 0)`
+
 // unprovenSQL holds for an endpoint e with a URL that has never had a successful attempt.
 const unprovenSQL = `(e.last_success_at = 0 AND e.inbox = 0)`
 
@@ -32,12 +35,16 @@ func (x activity) Standing(ctx context.Context, v surehook.Viewer) (out storage.
 			ofPending = ofDead + ` AND ` + usePendingEndpoint
 			ofEndpoints = ` AND e.key = ANY($1::bigint[])`
 		}
-		return tx.Query(`SELECT count(*) FILTER (WHERE state = 'healthy'), count(*) FILTER (WHERE state = 'failing'),
-			count(*) FILTER (WHERE state = 'paused'), count(*) FILTER (WHERE state = 'disabled'), count(*) FILTER (WHERE unproven AND state = 'healthy'),
+		// The state is costly to compute for many endpoints, so cheap conditions come first, and the healthy ones are the rest.
+		var all int64
+		err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE `+hasFailuresSQL+` AND `+row.StateSQL+` = 'failing'),
+			count(*) FILTER (WHERE `+row.StateSQL+` = 'paused'), count(*) FILTER (WHERE NOT e.enabled),
+			count(*) FILTER (WHERE `+unprovenSQL+` AND `+row.StateSQL+` = 'healthy'),
 			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
-			FROM (SELECT `+row.StateSQL+` AS state, `+unprovenSQL+` AS unproven FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+`
-				AND `+notASentinel+`) states`,
-			args, []any{&out.Healthy, &out.Failing, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
+			FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+` AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`,
+			args, []any{&all, &out.Failing, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
+		out.Healthy = all - out.Failing - out.Paused - out.Disabled
+		return err
 	})
 	if err != nil {
 		return out, err

@@ -12,8 +12,8 @@ import (
 )
 
 // brokenSQL holds for an endpoint e that is failing, or that Surehook has disabled for its receiver's failures or until a test.
-// The first condition is implied by the second, and is cheaper for the many endpoints that are healthy.
-const brokenSQL = `(e.enabled = false OR e.consecutive_failures > 0 OR e.expression_failures > 0) AND (` + row.StateSQL + ` = 'failing'
+// The first condition is implied by the second, but is cheaper for healthy endpoints, and admits PostgreSQL's index endpoints_broken.
+const brokenSQL = `(e.enabled = false OR ` + hasFailuresSQL + `) AND (` + row.StateSQL + ` = 'failing'
 	OR e.enabled = false AND e.disabled_reason IN ('` + surehook.ReasonFailing + `', '` + surehook.ReasonGone + `', '` + surehook.ReasonURLChanged + `'))`
 
 // unattempted is the condition of the index pending_first.

@@ -41,11 +41,11 @@ type troubled struct {
 }
 
 func show(v *session.Visit) error {
-	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
+	current, err := session.Call(v, v.Service.Status.GetStatus, status.GetStatusRequest{})
 	if err != nil {
 		return err
 	}
-	p := overviewPage{Verdict: verdict.Card(current), Window: charts.WindowOf(v.Query("window"))}
+	p := overviewPage{Verdict: verdict.Card{Status: current}, Window: charts.WindowOf(v.Query("window"))}
 	switch {
 	case current.Deliveries != nil:
 		err = p.load(v, current.Deliveries)
@@ -94,11 +94,11 @@ func (p *overviewPage) load(v *session.Visit, d *status.DeliverySummary) error {
 }
 
 func showVerdict(v *session.Visit) error {
-	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
+	current, err := session.Call(v, v.Service.Status.GetStatus, status.GetStatusRequest{})
 	if err != nil {
 		return err
 	}
-	return v.Part("overview.html", "verdict", verdict.Card(current))
+	return v.Part("overview.html", "verdict", verdict.Card{Status: current})
 }
 
 func showChart(v *session.Visit) error {

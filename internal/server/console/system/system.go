@@ -12,7 +12,7 @@ import (
 // page is what runs here.
 type page struct {
 	Verdict verdict.Card
-	Status  status.SystemStatus
+	Status  *status.SystemStatus // nil if the page has only the verdict
 	Busy    []busyQueue
 	Email   status.EmailFailures
 }
@@ -24,14 +24,14 @@ type busyQueue struct {
 }
 
 func show(v *session.Visit) error {
-	current, err := session.Call(v, v.Service.Status.GetStatus, apitypes.NoInput{})
+	current, err := session.Call(v, v.Service.Status.GetStatus, status.GetStatusRequest{VerdictOnly: true})
 	if err != nil {
 		return err
 	}
-	if v.Platform() && current.Deliveries == nil { // the other reads would fail too
-		return v.Show("system.html", page{Verdict: verdict.Card(current)})
-	}
 	system, err := session.Call(v, v.Service.Status.GetSystemStatus, apitypes.NoInput{})
+	if err != nil && len(current.Problems) > 0 { // they explain the error
+		return v.Show("system.html", page{Verdict: verdict.Card{Status: current}})
+	}
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func show(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	p := page{Verdict: verdict.Card(current), Status: system, Email: email}
+	p := page{Verdict: verdict.Card{Status: current, Partial: true}, Status: &system, Email: email}
 	for _, l := range lanes.Items {
 		p.Busy = append(p.Busy, busyQueue{l, names[string(l.WebhookID)]})
 	}

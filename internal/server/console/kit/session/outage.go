@@ -14,7 +14,7 @@ func (s *Site) RefuseUnchecked(w http.ResponseWriter, r *http.Request, err error
 	p := s.describe(err)
 	p.Kept = s.keep(r)
 	if !s.Portal() && surehook.CodeOf(err) == surehook.Unavailable {
-		p.Verdict = (*verdict.Card)(status.Outage(err))
+		p.Verdict = &verdict.Card{Status: *status.Outage(err)}
 	}
 	if p.Verdict == nil || r.Header.Get("HX-Target") != verdict.Target {
 		s.Render(w, r, p.Status, "error.html", p)

@@ -18,7 +18,10 @@ var Parts embed.FS
 const Target = "verdict"
 
 // Card is a status, with the methods that its template needs.
-type Card status.Status
+type Card struct {
+	status.Status
+	Partial bool // the card fetches its deliveries after the page has loaded
+}
 
 // RunningSources counts the sources that are running on all of their nodes.
 func (c Card) RunningSources() int {
