@@ -33,11 +33,11 @@ type Status struct {
 type DeliverySummary struct {
 	Webhooks struct {
 		Healthy  int64 `json:"healthy"`
+		Unproven int64 `json:"unproven"` // enabled, with no delivery yet
 		Failing  int64 `json:"failing"`
 		Paused   int64 `json:"paused"`
 		Disabled int64 `json:"disabled"`
 	} `json:"webhooks"`
-	Unproven    int64 `json:"unproven_webhooks"` // those among Healthy that have had no delivery yet
 	Pending     int64 `json:"pending"`
 	DeadLetters int64 `json:"dead_letters"`
 
@@ -63,10 +63,11 @@ type DeliverySummary struct {
 		FailingSince   *string `json:"failing_since"`
 		LastSuccessAt  *string `json:"last_success_at"`
 	} `json:"needs_attention"`
+	MoreNeedAttention bool `json:"more_need_attention"`
 }
 
 // Status returns the server's verdict on itself. An unhealthy server is not an error, even
-// if its database is unreachable. A server older than 1.3.0 responds with 404.
+// if its database is unreachable. A server of 1.2.0 or earlier responds with 404.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return get[Status](ctx, c, "/v1/status", nil)
 }

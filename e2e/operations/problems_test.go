@@ -273,3 +273,28 @@ func TestSuspensionIsNotASlowDelivery(t *testing.T) {
 		t.Errorf("the metrics lack %s", want)
 	}
 }
+
+func TestStatusDoesNotListACrashedNodeAsRunning(t *testing.T) {
+	t.Parallel()
+	dsn := enginetest.Database(t)
+	sender := nodetest.New(t, dsn)
+	sender.Start()
+	api := nodetest.New(t, dsn)
+	api.Args = append(api.Args, "--deliver=false")
+	api.Start()
+	if name := api.Call("GET", "/v1/status", "").Get("nodes.0.name").Str; !strings.Contains(name, sender.Addr) {
+		t.Errorf("the first node is %q, want a name with its address %s", name, sender.Addr)
+	}
+
+	sender.Kill()
+	testkit.WaitFor(t, patience, "the status to say that no node delivers", func() bool {
+		status := api.Call("GET", "/v1/status", "")
+		if !status.Get(`problems.#(code=="no_delivering_node")`).Exists() {
+			return false
+		}
+		if running := status.Get("nodes.#(lost==false)#").Array(); len(running) != 1 {
+			t.Errorf("the running nodes are %v, want only the API node", running)
+		}
+		return true
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
@@ -35,14 +36,20 @@ func report(out *kit.Output, s client.Status) error {
 		return nil
 	}
 	out.Line("\n%s They do not affect Surehook's health.", out.Paint(kit.Yellow, "These endpoints need attention."))
-	return attention(out, s.Deliveries)
+	if err := attention(out, s.Deliveries); err != nil {
+		return err
+	}
+	if s.Deliveries.MoreNeedAttention {
+		out.Line("There are more. List them with: surehook endpoints list --state failing (or disabled, or paused)")
+	}
+	return nil
 }
 
 func deliveryFacts(d *client.DeliverySummary) []string {
 	if d == nil {
 		return nil
 	}
-	delay := "no recent delivery"
+	delay := "nothing to measure yet"
 	if d.Delay != nil {
 		delay = fmt.Sprintf("%s median from publish to delivery, 95%% within %s, as of %s",
 			millis(d.Delay.P50MS), millis(d.Delay.P95MS), kit.Moment(kit.Deref(d.Delay.LatestAt)))
@@ -54,7 +61,13 @@ func deliveryFacts(d *client.DeliverySummary) []string {
 	return []string{"delay", delay, "backlog", backlog, "endpoints", endpoints(d)}
 }
 
-func millis(ms float64) string { return kit.Duration(time.Duration(ms * float64(time.Millisecond))) }
+func millis(ms float64) string {
+	d := time.Duration(ms * float64(time.Millisecond))
+	if ms >= 10 {
+		d = d.Round(time.Millisecond) // as the console does
+	}
+	return kit.Duration(d)
+}
 
 func endpoints(d *client.DeliverySummary) string {
 	var parts []string
@@ -63,11 +76,11 @@ func endpoints(d *client.DeliverySummary) string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, state))
 		}
 	}
-	add(d.Webhooks.Healthy-d.Unproven, "healthy")
+	add(d.Webhooks.Healthy, "healthy")
 	add(d.Webhooks.Failing, "failing")
 	add(d.Webhooks.Paused, "paused")
 	add(d.Webhooks.Disabled, "disabled")
-	add(d.Unproven, "with no deliveries yet")
+	add(d.Webhooks.Unproven, "with no deliveries yet")
 	return cmp.Or(strings.Join(parts, ", "), "none yet")
 }
 
@@ -89,7 +102,7 @@ func nodes(all []client.Node) string {
 		state := "running"
 		switch {
 		case node.Lost:
-			state = "lost; other nodes take over its deliveries"
+			state = "not responding"
 		case !node.Delivers:
 			state = "running, API only"
 		}
@@ -112,6 +125,9 @@ func attention(out *kit.Output, d *client.DeliverySummary) error {
 	var rows [][]kit.Cell
 	for _, e := range d.NeedsAttention {
 		failure := kit.Deref(e.LastError)
+		if failure == string(surehook.Connect) {
+			failure = "connection failed"
+		}
 		if e.LastHTTPStatus != 0 {
 			failure = "HTTP " + strconv.Itoa(e.LastHTTPStatus)
 		}

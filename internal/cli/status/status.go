@@ -5,12 +5,16 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
+
+// timeout leaves a server time to find that its database hangs.
+const timeout = 30 * time.Second
 
 // Cmd returns the status command.
 func Cmd(c *kit.CLI) *cobra.Command {
@@ -23,7 +27,7 @@ receivers are listed apart, and do not make Surehook unhealthy. A tenant's key s
 that tenant's endpoints and deliveries.
 
 The exit code is 0 if Surehook is healthy, 1 if it is not, and 5 if the server does not
-respond.`,
+respond within 30 s.`,
 		Example: "  surehook status\n  surehook status --json",
 		Args:    kit.Exactly(),
 		RunE:    c.Through(func(ctx context.Context, api *client.Client, _ []string) error { return run(ctx, c, api) }),
@@ -31,6 +35,8 @@ respond.`,
 }
 
 func run(ctx context.Context, c *kit.CLI, api *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	status, err := api.Status(ctx)
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
 		return explainNotFound(c, err)
@@ -53,7 +59,7 @@ func run(ctx context.Context, c *kit.CLI, api *client.Client) error {
 func explainNotFound(c *kit.CLI, err error) error {
 	err = c.Explain(err)
 	if e, ok := errors.AsType[*kit.ExitError](err); ok && e.Hint == "" {
-		e.Hint = "status needs a server of release 1.3 or later that serves the API; surehook healthcheck works with any node"
+		e.Hint = "check that the URL is the API's, and not a separate console's; for an older server or a node without the API, use surehook healthcheck"
 	}
 	return err
 }

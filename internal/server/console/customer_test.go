@@ -151,7 +151,7 @@ func TestOverviewLinksToAllEndpointsThatNeedAttention(t *testing.T) {
 		s.rest("PATCH", "/v1/webhooks/"+s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`), `{"url":"http://127.0.0.1:9/untested"}`)
 	}
 	b := s.portal("acme", "read")
-	b.sees(b.get("/portal/"), http.StatusOK, `endpoints?state=disabled">View 7 disabled`)
+	b.sees(b.get("/portal/"), http.StatusOK, "More endpoints need attention", `endpoints?state=disabled">View 7 disabled`)
 }
 
 func TestConsoleMenuGrowsWithTheInstallation(t *testing.T) {

@@ -61,6 +61,7 @@ func TestBrowserGuideLeadsToADeliveredEvent(t *testing.T) {
 		curl := b.text("#guide-connect") + "\n" + b.text("#guide-curl")
 		b.follow(t, b.text("#guide-publish"))
 		b.see("Your first event was delivered")
+		b.see("95% within")
 		b.accessible("the finished guide", allRules)
 		if out, _ := paste(t, nodetest.AdminKey, curl); !strings.Contains(out, `"deliveries":1`) {
 			t.Errorf("curl printed %s, want one delivery", out)
@@ -86,12 +87,13 @@ func guideCommand(page answer, id string) string {
 func TestTheGuidesEventFitsTheEndpoint(t *testing.T) {
 	const order = ` --data '{"order":"A-17"}'`
 	for name, c := range map[string]struct{ endpoint, catalog, want string }{
-		"a tenant":     {endpoint: `"tenant_id":"globex"`, want: `--tenant globex --type order.paid` + order},
-		"the platform": {endpoint: `"description":"all"`, want: `--type order.paid` + order},
-		"shell syntax": {endpoint: `"tenant_id":"o'neil$(id)"`, want: `--tenant 'o'\''neil$(id)' --type order.paid` + order},
-		"another type": {endpoint: `"event_types":["user.deleted"]`, want: `--type user.deleted` + order},
-		"a wildcard":   {endpoint: `"event_types":["user.*"]`, want: `--type user.created` + order},
-		"a subject":    {endpoint: `"subjects":["repo:*"]`, want: `--type order.paid --subject repo:1` + order},
+		"a tenant":        {endpoint: `"tenant_id":"globex"`, want: `--tenant globex --type order.paid` + order},
+		"the platform":    {endpoint: `"description":"all"`, want: `--type order.paid` + order},
+		"shell syntax":    {endpoint: `"tenant_id":"o'neil$(id)"`, want: `--tenant 'o'\''neil$(id)' --type order.paid` + order},
+		"a reserved type": {endpoint: `"event_types":["surehook:endpoint.failing","user.deleted"]`, want: `--type user.deleted` + order},
+		"another type":    {endpoint: `"event_types":["user.deleted"]`, want: `--type user.deleted` + order},
+		"a wildcard":      {endpoint: `"event_types":["user.*"]`, want: `--type user.created` + order},
+		"a subject":       {endpoint: `"subjects":["repo:*"]`, want: `--type order.paid --subject repo:1` + order},
 		"a strict type": {endpoint: `"event_types":["user.*"]`, want: `--type user.invited --data '{"seats":3}'`,
 			catalog: `{"example":{"seats": 3},"schema":{"type":"object","required":["seats"]},"validate":true}`},
 	} {
@@ -111,6 +113,16 @@ func TestTheGuidesEventFitsTheEndpoint(t *testing.T) {
 				t.Errorf("%s got %v deliveries, want 1", body, got)
 			}
 		})
+	}
+}
+
+func TestTheGuideIgnoresEndpointsThatItsEventWouldMiss(t *testing.T) {
+	s := lite(t)
+	for _, setting := range []string{`"partner_id":"north"`, `"filter":"event.data.total > 5"`, `"event_types":["surehook:endpoint.failing"]`} {
+		s.hook(`{"url":"http://127.0.0.1:9/in",` + setting + `}`)
+	}
+	if got := guideCommand(s.signIn(adminKey).get("/console/"), "create"); got == "" {
+		t.Error("the guide has no command to create an endpoint, want one")
 	}
 }
 
@@ -134,7 +146,7 @@ func TestTheGuideHasTheAddressOfTheAPI(t *testing.T) {
 func TestTheGuideStaysUntilAnEventIsDelivered(t *testing.T) {
 	s := lite(t)
 	tenant := s.signIn(s.key("globex", "read", "webhooks:manage"))
-	tenant.sees(tenant.get("/console/"), http.StatusOK, "--tenant globex", "--allow-networks")
+	tenant.sees(tenant.get("/console/"), http.StatusOK, "--tenant globex", "--allow-networks", "events:write")
 	portal := s.portal("globex", "read", "webhooks:manage")
 	portal.lacks(portal.get("/portal/"), "Send your first event", "Surehook is")
 

@@ -2,8 +2,10 @@ package status
 
 import (
 	"context"
+	"strings"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
@@ -39,15 +41,20 @@ func (s *Service) diskFullElsewhere(ctx context.Context) bool {
 	return err == nil && s.policy.StoreNow().Before(until)
 }
 
-// addOtherNodes appends the problems of the other running nodes, unless their code is listed already.
-func (s *Service) addOtherNodes(ctx context.Context, problems []StatusProblem) ([]StatusProblem, error) {
+// registry returns an empty list on SQLite, and with an error.
+func (s *Service) registry(ctx context.Context) (*storage.NodeList, error) {
 	if s.caps.Nodes == nil {
-		return problems, nil
+		return &storage.NodeList{}, nil
 	}
 	registry, err := s.caps.Nodes.ReadNodes(ctx)
 	if err != nil {
-		return problems, err
+		return &storage.NodeList{}, err
 	}
+	return registry, nil
+}
+
+// addOtherNodes appends the problems of the other running nodes, unless their code is listed already.
+func addOtherNodes(problems []StatusProblem, registry *storage.NodeList) []StatusProblem {
 	for _, node := range registry.Running() {
 		if node.Lease == registry.Self.Lease {
 			continue
@@ -56,10 +63,24 @@ func (s *Service) addOtherNodes(ctx context.Context, problems []StatusProblem) (
 			if HasProblem(problems, shared.Code) {
 				continue
 			}
-			problem := newProblem(shared.Code, shared.Cause)
+			problem := newProblem(shared.Code, strings.Replace(shared.Cause, "This node", "That node", 1))
 			problem.Node = apitypes.NullString(node.Name)
 			problems = append(problems, problem)
 		}
 	}
-	return problems, nil
+	return problems
+}
+
+// viewClusterNode agrees with the problems: it has the same name, and does not wait for a silent node's lease to expire.
+func (s *Service) viewClusterNode(n surehook.Node, registry *storage.NodeList) NodeView {
+	view := s.viewNode(n)
+	if _, silent := s.store.Lease().Silent[n.Epoch]; silent {
+		view.Lost = true
+	}
+	for _, entry := range registry.Running() {
+		if entry.Lease.Epoch == n.Epoch {
+			view.Name = apitypes.NullString(entry.Name)
+		}
+	}
+	return view
 }

@@ -28,8 +28,8 @@ type Overview struct {
 	Webhooks    EndpointCounts `json:"webhooks"`
 	Pending     int64          `json:"pending" doc:"The number of pending deliveries."`
 	DeadLetters int64          `json:"dead_letters"`
-	// Unproven is for the console; see DeliverySummary.
-	Unproven int64 `json:"-"`
+	// States is Webhooks for the console, which shows endpoints without deliveries apart.
+	States EndpointStates `json:"-"`
 }
 
 // GetOverviewRequest is the input of GetOverview.
@@ -46,11 +46,8 @@ func (s *Service) GetOverview(ctx context.Context, c *access.Principal, in GetOv
 	if err != nil {
 		return nil, err
 	}
-	return &Overview{Webhooks: endpointCounts(st.Standing), Unproven: st.Unproven, Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
-}
-
-func endpointCounts(st surehook.Standing) EndpointCounts {
-	return EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	webhooks := EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	return &Overview{Webhooks: webhooks, States: endpointStates(st), Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
 }
 
 // InUse reports which optional resources exist in the caller's scope.
@@ -146,19 +143,15 @@ func (s *Service) ListNodes(ctx context.Context, c *access.Principal, in apitype
 	if err := s.gate.Begin(c, operation.Nodes, &in); err != nil {
 		return nil, err
 	}
-	nodes, err := s.nodes(ctx)
+	nodes, err := s.store.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &paging.List[NodeView]{Items: nodes}, nil
+	return &paging.List[NodeView]{Items: apitypes.MapSlice(nodes, s.viewNode)}, nil
 }
 
-func (s *Service) nodes(ctx context.Context) ([]NodeView, error) {
-	nodes, err := s.store.Nodes(ctx)
-	here := s.store.Lease().Epoch
-	return apitypes.MapSlice(nodes, func(n surehook.Node) NodeView {
-		return NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == here, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)}
-	}), err
+func (s *Service) viewNode(n surehook.Node) NodeView {
+	return NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == s.store.Lease().Epoch, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)}
 }
 
 // mostLanes limits the list of lanes, of which each endpoint can have one.

@@ -18,12 +18,12 @@ const sourceName = "NAME"
 var remedies = map[string]string{
 	ProblemDiskFull: `Enlarge the volume, or free space. Find the largest tenants with "surehook usage --top 10 --sort bytes --since 30d" or on the console's Usage page, ` +
 		`and follow "Recover from a full disk" in the manual.`,
-	ProblemStoreFailing:      "Check that the database is running and that the node can reach it. The node's log has the database's own message.",
+	ProblemStoreFailing:      "Check that the database is running, that the node can reach it, and that nothing locks it. The node's log has the database's own message.",
 	ProblemNoDeliveringNode:  "Start a node without --deliver=false.",
 	ProblemEmailFailing:      "Repair the SMTP server, or correct the email settings and restart.",
 	ProblemSourceFailing:     "Correct what the error names, or retire the source if you no longer use it.",
 	ProblemRefusalsAtRisk:    `Correct the source, restart the nodes if you changed the sources file, and run "surehook sources reprocess NAME".`,
-	ProblemOutboxRowsRefused: `See why on the source's page, or with "surehook sources refusals NAME". Then correct the rows and retry them, or delete them.`,
+	ProblemOutboxRowsRefused: `Correct or delete the rows, which the source's page and "surehook sources refusals NAME" list. Then select Retry there, or run "surehook sources reprocess NAME".`,
 	ProblemJobFailing:        "Correct the cause, which the node's log has in full. Surehook keeps retrying the jobs.",
 	ProblemClockUntrusted:    fmt.Sprintf("Check the time now, because a steady clock is trusted within %.0f minutes unless it differs from the database's.", clock.Settle.Minutes()),
 	ProblemSettingsDiffer:    "Restart the nodes with the same settings.",

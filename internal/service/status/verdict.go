@@ -30,18 +30,31 @@ type Status struct {
 	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them."`
 
 	Sources       []SourceStatus `json:"sources" doc:"The event sources. Empty for a tenant's or partner's key."`
-	Nodes         []NodeView     `json:"nodes" doc:"The nodes, oldest first. Empty for a tenant's or partner's key."`
+	Nodes         []NodeView     `json:"nodes" doc:"The nodes, oldest first. In a cluster, a name ends with the node's address, and a node counts as lost once it has stopped responding. Empty for a tenant's or partner's key."`
 	FreeDiskBytes *int64         `json:"free_disk_bytes" doc:"The free space on the disk of a SQLite store. Null on PostgreSQL, and for a tenant's or partner's key."`
 }
 
 // DeliverySummary describes the receivers' side.
 type DeliverySummary struct {
-	Webhooks    EndpointCounts     `json:"webhooks" doc:"The number of endpoints in each state."`
-	Unproven    int64              `json:"unproven_webhooks" doc:"The number of endpoints among webhooks.healthy that have had no delivery yet."`
+	Webhooks    EndpointStates     `json:"webhooks" doc:"The number of endpoints in each state."`
 	Pending     int64              `json:"pending" doc:"The backlog: the number of pending deliveries."`
 	DeadLetters int64              `json:"dead_letters" doc:"The number of deliveries that have failed, and have no retries left."`
 	Delay       *DeliveryDelay     `json:"delay,omitempty" doc:"The time from accepting an event to its receiver's response. Absent if no recent first attempt succeeded."`
 	Attention   []TroubledEndpoint `json:"needs_attention" doc:"Up to five endpoints that need attention, with the largest backlog first."`
+	More        bool               `json:"more_need_attention" doc:"Whether further endpoints need attention."`
+}
+
+// EndpointStates counts endpoints, each once.
+type EndpointStates struct {
+	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, and pull endpoints."`
+	Unproven int64 `json:"unproven" doc:"Enabled endpoints that have had no delivery yet."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
+	Disabled int64 `json:"disabled" doc:"Disabled endpoints."`
+}
+
+func endpointStates(st storage.Standing) EndpointStates {
+	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 }
 
 // GetStatusRequest is the input of GetStatus.
@@ -113,11 +126,11 @@ func (s *Service) operatorVerdict(ctx context.Context) (*Status, error) {
 	if notReady != nil && !slices.ContainsFunc(problems, ofStore) {
 		problems = slices.Insert(problems, 0, outageProblem(notReady))
 	}
-	problems, registryErr := s.addOtherNodes(ctx, problems)
-	nodes, nodesErr := s.nodes(ctx)
-	out := newStatus(problems)
+	registry, registryErr := s.registry(ctx)
+	nodes, nodesErr := s.store.Nodes(ctx)
+	out := newStatus(addOtherNodes(problems, registry))
 	out.Sources = apitypes.MapSlice(sources, viewSource)
-	out.Nodes = nodes
+	out.Nodes = apitypes.MapSlice(nodes, func(n surehook.Node) NodeView { return s.viewClusterNode(n, registry) })
 	if s.caps.FreeDisk != nil {
 		if free, known := s.caps.FreeDisk(); known {
 			out.FreeDiskBytes = &free
@@ -135,10 +148,11 @@ func affectsAll(p StatusProblem) bool {
 
 // tenantVerdict lists no problems, because their causes name nodes and other tenants' endpoints.
 func (s *Service) tenantVerdict(ctx context.Context) (*Status, error) {
-	problems, err := s.addOtherNodes(ctx, s.NodeProblems())
+	registry, err := s.registry(ctx)
 	if err != nil {
 		return nil, err
 	}
+	problems := addOtherNodes(s.NodeProblems(), registry)
 	out := newStatus(nil)
 	if slices.ContainsFunc(problems, affectsAll) || s.diskFullElsewhere(ctx) {
 		out.Healthy = false
@@ -155,12 +169,15 @@ func (s *Service) deliveries(ctx context.Context, c *access.Principal, in GetSta
 	if err != nil {
 		return nil, err
 	}
-	out := &DeliverySummary{Webhooks: endpointCounts(st.Standing), Unproven: st.Unproven, Pending: st.Pending, DeadLetters: st.DeadLetters}
+	out := &DeliverySummary{Webhooks: endpointStates(st), Pending: st.Pending, DeadLetters: st.DeadLetters}
 	if out.Delay, err = s.delay(ctx, c.Viewer()); err != nil {
 		return nil, err
 	}
-	if out.Attention, err = s.worstEndpoints(ctx, c, shownTroubled); err != nil {
+	troubled, err := s.worstEndpoints(ctx, c, shownTroubled+1)
+	if err != nil {
 		return nil, err
 	}
+	out.Attention = troubled[:min(len(troubled), shownTroubled)]
+	out.More = len(troubled) > shownTroubled
 	return out, nil
 }

@@ -3,8 +3,10 @@ package overview
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -20,7 +22,7 @@ const (
 
 // commands are the guide's shell commands, which run as they are.
 type commands struct {
-	Tenant   string // empty for an endpoint of the platform or a partner
+	Tenant   string // empty for an endpoint of the platform
 	Receiver string // the suggested endpoint's URL
 
 	Connect string
@@ -56,6 +58,11 @@ func commandsFor(v *session.Visit, e *display.Endpoint) (commands, error) {
 	return c, err
 }
 
+// publishableTypes returns an endpoint's subscriptions, without the types that only the server may publish.
+func publishableTypes(e display.Endpoint) []string {
+	return slices.DeleteFunc(slices.Clone(e.EventTypes), surehook.IsOperational)
+}
+
 // sample is an event in the form of the API.
 type sample struct {
 	Tenant   string          `json:"tenant_id,omitempty"`
@@ -71,8 +78,8 @@ func sampleEvent(v *session.Visit, e *display.Endpoint) (sample, error) {
 	if len(e.Subjects) > 0 {
 		event.Subjects = []string{strings.Replace(e.Subjects[0], "*", "1", 1)}
 	}
-	if !accept.MatchesType(e.EventTypes, sampleType) && len(e.EventTypes) > 0 {
-		event.Type = strings.Replace(e.EventTypes[0], "*", "created", 1)
+	if !accept.MatchesType(e.EventTypes, sampleType) {
+		event.Type = strings.Replace(publishableTypes(*e)[0], "*", "created", 1)
 	}
 	catalog, err := display.EventTypes(v)
 	for _, t := range catalog {

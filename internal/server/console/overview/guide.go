@@ -39,7 +39,7 @@ func loadGuide(v *session.Visit) (*guide, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &guide{Endpoint: firstActive(list.Items)}
+	g := &guide{Endpoint: chooseEndpoint(list.Items)}
 	g.Done = list.Next != "" || slices.ContainsFunc(list.Items, hasReceived)
 	events, err := session.Call(v, v.Service.History.ListEvents, history.ListEventsRequest{Listing: paging.Listing{Limit: mostGuided}})
 	if err != nil {
@@ -68,8 +68,12 @@ func loadGuide(v *session.Visit) (*guide, error) {
 // hasReceived counts an inbox too, because its events need no receiver.
 func hasReceived(e display.Endpoint) bool { return e.Pulled() || !e.LastSuccessAt.IsZero() }
 
-// firstActive returns the newest endpoint that would get an event, or else the newest.
-func firstActive(list []display.Endpoint) *display.Endpoint {
+// chooseEndpoint returns the newest endpoint that the guide's event would reach. Otherwise it returns
+// one that the user only has to enable or resume, or nil.
+func chooseEndpoint(list []display.Endpoint) *display.Endpoint {
+	list = slices.DeleteFunc(slices.Clone(list), func(e display.Endpoint) bool {
+		return e.PartnerID != "" || e.Filter != "" || len(e.IdentityIDs) > 0 || len(publishableTypes(e)) == 0
+	})
 	if len(list) == 0 {
 		return nil
 	}
@@ -101,5 +105,6 @@ func refreshGuide(v *session.Visit) error {
 		v.W.WriteHeader(http.StatusNoContent)
 		return nil
 	}
+	v.W.Header().Set("HX-Trigger", "progress") // the verdict refreshes too
 	return v.Part("overview.html", "guide", g)
 }

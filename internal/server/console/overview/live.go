@@ -132,7 +132,7 @@ func liveNumbers(v *session.Visit) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := v.RenderPart("overview.html", "numbers", totals(st))
+	text, err := v.RenderPart("overview.html", "numbers", totals{Webhooks: st.States, Pending: st.Pending, DeadLetters: st.DeadLetters})
 	if err != nil {
 		return "", err
 	}

@@ -12,16 +12,17 @@ import (
 	"github.com/surehook/surehook/internal/service/status"
 )
 
-// totals is how endpoints do, and what waits.
-type totals status.Overview
+// totals counts the endpoints by state, and the deliveries that have not succeeded.
+type totals struct {
+	Webhooks             status.EndpointStates
+	Pending, DeadLetters int64
+}
 
 // Endpoints returns the total number of endpoints.
 func (s totals) Endpoints() int64 {
-	return s.Webhooks.Healthy + s.Webhooks.Failing + s.Webhooks.Paused + s.Webhooks.Disabled
+	w := s.Webhooks
+	return w.Healthy + w.Unproven + w.Failing + w.Paused + w.Disabled
 }
-
-// Healthy leaves out the endpoints that have had no delivery, which the API counts as healthy.
-func (s totals) Healthy() int64 { return s.Webhooks.Healthy - s.Unproven }
 
 // overviewPage is the data of the console's first page. It has only the verdict if Verdict.Deliveries is nil.
 type overviewPage struct {
@@ -60,7 +61,7 @@ func show(v *session.Visit) error {
 
 // load adds the sections below the verdict.
 func (p *overviewPage) load(v *session.Visit, d *status.DeliverySummary) error {
-	p.Standing = totals{Webhooks: d.Webhooks, Unproven: d.Unproven, Pending: d.Pending, DeadLetters: d.DeadLetters}
+	p.Standing = totals{Webhooks: d.Webhooks, Pending: d.Pending, DeadLetters: d.DeadLetters}
 	if guided(v) && d.Delay == nil && p.Standing.Endpoints() <= mostGuided {
 		g, err := loadGuide(v)
 		if err != nil {

@@ -26,7 +26,8 @@
   function relative(offset) {
     if (Math.abs(offset) < justNow) return offset > 0 ? "now" : "just now";
     const [unit, length] = units.find(([, length]) => Math.abs(offset) >= length);
-    return relativeFormat.format(Math.trunc(offset / length), unit);
+    const round = offset > 0 ? Math.round : Math.trunc; // 119 minutes ahead is not "in 1 hour"
+    return relativeFormat.format(round(offset / length), unit);
   }
 
   function text(at, style) {
