@@ -37,6 +37,8 @@ def alternatives(annotation: ast.expr | None) -> list[str]:
             return [ast.unparse(value) for value in values]
         case ast.Subscript(value=ast.Name(id="Literal"), slice=value):
             return [ast.unparse(value)]
+        case ast.Subscript(value=ast.Name(id="Sequence"), slice=item):
+            return [f"Sequence[{alternative}]" for alternative in alternatives(item)]
         case _:
             return [ast.unparse(annotation)]
 
