@@ -38,7 +38,7 @@ var remedies = map[string]string{
 }
 
 // StatusProblem is a current failure that needs the operator, with its remedy.
-type StatusProblem struct {
+type StatusProblem struct { //nolint:revive // the API has a schema named Problem already
 	Code       string              `json:"code" doc:"One of the codes of GET /v1/problems."`
 	Cause      string              `json:"cause" doc:"What fails, and why. The wording may change."`
 	Remedy     string              `json:"remedy" doc:"What to do first. The wording may change."`

@@ -101,8 +101,8 @@ func (e sample) command() string {
 		command += " --tenant " + shell.Arg(e.Tenant)
 	}
 	command += " --type " + shell.Arg(e.Type)
-	for _, subject := range e.Subjects {
-		command += " --subject " + shell.Arg(subject)
+	if len(e.Subjects) > 0 { // it has one at most
+		command += " --subject " + shell.Arg(e.Subjects[0])
 	}
 	return command + " --data " + shell.Arg(string(e.Data))
 }
