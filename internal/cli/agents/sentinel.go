@@ -50,7 +50,7 @@ func sentinelWatchCmd(c *kit.CLI) *cobra.Command {
 		if err := sentinel(c, made); err != nil {
 			return err
 		}
-		c.Hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", in.SessionID, made.ID)
+		c.Hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", kit.ShellArg(in.SessionID), made.ID)
 		return nil
 	}
 	watch := &cobra.Command{

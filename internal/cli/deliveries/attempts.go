@@ -30,7 +30,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 			}
 			f.Since, f.Until = since.Time, until.Time
 			f.Limit = kit.PageSize(limit)
-			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + args[0]
+			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + kit.ShellArg(args[0])
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
@@ -63,7 +63,7 @@ func LastError(ctx context.Context, api *client.Client, endpoint string) string 
 		if a.HTTPStatus != 0 {
 			cause = "HTTP " + strconv.Itoa(a.HTTPStatus)
 		}
-		return fmt.Sprintf("%s, at %s\nsurehook events attempt %s %s", cause, kit.Moment(a.CreatedAt), a.EventID, a.ID)
+		return fmt.Sprintf("%s, at %s\nsurehook events attempt %s %s", cause, kit.Moment(a.CreatedAt), kit.ShellArg(a.EventID), a.ID)
 	}
 	return ""
 }

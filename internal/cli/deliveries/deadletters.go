@@ -260,7 +260,7 @@ func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f clien
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
-		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+disabled+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+kit.ShellArg(disabled)+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
 	}
 	return err
 }

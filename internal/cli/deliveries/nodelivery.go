@@ -32,9 +32,9 @@ func ExplainNoDelivery(ctx context.Context, c *kit.CLI, api *client.Client, tena
 }
 
 func endpointsCommand(tenant, id string) string {
-	command := "surehook events get " + id + " --endpoints"
+	command := "surehook events get " + kit.ShellArg(id) + " --endpoints"
 	if tenant != "" {
-		command += " --tenant " + tenant
+		command += " --tenant " + kit.ShellArg(tenant)
 	}
 	return command
 }
@@ -68,5 +68,5 @@ func explainScope(ctx context.Context, c *kit.CLI, api *client.Client, tenant, i
 		c.Say("No tenant was given, so only platform endpoints can receive this event. To reach a customer's endpoints, publish with --tenant.")
 		return
 	}
-	c.Say("Tenant %s has no endpoints. Check its ID, or create one with: surehook endpoints create URL --tenant %s", tenant, tenant)
+	c.Say("Tenant %s has no endpoints. Check its ID, or create one with: surehook endpoints create URL --tenant %s", tenant, kit.ShellArg(tenant))
 }

@@ -40,5 +40,5 @@ func hintSkipped(c *kit.CLI, id string, s *client.Skipped) {
 	if s.AcceptedSince != nil {
 		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
 	}
-	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, id, bounds)
+	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, kit.ShellArg(id), bounds)
 }

@@ -52,7 +52,7 @@ func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file stri
 	}
 	say("%d accepted, %d already published, %d rejected", sum.accepted, sum.duplicates, sum.refused)
 	if sum.unrouted > 0 {
-		c.Say("%s no delivery. For the reason, run: surehook events get %s", kit.Plural(sum.unrouted, "event got", "events got"), sum.firstUnrouted)
+		c.Say("%s no delivery. For the reason, run: surehook events get %s", kit.Plural(sum.unrouted, "event got", "events got"), kit.ShellArg(sum.firstUnrouted))
 	}
 	switch {
 	case err != nil:

@@ -77,7 +77,7 @@ func fileConfig(c *kit.CLI, data dataLocation, instead string) (config.Config, e
 	cfg, err := dataConfig(c, data, "")
 	if err == nil && cfg.Database != "" {
 		err = kit.Fail(kit.ExitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
-			"this store is in PostgreSQL: use "+instead, cfg.DatabaseSchema)
+			"this store is in PostgreSQL: use "+instead, kit.ShellArg(cfg.DatabaseSchema))
 	}
 	return cfg, err
 }

@@ -1,0 +1,20 @@
+package kit
+
+import "testing"
+
+func TestShellArgQuotesOnlyWhatAShellInterprets(t *testing.T) {
+	for text, want := range map[string]string{
+		"acme-eu_1": "acme-eu_1",
+		"müller":    "müller",
+		"":          "''",
+		"a;b$x":     "'a;b$x'",
+		"a b":       "'a b'",
+		"~*":        "'~*'",
+		"it's":      `'it'\''s'`,
+		"a\nb":      `"$(printf %b 'a\nb')"`,
+	} {
+		if got := ShellArg(text); got != want {
+			t.Errorf("ShellArg(%q) = %s, want %s", text, got, want)
+		}
+	}
+}
