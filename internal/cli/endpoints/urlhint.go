@@ -31,10 +31,13 @@ func urlHint(ctx context.Context, err error, raw string) error {
 	if network == "" {
 		return err
 	}
+	// The server reports the first rule that the URL breaks, which may be the scheme. The cause comes first.
+	const refusal = "the URL has a local or private address, which this server does not allow\n  the server said: %s"
 	if strings.Contains(p.Error(), "--allow-networks") { // the server already allows networks, which must be kept
-		return kit.Fail(kit.ExitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", "%s", p.Error())
+		return kit.Fail(kit.ExitUsage, "nothing was changed: add "+network+" to the server's --allow-networks", refusal, p.Error())
 	}
-	return kit.Fail(kit.ExitUsage, "nothing was changed: endpoints must have public addresses. For development, start the server with:\n  surehook serve --allow-networks "+network, "%s", p.Error())
+	hint := "nothing was changed. For development, allow the address, and http:// with it, by restarting the server with:\n  surehook serve --allow-networks " + network
+	return kit.Fail(kit.ExitUsage, hint, refusal, p.Error())
 }
 
 // private returns the network of a URL's host, or "" if the host is public. The server's
