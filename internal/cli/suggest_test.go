@@ -18,6 +18,8 @@ func TestLikelyMistakesGetTheRightSpelling(t *testing.T) {
 		"endpoints update a enable":    "did you mean --enable?",
 		"endpoint list":                "did you mean surehook endpoints?",
 		"publish":                      "did you mean surehook events publish?",
+		"failed-deliveries":            "did you mean surehook dead-letters?",
+		"health":                       "did you mean surehook status?",
 		"events lsit":                  "did you mean surehook events list?",
 		"events list --tenat a":        "did you mean --tenant?",
 		"events list -tenant a":        "did you mean --tenant?",

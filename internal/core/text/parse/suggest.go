@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// synonyms maps a word that users often choose to the words that Surehook has for it, best first.
+// synonyms maps a word or a whole name that users often choose to Surehook's own, best first.
 var synonyms = map[string][]string{
 	"add":       {"create", "put"},
 	"new":       {"create", "put"},
@@ -30,6 +30,9 @@ var synonyms = map[string][]string{
 	"body":      {"data"},
 	"endpoint":  {"webhook"},
 	"endpoints": {"webhooks"},
+	"health":    {"status"},
+
+	"failed-deliveries": {"dead-letters"},
 }
 
 // longestSuggested bounds the work for a name that comes from a request.
@@ -72,9 +75,14 @@ func splitWords(name string) []string {
 	return strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return r == '-' || r == '_' || unicode.IsSpace(r) })
 }
 
-// withSynonyms returns each spelling in which one word is replaced by a synonym.
+// withSynonyms returns each spelling in which the whole name or one word is replaced by a synonym.
 func withSynonyms(words []string) [][]string {
 	var spellings [][]string
+	if len(words) > 1 {
+		for _, synonym := range synonyms[strings.Join(words, "-")] {
+			spellings = append(spellings, splitWords(synonym))
+		}
+	}
 	for i, word := range words {
 		for _, synonym := range synonyms[word] {
 			spelling := slices.Clone(words)
