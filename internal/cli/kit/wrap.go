@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/rivo/uniseg"
@@ -29,6 +30,27 @@ func Wrap(text string, width int) []string {
 		}
 	}
 	return lines
+}
+
+// unbreakable matches a word, including any text in double quotes, such as a command.
+var unbreakable = regexp.MustCompile(`(?:"[^"]*"|\S)+`)
+
+// Prose wraps sentences that start at column indent to the terminal's width. It never breaks a
+// word or text in double quotes. Text of several lines, and all text in a pipe, stays unchanged.
+func (o *Output) Prose(text string, indent int) string {
+	if !o.terminal || strings.Contains(text, "\n") {
+		return text
+	}
+	var lines []string
+	for _, word := range unbreakable.FindAllString(text, -1) {
+		last := len(lines) - 1
+		if last >= 0 && indent+uniseg.StringWidth(lines[last]+" "+word) <= o.width {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // shorten cuts text to width columns, the last of which is then an ellipsis.

@@ -20,7 +20,8 @@ func report(out *kit.Output, s client.Status) error {
 	out.Line("%s", out.Paint(colour, s.Summary))
 	for _, p := range s.Problems {
 		out.Line("")
-		if err := out.Fields("problem", p.Cause, "node", kit.Deref(p.Node), "remedy", p.Remedy, "runbook", p.RunbookURL); err != nil {
+		const indent = len("problem  ")
+		if err := out.Fields("problem", out.Prose(p.Cause, indent), "node", kit.Deref(p.Node), "remedy", out.Prose(p.Remedy, indent), "runbook", p.RunbookURL); err != nil {
 			return err
 		}
 	}
