@@ -153,9 +153,12 @@ func sourceReprocessCmd(c *kit.CLI) *cobra.Command {
 		Short: "Turn a source's refused messages into events",
 		Long: `Run the refused messages that were kept whole through the source's current settings, oldest
 first. Those that are accepted or skipped leave the list. Repeating the command creates no
-second event. Requires an admin key. The exit code is 1 if a message remains refused.
+second event. Requires an admin key. The exit code is 1 if a message remains refused, except
+for an outbox table.
 
-For an outbox table, it clears the errors of the refused rows, and the source reads them again.`,
+For an outbox table, it only clears the errors of the refused rows, and the source reads them
+again shortly. The exit code is 0 even if they are refused again. To see the result, run
+surehook sources list, and surehook sources refusals NAME for the reasons.`,
 		Example: "  surehook sources reprocess orders\n  surehook sources reprocess orders --refusal ID",
 		Args:    kit.Exactly("NAME"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
@@ -165,6 +168,9 @@ For an outbox table, it clears the errors of the refused rows, and the source re
 			}
 			if err := showReprocessed(c, result); err != nil {
 				return err
+			}
+			if result.Retried > 0 {
+				c.Hint("The rows may be refused again. In a moment, see the result with: surehook sources list\nFor the reasons, run: surehook sources refusals %s", kit.ShellArg(args[0]))
 			}
 			if len(result.Remaining) > 0 {
 				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
