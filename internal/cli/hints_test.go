@@ -55,3 +55,49 @@ func TestPublishingDoesNotWaitForAnUnreachableServer(t *testing.T) {
 		t.Errorf("exit %d after %d requests, want %d after one", code, requests.Load(), kit.ExitUnavailable)
 	}
 }
+
+func TestAnEmptySearchSaysWhereElseToLook(t *testing.T) {
+	const (
+		refusals = "surehook sources refusals shop"
+		phrase   = "--tenant ID --search WORD"
+		refused  = `{"items":[{"name":"clean","refused_rows":0},{"name":"shop","refused_rows":2}]}`
+	)
+	for _, tc := range []struct {
+		name, events, sources, want string
+		args                        []string
+	}{
+		{"refused rows", "", refused, refusals, []string{"--search", "B-99"}},
+		{"no refused rows", "", `{"items":[{"name":"shop","refused_rows":0}]}`, "", []string{"--search", "B-99"}},
+		{"a key that may not list sources", "", "", "", []string{"--search", "B-99"}},
+		{"a match", `{"id":"B-99"}`, refused, "", []string{"--search", "B-99"}},
+		{"no search", "", refused, "", nil},
+		{"several words", "", "", phrase, []string{"--search", "acme B-99"}},
+		{"several words and a tenant", "", "", "", []string{"--search", "order B-99", "--tenant", "acme"}},
+	} {
+		answers := map[string]string{"/v1/events": `{"items":[` + tc.events + `]}`}
+		if tc.sources != "" {
+			answers["/v1/sources"] = tc.sources
+		}
+		var stderr strings.Builder
+		args := append([]string{"events", "list", "--server", cannedServer(t, answers)}, tc.args...)
+		if code := cli.Main(t.Context(), cli.Env{Args: args, Environ: []string{"SUREHOOK_KEY=key"}, Stdout: io.Discard, Stderr: &stderr}); code != kit.ExitOK {
+			t.Errorf("%s: exit %d, want 0", tc.name, code)
+		}
+		for _, hint := range []string{refusals, phrase, "clean"} {
+			if want := hint == tc.want; strings.Contains(stderr.String(), hint) != want {
+				t.Errorf("%s: got %q, want it to contain %q: %t", tc.name, &stderr, hint, want)
+			}
+		}
+	}
+}
+
+func TestReprocessingAnOutboxSaysHowToSeeTheResult(t *testing.T) {
+	url := cannedServer(t, map[string]string{"/v1/sources/shop/reprocess": `{"retried":2}`})
+	stdout, stderr := runAt(t, url, 0, "sources reprocess shop")
+	if want := "rows that the source will read again: 2\n"; stdout != want {
+		t.Errorf("got %q, want %q", stdout, want)
+	}
+	if want := "surehook sources refusals shop"; !strings.Contains(stderr, want) {
+		t.Errorf("got %q on standard error, want %q in it", stderr, want)
+	}
+}

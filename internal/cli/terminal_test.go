@@ -158,3 +158,25 @@ func TestACutListSaysSoWithoutAnotherRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestANarrowEventListKeepsTheTenantBeforeTheTime(t *testing.T) {
+	event := func(row int) string {
+		at := time.Now().Add(-time.Duration(row) * 5 * time.Hour).Format(time.RFC3339)
+		return fmt.Sprintf(`{"id":"evt%s%d","type":"invoice.payment_failed","tenant_id":"customer-%[2]d","created_at":%q,"deliveries":{"succeeded":1}}`, longID, row, at)
+	}
+	url := cannedServer(t, map[string]string{"/v1/events": `{"items":[` + event(1) + "," + event(2) + `]}`})
+	if table, _ := runAt(t, url, 80, "events list"); !strings.Contains(table, "customer-2") || !strings.Contains(table, "Not shown: ACCEPTED") {
+		t.Errorf("want the tenants instead of ACCEPTED in\n%s", table)
+	}
+}
+
+func TestStatusWrapsAProblemOnlyOnATerminal(t *testing.T) {
+	url := cannedServer(t, map[string]string{"/v1/status": fmt.Sprintf(`{"healthy":true,"problems":[{"cause":%[1]q,"remedy":%[1]q}]}`, longText)})
+	const wrapped = "has expired, and the\n         connection was therefore refused\n"
+	if shown, _ := runAt(t, url, 90, "status"); strings.Count(shown, wrapped) != 2 {
+		t.Errorf("on a terminal: want the cause and the remedy to end in %q:\n%s", wrapped, shown)
+	}
+	if piped, _ := runAt(t, url, 0, "status"); strings.Count(piped, longText) != 2 {
+		t.Errorf("in a pipe: want the cause and the remedy on one line each:\n%s", piped)
+	}
+}

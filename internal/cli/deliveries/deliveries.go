@@ -90,7 +90,7 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
 	for _, event := range f.in.IDs {
-		hint := "choose one with surehook events replay " + kit.Printable(event) + " --endpoint " + id + " --tenant TENANT"
+		hint := "choose one with surehook events replay " + kit.ShellArg(event) + " --endpoint " + kit.ShellArg(id) + " --tenant TENANT"
 		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func watch(ctx context.Context, c *kit.CLI, api *client.Client, id string) error
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return kit.Fail(kit.ExitFailed, "follow it with surehook replays wait "+id+" or stop it with surehook replays cancel "+id, "interrupted; the replay is still running")
+			return kit.Fail(kit.ExitFailed, "follow it with surehook replays wait "+kit.ShellArg(id)+" or stop it with surehook replays cancel "+kit.ShellArg(id), "interrupted; the replay is still running")
 		}
 	}
 }
@@ -238,7 +238,8 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				return ShowEventDeliveries(ctx, c, api, tenant, event, limit)
 			case hook != "":
 				rows := api.Deliveries(ctx, hook, StatusFilter(status), client.Page{Limit: kit.PageSize(limit)})
-				return kit.List(c, rows, deliveries(limit, "ENDPOINT", "no "+status+" deliveries for this endpoint; try another --status"))
+				err := kit.List(c, rows, deliveries(limit, "ENDPOINT", "no "+status+" deliveries for this endpoint; try another --status"))
+				return ExplainStatusFilter(err, status, "pending", "succeeded", "failed")
 			}
 			return kit.Usage("specify --endpoint ID or --event ID")
 		}),

@@ -23,7 +23,7 @@ func AttemptListing(limit int, given, none string) kit.Listing[client.Attempt] {
 }
 
 func deliveryRow(d client.Delivery) []kit.Cell {
-	return []kit.Cell{kit.Text(d.EventID), kit.Text(d.EventType), kit.Text(d.WebhookID), deliveryStatus(d.Status, d), kit.Count(d.Attempts), Answer(d.LastHTTPStatus, d.LastError), kit.Stamp(d.NextAttemptAt),
+	return []kit.Cell{kit.Text(d.EventID), kit.Text(d.EventType), kit.Text(d.WebhookID), deliveryStatus(d.Status, d), kit.Count(d.Attempts), Answer(d.LastHTTPStatus, d.LastError), nextAttempt(d),
 		waitingReason(d)}
 }
 

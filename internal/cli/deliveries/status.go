@@ -1,6 +1,9 @@
 package deliveries
 
 import (
+	"errors"
+	"strings"
+
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
 )
@@ -16,6 +19,20 @@ func StatusFilter(status string) string {
 	return status
 }
 
+// ExplainStatusFilter restates the server's refusal of a --status with the command's own choices.
+// It returns other errors unchanged.
+func ExplainStatusFilter(err error, status string, choices ...string) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if !ok || len(p.Errors) != 1 || p.Errors[0].Path != "status" {
+		return err
+	}
+	hint := ""
+	if strings.EqualFold(status, "retrying") {
+		hint = "deliveries that are retrying are listed under --status pending"
+	}
+	return kit.Fail(kit.ExitUsage, hint, "--status must be one of %s", strings.Join(choices, ", "))
+}
+
 // deliveryStatus returns a cell with the status of a delivery, which is the zero value if an
 // endpoint got none.
 func deliveryStatus(status string, d client.Delivery) kit.Cell {
@@ -23,17 +40,11 @@ func deliveryStatus(status string, d client.Delivery) kit.Cell {
 	switch {
 	case status == "dead":
 		cell.Label = "failed"
+	case status == "not_sent":
+		cell.Label = "not sent"
+	case isHeld(d): // pending, but no retry is coming
 	case status == "pending" && d.LastError != nil:
 		cell.Label = "retrying"
-	}
-	return cell
-}
-
-// waitingReason returns a cell that says why a delivery is pending.
-func waitingReason(d client.Delivery) kit.Cell {
-	cell := kit.Optional(kit.Deref(d.WaitingReason))
-	if cell.Text == "scheduled" && d.Attempts > 0 {
-		cell.Label = "retry delay"
 	}
 	return cell
 }

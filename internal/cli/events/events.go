@@ -152,12 +152,21 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 			if f.TenantID != "" && f.Search != "" {
 				none += "; to find an event with another tenant or none, search without --tenant"
 			}
-			return kit.List(c, api.Events(ctx, f), kit.Listing[client.Event]{Limit: limit, None: none,
-				Fit:  kit.Fit{Omit: []string{"IDENTITY", "OWNER", "TENANT"}, Shorten: []string{"TYPE"}},
+			found := false
+			err := kit.List(c, api.Events(ctx, f), kit.Listing[client.Event]{Limit: limit, None: none,
+				Fit:  kit.Fit{Omit: []string{"IDENTITY", "OWNER", "ACCEPTED", "TENANT"}, Shorten: []string{"TYPE"}},
 				Head: []string{"ID", "TYPE", "TENANT", "ACCEPTED", "DELIVERIES", "OWNER", "IDENTITY"}, Row: func(e client.Event) []kit.Cell {
+					found = true
 					return []kit.Cell{kit.Text(e.ID), kit.Text(e.Type), kit.Optional(e.TenantID), kit.Stamp(&e.CreatedAt), outcome(c, e),
 						kit.Optional(e.Owner), kit.Optional(e.IdentityID)}
 				}})
+			if err != nil {
+				return deliveries.ExplainStatusFilter(err, f.Status, "pending", "succeeded", "failed", "scheduled", "canceled")
+			}
+			if !found {
+				hintEmptySearch(ctx, c, api, f)
+			}
+			return nil
 		}),
 	}
 	fl := cc.Flags()
@@ -234,16 +243,30 @@ func showEvent(ctx context.Context, c *kit.CLI, api *client.Client, tenant, id s
 	if c.JSON {
 		return printEvent(c.Out, ev)
 	}
-	err = c.Out.Fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
+	if ev.Status == "canceled" {
+		deliveries.ShowCanceled(c)
+		return printEventFields(c, ev)
+	}
+	endpoints, readErr := deliveries.ReadEventEndpoints(ctx, api, tenant, id)
+	if readErr == nil {
+		deliveries.ShowOutcome(c, endpoints)
+	}
+	if err := printEventFields(c, ev); err != nil {
+		return err
+	}
+	c.Out.Line("")
+	if readErr != nil { // the event itself is still worth showing
+		return readErr
+	}
+	return deliveries.ListEventEndpoints(ctx, c, api, tenant, id, endpoints)
+}
+
+func printEventFields(c *kit.CLI, ev client.Event) error {
+	return c.Out.Fields("id", ev.ID, "type", ev.Type, "tenant", ev.TenantID, "same id at", strings.Join(ev.OtherTenants, ", "),
 		"identity", ev.IdentityID, "owner", ev.Owner, "sequence", kit.Ordinal(ev.Sequence),
 		"subjects", kit.Printable(strings.Join(ev.Subjects, ", ")), "occurred", kit.Moment(ev.OccurredAt), "accepted", kit.Moment(ev.CreatedAt),
 		"status", ev.Status, "deliver at", kit.Moment(ev.DeliverAt), "canceled", kit.Moment(ev.CanceledAt), "headers", kit.HeaderList(ev.Headers),
 		"only for", strings.Join(ev.WebhookIDs, ", "), "data", kit.PrintableJSON(ev.Data), "erased", erasedWord(ev.Erased))
-	if err != nil || ev.Status == "canceled" {
-		return err
-	}
-	c.Out.Line("")
-	return deliveries.ShowEventEndpoints(ctx, c, api, tenant, id)
 }
 
 // erasedWord says that an event's data is gone.
