@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // SentinelCmd returns the sentinel command.
@@ -50,7 +51,7 @@ func sentinelWatchCmd(c *kit.CLI) *cobra.Command {
 		if err := sentinel(c, made); err != nil {
 			return err
 		}
-		c.Hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", kit.ShellArg(in.SessionID), made.ID)
+		c.Hint("Pull its events with: surehook pull --session %s\nRemove it with: surehook sentinel rm %s", shell.Arg(in.SessionID), made.ID)
 		return nil
 	}
 	watch := &cobra.Command{

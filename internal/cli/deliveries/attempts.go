@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // EndpointAttemptsCmd returns the endpoints attempts command.
@@ -30,7 +31,7 @@ pass its EVENT and ID columns to surehook events attempt.`,
 			}
 			f.Since, f.Until = since.Time, until.Time
 			f.Limit = kit.PageSize(limit)
-			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + kit.ShellArg(args[0])
+			none := "no attempts for this endpoint yet; send a test event with surehook endpoints test " + shell.Arg(args[0])
 			if f != (client.AttemptFilter{Page: f.Page}) {
 				none = "no attempts match the filters"
 			}
@@ -63,7 +64,7 @@ func LastError(ctx context.Context, api *client.Client, endpoint string) string 
 		if a.HTTPStatus != 0 {
 			cause = "HTTP " + strconv.Itoa(a.HTTPStatus)
 		}
-		return fmt.Sprintf("%s, at %s\nsurehook events attempt %s %s", cause, kit.Moment(a.CreatedAt), kit.ShellArg(a.EventID), a.ID)
+		return fmt.Sprintf("%s, at %s\nsurehook events attempt %s %s", cause, kit.Moment(a.CreatedAt), shell.Arg(a.EventID), a.ID)
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // DeadLettersCmd returns the dead-letters command.
@@ -260,7 +261,7 @@ func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f clien
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
-		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+kit.ShellArg(disabled)+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+shell.Arg(disabled)+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // EndpointStatsCmd returns the endpoints stats command.
@@ -90,7 +91,7 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
 	for _, event := range f.in.IDs {
-		hint := "choose one with surehook events replay " + kit.ShellArg(event) + " --endpoint " + kit.ShellArg(id) + " --tenant TENANT"
+		hint := "choose one with surehook events replay " + shell.Arg(event) + " --endpoint " + shell.Arg(id) + " --tenant TENANT"
 		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
 			return err
 		}
@@ -156,7 +157,7 @@ func watch(ctx context.Context, c *kit.CLI, api *client.Client, id string) error
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return kit.Fail(kit.ExitFailed, "follow it with surehook replays wait "+kit.ShellArg(id)+" or stop it with surehook replays cancel "+kit.ShellArg(id), "interrupted; the replay is still running")
+			return kit.Fail(kit.ExitFailed, "follow it with surehook replays wait "+shell.Arg(id)+" or stop it with surehook replays cancel "+shell.Arg(id), "interrupted; the replay is still running")
 		}
 	}
 }

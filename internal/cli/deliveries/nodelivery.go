@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // mostReasons is the number of endpoints that ExplainNoDelivery quotes.
@@ -32,9 +33,9 @@ func ExplainNoDelivery(ctx context.Context, c *kit.CLI, api *client.Client, tena
 }
 
 func endpointsCommand(tenant, id string) string {
-	command := "surehook events get " + kit.ShellArg(id) + " --endpoints"
+	command := "surehook events get " + shell.Arg(id) + " --endpoints"
 	if tenant != "" {
-		command += " --tenant " + kit.ShellArg(tenant)
+		command += " --tenant " + shell.Arg(tenant)
 	}
 	return command
 }
@@ -68,5 +69,5 @@ func explainScope(ctx context.Context, c *kit.CLI, api *client.Client, tenant, i
 		c.Say("No tenant was given, so only platform endpoints can receive this event. To reach a customer's endpoints, publish with --tenant.")
 		return
 	}
-	c.Say("Tenant %s has no endpoints. Check its ID, or create one with: surehook endpoints create URL --tenant %s", tenant, kit.ShellArg(tenant))
+	c.Say("Tenant %s has no endpoints. Check its ID, or create one with: surehook endpoints create URL --tenant %s", tenant, shell.Arg(tenant))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // hintDisabled explains what happens to a disabled endpoint's events.
@@ -40,5 +41,5 @@ func hintSkipped(c *kit.CLI, id string, s *client.Skipped) {
 	if s.AcceptedSince != nil {
 		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
 	}
-	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, kit.ShellArg(id), bounds)
+	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, shell.Arg(id), bounds)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/eventfile"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // imported counts what became of the lines of a file.
@@ -52,7 +53,7 @@ func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file stri
 	}
 	say("%d accepted, %d already published, %d rejected", sum.accepted, sum.duplicates, sum.refused)
 	if sum.unrouted > 0 {
-		c.Say("%s no delivery. For the reason, run: surehook events get %s", kit.Plural(sum.unrouted, "event got", "events got"), kit.ShellArg(sum.firstUnrouted))
+		c.Say("%s no delivery. For the reason, run: surehook events get %s", kit.Plural(sum.unrouted, "event got", "events got"), shell.Arg(sum.firstUnrouted))
 	}
 	switch {
 	case err != nil:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // hintEmptySearch says where else to look after a search has found no event.
@@ -25,6 +26,6 @@ func hintEmptySearch(ctx context.Context, c *kit.CLI, api *client.Client, f clie
 			continue
 		}
 		c.Hint("Source %s has %s, which the search does not cover. For the reasons, run: surehook sources refusals %s",
-			s.Name, kit.Plural(*s.RefusedRows, "refused row", "refused rows"), kit.ShellArg(s.Name))
+			s.Name, kit.Plural(*s.RefusedRows, "refused row", "refused rows"), shell.Arg(s.Name))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/text/shell"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -77,7 +78,7 @@ func fileConfig(c *kit.CLI, data dataLocation, instead string) (config.Config, e
 	cfg, err := dataConfig(c, data, "")
 	if err == nil && cfg.Database != "" {
 		err = kit.Fail(kit.ExitUsage, "to use SQLite, unset SUREHOOK_DATABASE and remove database from the configuration file",
-			"this store is in PostgreSQL: use "+instead, kit.ShellArg(cfg.DatabaseSchema))
+			"this store is in PostgreSQL: use "+instead, shell.Arg(cfg.DatabaseSchema))
 	}
 	return cfg, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -78,7 +79,7 @@ func restore(ctx context.Context, c *kit.CLI, data dataLocation, from string, fo
 		c.Out.Line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
 	c.Out.Line("to keep the events since the backup, first follow \"After a restore\" in docs/backup.md")
-	c.Out.Line("next: surehook serve --data %s", c.Out.Wording(cfg.Data, kit.ShellArg(cfg.Data)))
+	c.Out.Line("next: surehook serve --data %s", c.Out.Wording(cfg.Data, shell.Arg(cfg.Data)))
 	c.Out.Line("deliveries pending in the backup will be sent again with the same webhook-id")
 	return nil
 }

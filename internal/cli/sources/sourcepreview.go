@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 func sourcePreviewCmd(c *kit.CLI) *cobra.Command {
@@ -170,7 +171,7 @@ surehook sources list, and surehook sources refusals NAME for the reasons.`,
 				return err
 			}
 			if result.Retried > 0 {
-				c.Hint("The rows may be refused again. In a moment, see the result with: surehook sources list\nFor the reasons, run: surehook sources refusals %s", kit.ShellArg(args[0]))
+				c.Hint("The rows may be refused again. In a moment, see the result with: surehook sources list\nFor the reasons, run: surehook sources refusals %s", shell.Arg(args[0]))
 			}
 			if len(result.Remaining) > 0 {
 				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/surehook/surehook/internal/server/console/kit/shell"
+	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // ListenCommand returns a command that receives the endpoint's requests. It is empty unless the

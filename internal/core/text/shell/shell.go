@@ -1,4 +1,4 @@
-// Package shell quotes text for the commands that pages offer to copy.
+// Package shell quotes text for the commands that pages and hints offer to copy.
 package shell
 
 import (
@@ -36,7 +36,8 @@ func unprintable(r rune) bool { return r < ' ' || r > '~' }
 
 func singleQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-var plain = regexp.MustCompile(`^[\w.:/@-]+$`)
+// plain matches text that no shell interprets, in any alphabet.
+var plain = regexp.MustCompile(`^[\pL\pN_.:/@-]+$`)
 
 // Arg is Word for a command that people read. It quotes only what needs it.
 func Arg(s string) string {

@@ -1,8 +1,8 @@
-package kit
+package shell
 
 import "testing"
 
-func TestShellArgQuotesOnlyWhatAShellInterprets(t *testing.T) {
+func TestArgQuotesOnlyWhatAShellInterprets(t *testing.T) {
 	for text, want := range map[string]string{
 		"acme-eu_1": "acme-eu_1",
 		"müller":    "müller",
@@ -13,8 +13,8 @@ func TestShellArgQuotesOnlyWhatAShellInterprets(t *testing.T) {
 		"it's":      `'it'\''s'`,
 		"a\nb":      `"$(printf %b 'a\nb')"`,
 	} {
-		if got := ShellArg(text); got != want {
-			t.Errorf("ShellArg(%q) = %s, want %s", text, got, want)
+		if got := Arg(text); got != want {
+			t.Errorf("Arg(%q) = %s, want %s", text, got, want)
 		}
 	}
 }
