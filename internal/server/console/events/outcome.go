@@ -29,11 +29,11 @@ func (d delivery) State() string {
 
 // Next is the time of the next attempt. It is zero if that is due now, or unknown.
 func (d delivery) Next() format.Time {
+	if d.Overdue { // an open circuit breaker may admit another delivery first
+		return format.Time{}
+	}
 	if d.Lane.Until.Time().After(d.NextAttemptAt.Time()) { // no request starts while the circuit breaker is open
 		return d.Lane.Until
-	}
-	if d.Overdue {
-		return format.Time{}
 	}
 	return d.NextAttemptAt
 }
