@@ -45,7 +45,10 @@ func TestWrappedStoreKeepsEveryCapability(t *testing.T) {
 		store := enginetest.Open(t, dsn)
 		want := presentCapabilities(storage.Resolve(store))
 		all := reflect.VisibleFields(reflect.TypeFor[storage.Capabilities]())
-		const lacking = 2 // Cluster and Nodes, or Monitor and Timestamps
+		lacking := 2 // Cluster and Nodes
+		if dsn != "" {
+			lacking = 3 // FreeDisk, Monitor and Timestamps
+		}
 		if len(want) != len(all)-lacking {
 			t.Errorf("the store has only %v", want)
 		}

@@ -98,13 +98,14 @@ func (s *site) tenantWorld(tenant string) {
 		return receivertest.Answer{Status: 500, Body: "said to " + tenant}
 	})
 	well := s.hook(fmt.Sprintf(`{"url":"%s/%s/in","tenant_id":"%s","description":"of %s"}`, good.URL, tenant, tenant, tenant))
-	s.hook(fmt.Sprintf(`{"url":"%s/%s/fails","tenant_id":"%s","limits":{"attempts":1}}`, bad.URL, tenant, tenant))
+	failing := s.hook(fmt.Sprintf(`{"url":"%s/%s/fails","tenant_id":"%s","limits":{"attempts":1}}`, bad.URL, tenant, tenant))
 	s.watchAll(tenant, "s:"+tenant)
-	before := s.rest("GET", "/v1/overview", "")["dead_letters"].(float64)
 	for i := range 3 {
 		s.publish(fmt.Sprintf(`{"id":"same-%d","type":"order.paid","tenant_id":"%s","identity_id":"id-%s","owner":"own-%s","subjects":["s:%s"],"data":{"of":"%s"}}`, i, tenant, tenant, tenant, tenant, tenant))
 	}
-	s.until("all are dead at one of the two", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == before+3 })
+	s.until("all are dead at one of the two", func() bool {
+		return len(s.rest("GET", "/v1/dead-letters?webhook_id="+failing, "")["items"].([]any)) == 3
+	})
 	s.rest("POST", "/v1/webhooks/"+well+"/replay", `{"since":"2020-01-01T00:00:00Z","background":true}`)
 }
 
