@@ -58,7 +58,7 @@ func sampleSite(t *testing.T, path string) *site {
 	return s
 }
 
-// spreadAttempts moves the successful attempts into the past hour, so that charts have a shape.
+// spreadAttempts moves the events and their successful attempts into the past hour, so that charts have a shape.
 func spreadAttempts(t *testing.T, path string) {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+path+"?_pragma=busy_timeout(10000)")
@@ -66,8 +66,9 @@ func spreadAttempts(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
-	_, err = db.ExecContext(t.Context(), `UPDATE attempts SET duration_us = 40000 + abs(random() % 30000),
-		created_at = created_at - abs(random() % 1800000) - abs(random() % 1800000) WHERE http_status = 200`)
+	_, err = db.ExecContext(t.Context(), `UPDATE events SET created_at = created_at - 8500 * (SELECT count(*) FROM events later WHERE later.key > events.key);
+		UPDATE attempts SET duration_us = 40000 + abs(random() % 30000);
+		UPDATE attempts SET key = event_key, created_at = 5 + (SELECT created_at FROM events WHERE key = event_key) WHERE http_status = 200`)
 	if err != nil {
 		t.Fatal(err)
 	}
