@@ -20,12 +20,9 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
-// How fast a page must be, and how small. Only the benchmark checks the time, which depends on the
-// machine and its other work. Among the tests, growthtest limits the SQL work of each page instead.
-const (
-	pageTime  = 100 * time.Millisecond
-	pageBytes = 100 << 10
-)
+// pageBytes is how large a page may be. Its time depends on the machine, so only the benchmark
+// reports it. Among the tests, growthtest limits the SQL work of each page instead.
+const pageBytes = 100 << 10
 
 const fullPageEvents = 1_000_000
 
@@ -53,15 +50,12 @@ func TestProofConsolePages(t *testing.T) {
 	}
 }
 
-// BenchmarkConsolePages reports the slowest page's median time, and fails if it exceeds pageTime.
+// BenchmarkConsolePages reports the slowest page's median time.
 func BenchmarkConsolePages(b *testing.B) {
 	for _, store := range pageStores {
 		b.Run(store.name, func(b *testing.B) {
 			slowest := visit(b, store.open(b, fullPageEvents), fullPageEvents, 5)
 			b.ReportMetric(float64(slowest.Nanoseconds()), "ns/op")
-			if slowest > pageTime {
-				b.Errorf("the slowest page takes %s, want at most %s", slowest, pageTime)
-			}
 		})
 	}
 }
