@@ -156,8 +156,9 @@ proof: test-deps ## the crash tests, and then all other tests, with full workloa
 	TEST_TIER=proof $(GO) test -count=1 -timeout 60m -v ./e2e
 	TEST_TIER=proof $(GO) test -vet=off -count=1 -timeout 120m -p 4 $(SLOWEST_IN_PROOF) $$($(GO) list ./... | grep -v '/e2e$$')
 
-bench: ## measure against a raw net/http loop, and print the table
-	$(GO) run ./bench --postgres
+# With the flags of the measured binary, the benchmark shares its compiled packages.
+bench: ## measure the README's figures, each beside the limit (about 8 minutes)
+	GOFLAGS=-trimpath $(GO) run ./bench headline
 
 fuzz: ## fuzz every parser, FUZZTIME (60s) each
 	@for t in $$($(GO) list ./... ); do \

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,20 +37,19 @@ const (
 	// maxSubscriptions is a tenant's default limit.
 	maxSubscriptions = 100_000
 
-	payloadUsage = "filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files"
-	idsUsage     = "event IDs: generated, own, or shared (two tenants use the same IDs)"
+	payloadUsage = "`kind` of data: filler (1 KB), realistic (JSON of about 10 KB), or a directory of .json files"
+	idsUsage     = "`kind` of event IDs: generated, own (in no order, as UUIDs are), or shared (two tenants use the same IDs)"
 )
 
 // Options selects the commit and the loads of a run.
 type Options struct {
-	Against  string // a git revision, the path of a binary, floorName or plainName
+	Against  string // a git revision, the path of a binary, limitName or plainName
 	Binary   string // takes the place of the working tree
 	Stores   []string
 	Rates    []int // events per second for each build, nearSaturation or fullLoad
 	Pairs    int
 	Duration time.Duration // of each pair's measurement
 	Profile  string        // a JSON file with a custom profile for the working tree
-	JSON     bool
 	Idle     time.Duration // how long round trips are counted after each measurement
 	Payload  string        // see payload.Load
 	Workload traffic.Workload
@@ -59,73 +57,51 @@ type Options struct {
 	Subscriptions int // of MCP Events, for the working tree
 }
 
-// Selected reports whether a command line asks for the paired benchmark.
-func Selected(args []string) bool { return hasFlag(args, "against") }
-
-func hasFlag(args []string, want string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		name, _, _ := strings.Cut(arg, "=")
-		return name == "--"+want || name == "-"+want
+// RegisterFlags sets the defaults, and binds the options to flags. Call Complete after parsing them.
+func (o *Options) RegisterFlags(fs *flag.FlagSet) {
+	fs.Func("store", "`stores`, separated by commas (default: those of sqlite,postgres that can run the workload)", func(list string) error {
+		o.Stores = strings.Split(list, ",")
+		return nil
 	})
+	o.Rates = []int{150, 1000, nearSaturation}
+	fs.Func("rate", "`events` per second for each build, separated by commas; saturation is 80% of the slower build's highest rate, "+
+		"and full is full load (default 150,1000,saturation)", func(list string) (err error) {
+		o.Rates, err = parseRates(list)
+		return err
+	})
+	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "`number` of pairs for each store and rate; an even number cancels the effect of their order")
+	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
+	fs.StringVar(&o.Binary, "binary", "", "measure this `file` instead of the working tree; build it with the same flags as the other side")
+	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
+	fs.IntVar(&o.Subscriptions, "subscriptions", 0, "`number` of MCP subscriptions for the working tree, which match no event and renew every ten minutes")
+	o.registerWorkload(fs)
 }
 
-// ParseFlags parses and validates a command line. For --help, it prints the
-// flags to help and returns flag.ErrHelp.
-func ParseFlags(args []string, help io.Writer) (Options, error) {
-	var o Options
-	fs := flag.NewFlagSet("bench --against", flag.ContinueOnError)
-	fs.StringVar(&o.Against, "against", "", "the `commit` to compare the working tree with, a binary's path that starts with / or ., "+
-		floorName+" for a program that only signs and forwards, or "+plainName+" for the working tree without --owners and --ordered")
-	fs.StringVar(&o.Binary, "binary", "", "an existing `binary` to measure instead of the working tree")
-	stores := fs.String("store", "", "stores, separated by commas (default: those of sqlite,postgres that can run the workload)")
-	rates := fs.String("rate", "150,1000,"+saturationName, "events per second for each build, "+saturationName+" or "+fullName+", separated by commas")
-	fs.IntVar(&o.Pairs, "pairs", defaultPairs, "pairs for each store and rate; an even number cancels the effect of their order")
-	fs.DurationVar(&o.Duration, "duration", defaultDuration, "how long each pair is measured")
-	fs.StringVar(&o.Profile, "profile", "", "JSON `file` with a custom profile for the working tree; the commit keeps standard")
-	fs.IntVar(&o.Subscriptions, "subscriptions", 0, "MCP subscriptions for the working tree, which match no event and renew every ten minutes")
-	fs.BoolVar(&o.JSON, "json", false, "print one JSON object, with the figures of every pair")
-	o.registerWorkload(fs)
-	err := parse(fs, args, help, "--against HEAD")
-	if err != nil {
-		return o, err
-	}
-	if strings.HasPrefix(o.Against, "-") {
-		return o, fmt.Errorf("--against needs a commit before %s", o.Against)
-	}
-	if fs.NArg() > 0 {
-		return o, fmt.Errorf("unexpected argument %q", fs.Arg(0))
-	}
+// Complete derives the options that depend on others, and validates all of them.
+func (o *Options) Complete(fs *flag.FlagSet) error {
 	if o.Idle > 0 {
 		o.Workload.Proxy = true
 	}
-	o.Stores = parseStores(*stores, o.Workload)
-	if o.Rates, err = parseRates(*rates); err != nil {
-		return o, err
+	if o.Stores == nil {
+		o.Stores = defaultStores(o.Workload)
 	}
 	if o.Workload.Backlog > 0 {
 		o.Rates = []int{fullLoad}
-		for _, name := range []string{"rate", "repeats", "outbox", "idle", "subscriptions"} {
-			if hasFlag(args, name) {
-				return o, fmt.Errorf("--backlog cannot be combined with --%s", name)
-			}
+		if name := givenFlag(fs, "rate", "repeats", "outbox", "idle", "subscriptions"); name != "" {
+			return fmt.Errorf("--backlog cannot be combined with --%s", name)
 		}
 	}
-	return o, o.validate()
+	return o.validate()
 }
 
-// parse prints only the help, because the caller prints an error. mode is the flag that selects fs.
-func parse(fs *flag.FlagSet, args []string, help io.Writer, mode string) error {
-	fs.SetOutput(io.Discard)
-	err := fs.Parse(args)
-	if errors.Is(err, flag.ErrHelp) {
-		fs.SetOutput(help)
-		fs.Usage()
-		return err
-	}
-	if err != nil {
-		return fmt.Errorf("%w (%s --help lists the flags)", err, mode)
-	}
-	return nil
+// givenFlag returns one of the named flags that the command line has, or "".
+func givenFlag(fs *flag.FlagSet, names ...string) (given string) {
+	fs.Visit(func(f *flag.Flag) {
+		if slices.Contains(names, f.Name) {
+			given = f.Name
+		}
+	})
+	return given
 }
 
 func (o *Options) registerWorkload(fs *flag.FlagSet) {
@@ -138,9 +114,9 @@ func (o *Options) registerWorkload(fs *flag.FlagSet) {
 		return err
 	})
 	fs.BoolVar(&w.Ordered, "ordered", false, "deliver each owner's events in sequence, and fail if they arrive otherwise; needs --owners")
-	fs.IntVar(&w.Concurrency, "concurrency", 0, "the endpoint's cap on concurrent requests")
+	fs.IntVar(&w.Concurrency, "concurrency", 0, "cap the endpoint at this `number` of concurrent requests")
 	fs.IntVar(&w.Backlog, "backlog", 0, "publish this `number` of events to a paused endpoint, and measure only their delivery")
-	fs.IntVar(&w.Nodes, "nodes", 1, "nodes for each build, on PostgreSQL")
+	fs.IntVar(&w.Nodes, "nodes", 1, "`number` of nodes for each build, up to 4, on PostgreSQL")
 	fs.BoolVar(&w.Outbox, "outbox", false, "publish with surehook.enqueue, on PostgreSQL")
 	fs.DurationVar(&o.Idle, "idle", 0, "count the idle nodes' round trips to PostgreSQL for this long after each measurement")
 	fs.Func("distance", "count round trips to PostgreSQL in a proxy that adds this `duration` to each, such as 2ms or 0", func(value string) (err error) {
@@ -161,10 +137,7 @@ func parseOwners(value string) (int, error) {
 	return owners, nil
 }
 
-func parseStores(list string, w traffic.Workload) []string {
-	if list != "" {
-		return strings.Split(list, ",")
-	}
+func defaultStores(w traffic.Workload) []string {
 	if w.NeedsPostgres() {
 		return []string{storePostgres}
 	}
@@ -184,10 +157,10 @@ func parseRates(list string) ([]int, error) {
 		}
 		rate, err := strconv.Atoi(field)
 		if err != nil {
-			return nil, fmt.Errorf("--rate %q is neither a whole number nor %q or %q", field, saturationName, fullName)
+			return nil, fmt.Errorf("%q is neither a whole number nor %q or %q", field, saturationName, fullName)
 		}
 		if rate < 1 {
-			return nil, fmt.Errorf("--rate must be at least 1, got %d", rate)
+			return nil, fmt.Errorf("a rate must be at least 1, got %d", rate)
 		}
 		rates = append(rates, rate)
 	}
@@ -196,7 +169,7 @@ func parseRates(list string) ([]int, error) {
 
 func (o Options) validate() error {
 	if o.Against == "" {
-		return errors.New("--against needs a commit")
+		return errors.New("name the commit to compare with, such as HEAD")
 	}
 	for _, store := range o.Stores {
 		if !slices.Contains([]string{storeSQLite, storePostgres}, store) {
@@ -223,14 +196,14 @@ func (o Options) validate() error {
 	if o.Workload.NeedsPostgres() && slices.Contains(o.Stores, storeSQLite) {
 		return errors.New("--nodes, --outbox, --distance and --idle need --store postgres")
 	}
-	if o.Against == floorName && (o.Workload.NeedsPostgres() || o.Workload.IDs == traffic.SharedIDs) {
-		return errors.New("the floor has no database and one tenant, so it cannot run --nodes, --outbox, --distance, --idle or --ids shared")
+	if o.Against == limitName && o.Workload.NeedsPostgres() {
+		return errors.New("the limit has no database, so it cannot run --nodes, --outbox, --distance or --idle")
 	}
-	if o.Against == floorName && (o.Workload.Ordered || o.Workload.Concurrency > 0 || o.Workload.Backlog > 0) {
-		return errors.New("the floor has no queue, so it cannot run --ordered, --concurrency or --backlog")
+	if o.Against == limitName && (o.Workload.Ordered || o.Workload.Concurrency > 0 || o.Workload.Backlog > 0) {
+		return errors.New("the limit has no queue, so it cannot run --ordered, --concurrency or --backlog")
 	}
 	if o.Against == plainName && o.Workload.Owners == 0 {
-		return errors.New("--against plain needs --owners")
+		return errors.New("plain needs --owners")
 	}
 	return validateWorkload(o.Workload)
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/surehook/surehook/bench/binaries"
 	"github.com/surehook/surehook/bench/traffic"
 )
 
@@ -25,7 +26,6 @@ type build struct {
 	name, binary  string
 	profile       []byte // see traffic.DeploymentConfig
 	subscriptions int
-	prebuilt      string // an existing binary that is used instead of compiling
 }
 
 // pair is one simultaneous measurement of two builds. The first build receives
@@ -77,7 +77,7 @@ func (p *pair) run(ctx context.Context) (samples [2]Sample, err error) {
 func (p *pair) start(ctx context.Context) error {
 	return p.both(func(i int, s *side) error {
 		store := p.store
-		if p.builds[i].name == floorName {
+		if p.builds[i].name == binaries.LimitName {
 			store = "" // an idle database server would count toward its cost
 		}
 		workload := p.workload

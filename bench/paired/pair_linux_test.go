@@ -85,7 +85,10 @@ func fakeBuild(t *testing.T, role string) build {
 		t.Fatal(err)
 	}
 	script := filepath.Join(t.TempDir(), role)
-	writeFile(t, script, fmt.Sprintf("#!/bin/sh\n%s=%s SSL_CERT_FILE=$SUREHOOK_CA_FILE SSL_CERT_DIR=/dev/null exec '%s' \"$@\"\n", roleVariable, role, self))
+	content := fmt.Sprintf("#!/bin/sh\n%s=%s SSL_CERT_FILE=$SUREHOOK_CA_FILE SSL_CERT_DIR=/dev/null exec '%s' \"$@\"\n", roleVariable, role, self)
+	if err := os.WriteFile(script, []byte(content), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	return build{name: role, binary: script}
 }
 

@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime"
 	"time"
 
+	"github.com/surehook/surehook/bench/binaries"
 	"github.com/surehook/surehook/bench/payload"
 	"github.com/surehook/surehook/bench/traffic"
 )
@@ -33,13 +33,10 @@ const (
 	// counts as near saturation. The rest absorbs changes in the machine's speed.
 	saturationShare = 0.8
 
-	workingTreeName = "working tree"
-	// floorName takes the place of a commit to select bench/floor, which stores nothing.
-	floorName = "floor"
+	// limitName takes the place of a commit to select bench/floor, which stores nothing.
+	limitName = "limit"
 	// plainName takes the place of a commit to select the working tree, with no owners and no ordering.
 	plainName = "plain"
-	// binaryName takes the place of a commit in the report when --against names a file.
-	binaryName = "binary"
 )
 
 // Run builds both sides and compares them on each store at each rate. After an
@@ -51,38 +48,31 @@ func Run(ctx context.Context, o Options, progress io.Writer) (report Report, err
 	if o.Workload.Payloads, err = payload.Load(o.Payload); err != nil {
 		return report, fmt.Errorf("--payload: %w", err)
 	}
-	b, err := newBuilder(ctx, progress)
+	builder, err := binaries.NewBuilder(progress)
 	if err != nil {
 		return report, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
-	hash, err := resolveAgainst(ctx, b.root, o.Against)
+	defer func() { err = errors.Join(err, builder.Close()) }()
+	tree, other, err := buildSides(ctx, builder, o)
 	if err != nil {
 		return report, err
 	}
 	r := runner{
-		tree:     build{name: workingTreeName, binary: filepath.Join(b.scratch, "surehook-tree")},
-		commit:   build{name: fmt.Sprintf("%.7s", hash), binary: filepath.Join(b.scratch, "surehook-base")},
+		tree:     build{name: tree.Name, binary: tree.Path, subscriptions: o.Subscriptions},
+		commit:   build{name: other.Name, binary: other.Path},
 		pairs:    o.Pairs,
 		timing:   timing{connect: connect, warmUp: warmUp, duration: o.Duration, settle: settle, stall: stallTimeout, idle: o.Idle},
 		workload: o.Workload,
 		progress: progress,
 	}
-	r.tree.prebuilt = o.Binary
-	if hash == binaryName {
-		r.commit.prebuilt = o.Against
-	}
-	r.tree.subscriptions = o.Subscriptions
 	if o.Profile != "" {
 		if r.tree.profile, err = os.ReadFile(o.Profile); err != nil {
 			return report, err
 		}
 	}
-	report = Report{Commit: hash, GoVersion: b.goVersion, Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds(), Payload: o.Payload, Workload: o.Workload}
-	if report.Identical, err = r.installBuilds(ctx, b, hash); err != nil {
-		return report, err
-	}
-	report.Identical = report.Identical && o.Profile == "" && o.Subscriptions == 0 && hash != plainName // otherwise the ratios are more than noise
+	report = Report{Commit: other.Name, GoVersion: runtime.Version(), Cores: runtime.NumCPU(), Seconds: o.Duration.Seconds(), Payload: o.Payload, Workload: o.Workload}
+	sameSetup := o.Profile == "" && o.Subscriptions == 0 && o.Against != plainName
+	report.Identical = sameSetup && tree.Digest == other.Digest
 	for _, store := range o.Stores {
 		for _, rate := range o.Rates {
 			c, err := r.compare(ctx, store, rate)
@@ -111,29 +101,22 @@ type runner struct {
 	progress     io.Writer
 }
 
-// installBuilds puts both binaries in place and reports whether they are identical.
-func (r *runner) installBuilds(ctx context.Context, b *builder, hash string) (identical bool, err error) {
-	tree := r.tree.prebuilt
-	if tree == "" {
-		if tree, err = b.workingTree(ctx); err != nil {
-			return false, err
-		}
+// buildSides builds the other side first, so that a mistyped commit fails at once.
+func buildSides(ctx context.Context, builder *binaries.Builder, o Options) (tree, other binaries.Binary, err error) {
+	switch o.Against {
+	case limitName:
+		other, err = builder.Limit(ctx)
+	case plainName:
+		other, err = builder.WorkingTree(ctx, o.Binary)
+		other.Name = plainName
+	default:
+		other, err = builder.Other(ctx, o.Against)
 	}
-	treeDigest, err := install(tree, r.tree.binary)
 	if err != nil {
-		return false, err
+		return tree, other, err
 	}
-	commit := r.commit.prebuilt
-	if hash == plainName {
-		commit = r.tree.binary
-	}
-	if commit == "" {
-		if commit, err = b.reference(ctx, hash); err != nil {
-			return false, err
-		}
-	}
-	commitDigest, err := install(commit, r.commit.binary)
-	return treeDigest == commitDigest, err
+	tree, err = builder.WorkingTree(ctx, o.Binary)
+	return tree, other, err
 }
 
 // compare runs all pairs for one store and rate, and alternates their order.

@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/surehook/surehook/bench/binaries"
 	"github.com/surehook/surehook/bench/traffic"
 )
 
@@ -161,29 +162,21 @@ func (c *Comparison) addMetric(name string, figure func(Sample) traffic.Value) {
 	}
 	c.Metrics = append(c.Metrics, Metric{
 		Name:   name,
-		Tree:   median(tree),
-		Commit: median(commit),
-		Ratio:  median(ratios),
+		Tree:   traffic.Median(tree),
+		Commit: traffic.Median(commit),
+		Ratio:  traffic.Median(ratios),
 		Min:    slices.Min(ratios),
 		Max:    slices.Max(ratios),
 	})
 }
 
-// median averages the two middle values of an even count, so that it favors
-// neither order of a pair. It returns NaN if any value is NaN.
-func median(values []traffic.Value) traffic.Value {
-	sorted := slices.Sorted(slices.Values(values))
-	if math.IsNaN(float64(sorted[0])) { // NaN sorts first
-		return sorted[0]
-	}
-	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
-}
+// Empty reports whether no comparison finished.
+func (r Report) Empty() bool { return len(r.Comparisons) == 0 }
 
 // WriteTable prints one line per metric, followed by the warnings.
 func (r Report) WriteTable(out io.Writer) error {
-	commit := fmt.Sprintf("%.7s", r.Commit)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "STORE\tRATE\tMETRIC\tWORKING TREE\t%s\tRATIO (RANGE)\n", commit)
+	fmt.Fprintf(w, "STORE\tRATE\tMETRIC\tWORKING TREE\t%s\tRATIO (RANGE)\n", r.Commit)
 	for _, c := range r.Comparisons {
 		for _, m := range c.Metrics {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", c.Store, c.rateLabel(), m.Name, m.Tree, m.Commit, m.ratioLabel())
@@ -200,8 +193,8 @@ func (r Report) WriteTable(out io.Writer) error {
 		fmt.Fprintln(w, "The binaries are identical, so the ratios show the noise of the measurement.")
 	}
 	for _, c := range r.Comparisons {
-		c.warnBehind(w, workingTreeName, c.TreeBehind)
-		c.warnBehind(w, commit, c.CommitBehind)
+		c.warnBehind(w, binaries.WorkingTreeName, c.TreeBehind)
+		c.warnBehind(w, r.Commit, c.CommitBehind)
 	}
 	return w.Flush()
 }

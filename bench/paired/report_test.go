@@ -45,7 +45,7 @@ func TestReportNamesTheSideThatFellBehind(t *testing.T) {
 		{Tree: Sample{Delivered: 960, CPU: 110, Written: 1}, Commit: Sample{Delivered: 999, CPU: 100, Written: 1}},
 	}}
 	c.summarize(traffic.Workload{})
-	report := Report{Commit: "0123456789abcdef", Comparisons: []Comparison{c}}
+	report := Report{Commit: "0123456", Comparisons: []Comparison{c}}
 	var table strings.Builder
 	if err := report.WriteTable(&table); err != nil {
 		t.Fatal(err)

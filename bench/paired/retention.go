@@ -6,10 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"time"
 
+	"github.com/surehook/surehook/bench/binaries"
 	"github.com/surehook/surehook/bench/payload"
 	"github.com/surehook/surehook/bench/traffic"
 )
@@ -36,34 +36,28 @@ type RetentionOptions struct {
 	Workload traffic.Workload
 }
 
-// RetentionSelected reports whether a command line asks for the retention benchmark.
-func RetentionSelected(args []string) bool { return hasFlag(args, "retention") }
-
-// ParseRetentionFlags is ParseFlags for the retention benchmark.
-func ParseRetentionFlags(args []string, help io.Writer) (RetentionOptions, error) {
-	o := RetentionOptions{Workload: traffic.Workload{Nodes: 1}}
-	fs := flag.NewFlagSet("bench --retention", flag.ContinueOnError)
-	fs.Bool("retention", false, "measure a store that deletes as fast as it accepts")
-	fs.StringVar(&o.Store, "store", storePostgres, "sqlite or postgres")
-	fs.IntVar(&o.Rate, "rate", 150, "events per second")
-	fs.IntVar(&o.Days, "days", 12, "simulated days, of one minute each")
+// RegisterFlags sets the defaults, and binds the options to flags.
+func (o *RetentionOptions) RegisterFlags(fs *flag.FlagSet) {
+	o.Workload.Nodes = 1
+	fs.StringVar(&o.Store, "store", storePostgres, "the `store`: sqlite or postgres")
+	fs.IntVar(&o.Rate, "rate", 150, "`events` per second")
+	fs.IntVar(&o.Days, "days", 12, "`number` of simulated days, of one minute each")
 	fs.StringVar(&o.Payload, "payload", payload.Realistic, payloadUsage)
 	fs.StringVar(&o.Workload.IDs, "ids", traffic.OwnIDs, idsUsage)
-	if err := parse(fs, args, help, "--retention"); err != nil {
-		return o, err
-	}
+}
+
+// Validate returns an error for the first option that is out of range.
+func (o RetentionOptions) Validate() error {
 	switch {
-	case fs.NArg() > 0:
-		return o, fmt.Errorf("unexpected argument %q", fs.Arg(0))
 	case o.Store != storeSQLite && o.Store != storePostgres:
-		return o, fmt.Errorf("unknown --store %q: choose %s or %s", o.Store, storeSQLite, storePostgres)
+		return fmt.Errorf("unknown --store %q: choose %s or %s", o.Store, storeSQLite, storePostgres)
 	case o.Days <= keptDays || o.Days > maxDays:
-		return o, fmt.Errorf("--days must be from %d to %d, got %d", keptDays+1, maxDays, o.Days)
+		return fmt.Errorf("--days must be from %d to %d, got %d", keptDays+1, maxDays, o.Days)
 	}
 	if highest := maxEvents / (o.Days * int(shortDay.Seconds())); o.Rate < 1 || o.Rate > highest {
-		return o, fmt.Errorf("--rate must be from 1 to %d for %d days, got %d", highest, o.Days, o.Rate)
+		return fmt.Errorf("--rate must be from 1 to %d for %d days, got %d", highest, o.Days, o.Rate)
 	}
-	return o, validateWorkload(o.Workload)
+	return validateWorkload(o.Workload)
 }
 
 // RunRetention runs the working tree twice at the same time. One side deletes as
@@ -75,17 +69,17 @@ func RunRetention(ctx context.Context, o RetentionOptions, out, progress io.Writ
 	if o.Workload.Payloads, err = payload.Load(o.Payload); err != nil {
 		return fmt.Errorf("--payload: %w", err)
 	}
-	b, err := newBuilder(ctx, progress)
+	builder, err := binaries.NewBuilder(progress)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.scratch)) }()
-	binary, err := b.workingTree(ctx)
+	defer func() { err = errors.Join(err, builder.Close()) }()
+	tree, err := builder.WorkingTree(ctx, "")
 	if err != nil {
 		return err
 	}
 	s := steadyState{out: out, pair: pair{
-		builds:   [2]build{{name: "deleting", binary: binary}, {name: "keeping", binary: binary}},
+		builds:   [2]build{{name: "deleting", binary: tree.Path}, {name: "keeping", binary: tree.Path}},
 		store:    o.Store,
 		rate:     o.Rate,
 		workload: o.Workload,

@@ -6,10 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"time"
 
+	"github.com/surehook/surehook/bench/binaries"
 	"github.com/surehook/surehook/bench/payload"
 	"github.com/surehook/surehook/bench/traffic"
 )
@@ -31,27 +31,21 @@ type SoakOptions struct {
 	Rate     int
 }
 
-// SoakSelected reports whether a command line asks for the soak test.
-func SoakSelected(args []string) bool { return hasFlag(args, "soak") }
+// RegisterFlags sets the defaults, and binds the options to flags.
+func (o *SoakOptions) RegisterFlags(fs *flag.FlagSet) {
+	fs.DurationVar(&o.Duration, "duration", 30*time.Minute, "how long to run after retention's first deletion, from 3m to 43m")
+	fs.IntVar(&o.Rate, "rate", 100, "`events` per second")
+}
 
-// ParseSoakFlags is ParseFlags for the soak test.
-func ParseSoakFlags(args []string, help io.Writer) (o SoakOptions, err error) {
-	fs := flag.NewFlagSet("bench --soak", flag.ContinueOnError)
-	fs.Bool("soak", false, "check that two nodes level off and lose nothing")
-	fs.DurationVar(&o.Duration, "duration", 30*time.Minute, "how long to run after retention's first deletion")
-	fs.IntVar(&o.Rate, "rate", 100, "events per second")
-	if err := parse(fs, args, help, "--soak"); err != nil {
-		return o, err
-	}
+// Validate returns an error for the first option that is out of range.
+func (o SoakOptions) Validate() error {
 	switch {
-	case fs.NArg() > 0:
-		return o, fmt.Errorf("unexpected argument %q", fs.Arg(0))
 	case o.Duration < minSoak || o.Duration > maxSoak:
-		return o, fmt.Errorf("--duration must be from %v to %v, got %v", minSoak, maxSoak, o.Duration)
+		return fmt.Errorf("--duration must be from %v to %v, got %v", minSoak, maxSoak, o.Duration)
 	case o.Rate < 1 || o.Rate > maxSoakRate:
-		return o, fmt.Errorf("--rate must be from 1 to %d, got %d", maxSoakRate, o.Rate)
+		return fmt.Errorf("--rate must be from 1 to %d, got %d", maxSoakRate, o.Rate)
 	}
-	return o, nil
+	return nil
 }
 
 // RunSoak runs two nodes of the working tree under traffic.Deployment.Churn while their store
@@ -68,15 +62,16 @@ func RunSoak(ctx context.Context, o SoakOptions, out, progress io.Writer) (err e
 	if config.Workload.Payloads, err = payload.Load(payload.Realistic); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "surehook-soak-")
+	builder, err := binaries.NewBuilder(progress)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	fmt.Fprintln(progress, "building the working tree")
-	if config.Binary, err = traffic.Build(ctx, ".", dir); err != nil {
+	defer func() { err = errors.Join(err, builder.Close()) }()
+	tree, err := builder.WorkingTree(ctx, "")
+	if err != nil {
 		return err
 	}
+	config.Binary = tree.Path
 	s := &soak{SoakOptions: o, out: out}
 	defer func() { err = errors.Join(err, s.side.close()) }()
 	if err := s.side.start(ctx, storePostgres, config); err != nil {

@@ -40,7 +40,7 @@ type walIndexHeader struct {
 }
 
 // readSQLite needs no connection, which would take locks. Its figures are NaN
-// for a server without a store, such as the floor.
+// for a server without a store, such as the limit.
 func readSQLite(path string) storeUsage {
 	u := storeUsage{commits: math.NaN(), stored: math.NaN(), wal: math.NaN()}
 	file, err := os.Open(path + "-shm")

@@ -27,6 +27,8 @@ const (
 	abuserPatience = 5 * time.Second
 )
 
+var abuseScenario = scenario{name: "abuse", run: abuse, defaults: Params{Rate: 50, Count: 100, Workers: 64, Duration: time.Second}}
+
 // abuse has one tenant call every route that it can reach, one after another and then all
 // at once, while a healthy tenant publishes and lists its endpoints.
 func abuse(ctx context.Context, t *trial) error {
@@ -37,7 +39,7 @@ func abuse(ctx context.Context, t *trial) error {
 	// Some routes ask GitHub or AWS about the server's own login. A benchmark must not.
 	t.settings = []string{"SUREHOOK_GH_COMMAND=off", "AWS_EC2_METADATA_DISABLED=true", "AWS_ENDPOINT_URL=http://127.0.0.1:1",
 		"AWS_ACCESS_KEY_ID=none", "AWS_SECRET_ACCESS_KEY=none"}
-	return t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
+	return t.deploy(ctx, func(ctx context.Context, r *rig) {
 		a := newAbuser(ctx, r)
 		calls := slices.DeleteFunc(a.calls(ctx), func(c call) bool { return !only.MatchString(c.String()) })
 		if ctx.Err() != nil {

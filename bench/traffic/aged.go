@@ -20,11 +20,9 @@ const (
 	databaseDistance = 2 * time.Millisecond
 	changesPerSecond = 10
 	listsPerSecond   = 10
-	// settledRate is the rate of requests to dead endpoints at which the first burst of retries is over.
-	settledRate = 100
 )
 
-var agedScenario = scenario{"aged", aged, Params{Rate: 50, Tenants: 100_000, Duration: 30 * time.Second}}
+var agedScenario = scenario{name: "aged", run: aged, defaults: Params{Rate: 50, Tenants: 100_000, Duration: 30 * time.Second}}
 
 var agedLists = []string{
 	"/v1/events",
@@ -39,8 +37,8 @@ var agedLists = []string{
 // agedResult is what one deployment measured.
 type agedResult struct {
 	healthy      *stream
-	start        time.Duration
-	settle       time.Duration
+	start        startup // the mean of the nodes
+	retries      retryBurst
 	megabytes    float64
 	requests     atomic.Int64
 	serverErrors atomic.Int64
@@ -55,7 +53,7 @@ func aged(ctx context.Context, t *trial) error {
 		endpoints int
 	}{{&empty, 0}, {&old, t.Params.Tenants}} {
 		t.settings = []string{"SUREHOOK_RETAIN=400d"}
-		err := t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
+		err := t.deploy(ctx, func(ctx context.Context, r *rig) {
 			if err := r.measureAged(ctx, run.endpoints, run.result); err != nil {
 				r.fail(err)
 			}
@@ -71,8 +69,13 @@ func aged(ctx context.Context, t *trial) error {
 	t.record("missing", float64(empty.healthy.missing()+old.healthy.missing()), atMost(0))
 	t.record("server_errors", float64(empty.serverErrors.Load()+old.serverErrors.Load()), atMost(0))
 	t.record("other_requests", float64(old.requests.Load()), noTarget)
-	t.record("start_s", old.start.Seconds(), noTarget)
-	t.record("first_retries_s", old.settle.Seconds(), noTarget)
+	t.record("start_s", old.start.elapsed.Seconds(), noTarget)
+	t.record("start_cpu_s", old.start.cpuMicros/1e6, noTarget)
+	t.record("ready_rss_mb", old.start.megabytes, noTarget)
+	t.record("retries_before_ready", float64(old.retries.first.requests), noTarget)
+	t.record("first_retries_s", old.retries.seconds(), noTarget)
+	t.record("first_retries_requests", old.retries.requests(), noTarget)
+	t.record("first_retries_cpu_s", old.retries.cpuSeconds(), noTarget)
 	t.record("peak_rss_mb", old.megabytes, noTarget)
 	return nil
 }
@@ -95,17 +98,15 @@ func (r *rig) measureAged(ctx context.Context, endpoints int, result *agedResult
 		}
 		r.settings = append(r.settings, "SUREHOOK_DATABASE="+proxy.dsn)
 	}
-	began := time.Now()
 	if err := r.startNodes(ctx); err != nil {
 		return err
 	}
-	result.start = time.Since(began) / time.Duration(len(r.nodes))
-	began = time.Now()
-	poll(ctx, 5*time.Minute, func() bool {
-		sleep(ctx, 3*time.Second)
-		return probes.Swap(0) < 3*settledRate
-	})
-	result.settle = time.Since(began)
+	result.start = r.meanStartup()
+	retries, err := r.awaitRetries(ctx, &probes)
+	if err != nil {
+		return err
+	}
+	result.retries = retries
 
 	var others sync.WaitGroup
 	others.Go(func() { r.backUp(ctx) })
@@ -122,6 +123,16 @@ func (r *rig) measureAged(ctx context.Context, endpoints int, result *agedResult
 	result.healthy.drain(ctx, pastTimeout)
 	result.megabytes = r.peakMegabytes()
 	return nil
+}
+
+func (r *rig) meanStartup() (mean startup) {
+	count := len(r.nodes)
+	for _, n := range r.nodes {
+		mean.elapsed += n.startup.elapsed / time.Duration(count)
+		mean.cpuMicros += n.startup.cpuMicros / float64(count)
+		mean.megabytes += n.startup.megabytes / float64(count)
+	}
+	return mean
 }
 
 // repeat starts calls at a fixed rate for the scenario's duration, and waits for them.

@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib"       // the driver "pgx"
@@ -23,7 +23,6 @@ const (
 	pendingPerDead = 200 // a quarter of them are due
 	historyDays    = 365
 	eventsPerDay   = 500
-	creators       = 8
 
 	dayMillis = 24 * 60 * 60 * 1000
 )
@@ -36,15 +35,7 @@ func (r *rig) age(ctx context.Context, endpoints int, deadOrigin string) error {
 		return nil
 	}
 	dead := endpoints / deadFraction
-	var creating sync.WaitGroup
-	for first := range creators {
-		creating.Go(func() {
-			for i := first; i < dead; i += creators {
-				r.subscribe(ctx, fmt.Sprint("dead-", i), deadOrigin)
-			}
-		})
-	}
-	creating.Wait()
+	r.subscribeAll(ctx, func(i int) string { return fmt.Sprint("dead-", i) }, slices.Repeat([]string{deadOrigin}, dead))
 	r.publish(ctx, load{tenant: only("backlog"), count: pendingPerDead})
 	r.publish(ctx, load{tenant: only(healthyTenant), count: 1}).drain(ctx, pastTimeout)
 	r.stopNodes()

@@ -72,7 +72,7 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 		return nil, err
 	}
 	// The store is named SQLite in either case, so that the rig looks for no server of its own.
-	t := &trial{env: &environment{cert: cert}, Result: Result{Scenario: "deployment", Store: storeSQLite}}
+	t := &trial{env: &environment{cert: cert}, binary: config.Binary, logName: "deployment", Result: Result{Scenario: "deployment", Store: storeSQLite}}
 	d := &Deployment{config: config}
 	database := config.Database
 	if config.Workload.Proxy {
@@ -90,7 +90,7 @@ func Deploy(ctx context.Context, config DeploymentConfig) (*Deployment, error) {
 	if config.KeepSentinels > 0 {
 		t.settings = append(t.settings, "SUREHOOK_KEEP_SENTINELS="+config.KeepSentinels.String())
 	}
-	r := &rig{trial: t, binary: config.Binary, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
+	r := &rig{trial: t, dir: config.Dir, adminKey: rand.Text(), nodeCount: config.Workload.Nodes}
 	d.rig = r
 	_, _ = rand.Read(r.masterKey[:]) // never fails
 	if config.OutboxTable {

@@ -29,7 +29,7 @@ const (
 	intakeTimeout    = 30 * time.Minute
 )
 
-var kafkaScenario = scenario{"kafka", kafkaIntake, Params{Count: 100_000, Workers: 4}}
+var kafkaScenario = scenario{name: "kafka", run: kafkaIntake, defaults: Params{Count: 100_000, Workers: 4}}
 
 // intakeEvent is the body of a record, and an element of a batch request.
 var intakeEvent = fmt.Sprintf(`{"type":"bench.event","tenant_id":"bench","data":{"pad":%q}}`, strings.Repeat("x", eventBytes-len(`{"pad":""}`)))
@@ -79,7 +79,7 @@ func kafkaIntake(ctx context.Context, t *trial) (err error) {
 	var ratios []float64
 	for round := range intakeRounds {
 		t.settings = nil
-		if err := t.deploy(ctx, t.env.Binary, rest.postBatches); err != nil {
+		if err := t.deploy(ctx, rest.postBatches); err != nil {
 			return err
 		}
 		if err := kafka.consume(ctx, t, server.Addr, kadm.NewClient(producer), fmt.Sprintf("round-%d", round)); err != nil {
@@ -120,7 +120,7 @@ func (runs *intakeRuns) consume(ctx context.Context, t *trial, addr string, admi
 		return err
 	}
 	t.settings = []string{"SUREHOOK_SOURCES=" + file}
-	return t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
+	return t.deploy(ctx, func(ctx context.Context, r *rig) {
 		runs.measure(ctx, r, func() (stored int) {
 			sleep(ctx, 15*time.Millisecond)              // each request takes CPU time from the node
 			offsets, _ := admin.FetchOffsets(ctx, group) // the group may not exist yet

@@ -84,6 +84,9 @@ func (e *event) arrive() (first bool) {
 	}
 	e.arrived = time.Since(s.start)
 	s.pending--
+	if s.places != nil {
+		<-s.places
+	}
 	return true
 }
 
@@ -95,7 +98,8 @@ func (e *event) payload() []byte {
 // stream is a group of events that are published and measured together.
 type stream struct {
 	load
-	start time.Time
+	start  time.Time
+	places chan struct{} // has an element for each event in the window; nil without a window
 
 	mu      sync.Mutex
 	events  []*event
@@ -150,6 +154,18 @@ func (s *stream) rates() (accepted, delivered float64) {
 		}
 	}
 	return float64(len(s.events)) / s.duration.Seconds(), delivered / s.duration.Seconds()
+}
+
+// arrivals returns the number of events that arrived in [from, to).
+func (s *stream) arrivals(from, to time.Duration) (count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.events {
+		if e.arrived >= from && e.arrived < to {
+			count++
+		}
+	}
+	return count
 }
 
 // completionSeconds returns the time of the last arrival.

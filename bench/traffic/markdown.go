@@ -1,67 +1,102 @@
 package traffic
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 )
 
-// figure is one metric of a scenario on all stores.
-type figure struct {
-	scenario string
-	metric   string
-	targets  []string          // several if the target depends on the store
-	values   map[string]string // by store
+// publishedFigure is a row of the Markdown table.
+type publishedFigure struct{ metric, label string }
+
+// publishedScenario holds the rows of one scenario. Its label describes the default parameters.
+type publishedScenario struct {
+	name, label string
+	figures     []publishedFigure
 }
 
-// figures returns the metrics that have a target, in the order of the run.
-func (r Report) figures() (figures []*figure) {
-	byName := map[[2]string]*figure{}
-	for _, result := range r.Results {
-		for _, m := range result.Metrics {
-			if m.Target == noTarget {
-				continue
-			}
-			name := [2]string{result.Scenario, m.Name}
-			if byName[name] == nil {
-				byName[name] = &figure{scenario: result.Scenario, metric: m.Name, values: map[string]string{}}
-				figures = append(figures, byName[name])
-			}
-			byName[name].add(result.Store, m)
+var (
+	deliveriesRow = publishedFigure{"delivered_per_s", "Deliveries/s"}
+	p50Row        = publishedFigure{"p50_ms", "p50, ms"}
+	p99Row        = publishedFigure{"p99_ms", "p99, ms"}
+	memoryRow     = publishedFigure{"peak_rss_mb", "Peak memory, MB"}
+)
+
+// published lists the figures that the READMEs show.
+var published = []publishedScenario{
+	{"realistic", "JSON of 10 KB to one instant receiver, full load", []publishedFigure{deliveriesRow, p99Row, memoryRow}},
+	{"burst", "1 KB events to one instant receiver, full load", []publishedFigure{deliveriesRow, p99Row}},
+	{"fleet", "1,000 tenants whose receivers take about 100 ms, full load", []publishedFigure{deliveriesRow, p99Row, memoryRow}},
+	{"stalled", "A healthy tenant while 2,000 others never respond", []publishedFigure{p50Row, p99Row}},
+	{"flaky", "150 events/s to a receiver that takes 200 ms and fails 5% of first attempts", []publishedFigure{p50Row}},
+	{"flood", "A quiet tenant while another publishes at full load", []publishedFigure{
+		p50Row,
+		p99Row,
+		{"flooding_accepted_per_s", "The other tenant's events/s"},
+	}},
+	{"aged", "100,000 endpoints and a million pending retries", []publishedFigure{
+		{"start_s", "Time to start a node, s"},
+		{"ready_rss_mb", "Its memory when ready, MB"},
+		{"first_retries_s", "Time to send the retries that were due, s"},
+		{"p50_ms", "A healthy tenant's p50 afterwards, ms"},
+		{"p99_ms", "Its p99, ms"},
+		memoryRow,
+	}},
+}
+
+var storeTitles = map[string]string{
+	storeSQLite:   "SQLite",
+	storePostgres: "PostgreSQL",
+	storeCluster:  "Two nodes",
+	storeCluster4: "Four nodes",
+	storeLimit:    "The limit",
+}
+
+// markdown returns a table of the working tree's published figures, with one column for each
+// store, and an empty line after it. It returns "" if the report has no such figures.
+func (r Report) markdown() string {
+	var rows strings.Builder
+	var columns []Result
+	for _, scenario := range published {
+		results := slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return result.Scenario != scenario.name })
+		if len(results) == 0 {
+			continue
 		}
+		columns = results // every scenario of a report has the same stores
+		scenario.writeRows(&rows, results)
 	}
-	return figures
+	if columns == nil {
+		return ""
+	}
+	header := []string{"Traffic", "Figure"}
+	for _, result := range columns {
+		header = append(header, storeTitles[result.Store])
+	}
+	return markdownRow(header) + strings.Repeat("|---", len(header)) + "|\n" + rows.String() + "\n"
 }
 
-var operatorSymbols = map[string]string{"<=": "≤", ">=": "≥"}
-
-func (f *figure) add(store string, m Metric) {
-	target := operatorSymbols[m.Target.Op] + " " + m.Target.Limit.String()
-	if !slices.Contains(f.targets, target) {
-		f.targets = append(f.targets, target)
-	}
-	f.values[store] = m.Value.String()
-	if !m.Pass {
-		f.values[store] = "**" + m.Value.String() + "**"
-	}
-}
-
-// WriteMarkdown prints the metrics that have a target, with one column
-// for each store. Figures that miss their target are bold.
-func (r Report) WriteMarkdown(out io.Writer) error {
-	var table strings.Builder
-	table.WriteString("\n| Scenario | Figure | Target | SQLite | PostgreSQL | Two nodes | Four nodes |\n|---|---|---|---|---|---|---|\n")
-	for _, f := range r.figures() {
-		fmt.Fprintf(&table, "| `%s` | %s | %s |", f.scenario, f.metric, strings.Join(f.targets, "; "))
-		for _, store := range allStores {
-			fmt.Fprintf(&table, " %s |", cmp.Or(f.values[store], "-"))
+func (s publishedScenario) writeRows(rows *strings.Builder, results []Result) {
+	label := fmt.Sprintf("%s (`%s`)", s.label, s.name)
+	for _, figure := range s.figures {
+		cells := []string{label, figure.label}
+		for _, result := range results {
+			cells = append(cells, result.metric(figure.metric).format(withCommas))
 		}
-		table.WriteString("\n")
+		rows.WriteString(markdownRow(cells))
+		label = ""
 	}
-	if _, err := io.WriteString(out, table.String()); err != nil {
-		return fmt.Errorf("writing the report: %w", err)
+}
+
+func markdownRow(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
+
+// withCommas separates the thousands of a value.
+func withCommas(v Value) string {
+	text := v.String()
+	if !v.finite() || v < 100 {
+		return text
 	}
-	return nil
+	for end := len(text) - 3; end > 0; end -= 3 {
+		text = text[:end] + "," + text[end:]
+	}
+	return text
 }

@@ -20,6 +20,14 @@ type node struct {
 	addr    string
 	process *os.Process
 	exited  chan struct{}
+	startup startup
+}
+
+// startup describes a node when /readyz first responded.
+type startup struct {
+	elapsed   time.Duration
+	cpuMicros float64
+	megabytes float64 // resident
 }
 
 // startNode starts a server and waits until it is ready. The server does not
@@ -34,6 +42,7 @@ func startNode(ctx context.Context, binary string, log *os.File, settings []stri
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "SUREHOOK_") })
 	cmd.Env = slices.Concat(inherited, settings)
 	cmd.Stdout, cmd.Stderr = log, log
+	began := time.Now()
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -47,6 +56,7 @@ func startNode(ctx context.Context, binary string, log *os.File, settings []stri
 		output, _ := os.ReadFile(log.Name()) // only adds detail to the error
 		return nil, fmt.Errorf("%s did not become ready: %s", binary, output)
 	}
+	n.startup = startup{elapsed: time.Since(began), cpuMicros: n.cpuMicros(), megabytes: n.megabytes("VmRSS:")}
 	return n, nil
 }
 
@@ -79,7 +89,9 @@ func (n *node) cpuMicros() float64 {
 	return (n.procField("stat", ")", utime) + n.procField("stat", ")", stime)) * microsPerTick
 }
 
-func (n *node) peakMegabytes() float64 { return n.procField("status", "VmHWM:", 0) * 1024 / 1e6 }
+func (n *node) peakMegabytes() float64 { return n.megabytes("VmHWM:") }
+
+func (n *node) megabytes(field string) float64 { return n.procField("status", field, 0) * 1024 / 1e6 }
 
 // procField returns the i-th field after marker in a /proc file, or NaN.
 func (n *node) procField(file, marker string, i int) float64 {

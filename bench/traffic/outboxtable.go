@@ -21,8 +21,10 @@ const (
 func tableScenarios() (list []scenario) {
 	for _, kind := range []string{source.Postgres, source.MySQL, source.SQLite} {
 		list = append(list,
-			scenario{"drain-" + kind, tableBench{kind}.drain, Params{Count: 1_000_000, Workers: 4}},
-			scenario{"arrival-" + kind, tableBench{kind}.arrival, Params{Rate: 100, Count: 3, Duration: time.Minute}},
+			scenario{"drain-" + kind, "empty a full table in " + kind + ", compared with POST /v1/events/batch",
+				tableBench{kind}.drain, Params{Count: 1_000_000, Workers: 4}},
+			scenario{"arrival-" + kind, "time from a commit in " + kind + " to the receiver, under load and after idle periods",
+				tableBench{kind}.arrival, Params{Rate: 100, Count: 3, Duration: time.Minute}},
 		)
 	}
 	return list
@@ -57,7 +59,7 @@ func (b tableBench) drain(ctx context.Context, t *trial) error {
 // drainRound takes a copy of the trial, because it changes the count and the settings.
 func (b tableBench) drainRound(ctx context.Context, t trial, count int, runs *drainRuns) error {
 	t.Params.Count = count
-	if err := t.deploy(ctx, t.env.Binary, runs.rest.postBatches); err != nil {
+	if err := t.deploy(ctx, runs.rest.postBatches); err != nil {
 		return err
 	}
 	err := withAppDatabase(ctx, b.kind, func(a *appDatabase) error {
@@ -65,7 +67,7 @@ func (b tableBench) drainRound(ctx context.Context, t trial, count int, runs *dr
 			return fmt.Errorf("filling the table: %w", err)
 		}
 		t.settings = []string{"SUREHOOK_OUTBOX=" + a.url}
-		return t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) { runs.table.watchTable(ctx, r, a) })
+		return t.deploy(ctx, func(ctx context.Context, r *rig) { runs.table.watchTable(ctx, r, a) })
 	})
 	if err != nil {
 		return err
@@ -101,7 +103,7 @@ func (runs *drainRuns) record(t *trial, prefix string) {
 func (b tableBench) arrival(ctx context.Context, t *trial) error {
 	return withAppDatabase(ctx, b.kind, func(a *appDatabase) error {
 		t.settings = []string{"SUREHOOK_OUTBOX=" + a.url}
-		return t.deploy(ctx, t.env.Binary, func(ctx context.Context, r *rig) {
+		return t.deploy(ctx, func(ctx context.Context, r *rig) {
 			r.table = a
 			r.subscribe(ctx, deploymentTenant, r.listen(respondAfter(0)))
 			r.afterCommit(ctx, load{count: 1}) // waits for the reader to start

@@ -15,7 +15,8 @@ func TestOutboxTableScenariosFinish(t *testing.T) {
 		"drain-sqlite":   {Count: 100},
 		"arrival-sqlite": {Count: 1, Duration: 300 * time.Millisecond},
 	} {
-		report, err := Run(t.Context(), Options{Table: true, Scenarios: name, Binary: testkit.Binary(t), Override: size}, io.Discard)
+		o := Options{Suite: Outbox, Scenarios: []string{name}, Stores: storeSQLite, Runs: 1, Binary: testkit.Binary(t), Override: size}
+		report, err := Run(t.Context(), o, io.Discard)
 		if err != nil {
 			t.Fatal(err)
 		}

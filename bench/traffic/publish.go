@@ -27,6 +27,7 @@ type load struct {
 	count    int
 	duration time.Duration
 	rate     int  // events per second for the duration; 0 is as fast as the server accepts
+	window   int  // if set, publishers wait while this many events have not arrived
 	size     int  // bytes of data; 0 is eventBytes
 	poisoned bool // receivers respond with 500
 	hangs    bool // receivers never respond
@@ -47,7 +48,11 @@ func newStream(l load) *stream {
 		const dataOverhead = len(`{` + idField + `12345,"pad":""}`)
 		l.workload.Payloads = [][]byte{[]byte(`"` + strings.Repeat("x", cmp.Or(l.size, eventBytes)-dataOverhead) + `"`)}
 	}
-	return &stream{load: l, start: cmp.Or(l.begin, time.Now())}
+	s := &stream{load: l, start: cmp.Or(l.begin, time.Now())}
+	if l.window > 0 {
+		s.places = make(chan struct{}, l.window)
+	}
+	return s
 }
 
 // publish sends one event per request over connections of its own, spread over
@@ -57,6 +62,9 @@ func (r *rig) publish(ctx context.Context, l load) *stream {
 	next := r.unpaced(s)
 	if l.rate > 0 {
 		next = r.paced(ctx, s)
+	}
+	if l.window > 0 {
+		next = windowed(ctx, s, next)
 	}
 	var wg sync.WaitGroup
 	for i := range cmp.Or(len(r.outbox), publishers) {
@@ -106,6 +114,23 @@ func (r *rig) unpaced(s *stream) func() *event {
 			return nil
 		}
 		return r.ledger.add(s, s.tenant(i))
+	}
+}
+
+// windowed returns a source that takes a place in the stream's window for each event of next.
+// It stops waiting for a place at the end of the stream's duration.
+func windowed(ctx context.Context, s *stream, next func() *event) func() *event {
+	ended := make(chan struct{})
+	time.AfterFunc(s.duration-time.Since(s.start), func() { close(ended) })
+	return func() *event {
+		select {
+		case s.places <- struct{}{}:
+			return next()
+		case <-ended:
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
 	}
 }
 

@@ -136,6 +136,11 @@ func readID(body io.Reader) int {
 		return -1
 	}
 	_, rest, _ := bytes.Cut(head, []byte(idField))
+	return parseID(rest)
+}
+
+// parseID returns the id at the start of the text that follows idField, or -1.
+func parseID(rest []byte) int {
 	digits, _, _ := bytes.Cut(rest, []byte(","))
 	id, err := strconv.Atoi(string(digits))
 	if err != nil {

@@ -1,87 +1,100 @@
 package traffic
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/surehook/surehook/bench/binaries"
 )
 
-const maxRuns = 100
-
-func validateRuns(runs int) error {
-	if runs < 0 || runs > maxRuns {
-		return fmt.Errorf("runs must be from 1 to %d", maxRuns)
-	}
-	return nil
+// series collects the runs of one binary on one store.
+type series struct {
+	store   string
+	binary  binaries.Binary
+	against *series // the other build on the same store; may be nil
+	other   bool    // this series is another's against
+	runs    []Result
 }
 
-// Range holds the lowest and highest values of a metric in repeated runs.
-type Range struct {
-	Min Value `json:"min"`
-	Max Value `json:"max"`
-}
-
-// suffix returns the text that follows the metric's value in a table.
-func (r Range) suffix() string {
-	if r.Min == r.Max {
-		return ""
-	}
-	return fmt.Sprintf(" (%s to %s)", r.Min, r.Max)
-}
-
-// repeat runs a scenario, and returns one result for each store. The stores take turns,
-// so that a change in the machine's speed affects all of them.
-func (e *environment) repeat(ctx context.Context, s scenario, stores []string) ([]Result, error) {
-	runs := make([][]Result, len(stores))
-	for range max(e.Runs, 1) {
-		for i, store := range stores {
-			fmt.Fprintf(e.progress, "%s on %s\n", s.name, store)
-			t := &trial{env: e, Result: Result{Scenario: s.name, Store: store, Params: s.defaults.with(e.Override), Pass: true}}
-			if err := s.run(ctx, t); err != nil {
-				return nil, fmt.Errorf("%s on %s: %w", s.name, store, err)
-			}
-			runs[i] = append(runs[i], t.Result)
+// newSeries returns the series of a scenario, in the order of the first run.
+func (e *environment) newSeries() (all []*series) {
+	for _, store := range e.stores() {
+		measured := &series{store: store, binary: e.tree}
+		all = append(all, measured)
+		if e.Against != "" {
+			measured.against = &series{store: store, binary: e.other, other: true}
+			all = append(all, measured.against)
 		}
 	}
-	results := make([]Result, len(stores))
-	for i := range runs {
-		results[i] = summarize(runs[i])
+	if e.Suite.headline {
+		all = append(all, &series{store: storeLimit, binary: e.limit})
+	}
+	return all
+}
+
+// repeat runs a scenario, and returns one result for each store. Stores and builds take turns,
+// and their order reverses from run to run, so that a change in the machine's speed affects all of them.
+func (e *environment) repeat(ctx context.Context, s scenario) (results []Result, err error) {
+	all := e.newSeries()
+	order := slices.Clone(all)
+	for run := range e.Runs {
+		for _, next := range order {
+			label := s.name + " " + next.label()
+			fmt.Fprintf(e.progress, "%s, run %d of %d\n", label, run+1, e.Runs)
+			result, err := e.runOnce(ctx, s, next)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", label, err)
+			}
+			next.runs = append(next.runs, result)
+		}
+		slices.Reverse(order)
+	}
+	for _, measured := range all {
+		if !measured.other {
+			results = append(results, measured.summary())
+		}
 	}
 	return results, nil
 }
 
-// summarize combines the runs of one scenario on one store.
-func summarize(runs []Result) Result {
-	summary := runs[0]
-	if len(runs) == 1 {
-		return summary
+func (e *environment) runOnce(ctx context.Context, s scenario, on *series) (Result, error) {
+	t := &trial{
+		Result:  Result{Scenario: s.name, Store: on.store, Params: s.defaults.with(e.Override), Pass: true},
+		env:     e,
+		binary:  on.binary.Path,
+		logName: s.name + "-" + on.store,
 	}
-	samples := map[string][]Metric{}
-	for _, run := range runs {
-		for _, m := range run.Metrics {
-			samples[m.Name] = append(samples[m.Name], m)
-		}
+	if on.other {
+		t.logName += "-" + on.binary.Name
 	}
-	summary.Metrics = nil
-	summary.Pass = true
-	for _, first := range runs[0].Metrics {
-		m := representative(samples[first.Name])
-		summary.Metrics = append(summary.Metrics, m)
-		summary.Pass = summary.Pass && m.Pass
+	if err := s.run(ctx, t); err != nil {
+		return Result{}, err
 	}
-	return summary
+	if !e.Suite.headline {
+		return t.Result, nil
+	}
+	if missing := t.metric("missing").Value; missing > 0 {
+		return Result{}, fmt.Errorf("%s accepted events did not arrive", missing)
+	}
+	return t.Result, nil
 }
 
-// representative returns the median sample, with the target of its own run. For a count
-// that must be zero it returns the highest, because a median would hide a lost event.
-func representative(samples []Metric) Metric {
-	slices.SortFunc(samples, func(a, b Metric) int { return cmp.Compare(a.Value, b.Value) })
-	highest := samples[len(samples)-1]
-	m := samples[len(samples)/2]
-	if m.Target == atMost(0) {
-		m = highest
+func (s *series) label() string {
+	switch {
+	case s.store == storeLimit:
+		return "with " + s.binary.Name
+	case s.other:
+		return "on " + s.store + " with " + s.binary.Name
+	default:
+		return "on " + s.store
 	}
-	m.Range = Range{Min: samples[0].Value, Max: highest.Value}
-	return m
+}
+
+func (s *series) summary() Result {
+	result := summarize(s.runs)
+	if s.against != nil {
+		result.compareWith(summarize(s.against.runs))
+	}
+	return result
 }

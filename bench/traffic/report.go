@@ -1,11 +1,8 @@
 package traffic
 
 import (
-	"fmt"
-	"io"
 	"math"
 	"strconv"
-	"text/tabwriter"
 )
 
 // Report holds the results of a run.
@@ -13,9 +10,15 @@ type Report struct {
 	Platform string   `json:"platform"`
 	Cores    int      `json:"cores"`
 	HTTP2    bool     `json:"http2"`
-	Baseline string   `json:"baseline,omitempty"`
+	Runs     int      `json:"runs"`
+	Against  string   `json:"against,omitempty"` // the name of the other build
 	Results  []Result `json:"results"`
+
+	headline bool
 }
+
+// Empty reports whether no scenario finished.
+func (r Report) Empty() bool { return len(r.Results) == 0 }
 
 // Result holds the metrics of one scenario on one store.
 type Result struct {
@@ -28,11 +31,14 @@ type Result struct {
 
 // Metric is one measured figure. A metric without a target always passes.
 type Metric struct {
-	Name   string `json:"name"`
-	Value  Value  `json:"value"`
+	Name string `json:"name"`
+	Figure
 	Target Target `json:"target,omitzero"`
 	Pass   bool   `json:"pass"`
-	Range  Range  `json:"range,omitzero"` // set if Value summarizes several runs
+
+	// These are set in a comparison with another build.
+	Against *Figure `json:"against,omitempty"`
+	Ratio   *Figure `json:"ratio,omitempty"` // the working tree's value divided by the other's
 }
 
 // Target is a bound on a metric.
@@ -87,31 +93,17 @@ func (v Value) String() string {
 }
 
 func (r *Result) record(name string, value float64, target Target) {
-	m := Metric{Name: name, Value: Value(value), Target: target, Pass: target.metBy(Value(value))}
+	m := Metric{Name: name, Figure: Figure{Value: Value(value)}, Target: target, Pass: target.metBy(Value(value))}
 	r.Metrics = append(r.Metrics, m)
 	r.Pass = r.Pass && m.Pass
 }
 
-// WriteTable prints one line per metric, with its target and verdict.
-func (r Report) WriteTable(out io.Writer) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STORE\tSCENARIO\tMETRIC\tVALUE\tTARGET\tRESULT")
-	passed := 0
-	for _, result := range r.Results {
-		if result.Pass {
-			passed++
-		}
-		for _, m := range result.Metrics {
-			var target, verdict string
-			if m.Target != noTarget {
-				target, verdict = m.Target.Op+" "+m.Target.Limit.String(), "pass"
-			}
-			if !m.Pass {
-				verdict = "FAIL"
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\t%s\t%s\n", result.Store, result.Scenario, m.Name, m.Value, m.Range.suffix(), target, verdict)
+// metric returns the metric with a name. If there is none, its value is NaN.
+func (r *Result) metric(name string) Metric {
+	for _, m := range r.Metrics {
+		if m.Name == name {
+			return m
 		}
 	}
-	fmt.Fprintf(w, "\n%d of %d scenarios met all targets (%s, %d cores)\n", passed, len(r.Results), r.Platform, r.Cores)
-	return w.Flush()
+	return Metric{Name: name, Figure: Figure{Value: Value(math.NaN())}}
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
@@ -22,6 +23,8 @@ import (
 type trial struct {
 	Result
 	env      *environment
+	binary   string
+	logName  string   // the start of the names of the nodes' logs
 	settings []string // for every node; they override the rig's own
 }
 
@@ -30,7 +33,7 @@ type trial struct {
 type rig struct {
 	*trial
 	fail        context.CancelCauseFunc
-	binary, dir string
+	dir         string
 	adminKey    string
 	masterKey   [32]byte
 	nodeCount   int // 0 is the number that the trial's store implies
@@ -43,14 +46,14 @@ type rig struct {
 	closed      atomic.Int64 // those of them that have ended
 }
 
-// deploy starts binary on an empty store, calls measure and removes everything.
-func (t *trial) deploy(ctx context.Context, binary string, measure func(context.Context, *rig)) (err error) {
+// deploy starts the binary on an empty store, calls measure and removes everything.
+func (t *trial) deploy(ctx context.Context, measure func(context.Context, *rig)) (err error) {
 	dir, err := os.MkdirTemp(t.env.dir, "run-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if t.Store != storeSQLite {
+	if onPostgres(t.Store) {
 		if err := t.env.execSQL(ctx, "CREATE DATABASE traffic"); err != nil {
 			return err
 		}
@@ -60,7 +63,7 @@ func (t *trial) deploy(ctx context.Context, binary string, measure func(context.
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	r := &rig{trial: t, fail: fail, binary: binary, dir: dir, adminKey: rand.Text()}
+	r := &rig{trial: t, fail: fail, dir: dir, adminKey: rand.Text()}
 	_, _ = rand.Read(r.masterKey[:]) // never fails
 	defer r.close()
 	if err := r.startNodes(ctx); err != nil {
@@ -88,10 +91,10 @@ func (r *rig) startNodes(ctx context.Context) error {
 			"SUREHOOK_MASTER_KEY=" + base64.StdEncoding.EncodeToString(r.masterKey[:]),
 			"SUREHOOK_DATA=" + r.dataDir(i),
 		}
-		if r.Store != storeSQLite {
+		if onPostgres(r.Store) {
 			settings = append(settings, "SUREHOOK_DATABASE="+r.env.postgres.DSN("traffic"))
 		}
-		log, err := os.Create(filepath.Join(cmp.Or(r.env.Logs, r.dir), fmt.Sprintf("%s-%s-%d.log", r.Scenario, r.Store, i+1)))
+		log, err := os.Create(filepath.Join(cmp.Or(r.env.Logs, r.dir), fmt.Sprintf("%s-%d.log", r.logName, i+1)))
 		if err != nil {
 			return err
 		}
@@ -130,9 +133,27 @@ func (r *rig) close() {
 
 // subscribe gives a tenant an endpoint with default settings at origin/tenant.
 func (r *rig) subscribe(ctx context.Context, tenant, origin string) {
+	r.createEndpoint(ctx, client.WebhookInput{TenantID: tenant, URL: origin + "/" + tenant})
+}
+
+// subscribeAll subscribes the i-th tenant at the i-th origin. Concurrent requests share commits.
+func (r *rig) subscribeAll(ctx context.Context, tenant func(i int) string, origins []string) {
+	const creators = 8
+	var creating sync.WaitGroup
+	for first := range creators {
+		creating.Go(func() {
+			for i := first; i < len(origins); i += creators {
+				r.subscribe(ctx, tenant(i), origins[i])
+			}
+		})
+	}
+	creating.Wait()
+}
+
+func (r *rig) createEndpoint(ctx context.Context, in client.WebhookInput) {
 	c, err := client.New("http://"+r.nodes[0].addr, r.adminKey)
 	if err == nil {
-		_, err = c.CreateWebhook(ctx, client.WebhookInput{TenantID: tenant, URL: origin + "/" + tenant})
+		_, err = c.CreateWebhook(ctx, in)
 	}
 	if err != nil {
 		r.fail(fmt.Errorf("create endpoint: %w", err))

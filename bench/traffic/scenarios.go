@@ -30,11 +30,16 @@ func (p Params) with(o Params) Params {
 	}
 }
 
+// validate bounds the parameters, so that a typing mistake does not exhaust the memory.
 func (p Params) validate() error {
-	if min(p.Rate, p.Count, p.Tenants, p.Workers) < 0 || min(p.Latency, p.Duration) < 0 {
-		return errors.New("rate, latency, count, tenants, workers and duration must not be negative")
-	}
-	return nil
+	return errors.Join(
+		checkParam("rate", p.Rate, 100_000),
+		checkParam("count", p.Count, 10_000_000),
+		checkParam("tenants", p.Tenants, 1_000_000),
+		checkParam("workers", p.Workers, 10_000),
+		checkParam("latency", p.Latency, time.Hour),
+		checkParam("duration", p.Duration, time.Hour),
+	)
 }
 
 const (
@@ -47,35 +52,58 @@ const (
 
 type scenario struct {
 	name     string
+	about    string // one line for the help
 	run      func(context.Context, *trial) error
 	defaults Params
 }
 
 var scenarios = []scenario{
-	{"distant", deployed(distant), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 6 * time.Second}},
-	{"poison", deployed(poison), Params{Rate: 20, Count: 100, Duration: 8 * time.Second}},
-	{"slow", deployed(isolation{}.run), Params{Rate: 50, Tenants: 200, Count: 15, Latency: 10 * time.Second, Duration: 12 * time.Second}},
-	{"hang", deployed(isolation{}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
-	{"fleet", deployed(fleet), Params{Tenants: 1000, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
-	{"fragile", deployed(capacity{}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
-	{"burst", burst, Params{Duration: 2 * time.Second}},
-	{"realistic", deployed(realistic), Params{Duration: 10 * time.Second}},
-	{"stalled", deployed(isolation{}.run), Params{Rate: 50, Tenants: 2000, Count: 15, Duration: pastTimeout}},
-	{"shared-origin", deployed(isolation{sharedOrigin: true}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
-	{"queueing", deployed(capacity{queues: true}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
-	{"large", deployed(isolation{size: 1_000_000, memory: atMost(250)}.run), Params{Rate: 50, Tenants: 40, Count: 8, Duration: 10 * time.Second}},
-	{"mixed", deployed(mixed), Params{Rate: 12, Tenants: 20, Latency: 2 * time.Second, Duration: 30 * time.Second, Seed: 1}},
-	{"flaky", deployed(flaky), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second, Seed: 1}},
-	{"shift", deployed(shift), Params{Rate: 150, Latency: 800 * time.Millisecond, Duration: 15 * time.Second}},
-	{"stuck", deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 40 * time.Second}},
-	{"serverless", deployed(serverless), Params{Rate: 200, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
-	{"spike", deployed(spike), Params{Count: 2000, Latency: time.Second}},
-	{"spike-1024", deployed(expectedSpike), Params{Count: 2000, Latency: time.Second}},
-	{"deploy", deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},
-	{"quota", deployed(quota{slack: 4.0 / 3}.run), Params{Rate: 50, Count: 600, Latency: 50 * time.Millisecond}},
-	{"chat", deployed(quota{slack: 3}.run), Params{Rate: 1, Count: 20, Latency: 50 * time.Millisecond}},
-	{"flood", deployed(flood), Params{Rate: 50, Latency: 200 * time.Millisecond, Duration: 10 * time.Second}},
-	{"abuse", abuse, Params{Rate: 50, Count: 100, Workers: 64, Duration: time.Second}},
+	{"burst", "full load of 1 KB events to one instant receiver, for 2 s",
+		deployed(burst), Params{Duration: 2 * time.Second}},
+	{"realistic", "full load of 10 KB JSON events to one instant receiver, for 10 s",
+		deployed(realistic), Params{Duration: 10 * time.Second}},
+	{"fleet", "full load over 1,000 tenants of Zipf-like size, whose receivers take about 100 ms",
+		deployed(fleet), Params{Tenants: 1000, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
+	{"flood", "a quiet tenant at 50/s, beside a tenant at full load whose receiver takes 200 ms",
+		deployed(flood), Params{Rate: 50, Latency: 200 * time.Millisecond, Duration: 10 * time.Second}},
+	{"slow", "a healthy tenant, beside 200 that publish 15 events each to receivers that take 10 s",
+		deployed(isolation{}.run), Params{Rate: 50, Tenants: 200, Count: 15, Latency: 10 * time.Second, Duration: 12 * time.Second}},
+	{"hang", "the same, but their receivers never respond",
+		deployed(isolation{}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
+	{"shared-origin", "the same as hang, with all receivers on one host",
+		deployed(isolation{sharedOrigin: true}.run), Params{Rate: 50, Tenants: 200, Count: 15, Duration: pastTimeout}},
+	{"stalled", "the same as hang, with 2,000 other tenants",
+		deployed(isolation{}.run), Params{Rate: 50, Tenants: 2000, Count: 15, Duration: pastTimeout}},
+	{"large", "the same as hang, with 40 other tenants and 8 events of 1 MB each",
+		deployed(isolation{size: 1_000_000, memory: atMost(250)}.run), Params{Rate: 50, Tenants: 40, Count: 8, Duration: 10 * time.Second}},
+	{"distant", "150/s to a receiver that takes 200 ms",
+		deployed(distant), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 6 * time.Second}},
+	{"flaky", "the same, and 5% of first attempts get 503",
+		deployed(flaky), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second, Seed: 1}},
+	{"deploy", "150/s to a receiver that responds with 502 for 3 s",
+		deployed(deployment), Params{Rate: 150, Latency: 200 * time.Millisecond, Duration: 15 * time.Second}},
+	{"shift", "150/s to a receiver whose response time jumps from 50 to 800 ms",
+		deployed(shift), Params{Rate: 150, Latency: 800 * time.Millisecond, Duration: 15 * time.Second}},
+	{"stuck", "100/s of good events, and 5/s to the same endpoint that hang on every attempt",
+		deployed(stuck), Params{Rate: 100, Latency: 100 * time.Millisecond, Duration: 40 * time.Second}},
+	{"poison", "20/s of good events, after 100 events that always get 500",
+		deployed(poison), Params{Rate: 20, Count: 100, Duration: 8 * time.Second}},
+	{"serverless", "200/s to a function that needs 1.5 s to start each instance",
+		deployed(serverless), Params{Rate: 200, Latency: 100 * time.Millisecond, Duration: 10 * time.Second}},
+	{"mixed", "12/s to each of 20 receivers of random speed, reliability and capacity",
+		deployed(mixed), Params{Rate: 12, Tenants: 20, Latency: 2 * time.Second, Duration: 30 * time.Second, Seed: 1}},
+	{"queueing", "2,000 events at once to 10 workers of 50 ms, with a queue",
+		deployed(capacity{queues: true}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
+	{"fragile", "the same, but the receiver rejects the excess with 503",
+		deployed(capacity{}.run), Params{Workers: 10, Latency: 50 * time.Millisecond, Count: 2000}},
+	{"quota", "600 events at once to a receiver that allows 50/s, and responds with 429 beyond that",
+		deployed(quota{slack: 4.0 / 3}.run), Params{Rate: 50, Count: 600, Latency: 50 * time.Millisecond}},
+	{"chat", "20 events at once to a receiver that allows one per second",
+		deployed(quota{slack: 3}.run), Params{Rate: 1, Count: 20, Latency: 50 * time.Millisecond}},
+	{"spike", "2,000 events at once to an idle receiver that takes 1 s",
+		deployed(spike), Params{Count: 2000, Latency: time.Second}},
+	{"spike-1024", "the same, with limits.initial_concurrency at 1,024",
+		deployed(expectedSpike), Params{Count: 2000, Latency: time.Second}},
 }
 
 func namesOf(list []scenario) (names []string) {
@@ -87,7 +115,7 @@ func namesOf(list []scenario) (names []string) {
 
 // deployed adapts a scenario that needs one deployment of the measured binary.
 func deployed(measure func(context.Context, *rig)) func(context.Context, *trial) error {
-	return func(ctx context.Context, t *trial) error { return t.deploy(ctx, t.env.Binary, measure) }
+	return func(ctx context.Context, t *trial) error { return t.deploy(ctx, measure) }
 }
 
 func tenantName(i int) string { return "tenant-" + strconv.Itoa(i) }
@@ -103,7 +131,7 @@ func (r *rig) steady(ctx context.Context, tenant string, duration time.Duration)
 // on an otherwise idle server.
 func (r *rig) alone(ctx context.Context, origin string) float64 {
 	r.subscribe(ctx, healthyTenant, origin)
-	p50 := r.steady(ctx, healthyTenant, min(r.Params.Duration, 2*time.Second)).percentile(50)
+	p50 := r.steady(ctx, healthyTenant, min(r.Params.Duration, cmp.Or(r.env.Suite.alone, 2*time.Second))).percentile(50)
 	r.record("alone_p50_ms", p50, noTarget)
 	return p50
 }
@@ -152,13 +180,14 @@ func (c isolation) run(ctx context.Context, r *rig) {
 		return http.StatusNoContent
 	}
 	healthyOrigin := r.listen(receive)
-	for i := range p.Tenants {
-		origin := healthyOrigin
+	origins := make([]string, p.Tenants)
+	for i := range origins {
+		origins[i] = healthyOrigin
 		if !c.sharedOrigin {
-			origin = r.listen(receive)
+			origins[i] = r.listen(receive)
 		}
-		r.subscribe(ctx, tenantName(i), origin)
 	}
+	r.subscribeAll(ctx, tenantName, origins)
 	alone := r.alone(ctx, healthyOrigin)
 	var others *stream
 	var publishing time.Duration

@@ -31,10 +31,12 @@ func (r *rig) saturate(ctx context.Context, tenant func(int) string, w Workload)
 // fleet puts full load on many tenants, each with its own origin, starting
 // without connections. Response times range from 0.5 to 1.5 times the latency.
 func fleet(ctx context.Context, r *rig) {
-	for i := range r.Params.Tenants {
+	origins := make([]string, r.Params.Tenants)
+	for i := range origins {
 		latency := time.Duration(float64(r.Params.Latency) * (0.5 + spread(i)))
-		r.subscribe(ctx, tenantName(i), r.listen(respondAfter(latency)))
+		origins[i] = r.listen(respondAfter(latency))
 	}
+	r.subscribeAll(ctx, tenantName, origins)
 	r.recordThroughput(r.saturate(ctx, zipf(r.Params.Tenants), Workload{}))
 	r.record("connections", float64(r.connections.Load()), noTarget)
 }
@@ -81,60 +83,16 @@ func zipf(tenants int) func(int) string {
 	}
 }
 
-// burst puts full load on one instant receiver. Rounds alternate between the
-// baseline and the measured binary, and each figure is the median of its rounds.
-func burst(ctx context.Context, t *trial) error {
-	const roundCount = 3
-	var measured, baseline rounds
-	for range roundCount {
-		if t.env.Baseline != "" {
-			if err := t.deploy(ctx, t.env.Baseline, baseline.run); err != nil {
-				return err
-			}
-		}
-		if err := t.deploy(ctx, t.env.Binary, measured.run); err != nil {
-			return err
-		}
-	}
-	m := measured.summary()
-	t.record("accepted_per_s", m.accepted, noTarget)
-	t.record("delivered_per_s", m.delivered, atLeast(0.95*m.accepted))
-	t.record("p50_ms", m.p50, noTarget)
-	t.record("p99_ms", m.p99, atMost(250))
-	t.record("missing", float64(m.missing), atMost(0))
-	t.record("cpu_us_per_event", m.cpu, noTarget)
-	if len(baseline) > 0 {
-		b := baseline.summary()
-		t.record("baseline_delivered_per_s", b.delivered, noTarget)
-		t.record("baseline_cpu_us_per_event", b.cpu, noTarget)
-		// This is a goal against the default baseline, and the server misses it. Its CPU profile is flat:
-		// the largest cost that could be removed, net/http's handling of publish requests, is 10% to 15%.
-		t.record("cpu_ratio", m.cpu/b.cpu, atMost(0.8))
-	}
-	return nil
-}
-
-// rounds collects the burst rounds of one binary.
-type rounds []throughput
-
-func (rs *rounds) run(ctx context.Context, r *rig) {
+// burst puts full load on one instant receiver, after a warm-up.
+func burst(ctx context.Context, r *rig) {
 	const warmUpEvents = 500
 	r.subscribe(ctx, "burst", r.listen(respondAfter(r.Params.Latency)))
 	r.publish(ctx, load{tenant: only("burst"), count: warmUpEvents}).drain(ctx, drainTimeout)
-	*rs = append(*rs, r.saturate(ctx, only("burst"), Workload{}))
-}
-
-// summary returns the median of each figure and the sum of missing events.
-func (rs *rounds) summary() throughput {
-	var accepted, delivered, p50, p99, cpu []float64
-	var missing int
-	for _, t := range *rs {
-		accepted, delivered = append(accepted, t.accepted), append(delivered, t.delivered)
-		p50, p99, cpu = append(p50, t.p50), append(p99, t.p99), append(cpu, t.cpu)
-		missing += t.missing
-	}
-	return throughput{
-		accepted: percentile(accepted, 50), delivered: percentile(delivered, 50),
-		p50: percentile(p50, 50), p99: percentile(p99, 50), cpu: percentile(cpu, 50), missing: missing,
-	}
+	t := r.saturate(ctx, only("burst"), Workload{})
+	r.record("accepted_per_s", t.accepted, noTarget)
+	r.record("delivered_per_s", t.delivered, atLeast(0.95*t.accepted))
+	r.record("p50_ms", t.p50, noTarget)
+	r.record("p99_ms", t.p99, atMost(250))
+	r.record("missing", float64(t.missing), atMost(0))
+	r.record("cpu_us_per_event", t.cpu, noTarget)
 }

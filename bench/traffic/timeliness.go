@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -124,13 +123,7 @@ func spike(ctx context.Context, r *rig) {
 func expectedSpike(ctx context.Context, r *rig) {
 	in := client.WebhookInput{TenantID: singleTenant, URL: r.listen(respondAfter(r.Params.Latency)) + "/" + singleTenant,
 		Limits: &client.Limits{InitialConcurrency: 1024}}
-	c, err := client.New("http://"+r.nodes[0].addr, r.adminKey)
-	if err == nil {
-		_, err = c.CreateWebhook(ctx, in)
-	}
-	if err != nil {
-		r.fail(fmt.Errorf("create endpoint: %w", err))
-	}
+	r.createEndpoint(ctx, in)
 	publishSpike(ctx, r, 3*time.Second)
 }
 

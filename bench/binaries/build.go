@@ -1,4 +1,4 @@
-package paired
+package binaries
 
 import (
 	"bytes"
@@ -6,56 +6,41 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/surehook/surehook/bench/traffic"
 )
 
 const (
 	mainPackage  = "./cmd/surehook"
 	floorPackage = "./bench/floor"
-	cachePath    = "bin/paired"
+	cachePath    = "bin/bench-builds"
 )
 
-// buildEnv replaces the caller's settings for both builds. With these flags, a
+// buildEnv replaces the caller's settings for all builds. With these flags, a
 // binary does not depend on the directory or the git state of its source.
 var buildEnv = []string{"GOFLAGS=-trimpath -buildvcs=false", "CGO_ENABLED=0", "GOWORK=off", "GOTOOLCHAIN=local"}
 
 // codegenVariables are the inherited Go settings that change a binary.
 var codegenVariables = []string{"GOOS", "GOARCH", "GOAMD64", "GOARM64", "GOEXPERIMENT", "GOFIPS140"}
 
-// builder compiles the working tree and commits with the same toolchain and flags.
-type builder struct {
-	root      string // of the repository
-	scratch   string // the caller removes it
-	goCommand string
-	goVersion string
-	settings  string // a digest of everything besides the source and the Go version that changes a binary
-	progress  io.Writer
-}
-
-// newBuilder returns a builder for the checkout that holds the current directory.
-func newBuilder(ctx context.Context, progress io.Writer) (*builder, error) {
-	root, err := output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel")
-	if err != nil {
-		return nil, fmt.Errorf("this benchmark needs a git checkout: %w", err)
+// findCheckout selects the checkout that holds the current directory. Only builds call it,
+// so an existing binary can be measured without git.
+func (b *Builder) findCheckout(ctx context.Context) (err error) {
+	if b.root != "" {
+		return nil
 	}
-	b := &builder{root: root, progress: progress}
-	if err := b.configure(ctx); err != nil {
-		return nil, err
+	if b.root, err = output(ctx, ".", nil, "git", "rev-parse", "--show-toplevel"); err != nil {
+		return fmt.Errorf("this benchmark needs a git checkout: %w", err)
 	}
-	b.scratch, err = os.MkdirTemp("", "surehook-paired-")
-	return b, err
+	return b.configure(ctx)
 }
 
 // configure selects the working tree's toolchain.
-func (b *builder) configure(ctx context.Context) error {
+func (b *Builder) configure(ctx context.Context) error {
 	out, err := output(ctx, b.root, nil, "go", slices.Concat([]string{"env", "GOROOT", "GOVERSION"}, codegenVariables)...)
 	if err != nil {
 		return err
@@ -69,31 +54,22 @@ func (b *builder) configure(ctx context.Context) error {
 	return nil
 }
 
-// workingTree builds the files as they are, committed or not. The output path
-// stays the same, so Go links nothing if the source has not changed.
-func (b *builder) workingTree(ctx context.Context) (string, error) {
-	binary := b.cached("working-tree")
-	fmt.Fprintln(b.progress, "building the working tree (the first build takes several minutes)")
-	if err := b.compile(ctx, b.root, mainPackage, binary); err != nil {
-		return "", fmt.Errorf("build the working tree: %w", err)
+// checkedOut builds a package from the files as they are, committed or not. The output
+// path stays the same, so Go links nothing if the source has not changed.
+func (b *Builder) checkedOut(ctx context.Context, name, pkg string) (Binary, error) {
+	if err := b.findCheckout(ctx); err != nil {
+		return Binary{}, err
 	}
-	return binary, nil
-}
-
-// reference returns the build that the working tree is compared with.
-func (b *builder) reference(ctx context.Context, hash string) (string, error) {
-	if hash != floorName {
-		return b.commit(ctx, hash)
+	binary := b.cached(filepath.Base(pkg))
+	fmt.Fprintf(b.progress, "building %s\n", pkg)
+	if err := b.compile(ctx, b.root, pkg, binary); err != nil {
+		return Binary{}, fmt.Errorf("build %s: %w", pkg, err)
 	}
-	binary := b.cached(floorName)
-	if err := b.compile(ctx, b.root, floorPackage, binary); err != nil {
-		return "", fmt.Errorf("build the floor: %w", err)
-	}
-	return binary, nil
+	return b.install(name, binary)
 }
 
 // commit returns the cached build of a commit, and builds it if there is none.
-func (b *builder) commit(ctx context.Context, hash string) (string, error) {
+func (b *Builder) commit(ctx context.Context, hash string) (string, error) {
 	binary := b.cached(hash)
 	_, err := os.Stat(binary)
 	if err == nil {
@@ -104,7 +80,7 @@ func (b *builder) commit(ctx context.Context, hash string) (string, error) {
 		return "", err
 	}
 	fmt.Fprintf(b.progress, "building %.7s\n", hash)
-	source, err := traffic.ExportRevision(ctx, b.root, hash, b.scratch)
+	source, err := b.export(ctx, hash)
 	if err != nil {
 		return "", err
 	}
@@ -117,11 +93,23 @@ func (b *builder) commit(ctx context.Context, hash string) (string, error) {
 	return binary, os.Rename(partial, binary)
 }
 
-func (b *builder) cached(name string) string {
+// export writes the files of a commit to a new directory, and returns that directory.
+func (b *Builder) export(ctx context.Context, hash string) (string, error) {
+	archive := filepath.Join(b.scratch, hash+".tar")
+	if _, err := output(ctx, b.root, nil, "git", "archive", "--prefix="+hash+"/", "-o", archive, hash); err != nil {
+		return "", err
+	}
+	if _, err := output(ctx, b.scratch, nil, "tar", "-xf", archive); err != nil {
+		return "", err
+	}
+	return filepath.Join(b.scratch, hash), nil
+}
+
+func (b *Builder) cached(name string) string {
 	return filepath.Join(b.root, cachePath, name+"-"+b.goVersion+"-"+b.settings)
 }
 
-func (b *builder) compile(ctx context.Context, source, pkg, binary string) error {
+func (b *Builder) compile(ctx context.Context, source, pkg, binary string) error {
 	if err := os.MkdirAll(filepath.Dir(binary), 0o750); err != nil {
 		return err
 	}
@@ -130,18 +118,6 @@ func (b *builder) compile(ctx context.Context, source, pkg, binary string) error
 	// Some older commits have a default.pgo, which would apply to their side only.
 	_, err := output(ctx, source, env, b.goCommand, "build", "-pgo=off", "-o", binary, pkg)
 	return err
-}
-
-// resolveAgainst returns floorName, plainName, binaryName or the full hash of a commit.
-func resolveAgainst(ctx context.Context, root, against string) (string, error) {
-	switch {
-	case against == floorName, against == plainName:
-		return against, nil
-	case filepath.IsAbs(against), strings.HasPrefix(against, "."): // no revision starts this way
-		_, err := os.Stat(against)
-		return binaryName, err
-	}
-	return resolveCommit(ctx, root, against)
 }
 
 // resolveCommit returns the full hash of a revision.
@@ -158,23 +134,6 @@ func resolveCommit(ctx context.Context, root, revision string) (string, error) {
 		return "", fmt.Errorf("%q is not a commit in this shallow clone: run 'git fetch --unshallow'", revision)
 	}
 	return "", fmt.Errorf("%q is not a commit in this repository", revision)
-}
-
-// install copies a binary and returns its SHA-256 digest. Running copies keeps
-// a later build from replacing a binary between pairs, and puts both binaries
-// in the same state in the page cache.
-func install(from, to string) (digest [sha256.Size]byte, err error) {
-	content, err := os.ReadFile(from)
-	if err != nil {
-		return digest, err
-	}
-	file, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o700)
-	if err != nil {
-		return digest, err
-	}
-	_, err = file.Write(content)
-	// Without the sync, the kernel would write the copy to disk during a measurement.
-	return sha256.Sum256(content), errors.Join(err, file.Sync(), file.Close())
 }
 
 // output runs a program with additional environment variables and returns its standard output.

@@ -1,11 +1,12 @@
 //go:build unix
 
-package paired
+package binaries
 
 import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/surehook/surehook/internal/testkit"
@@ -16,6 +17,16 @@ const fakeGo = `#!/bin/sh
 echo "$GOFLAGS $CGO_ENABLED $2 $(cat source)" > "$4"
 [ "$(cat source)" != broken ]
 `
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil {
+		t.Fatalf("no error, want %q", want)
+	}
+	if !strings.Contains(err.Error(), want) {
+		t.Fatalf("error %q, want %q", err, want)
+	}
+}
 
 func writeFile(t *testing.T, path, content string) {
 	t.Helper()
@@ -55,9 +66,9 @@ func repository(t *testing.T, sources ...string) (root string, hashes []string) 
 	return root, hashes
 }
 
-func fakeBuilder(t *testing.T, root string) *builder {
+func fakeBuilder(t *testing.T, root string) *Builder {
 	t.Helper()
-	b := &builder{root: root, scratch: t.TempDir(), progress: io.Discard}
+	b := &Builder{root: root, scratch: t.TempDir(), progress: io.Discard}
 	if err := b.configure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -71,15 +82,18 @@ func TestBothSidesAreBuiltAlikeAndCommitsAreCached(t *testing.T) {
 	root, hashes := repository(t, "old")
 	writeFile(t, filepath.Join(root, "source"), "edited")
 	b := fakeBuilder(t, root)
-	r := runner{tree: build{binary: filepath.Join(b.scratch, "tree")}, commit: build{binary: filepath.Join(b.scratch, "commit")}}
-	identical, err := r.installBuilds(t.Context(), b, hashes[0])
+	tree, err := b.WorkingTree(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if identical {
-		t.Error("different binaries are reported as identical")
+	commit, err := b.Other(t.Context(), "HEAD")
+	if err != nil {
+		t.Fatal(err)
 	}
-	for binary, source := range map[string]string{r.tree.binary: "edited", r.commit.binary: "old"} {
+	if tree.Digest == commit.Digest {
+		t.Error("different binaries have the same digest")
+	}
+	for binary, source := range map[string]string{tree.Path: "edited", commit.Path: "old"} {
 		got, err := os.ReadFile(binary)
 		if err != nil {
 			t.Fatal(err)
