@@ -42,6 +42,10 @@ type claimer struct {
 	inQueue  [ClaimKinds]bool
 	running  *claim.Request // nil unless a claim is running
 	dueSince time.Time      // of the first attempts, when that claim began
+
+	// informed is set once the lane may know something that other nodes do not. Until then,
+	// it has only had the results of scans, which every node makes.
+	informed bool
 }
 
 // pending reports whether a claim is running or will start soon.
@@ -209,6 +213,10 @@ func (c *claimer) begin(turn ClaimTurn) bool {
 	if len(selections) == 0 || c.kindOf(selections) > turn.Kind {
 		return false
 	}
+	if c.leavesToHome() {
+		c.queue.clearDue()
+		return false
+	}
 	c.running = &claim.Request{Endpoint: c.policy.Key, Selections: selections, Crashes: crashPolicy(turn.Uptime), MayPostpone: true,
 		Ordered: c.policy.Ordered}
 	c.actions.Claim = c.running
@@ -222,6 +230,16 @@ func (c *claimer) begin(turn ClaimTurn) bool {
 		c.queue.batcher.claimBegan()
 	}
 	return true
+}
+
+// leavesToHome reports whether only the endpoint's home node should claim the rows that a scan
+// has found. After a restart, thousands of endpoints can have retries due. Every node would
+// otherwise spend enough of them to open its own breaker. The next scan finds any that remain.
+func (c *claimer) leavesToHome() bool {
+	if c.informed || c.policy.profile.FixedSchedule {
+		return false
+	}
+	return c.node.ClaimsCrowded() && c.gate.secondary(new(c.node.Lease()))
 }
 
 // finish queues the rows of a claim, and notes what it left in the store.

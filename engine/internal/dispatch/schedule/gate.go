@@ -188,14 +188,21 @@ func (g *gate) assignRole(lease *surehook.Lease) {
 		g.role = roleNone
 		return
 	}
-	sharing := senders(lease, g.policy.Key)
-	nodes := max(len(sharing), 1)
-	secondary := nodes > 1 && g.policy.defaults.Announces && home(sharing, g.policy.Key) != lease.Epoch
-	g.limiter.Configure(g.policy.limiterConfig(maximum, nodes, secondary))
+	nodes := max(len(senders(lease, g.policy.Key)), 1)
+	g.limiter.Configure(g.policy.limiterConfig(maximum, nodes, g.secondary(lease)))
 	g.role = roleSender
 	if g.standingBy(g.now) {
 		g.role = roleStandby
 	}
+}
+
+// secondary reports whether this node may leave the endpoint to another one, its home node.
+func (g *gate) secondary(lease *surehook.Lease) bool {
+	sharing := senders(lease, g.policy.Key)
+	if len(sharing) <= 1 || !g.policy.defaults.Announces {
+		return false
+	}
+	return home(sharing, g.policy.Key) != lease.Epoch
 }
 
 // announce tells the other nodes about due rows that only this node knows of, if this

@@ -63,6 +63,9 @@ func NewLane(node Node, policy *Policy, held bool) *Lane {
 func (l *Lane) Step(now time.Time, event Event) *Actions {
 	l.setNow(now)
 	l.actions.reset()
+	if informs(event) {
+		l.claimer.informed = true
+	}
 	switch e := event.(type) {
 	case Reserve:
 		l.actions.Reserved = l.reserve(e.Size)
@@ -129,6 +132,15 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.timer = time.Time{}
 	}
 	return &l.actions
+}
+
+// informs reports whether an event can tell a lane something that the other nodes' scans do not.
+func informs(event Event) bool {
+	switch event.(type) {
+	case Scanned, TimerFired, ClaimTurn, Sweep:
+		return false
+	}
+	return true
 }
 
 // advance does everything that the lane's state allows.
