@@ -159,6 +159,7 @@ func (c *claimTx) run(ctx context.Context) error {
 		}
 	}
 	c.queueNext(last)
+	c.queueEvents(last)
 	c.committing = true
 	return c.tx.last(ctx, last)
 }
@@ -200,6 +201,7 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 	s, r := c.s, c.request
 	sent := time.Now()
 	b := &pgx.Batch{}
+	b.Queue(genericPlans)
 	c.queueLease(b)
 	b.Queue(s.q(excludeAll), []int64{r.Endpoint}, s.opt.Schema+claimsOf).Exec(func(tag pgconn.CommandTag) error {
 		c.exclusive = tag.RowsAffected() > 0
@@ -332,34 +334,49 @@ func choose(rows []candidate, maxBytes, isolateFrom int) (take []candidate, cras
 	return take, crashed, suspect
 }
 
-// queueTake adds the statements that make the rows this node's and read their
-// events. The result is complete when the batch has run.
+// queueTake adds the statement that makes the rows this node's. The result lacks their events; see queueEvents.
 func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []surehook.Claimed {
 	if len(rows) == 0 {
 		return nil
 	}
 	keys := make([]int64, len(rows))
 	out := make([]surehook.Claimed, len(rows))
-	place := make(map[int64]int, len(rows))
 	for i, d := range rows {
 		keys[i] = d.EventKey
 		out[i].Delivery = d.Delivery
 		out[i].Follows = d.follows
-		place[d.EventKey] = i
 	}
 	b.Queue(c.s.q(claimTake), c.epoch, c.request.Endpoint, keys, c.now) // a follower may have been parked
-	intact := c.queueCorrupt(b, keys, func(e *surehook.Event) { out[place[e.Key]].Event = e })
+	return out
+}
+
+// queueEvents adds the statements that read the events of all rows taken. They are the claim's last
+// statements, because they turn generic plans off. The rows are complete when the batch has run.
+func (c *claimTx) queueEvents(b *pgx.Batch) {
+	var keys []int64
+	taken := make(map[int64]*surehook.Claimed)
+	for i := range c.parts {
+		rows := c.parts[i].result.Rows
+		for j := range rows {
+			keys = append(keys, rows[j].Delivery.EventKey)
+			taken[rows[j].Delivery.EventKey] = &rows[j]
+		}
+	}
+	if len(keys) == 0 {
+		return
+	}
+	b.Queue(customPlans)
+	intact := c.queueCorrupt(b, keys, func(e *surehook.Event) { taken[e.Key].Event = e })
 	b.Queue(c.s.q(claimEvents), intact).Query(func(rows pgx.Rows) error {
 		events, err := pgx.CollectRows(rows, scanEventData)
 		for _, e := range events {
-			out[place[e.Key]].Event = e
+			taken[e.Key].Event = e
 		}
-		for i := range out {
-			if out[i].Event == nil { // its partition is gone: the attempt says so
-				out[i].Event = &surehook.Event{Key: keys[i], Erased: true}
+		for key, claimed := range taken {
+			if claimed.Event == nil { // its partition is gone: the attempt says so
+				claimed.Event = &surehook.Event{Key: key, Erased: true}
 			}
 		}
 		return err
 	})
-	return out
 }

@@ -31,6 +31,8 @@ const (
 
 	// genericPlans saves planning a statement for each call.
 	genericPlans = `SELECT set_config('plan_cache_mode', 'force_generic_plan', true)`
+	// customPlans is for statements that read events by key. A generic plan would lock every day's partition.
+	customPlans = `SELECT set_config('plan_cache_mode', 'force_custom_plan', true)`
 
 	// pendingKey joins a pending row p to a list x.
 	pendingKey = `p.event_key = ANY(ARRAY[x.event_key]) AND p.endpoint_key = x.endpoint_key`
