@@ -68,6 +68,8 @@ type appendBatch struct {
 	epoch  int64       // of the node when the transaction began
 	plain  bool        // a key that is taken fails the transaction
 	owners [][2]string // tenant and owner of the events that get a sequence, sorted
+
+	refused bool // a direct append has stored nothing, usually because the configuration has changed
 }
 
 // alone reports whether the batch is one job that is expected to meet a lock.
@@ -256,17 +258,26 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 	if err != nil {
 		return err
 	}
-	if err := take(ctx, tx, epoch, b, b.byID); err != nil {
+	keys := &pgx.Batch{}
+	keys.Queue(genericPlans)
+	take(keys, epoch, b, b.byID)
+	var changes *configChanges
+	if b.mayBeOutdated(s.append.config.Load()) {
+		changes = s.queueChanges(keys, b)
+	}
+	if err := tx.SendBatch(ctx, keys).Close(); err != nil {
 		return err
 	}
 	s.append.config.Store(b.config)
-	if err := s.checkConfig(ctx, tx, b); err != nil {
+	if err := s.checkConfig(ctx, tx, b, changes); err != nil {
 		return err
 	}
 	if foreign, err := s.foreign(ctx, tx, b); err != nil {
 		return err
 	} else if len(foreign) > 0 {
-		if err := s.takeKeys(ctx, tx, epoch, b, foreign); err != nil {
+		aliases := &pgx.Batch{}
+		s.takeKeys(aliases, epoch, b, foreign)
+		if err := tx.SendBatch(ctx, aliases).Close(); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -13,10 +14,10 @@ import (
 
 // recentChangesSQL reads up to $2 changes of each kind after version $1, from columns
 // that every release maintains. A suspension has no version, so each suspended partner
-// among $3 counts as changed at the current version, $4.
+// among $3 counts as changed at the current version.
 const recentChangesSQL = `(SELECT changed, key, tenant, partner FROM surehook.endpoints WHERE changed > $1 ORDER BY changed LIMIT $2)
 	UNION ALL (SELECT changed, 0, tenant, '' FROM surehook.partner_changes WHERE changed > $1 ORDER BY changed LIMIT $2)
-	UNION ALL SELECT $4::bigint, 0, '', id FROM surehook.partners WHERE id = ANY($3) AND suspended`
+	UNION ALL SELECT (SELECT value FROM surehook.counters WHERE name = 'config'), 0, '', id FROM surehook.partners WHERE id = ANY($3) AND suspended`
 
 // errOutdated rolls back a transaction that took event IDs for a refused job.
 var errOutdated = errors.New("a job was matched with an outdated configuration")
@@ -54,19 +55,23 @@ func (b *appendBatch) refuseOtherGenerations(current int64) {
 // checks each job once: a later change is concurrent with the job's call of Append.
 // Enabling an endpoint is the exception: it refuses a job in the endpoint's scope at
 // any time, whatever check the job asks for. checkConfig returns errOutdated if it refuses a job.
-func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
-	changes, enabled, err := s.readChanges(ctx, tx, b)
-	if err != nil {
-		return err
+//
+// changes is nil unless they were read together with the batch's IDs.
+func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch, changes *configChanges) error {
+	if changes == nil {
+		var err error
+		if changes, err = s.readChanges(ctx, tx, b); err != nil {
+			return err
+		}
 	}
 	var refused error
 	for _, j := range b.jobs {
 		if j.changed {
 			continue
 		}
-		outdated := !j.checked && j.outdated(b.config, changes)
+		outdated := !j.checked && j.outdated(b.config, changes.recent)
 		j.checked = true
-		if outdated || j.skips(b.config, enabled) {
+		if outdated || j.skips(b.config, changes.enabled) {
 			j.changed = true
 			refused = errOutdated
 		}
@@ -74,25 +79,42 @@ func (s *Store) checkConfig(ctx context.Context, tx pgx.Tx, b *appendBatch) erro
 	return refused
 }
 
-// readChanges returns the changes and the enabled endpoints that checkConfig needs, in at most one round trip.
-func (s *Store) readChanges(ctx context.Context, tx pgx.Tx, b *appendBatch) (changes, enabled []configcheck.Change, err error) {
-	oldest, oldestScoped := b.oldestVersions()
-	if oldest == b.config {
-		return nil, nil, nil
+// configChanges is what checkConfig needs to know about the time since the jobs' versions.
+type configChanges struct{ recent, enabled []configcheck.Change }
+
+// mayBeOutdated reports whether checkConfig will probably need the changes, given the last version
+// that a transaction saw. Reading them together with the IDs then saves a round trip.
+func (b *appendBatch) mayBeOutdated(seen int64) bool {
+	oldest, _ := b.oldestVersions()
+	return b.refused || oldest < seen
+}
+
+// readChanges makes no query if all jobs have the current version.
+func (s *Store) readChanges(ctx context.Context, tx pgx.Tx, b *appendBatch) (*configChanges, error) {
+	if oldest, _ := b.oldestVersions(); oldest >= b.config {
+		return &configChanges{}, nil
 	}
+	batch := &pgx.Batch{}
+	changes := s.queueChanges(batch, b)
+	return changes, tx.SendBatch(ctx, batch).Close()
+}
+
+// queueChanges adds the statements that read the changes. They must follow the one that takes
+// the IDs, so that they see at least its version. The result is complete when the batch has run.
+func (s *Store) queueChanges(batch *pgx.Batch, b *appendBatch) *configChanges {
 	into := func(list *[]configcheck.Change) func(pgx.Rows) error {
 		return func(rows pgx.Rows) (err error) {
 			*list, err = pgx.CollectRows(rows, pgx.RowToStructByPos[configcheck.Change])
 			return err
 		}
 	}
-	batch := &pgx.Batch{}
-	if oldestScoped < b.config {
-		batch.Queue(s.q(recentChangesSQL), oldestScoped, configcheck.MaxChanges, b.partners(), b.config).Query(into(&changes))
+	changes := &configChanges{}
+	oldest, oldestScoped := b.oldestVersions()
+	if oldestScoped != noVersion {
+		batch.Queue(s.q(recentChangesSQL), oldestScoped, configcheck.MaxChanges, b.partners()).Query(into(&changes.recent))
 	}
-	batch.Queue(s.q(enabledSinceSQL), oldest, configcheck.MaxChanges).Query(into(&enabled))
-	err = tx.SendBatch(ctx, batch).Close()
-	return changes, enabled, err
+	batch.Queue(s.q(enabledSinceSQL), oldest, configcheck.MaxChanges).Query(into(&changes.enabled))
+	return changes
 }
 
 func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {
@@ -114,10 +136,13 @@ func (j *appendJob) skips(config int64, enabled []configcheck.Change) bool {
 	return j.version < config && configcheck.Affects(enabled, j.version, j.items)
 }
 
+// noVersion is the oldest version among no jobs.
+const noVersion = math.MaxInt64
+
 // oldestVersions returns the versions after which checkConfig needs the enabled endpoints and the other changes.
 func (b *appendBatch) oldestVersions() (oldest, oldestScoped int64) {
-	oldest = b.config
-	oldestScoped = b.config
+	oldest = noVersion
+	oldestScoped = noVersion
 	for _, j := range b.jobs {
 		if j.changed {
 			continue

@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// The round trips are the direct append that stores nothing, the IDs, the changes, and the rows.
-func TestAnAppendAfterAnotherTenantsChangeTakesFourRoundTrips(t *testing.T) {
+// The round trips are the direct append that stores nothing, the IDs with the changes, and the rows.
+func TestAnAppendAfterAnotherTenantsChangeTakesThreeRoundTrips(t *testing.T) {
 	node := reopenable(t, migrated(t), Options{})()
 	s, roundTrips := countRoundTrips(t, node)
 	var version int64
@@ -31,7 +31,7 @@ func TestAnAppendAfterAnotherTenantsChangeTakesFourRoundTrips(t *testing.T) {
 		_, version, err = node.Changes(t.Context(), version)
 		must(t, err)
 	}
-	if last != 4 {
+	if last != 3 {
 		t.Errorf("the append took %d round trips", last)
 	}
 }

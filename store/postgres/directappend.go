@@ -165,6 +165,7 @@ func (s *Store) appendDirect(ctx context.Context, tx *terseTx, b *appendBatch, c
 		return err
 	}
 	if result.ms == 0 {
+		b.refused = true
 		return errOutdated
 	}
 	b.take(b.byID, result.ms, version, result.me, func(int64) bool { return true })

@@ -8,12 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// takeKeys takes the ids of the events at some places of a batch.
-type takeKeys func(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, places []int) error
+// takeKeys adds to keys the statement that takes the IDs of the events at some places of a batch.
+type takeKeys func(keys *pgx.Batch, epoch int64, b *appendBatch, places []int)
 
 // takeKeys leaves out the ids that were there.
-func (s *Store) takeKeys(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, places []int) error {
-	keys := &pgx.Batch{}
+func (s *Store) takeKeys(keys *pgx.Batch, epoch int64, b *appendBatch, places []int) {
 	keys.Queue(s.q(keysSQL), b.keyArgs(epoch, places)...).QueryRow(func(row pgx.Row) error {
 		var ms, config int64
 		var me *int64
@@ -28,12 +27,10 @@ func (s *Store) takeKeys(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		b.take(places, ms, config, me, func(low int64) bool { return fresh[low] })
 		return nil
 	})
-	return tx.SendBatch(ctx, keys).Close()
 }
 
 // takePlainKeys takes them all or fails, at half the price.
-func (s *Store) takePlainKeys(ctx context.Context, tx *terseTx, epoch int64, b *appendBatch, places []int) error {
-	keys := &pgx.Batch{}
+func (s *Store) takePlainKeys(keys *pgx.Batch, epoch int64, b *appendBatch, places []int) {
 	keys.Queue(s.q(plainKeysSQL), b.keyArgs(epoch, places)...).QueryRow(func(row pgx.Row) error {
 		var ms, config, aliases int64
 		var me *int64
@@ -48,7 +45,6 @@ func (s *Store) takePlainKeys(ctx context.Context, tx *terseTx, epoch int64, b *
 		b.take(places, ms, config, me, func(int64) bool { return true })
 		return nil
 	})
-	return tx.SendBatch(ctx, keys).Close()
 }
 
 // errNotPlain tells of a batch of which not every id can be taken.
