@@ -43,9 +43,11 @@ const (
 
 	// beginRead has a server-side timeout because the server keeps running a query
 	// whose caller is gone. A generic plan assumes a large tenant, and would read all
-	// events to find those of a small one.
+	// events to find those of a small one. Parallel workers would let a few counts take
+	// all cores of a small server, and delay appends.
 	beginRead = beginSnapshot + `; ` + overrides + `, set_config('statement_timeout', '5s', true), set_config('lock_timeout', '4500ms', true), ` + supervised + `,
-		set_config('idle_in_transaction_session_timeout', '10s', true), set_config('plan_cache_mode', 'force_custom_plan', true)`
+		set_config('idle_in_transaction_session_timeout', '10s', true), set_config('plan_cache_mode', 'force_custom_plan', true),
+		set_config('max_parallel_workers_per_gather', '0', true)`
 
 	// beginEach begins a snapshot without a time limit.
 	beginEach = beginSnapshot + `; ` + noLimits
