@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/internal/row"
@@ -70,6 +71,20 @@ func TestHotStatementsDoNotDependOnStatistics(t *testing.T) {
 	exec(t, dsn, `ANALYZE`)
 	w.shrinkTables()
 	w.measure("statistics of huge tables")
+}
+
+// While the statistics say that no endpoint is failing, that index seems cheaper than the index of
+// scopes. During an outage, creating an endpoint would then read all failing ones.
+func TestTheEndpointLimitCannotUseTheIndexOfBrokenEndpoints(t *testing.T) {
+	s := reopenable(t, migrated(t), Options{})()
+	testkit.WaitFor(t, time.Minute, "the online indexes", func() bool { return s.buildIndexes(t.Context(), onlineIndexes) == nil })
+	for condition, want := range map[string]bool{`e.enabled = false`: true, storage.UncountedSQL: false} {
+		plan, err := listByIndex(t.Context(), s, pgx.RowTo[string], `EXPLAIN SELECT id FROM surehook.endpoints e WHERE `+condition)
+		must(t, err)
+		if uses := strings.Contains(plan[0], "endpoints_broken"); uses != want {
+			t.Errorf("%s: using the index is %t, want %t: %q", condition, uses, want, plan)
+		}
+	}
 }
 
 // hotPath runs every statement of append, claim, record, pull and retention on a few rows.

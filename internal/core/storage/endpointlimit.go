@@ -16,7 +16,8 @@ type EndpointLimit func(e *surehook.Endpoint) int
 func NoEndpointLimit(*surehook.Endpoint) int { return 0 }
 
 // UncountedSQL is the negation of CountsTowardLimit, for a row e of endpoints without a sentinel.
-const UncountedSQL = `(e.enabled = false AND e.disabled_reason = '` + surehook.ReasonGone + `' AND e.profile <> 'pylota')`
+// The cast keeps PostgreSQL from reading a scope through the index of all disabled and failing endpoints.
+const UncountedSQL = `(CAST(e.enabled AS integer) = 0 AND e.disabled_reason = '` + surehook.ReasonGone + `' AND e.profile <> 'pylota')`
 
 // CountsTowardLimit is false for an endpoint whose receiver has unsubscribed with a 410.
 // The contract of the pylota profile counts those too, and so does the limit of sentinels.
