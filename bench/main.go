@@ -13,6 +13,8 @@ import (
 	"os/signal"
 	"runtime/debug"
 	"syscall"
+
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 const (
@@ -26,6 +28,7 @@ const (
 
 func main() {
 	debug.SetGCPercent(gcPercent)
+	traffic.ExitIfBystander()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	code := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()

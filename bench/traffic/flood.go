@@ -10,7 +10,7 @@ import (
 func flood(ctx context.Context, r *rig) {
 	const floodingTenant = "flooding"
 	r.subscribe(ctx, floodingTenant, r.listen(respondAfter(r.Params.Latency)))
-	r.alone(ctx, r.listen(respondAfter(0)))
+	r.alone(ctx, r.listenApart(ctx))
 	var flooding *stream
 	var wg sync.WaitGroup
 	wg.Go(func() {

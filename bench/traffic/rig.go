@@ -40,6 +40,7 @@ type rig struct {
 	nodes       []*node
 	outbox      []*pgx.Conn  // if there are any, publishers use them instead of REST
 	table       *appDatabase // whose outbox table the nodes drain; may be nil
+	bystander   *bystander   // see listenApart; may be nil
 	receivers   []*http.Server
 	ledger      ledger
 	connections atomic.Int64 // accepted by all receivers
@@ -122,6 +123,9 @@ func (r *rig) stopNodes() {
 func (r *rig) close() {
 	for _, n := range r.nodes {
 		n.kill()
+	}
+	if r.bystander != nil {
+		r.bystander.kill()
 	}
 	for _, s := range r.receivers {
 		s.Close()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"sync"
@@ -122,6 +123,13 @@ func tenantName(i int) string { return "tenant-" + strconv.Itoa(i) }
 
 // steady publishes a tenant's events at the scenario's rate and waits for them.
 func (r *rig) steady(ctx context.Context, tenant string, duration time.Duration) *stream {
+	if tenant == healthyTenant && r.bystander != nil {
+		s, err := r.bystander.steady(bystanderLoad{Rate: r.Params.Rate, Duration: duration})
+		if err != nil {
+			r.fail(fmt.Errorf("the healthy tenant: %w", err))
+		}
+		return s
+	}
 	s := r.publish(ctx, load{tenant: only(tenant), rate: r.Params.Rate, duration: duration})
 	s.drain(ctx, drainTimeout)
 	return s
@@ -179,7 +187,12 @@ func (c isolation) run(ctx context.Context, r *rig) {
 		}
 		return http.StatusNoContent
 	}
-	healthyOrigin := r.listen(receive)
+	var healthyOrigin string
+	if c.sharedOrigin {
+		healthyOrigin = r.listen(receive)
+	} else {
+		healthyOrigin = r.listenApart(ctx)
+	}
 	origins := make([]string, p.Tenants)
 	for i := range origins {
 		origins[i] = healthyOrigin

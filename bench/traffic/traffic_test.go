@@ -10,6 +10,26 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
+func TestMain(m *testing.M) {
+	ExitIfBystander()
+	m.Run()
+}
+
+func TestTheQuietTenantIsMeasuredInAnotherProcess(t *testing.T) {
+	testkit.Slow(t)
+	report, err := Run(t.Context(), Options{
+		Suite: Receivers, Scenarios: []string{"flood"}, Stores: storeSQLite, Runs: 1, Binary: testkit.Binary(t), HTTP2: true,
+		Override: Params{Duration: 100 * time.Millisecond},
+	}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A slow machine may leave events missing, but then it has measured them too.
+	if p50 := report.Results[0].metric("p50_ms").Value; !(p50 > 0) {
+		t.Errorf("the quiet tenant's median latency is %v, want a positive number", p50)
+	}
+}
+
 func TestSmoke(t *testing.T) {
 	testkit.Slow(t)
 	report, err := Run(t.Context(), Options{
