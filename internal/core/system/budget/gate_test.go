@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // Without a gate, a goroutine that yields runs a few times during the whole burst.
@@ -43,4 +45,22 @@ func TestGateIsFreeWhileAComputationRuns(t *testing.T) {
 	if len(gate) != 0 {
 		t.Errorf("%d places are taken", len(gate))
 	}
+}
+
+func TestNobodyPassesDuringAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate := NewGate(1)
+		start := time.Now() // a bubble starts at a whole second, and so with a pause
+		for _, step := range []struct{ arrives, passes time.Duration }{
+			{0, gatePause},
+			{gatePause + time.Microsecond, gatePause + time.Microsecond},
+			{gatePeriod + time.Microsecond, gatePeriod + gatePause},
+		} {
+			time.Sleep(time.Until(start.Add(step.arrives)))
+			gate.PassWithPauses()
+			if got := time.Since(start); got != step.passes {
+				t.Errorf("a caller that arrived at %v passed at %v, want %v", step.arrives, got, step.passes)
+			}
+		}
+	})
 }
