@@ -157,7 +157,7 @@ proof: test-deps ## the crash tests, and then all other tests, with full workloa
 	TEST_TIER=proof $(GO) test -vet=off -count=1 -timeout 120m -p 4 $(SLOWEST_IN_PROOF) $$($(GO) list ./... | grep -v '/e2e$$')
 
 # With the flags of the measured binary, the benchmark shares its compiled packages.
-bench: ## measure the README's figures, each beside the limit (about 8 minutes)
+bench: ## measure the README's figures, each beside the limit (about 9 minutes)
 	GOFLAGS=-trimpath $(GO) run ./bench headline
 
 fuzz: ## fuzz every parser, FUZZTIME (60s) each

@@ -42,7 +42,7 @@ var commands = []command{
 		summary: "the README's figures, each beside the limit (make bench)",
 		about: "Measures the README's figures, each beside the limit: a sender that stores nothing.\n" +
 			"It prints a Markdown table, and fails if an event is lost.",
-		takes:   "It takes about 8 minutes.",
+		takes:   "It takes about 9 minutes.",
 		example: "--store sqlite",
 		define:  defineHeadline,
 	},
@@ -71,7 +71,7 @@ var commands = []command{
 		name:    "aged",
 		summary: "a restart on a large, old store",
 		about:   "Measures a restart with 100,000 endpoints and a million pending retries, and a healthy tenant afterwards.",
-		takes:   "It takes about 6 minutes for each run on both stores.",
+		takes:   "It takes about 13 minutes.",
 		example: "--store cluster --runs 1 --against main",
 		define:  defineAged,
 	},

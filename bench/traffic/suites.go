@@ -20,7 +20,7 @@ type Suite struct {
 // The suites.
 var (
 	// Headline has the figures of the README. Three runs on two stores and the limit must take
-	// about eight minutes, which leaves 45 s of load for each. It shortens only the scenarios
+	// about nine minutes, which leaves 45 s of load for each. It shortens only the scenarios
 	// whose load is uniform: the others start with handshakes, whose share decides the p99.
 	Headline = Suite{headline: true, alone: 500 * time.Millisecond, scenarios: []scenario{
 		named("realistic").lasting(3 * time.Second),
