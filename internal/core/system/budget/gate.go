@@ -36,7 +36,7 @@ func (g Gate) Pass() {
 // polls. The pauses let it poll at once, and leave CPU time to a database on the same machine.
 func (g Gate) PassWithPauses() {
 	g <- struct{}{}
-	time.Sleep(pauseLeft(time.Now()))
+	time.Sleep(pauseLeft(time.Now())) //nolint:forbidigo // the pause is the purpose
 	runtime.Gosched()
 	<-g
 }

@@ -5,8 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Without a gate, a goroutine that yields runs a few times during the whole burst.
@@ -48,7 +49,7 @@ func TestGateIsFreeWhileAComputationRuns(t *testing.T) {
 }
 
 func TestNobodyPassesDuringAPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		gate := NewGate(1)
 		start := time.Now() // a bubble starts at a whole second, and so with a pause
 		for _, step := range []struct{ arrives, passes time.Duration }{
@@ -56,7 +57,7 @@ func TestNobodyPassesDuringAPause(t *testing.T) {
 			{gatePause + time.Microsecond, gatePause + time.Microsecond},
 			{gatePeriod + time.Microsecond, gatePeriod + gatePause},
 		} {
-			time.Sleep(time.Until(start.Add(step.arrives)))
+			time.Sleep(time.Until(start.Add(step.arrives))) //nolint:forbidigo // in the bubble it moves the clock
 			gate.PassWithPauses()
 			if got := time.Since(start); got != step.passes {
 				t.Errorf("a caller that arrived at %v passed at %v, want %v", step.arrives, got, step.passes)
