@@ -96,7 +96,8 @@ func (b *Builder) commit(ctx context.Context, hash string) (string, error) {
 // export writes the files of a commit to a new directory, and returns that directory.
 func (b *Builder) export(ctx context.Context, hash string) (string, error) {
 	archive := filepath.Join(b.scratch, hash+".tar")
-	if _, err := output(ctx, b.root, nil, "git", "archive", "--prefix="+hash+"/", "-o", archive, hash); err != nil {
+	// An archive of the commit itself would have its hash in the source, unlike a checkout.
+	if _, err := output(ctx, b.root, nil, "git", "archive", "--prefix="+hash+"/", "-o", archive, hash+"^{tree}"); err != nil {
 		return "", err
 	}
 	if _, err := output(ctx, b.scratch, nil, "tar", "-xf", archive); err != nil {

@@ -77,6 +77,25 @@ func fakeBuilder(t *testing.T, root string) *Builder {
 	return b
 }
 
+func TestAnUnchangedCheckoutBuildsTheSameBinaryAsItsCommit(t *testing.T) {
+	root, _ := repository(t, "$Format:%H$")
+	writeFile(t, filepath.Join(root, ".gitattributes"), "source export-subst\n")
+	git(t, root, "add", ".gitattributes")
+	git(t, root, "commit", "-m", "stamp archives")
+	b := fakeBuilder(t, root)
+	tree, err := b.WorkingTree(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit, err := b.Other(t.Context(), "HEAD")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if tree.Digest != commit.Digest {
+		t.Error("the binaries differ, want identical ones")
+	}
+}
+
 func TestBothSidesAreBuiltAlikeAndCommitsAreCached(t *testing.T) {
 	t.Setenv("GOFLAGS", "-race")
 	root, hashes := repository(t, "old")
