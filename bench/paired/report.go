@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -43,12 +42,10 @@ type Comparison struct {
 // Metric summarizes one figure over the pairs. Ratios are taken within each
 // pair, so Ratio need not equal Tree divided by Commit.
 type Metric struct {
-	Name   string        `json:"name"`
-	Tree   traffic.Value `json:"tree"`   // median
-	Commit traffic.Value `json:"commit"` // median
-	Ratio  traffic.Value `json:"ratio"`  // median
-	Min    traffic.Value `json:"ratio_min"`
-	Max    traffic.Value `json:"ratio_max"`
+	Name   string         `json:"name"`
+	Tree   traffic.Figure `json:"tree"`
+	Commit traffic.Figure `json:"commit"`
+	Ratio  traffic.Figure `json:"ratio"`
 }
 
 // PairResult holds the two samples of a pair.
@@ -162,11 +159,9 @@ func (c *Comparison) addMetric(name string, figure func(Sample) traffic.Value) {
 	}
 	c.Metrics = append(c.Metrics, Metric{
 		Name:   name,
-		Tree:   traffic.Median(tree),
-		Commit: traffic.Median(commit),
-		Ratio:  traffic.Median(ratios),
-		Min:    slices.Min(ratios),
-		Max:    slices.Max(ratios),
+		Tree:   traffic.NewFigure(tree),
+		Commit: traffic.NewFigure(commit),
+		Ratio:  traffic.NewFigure(ratios),
 	})
 }
 
@@ -176,13 +171,14 @@ func (r Report) Empty() bool { return len(r.Comparisons) == 0 }
 // WriteTable prints one line per metric, followed by the warnings.
 func (r Report) WriteTable(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "STORE\tRATE\tMETRIC\tWORKING TREE\t%s\tRATIO (RANGE)\n", r.Commit)
+	fmt.Fprintf(w, "STORE\tRATE\tMETRIC\tWORKING TREE\t%s\tRATIO\n", r.Commit)
 	for _, c := range r.Comparisons {
 		for _, m := range c.Metrics {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", c.Store, c.rateLabel(), m.Name, m.Tree, m.Commit, m.ratioLabel())
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", c.Store, c.rateLabel(), m.Name,
+				m.Tree.Format(traffic.Value.String), m.Commit.Format(traffic.Value.String), m.Ratio.Format(formatRatio))
 		}
 	}
-	fmt.Fprintf(w, "\nMedians of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse, except in delivered_per_s.\n",
+	fmt.Fprintf(w, "\nMedians and ranges of pairs of %g s (%s, %d cores). A ratio above 1 means that the working tree is worse, except in delivered_per_s.\n",
 		r.Seconds, r.GoVersion, r.Cores)
 	if r.Workload.Backlog > 0 {
 		fmt.Fprintf(w, "The figures are per delivery from a backlog of %d events, and exclude publishing.\n", r.Workload.Backlog)
@@ -216,9 +212,10 @@ func (c *Comparison) rateLabel() string {
 	return fmt.Sprintf("%d/s", c.Rate)
 }
 
-func (m Metric) ratioLabel() string {
-	if math.IsNaN(float64(m.Ratio)) {
-		return "n/a"
+// formatRatio keeps three decimals, because paired ratios are precise to about 1%.
+func formatRatio(ratio traffic.Value) string {
+	if math.IsNaN(float64(ratio)) {
+		return ratio.String()
 	}
-	return fmt.Sprintf("%.3f (%.3f to %.3f)", float64(m.Ratio), float64(m.Min), float64(m.Max))
+	return fmt.Sprintf("%.3f", float64(ratio))
 }

@@ -16,9 +16,13 @@ func TestRatiosAreTakenWithinEachPair(t *testing.T) {
 		c.Pairs = append(c.Pairs, PairResult{Tree: Sample{CPU: cpu[0]}, Commit: Sample{CPU: cpu[1]}})
 	}
 	c.summarize(traffic.Workload{})
-	want := Metric{Name: "cpu_us_per_event", Tree: 400, Commit: 250, Ratio: 1.375, Min: 1, Max: 3}
-	if c.Metrics[0] != want {
-		t.Errorf("got %+v, want %+v", c.Metrics[0], want)
+	var table strings.Builder
+	if err := (Report{Comparisons: []Comparison{c}}).WriteTable(&table); err != nil {
+		t.Fatal(err)
+	}
+	const want = "cpu_us_per_event 400 (100 to 900) 250 (100 to 400) 1.375 (1.000 to 3.000)"
+	if text := strings.Join(strings.Fields(table.String()), " "); !strings.Contains(text, want) {
+		t.Errorf("want %q in:\n%s", want, &table)
 	}
 }
 
@@ -52,7 +56,7 @@ func TestReportNamesTheSideThatFellBehind(t *testing.T) {
 	}
 	text := strings.Join(strings.Fields(table.String()), " ")
 	for _, want := range []string{
-		"postgres 1000/s cpu_us_per_event 110 100 1.100 (1.100 to 1.100)",
+		"postgres 1000/s cpu_us_per_event 110 100 1.100 postgres",
 		"bytes_written_per_event 1 n/a n/a",
 		"WARNING: 0123456 did not keep 1000/s on postgres in 1 of 2 pairs",
 	} {

@@ -80,7 +80,7 @@ func (s publishedScenario) writeRows(rows *strings.Builder, results []Result) {
 	for _, figure := range s.figures {
 		cells := []string{label, figure.label}
 		for _, result := range results {
-			cells = append(cells, result.metric(figure.metric).format(withCommas))
+			cells = append(cells, result.metric(figure.metric).Format(withCommas))
 		}
 		rows.WriteString(markdownRow(cells))
 		label = ""

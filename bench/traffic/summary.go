@@ -20,12 +20,13 @@ type Range struct {
 	Max Value `json:"max"`
 }
 
-func newFigure(runs []Value) Figure {
-	return Figure{Value: Median(runs), Range: Range{Min: slices.Min(runs), Max: slices.Max(runs)}, Runs: runs}
+// NewFigure returns the median and range of at least one run.
+func NewFigure(runs []Value) Figure {
+	return Figure{Value: median(runs), Range: Range{Min: slices.Min(runs), Max: slices.Max(runs)}, Runs: runs}
 }
 
-// format returns the value, followed by the range if the runs differ.
-func (f Figure) format(number func(Value) string) string {
+// Format returns the value, followed by the range if the runs differ.
+func (f Figure) Format(number func(Value) string) string {
 	lowest := number(f.Range.Min)
 	highest := number(f.Range.Max)
 	if lowest == highest {
@@ -34,9 +35,9 @@ func (f Figure) format(number func(Value) string) string {
 	return fmt.Sprintf("%s (%s to %s)", number(f.Value), lowest, highest)
 }
 
-// Median averages the two middle values of an even count, so that it favors
+// median averages the two middle values of an even count, so that it favors
 // neither order of the runs. It returns NaN if any value is NaN.
-func Median(values []Value) Value {
+func median(values []Value) Value {
 	sorted := slices.Sorted(slices.Values(values))
 	if math.IsNaN(float64(sorted[0])) { // NaN sorts first
 		return sorted[0]
@@ -70,7 +71,7 @@ func combine(samples []Metric) Metric {
 	}
 	slices.SortFunc(samples, func(a, b Metric) int { return cmp.Compare(a.Value, b.Value) })
 	m := samples[len(samples)/2]
-	m.Figure = newFigure(values)
+	m.Figure = NewFigure(values)
 	if m.Target == atMost(0) {
 		m.Value = m.Range.Max
 	}
@@ -89,6 +90,6 @@ func (r *Result) compareWith(other Result) {
 			ratios[run] = m.Runs[run] / against.Runs[run]
 		}
 		m.Against = &against
-		m.Ratio = new(newFigure(ratios))
+		m.Ratio = new(NewFigure(ratios))
 	}
 }

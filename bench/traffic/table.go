@@ -40,9 +40,9 @@ func (r Report) writeMetrics(out io.Writer) error {
 }
 
 func (m Metric) cells() []string {
-	cells := []string{m.Name, m.format(Value.String)}
+	cells := []string{m.Name, m.Format(Value.String)}
 	if m.Against != nil {
-		cells = append(cells, m.Against.format(Value.String), m.Ratio.format(Value.String))
+		cells = append(cells, m.Against.Format(Value.String), m.Ratio.Format(Value.String))
 	}
 	if m.Target == noTarget {
 		return append(cells, "", "")
