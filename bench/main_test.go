@@ -69,6 +69,7 @@ func TestBadInputIsExplained(t *testing.T) {
 		"headline --against HEAD":           "not defined: -against",
 		"traffic fleet --runs 2 typo":       `unknown scenario "typo"`,
 		"traffic --store mysql":             `unknown store "mysql"`,
+		"traffic --store sqlite,sqlite":     "the store sqlite is named twice",
 		"traffic --store=":                  `unknown store ""`,
 		"traffic --runs 0":                  "--runs must be from 1 to 100",
 		"traffic --runs 101":                "--runs must be from 1 to 100",

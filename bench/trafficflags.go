@@ -77,7 +77,7 @@ func defineAged(fs *flag.FlagSet) job {
 func defineAbuse(fs *flag.FlagSet) job {
 	o := &traffic.Options{Suite: traffic.Abuse, Stores: "sqlite,postgres", Runs: 1}
 	defaults := o.Suite.Defaults()
-	fs.StringVar(&o.Routes, "routes", "", "make only the calls that match this `regexp`")
+	fs.StringVar(&o.Routes, "routes", "", "make only the calls whose method, route and arguments match this `regexp`")
 	fs.IntVar(&o.Override.Count, "count", defaults.Count, "`megabytes` of events that the abuser stores first")
 	fs.IntVar(&o.Override.Workers, "workers", defaults.Workers, "`number` of the abuser's connections")
 	fs.IntVar(&o.Override.Rate, "rate", defaults.Rate, "the healthy tenant's `events` per second")

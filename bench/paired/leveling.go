@@ -73,11 +73,12 @@ func judge(out io.Writer, gauges []gauge, samples [][]float64) (err error) {
 		middle := g.median(samples[third:2*third], i)
 		last := g.median(samples[2*third:], i)
 		limit := middle*g.factor + g.slack
+		if math.IsInf(limit, 1) {
+			fmt.Fprintf(out, "%-14s  %12.1f  %10.1f  %8s  not judged\n", g.name, middle, last, "none")
+			continue
+		}
 		verdict := "level"
-		switch {
-		case math.IsInf(limit, 1):
-			verdict = "not judged"
-		case last > limit:
+		if last > limit {
 			verdict = "GROWS"
 			err = errors.Join(err, fmt.Errorf("%s grew from %.1f to %.1f", g.name, middle, last))
 		}

@@ -214,8 +214,8 @@ func (c *Comparison) rateLabel() string {
 
 // formatRatio keeps three decimals, because paired ratios are precise to about 1%.
 func formatRatio(ratio traffic.Value) string {
-	if math.IsNaN(float64(ratio)) {
-		return ratio.String()
+	if math.IsNaN(float64(ratio)) || math.IsInf(float64(ratio), 0) {
+		return "n/a"
 	}
 	return fmt.Sprintf("%.3f", float64(ratio))
 }

@@ -112,7 +112,7 @@ func (s *soak) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "\nNothing was lost: %d events, %d checked deliveries, %d failed requests, %d endpoint changes.\n",
+	fmt.Fprintf(s.out, "\nNothing was lost: %d events, %d checked deliveries, %d simulated receiver failures, %d endpoint changes.\n",
 		did.Events, did.Deliveries, did.Faults, did.Changes)
 	fmt.Fprintf(s.out, "That includes %d events from the outbox table, %d addressed events and %d MCP subscriptions.\n\n",
 		did.TableEvents, did.AddressedEvents, did.Subscriptions)

@@ -45,6 +45,10 @@ func abuse(ctx context.Context, t *trial) error {
 		if ctx.Err() != nil {
 			return
 		}
+		if len(calls) == 0 {
+			r.fail(fmt.Errorf("--routes %q matches no call; a call is a method, a route and its arguments, as in 'GET /v1/events limit=1000'", only))
+			return
+		}
 		healthy := startHealthy(ctx, a)
 		phases := a.attack(ctx, calls)
 		healthy.stop(ctx)
@@ -187,7 +191,7 @@ func (h *healthy) slowestEvents(from, to time.Time) (accepted, arrived float64) 
 // recordAbuse records the figures of the whole run, and prints the slowest times of each phase.
 func recordAbuse(r *rig, h *healthy, phases []phase) {
 	var rejected, limited, failed int
-	fmt.Fprintln(r.env.progress, "publish ms  arrival ms  list ms  peak MB  seconds  call, and its responses by status")
+	fmt.Fprintln(r.env.progress, "publish ms  arrival ms  list ms  peak MB  seconds  call, and its responses as count×status (0 is no response)")
 	for _, p := range phases {
 		accepted, arrived := h.slowestEvents(p.from, p.to)
 		fmt.Fprintf(r.env.progress, "%10.0f %11.0f %8.0f %8.0f %8.1f  %s\n", accepted, arrived, h.slowestList(p.from, p.to), p.megabytes, p.to.Sub(p.from).Seconds(), p)

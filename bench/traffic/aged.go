@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -184,9 +183,7 @@ func (r *rig) backUp(ctx context.Context) {
 		}
 		command = []string{filepath.Join(programs, "pg_dump"), "--schema=surehook", "--format=custom", "--compress=0", "--file=" + file, r.env.postgres.DSN("traffic")}
 	}
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stderr = os.Stderr
-	if err := cmd.Run(); err != nil {
-		r.fail(fmt.Errorf("backing up: %w", err))
+	if output, err := exec.CommandContext(ctx, command[0], command[1:]...).CombinedOutput(); err != nil {
+		r.fail(fmt.Errorf("backing up: %w: %s", err, output))
 	}
 }

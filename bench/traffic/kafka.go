@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -52,6 +53,10 @@ func (runs *intakeRuns) measure(ctx context.Context, r *rig, stored func() int) 
 	start := time.Now()
 	cpu := r.cpuMicros()
 	events := float64(reach(r.Params.Count) - first)
+	if events == 0 {
+		fmt.Fprintln(r.env.progress, "the events were stored too quickly to be timed: raise --count")
+		events = math.NaN()
+	}
 	runs.perSecond = append(runs.perSecond, events/time.Since(start).Seconds())
 	runs.cpu = append(runs.cpu, (r.cpuMicros()-cpu)/events)
 	runs.megabytes = append(runs.megabytes, r.peakMegabytes())

@@ -77,6 +77,9 @@ func (r Report) markdown() string {
 
 func (s publishedScenario) writeRows(rows *strings.Builder, results []Result) {
 	label := fmt.Sprintf("%s (`%s`)", s.label, s.name)
+	if results[0].customized {
+		label = fmt.Sprintf("`%s` with other parameters", s.name)
+	}
 	for _, figure := range s.figures {
 		cells := []string{label, figure.label}
 		for _, result := range results {

@@ -54,7 +54,7 @@ func startNode(ctx context.Context, binary string, log *os.File, settings []stri
 	if !poll(ctx, 5*time.Minute, func() bool { return !n.running() || n.ready() }) || !n.running() {
 		n.kill()
 		output, _ := os.ReadFile(log.Name()) // only adds detail to the error
-		return nil, fmt.Errorf("%s did not become ready: %s", binary, output)
+		return nil, fmt.Errorf("the server did not become ready (%v): %s", cmd.ProcessState, output)
 	}
 	n.startup = startup{elapsed: time.Since(began), cpuMicros: n.cpuMicros(), megabytes: n.megabytes("VmRSS:")}
 	return n, nil

@@ -56,9 +56,12 @@ func (o Options) Validate() error {
 }
 
 func checkKnown(kind string, names, known []string) error {
-	for _, name := range names {
+	for i, name := range names {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("unknown %s %q: choose from %s", kind, name, strings.Join(known, ", "))
+		}
+		if slices.Contains(names[:i], name) {
+			return fmt.Errorf("the %s %s is named twice", kind, name)
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ type drainRuns struct {
 func (b tableBench) drain(ctx context.Context, t *trial) error {
 	var tenth, full drainRuns
 	for range intakeRounds {
-		if err := b.drainRound(ctx, *t, t.Params.Count/10, &tenth); err != nil {
+		if err := b.drainRound(ctx, *t, max(t.Params.Count/10, 1), &tenth); err != nil {
 			return err
 		}
 	}

@@ -65,6 +65,7 @@ func (e *environment) runOnce(ctx context.Context, s scenario, on *series) (Resu
 		binary:  on.binary.Path,
 		logName: s.name + "-" + on.store,
 	}
+	t.customized = e.Override.changes(s.defaults)
 	if on.other {
 		t.logName += "-" + on.binary.Name
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/bench/binaries"
 )
@@ -80,6 +81,21 @@ func TestHeadlineShowsEachFigureBesideTheLimit(t *testing.T) {
 	}
 	if want := "(`flaky`) | p50, ms | 1,200 (900 to 1,500) | 0.5 |\n"; !strings.Contains(table, want) {
 		t.Errorf("want %q in:\n%s", want, table)
+	}
+}
+
+func TestALabelDoesNotDescribeParametersThatWereChanged(t *testing.T) {
+	for want, override := range map[string]Params{
+		"| 150 events/s to a receiver":    {Duration: time.Second},
+		"| `flaky` with other parameters": {Rate: 20},
+	} {
+		report, _, err := scripted(t, Options{Stores: storeSQLite, Runs: 1, Override: override}, "p50_ms", map[string][]float64{"tree": {1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if table := tableOf(t, report); !strings.Contains(table, want) {
+			t.Errorf("want %q in:\n%s", want, table)
+		}
 	}
 }
 

@@ -27,6 +27,8 @@ type Result struct {
 	Params   Params   `json:"params"`
 	Pass     bool     `json:"pass"` // every target was met
 	Metrics  []Metric `json:"metrics"`
+
+	customized bool // flags have changed more than the scenario's duration
 }
 
 // Metric is one measured figure. A metric without a target always passes.

@@ -31,6 +31,12 @@ func (p Params) with(o Params) Params {
 	}
 }
 
+// changes reports whether p overrides any of the defaults other than the duration.
+func (p Params) changes(defaults Params) bool {
+	p.Duration = 0
+	return defaults.with(p) != defaults
+}
+
 // validate bounds the parameters, so that a typing mistake does not exhaust the memory.
 func (p Params) validate() error {
 	return errors.Join(
@@ -231,7 +237,7 @@ func (c capacity) run(ctx context.Context, r *rig) {
 	r.subscribe(ctx, "limited", r.listen(pool.handle))
 	limit := 2 * p.Latency * time.Duration(p.Count) / time.Duration(p.Workers)
 	s := r.publish(ctx, load{tenant: only("limited"), count: p.Count})
-	s.drain(ctx, limit+drainTimeout)
+	s.drain(ctx, limit+lateTimeout)
 	r.record("missing", float64(s.missing()), atMost(0))
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
