@@ -58,7 +58,7 @@
 //     unordered endpoint may wait for recordDelay to share a commit; see docs/adr/0036.
 //  3. lockedOutcomes (locked.go) gets a batch from the recorder if it has met another database
 //     session's lock, and then all later outcomes of the same endpoints. It calls recorder.record
-//     for one endpoint at a time, so that the recorder can continue with the others.
+//     for one endpoint or a group, so that the recorder can continue with the others.
 //
 // If the store refuses a batch for another reason, the recorder writes its outcomes one by one.
 // It strips a refused outcome of its details (recorder.bare), and if that fails too, keeps it for
