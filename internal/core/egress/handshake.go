@@ -26,7 +26,7 @@ const ungatedConnections = 64
 // seconds behind those to other origins.
 func (h *hostPool) awaitTurn() {
 	if h.opening.Load() > ungatedConnections {
-		h.gate.PassWithPauses()
+		h.gate.Pass()
 	}
 }
 

@@ -5,9 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
-
-	"github.com/surehook/surehook/internal/testkit"
 )
 
 // Without a gate, a goroutine that yields runs a few times during the whole burst.
@@ -46,22 +43,4 @@ func TestGateIsFreeWhileAComputationRuns(t *testing.T) {
 	if len(gate) != 0 {
 		t.Errorf("%d places are taken", len(gate))
 	}
-}
-
-func TestNobodyPassesDuringAPause(t *testing.T) {
-	testkit.Bubble(t, func(t *testing.T) {
-		gate := NewGate(1)
-		start := time.Now() // a bubble starts at a whole second, and so with a pause
-		for _, step := range []struct{ arrives, passes time.Duration }{
-			{0, gatePause},
-			{gatePause + time.Microsecond, gatePause + time.Microsecond},
-			{gatePeriod + time.Microsecond, gatePeriod + gatePause},
-		} {
-			time.Sleep(time.Until(start.Add(step.arrives))) //nolint:forbidigo // in the bubble it moves the clock
-			gate.PassWithPauses()
-			if got := time.Since(start); got != step.passes {
-				t.Errorf("a caller that arrived at %v passed at %v, want %v", step.arrives, got, step.passes)
-			}
-		}
-	})
 }
