@@ -70,6 +70,11 @@ func (t *trial) deploy(ctx context.Context, measure func(context.Context, *rig))
 	if err := r.startNodes(ctx); err != nil {
 		return err
 	}
+	// A new store's disk reserve is still in the page cache. If the kernel wrote it during
+	// the measurement, commits would wait for it.
+	if err := flushDisk(dir); err != nil {
+		return err
+	}
 	measure(ctx, r)
 	return context.Cause(ctx)
 }
