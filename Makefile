@@ -1,6 +1,6 @@
 # Surehook: everything a developer runs. `make` alone prints this help.
 GO     ?= go
-LINT_V := v2.15.0
+LINT_V := v2.16.0
 LINT_BASE ?= f8126b0
 FUZZTIME ?= 60s
 
@@ -17,7 +17,7 @@ demo: ## watch events being signed, delivered and retried
 build: ## build bin/surehook
 	$(GO) build -trimpath -ldflags "-X github.com/surehook/surehook/internal/buildinfo.commit=$(COMMIT)" -o bin/surehook ./cmd/surehook
 
-NFPM_V := v2.48.0
+NFPM_V := v2.49.1
 NFPM = $(shell $(GO) env GOPATH | cut -d: -f1)/bin/nfpm
 DIST = dist
 SDKS = python typescript

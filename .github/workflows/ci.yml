@@ -28,7 +28,7 @@ jobs:
           - job: race
             stages: race
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm # as root: what is missing is installed by package name
+    container: golang:1.27-bookworm # as root: what is missing is installed by package name
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
