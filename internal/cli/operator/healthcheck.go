@@ -98,19 +98,28 @@ func notReady(target *url.URL, err error) error {
 	return fmt.Errorf("%s://%s is not ready: %w", target.Scheme, target.Host, err)
 }
 
+// localAddress returns the address at which this machine reaches a listener.
+func localAddress(listen string) string {
+	host, port, err := net.SplitHostPort(listen)
+	if err != nil {
+		return listen
+	}
+	// Go's listener on [::] also accepts IPv4, and containers often have no ::1.
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, port)
+}
+
 func ownHealthURL(cfg config.Config) (*url.URL, error) {
-	host, port, err := net.SplitHostPort(cfg.Listen)
+	_, port, err := net.SplitHostPort(cfg.Listen)
 	if err != nil {
 		return nil, err
 	}
 	if port == "0" {
 		return nil, errors.New("the listen address has no fixed port; give the server's URL")
 	}
-	// Go's listener on [::] also accepts IPv4, and containers often have no ::1.
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	u := &url.URL{Scheme: "http", Host: net.JoinHostPort(host, port), Path: "/readyz"}
+	u := &url.URL{Scheme: "http", Host: localAddress(cfg.Listen), Path: "/readyz"}
 	if cfg.TLSCert != "" {
 		u.Scheme = "https"
 	}

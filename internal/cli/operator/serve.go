@@ -120,7 +120,7 @@ func runServer(c *kit.CLI, cc *cobra.Command, cfg config.Config) error {
 	return app.Run(cc.Context(), cfg, opt, func(a *app.App) {
 		say("surehook " + c.Version + " listens on " + scheme + a.Addr.String() + ", data in " + where)
 		if a.ConsoleAddr != nil {
-			say("console: " + scheme + a.ConsoleAddr.String() + cfg.PathPrefix() + "/console/")
+			say("console: " + scheme + localAddress(a.ConsoleAddr.String()) + cfg.PathPrefix() + "/console/")
 		}
 	})
 }
