@@ -20,13 +20,15 @@ x-node: &node
   stop_grace_period: 20s # the server needs up to shutdown-grace plus 5s
 
 services:
-  # With its own volume, a node that crashed resumes its deliveries without waiting for its lease to expire.
+  # With its own volume and a fixed host name, a node that crashed resumes its deliveries without waiting for its lease to expire.
   surehook-1:
     <<: *node
+    hostname: surehook-1
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["node-1:/var/lib/surehook"]
   surehook-2:
     <<: *node
+    hostname: surehook-2
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["node-2:/var/lib/surehook"]
   postgres:
