@@ -146,7 +146,7 @@ vet-changed-platforms:
 	fi
 
 .PHONY: test-install
-test-install: ## check the .deb, Helm chart, Compose files, image, PostgreSQL 18 and MySQL (needs root, but no Docker engine)
+test-install: ## run the image, Compose files, Helm chart and .deb in Podman, and test PostgreSQL 16 to 18 and MySQL (needs root)
 	@scripts/install-test-deps.sh test-install
 	PATH="$$PATH:$(CURDIR)/bin/tools:/usr/sbin" TEST_TIER=install $(GO) test -count=1 -timeout 90m ./deploy/installtest
 

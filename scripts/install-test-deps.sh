@@ -125,17 +125,23 @@ find_missing() {
 		have traefik || conda="$conda traefik"
 		have gh || conda="$conda gh"
 	else
-		have systemd-analyze || apt="$apt systemd"
 		have zip || apt="$apt zip"
 		find_missing_interpreters
 		have openssl || apt="$apt openssl"
 		have pgbouncer /usr/sbin/pgbouncer || apt="$apt pgbouncer"
-		have buildah || apt="$apt buildah"
+		have catatonit || apt="$apt catatonit"
+		have ip /usr/sbin/ip || apt="$apt iproute2"
+		have iptables /usr/sbin/iptables || apt="$apt iptables"
+		have mmdebstrap || apt="$apt mmdebstrap debian-archive-keyring"
+		# Debian 12's Podman ignores a pod's grace period and the items of a mounted Secret.
+		have "$tools/conda/podman/bin/podman" || conda="$conda podman"
 		have helm || conda="$conda kubernetes-helm"
-		have docker-compose || docker compose version >/dev/null 2>&1 || conda="$conda docker-compose"
+		have docker-compose || conda="$conda docker-compose"
 		have kube-apiserver || conda="$conda kubernetes-server"
 		have etcd || conda="$conda etcd"
-		have "$tools/conda/postgresql/bin/postgres" || conda="$conda postgresql=18"
+		for major in 16 17 18; do
+			have "$tools/conda/postgresql-$major/bin/postgres" || conda="$conda postgresql=$major"
+		done
 		have "$tools/conda/mysql-server/bin/mysqld" || conda="$conda mysql-server"
 	fi
 }
@@ -230,12 +236,14 @@ install_from_conda() {
 	have micromamba || fail "micromamba is not available"
 	make_tools_dir
 	for package in $conda; do
-		name=${package%=*}
+		name=$(echo "$package" | tr '=' '-')
+		set -- "$package"
+		[ "$package" != podman ] || set -- podman aardvark-dns # it resolves the names of containers
 		rm -rf "$tools/conda/$name" # left by an interrupted run
-		micromamba create -q -y -p "$tools/conda/$name" --override-channels -c conda-forge "$package" ||
+		micromamba create -q -y -p "$tools/conda/$name" --override-channels -c conda-forge "$@" ||
 			fail "micromamba failed"
 		case $name in
-		postgresql | mysql-server) ;; # not on the PATH, so that the other tests use the system's version
+		postgresql-* | mysql-server | podman) ;; # not on the PATH, so that only their own tests use them
 		kubernetes-server) ln -sf "conda/$name/bin/kube-apiserver" "$tools/" ;;
 		*) ln -sf "conda/$name/bin/${name#kubernetes-}" "$tools/" ;;
 		esac

@@ -47,7 +47,7 @@ func newMachine(t *testing.T, changes programs) machine {
 		"apt-get":  `echo "${VIA}apt-get $*"; [ "$1" = install ] && PATH=$REAL_PATH cp bin/git bin/node`,
 		"postgres": server(pgserver.MinVersion),
 	}
-	for _, name := range strings.Fields("initdb chromium git pgbouncer curl jq openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server mariadbd my_print_defaults squid java mvn systemd-analyze zip install rm true") {
+	for _, name := range strings.Fields("initdb chromium git pgbouncer curl jq openssl npm python3 cc promtool traefik gh nginx apache2 rabbitmq-server redis-server mariadbd my_print_defaults squid java mvn zip install rm true") {
 		stubs[name] = ":"
 	}
 	maps.Copy(stubs, changes)
@@ -158,7 +158,8 @@ func TestNamesWhatItCannotInstall(t *testing.T) {
 		{nil, "--check test-all", "programs are missing", "nodejs"},
 		{programs{"mariadbd": "", "my_print_defaults": ""}, "--check test-all", "programs are missing", "mariadb-server-core mariadb-client-core nodejs"},
 		{programs{"traefik": "", "gh": ""}, "test-all", "micromamba is not available", "traefik gh"},
-		{programs{"buildah": ":"}, "test-install", "micromamba is not available", "kubernetes-helm docker-compose kubernetes-server etcd postgresql=18 mysql-server"},
+		{programs{"catatonit": ":", "ip": ":", "iptables": ":", "mmdebstrap": ":"}, "test-install", "micromamba is not available",
+			"podman kubernetes-helm docker-compose kubernetes-server etcd postgresql=16 postgresql=17 postgresql=18 mysql-server"},
 	} {
 		out, err := install(t, c.changes, strings.Fields(c.arg)...)
 		if err == nil || !strings.Contains(out, c.reason) || !strings.Contains(out, "packages: "+c.missing+"\n") {

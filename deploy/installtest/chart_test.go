@@ -28,8 +28,12 @@ func render(t *testing.T, values string, flags ...string) document {
 	t.Helper()
 	out, err := helm("template", values, flags...)
 	must(t, err)
+	return byKind(t, out)
+}
+
+func byKind(t *testing.T, manifest string) document {
 	objects := map[string]any{}
-	for _, d := range parse(t, out) {
+	for _, d := range parse(t, manifest) {
 		objects[d.text("kind")] = d.value
 	}
 	return document{objects}

@@ -3,158 +3,78 @@
 package installtest
 
 import (
-	"context"
-	"crypto/rand"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
-
-	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-const (
-	masterKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
-	adminKey  = "an-admin-key-for-the-installation-tests"
-)
+// patience is how long a test waits for a start or a delivery.
+const patience = 3 * time.Minute
 
-// container runs the binary as a local process. Its paths move below root and
-// its port moves to a free one on loopback. Owners apply only if the test runs as root.
 type container struct {
-	t           *testing.T
-	binary, key string
-	root, addr  string
-	chroot      string // the files of a built image, if any
-	args        []string
-	env         map[string]string
-	user        syscall.Credential
-	port        string
-	healthcheck []string
+	*host
+	name string
 }
 
-func newContainer(t *testing.T) *container {
-	root, err := os.MkdirTemp(filepath.Dir(binary), "root-")
-	must(t, err)
-	must(t, os.Chmod(root, 0o755))
-	c := &container{t: t, binary: binary, key: adminKey, root: root, addr: testkit.FreeAddr(t), env: map[string]string{}}
-	c.applyDockerfile()
-	return c
+func (h *host) container(name string) container { return container{h, name} }
+
+func (c container) inspect(path string) string {
+	c.t.Helper()
+	return parse(c.t, c.podman("container", "inspect", c.name))[0].text("0/" + path)
 }
 
-func (c *container) own(path string, uid, gid uint32, mode os.FileMode) {
-	if os.Geteuid() == 0 {
-		must(c.t, os.Chown(path, int(uid), int(gid)))
-	}
-	must(c.t, os.Chmod(path, mode))
+func (c container) network() network {
+	return network(c.path("/proc/" + c.inspect("State/Pid") + "/ns/net"))
 }
 
-func (c *container) command(args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	c.t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, c.binary, args...)
-	cmd.Dir = c.root
-	for name, value := range c.env {
-		if name == "SUREHOOK_LISTEN" {
-			if value != ":"+c.port {
-				c.t.Fatalf("the server listens on %s, but the declared port is %s", value, c.port)
-			}
-			value = c.addr
-		} else if filepath.IsAbs(value) {
-			value = c.root + value
-		}
-		cmd.Env = append(cmd.Env, name+"="+value)
-	}
-	if os.Geteuid() == 0 {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &c.user, Chroot: c.chroot}
-	}
-	return cmd
+func (c container) logs() string {
+	return c.shell("podman logs " + c.name + " 2>&1")
 }
 
-// start returns once the image's health check passes.
-func (c *container) start() (stop func()) {
-	cmd := c.command(c.args...)
-	cmd.Stderr = c.t.Output()
-	must(c.t, cmd.Start())
-	exited := make(chan struct{})
-	var result error
-	go func() {
-		result = cmd.Wait()
-		close(exited)
-	}()
-	stop = func() {
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
-		<-exited
-		must(c.t, result)
-	}
-	c.t.Cleanup(stop)
-	for {
-		_, err := output(c.command(c.healthcheck...))
-		if err == nil {
-			return stop
-		}
-		select {
-		case <-exited:
-			c.t.Fatalf("the server never became healthy: %v", err)
-		case <-time.After(100 * time.Millisecond):
-		}
+// awaitHealthy runs the container's health check until it passes. Podman schedules
+// the checks itself only on a machine with systemd.
+func (c container) awaitHealthy() {
+	c.t.Helper()
+	testkit.WaitFor(c.t, patience, c.name+" is healthy", func() bool {
+		return c.command("podman", "healthcheck", "run", c.name).Run() == nil
+	})
+	if status := c.inspect("State/Health/Status"); status != "healthy" {
+		c.t.Fatalf("%s is %s after its health check passed", c.name, status)
 	}
 }
 
-func (c *container) client(args ...string) document {
-	cmd := c.command(append(args, "--json")...)
-	cmd.Env = append(cmd.Env, "SUREHOOK_URL=http://"+c.addr, "SUREHOOK_KEY="+c.key)
-	out, err := output(cmd)
-	must(c.t, err)
-	return parse(c.t, out)[0]
-}
-
-// subscribe registers a local receiver. The returned function publishes an
-// event through a node and waits for it to arrive with a valid signature.
-func (c *container) subscribe() (deliver func(*container)) {
-	_, await := c.receive()
-	return func(node *container) { await(node.publish()) }
-}
-
-func (c *container) publish() (marker string) {
-	marker = rand.Text()
-	c.client("events", "publish", "--type=order.paid", `--data={"order":"`+marker+`"}`)
-	return marker
-}
-
-// receive registers a local receiver. await waits for a signed event that contains the marker.
-func (c *container) receive() (id string, await func(marker string)) {
-	type request struct {
-		body   []byte
-		header http.Header
+// wantCleanExit fails if the runtime had to kill the stopped container.
+func (c container) wantCleanExit() {
+	c.t.Helper()
+	if code := c.inspect("State/ExitCode"); code != "0" {
+		c.t.Errorf("%s exited with status %s, want 0", c.name, code)
 	}
-	requests := make(chan request, 16)
-	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body) // a partial body fails verification
-		requests <- request{body, r.Header}
-	}))
-	c.t.Cleanup(receiver.Close)
-	endpoint := c.client("webhooks", "create", receiver.URL)
-	verifier, err := standardwebhooks.NewWebhook(endpoint.text("secret"))
-	must(c.t, err)
-	return endpoint.text("id"), func(marker string) {
-		for {
-			select {
-			case r := <-requests:
-				must(c.t, verifier.Verify(r.body, r.header))
-				if strings.Contains(string(r.body), marker) {
-					return
-				}
-			case <-time.After(time.Minute):
-				c.t.Fatal("the event was not delivered")
-			}
+}
+
+// wantConfined checks the user, privileges and root file system that the kernel reports.
+func (c container) wantConfined() {
+	c.t.Helper()
+	process := c.path("/proc/" + c.inspect("State/Pid"))
+	wantStatus(c.t, readFile(c.t, process+"/status"), "Uid: 65532 65532", "Gid: 65532 65532", "CapBnd: 0000000000000000", "Seccomp: 2")
+	wantError(c.t, os.WriteFile(process+"/root/usr/bin/other", nil, 0o600), "read-only file system")
+}
+
+// wantNoNewPrivileges checks that a setuid program would gain nothing.
+func (c container) wantNoNewPrivileges() {
+	c.t.Helper()
+	wantStatus(c.t, readFile(c.t, c.path("/proc/"+c.inspect("State/Pid")+"/status")), "NoNewPrivs: 1")
+}
+
+// wantStatus looks for fields in a process's status file.
+func wantStatus(t *testing.T, status string, fields ...string) {
+	t.Helper()
+	status = strings.Join(strings.Fields(status), " ")
+	for _, field := range fields {
+		if !strings.Contains(status, field) {
+			t.Errorf("want %q in the process's status: %s", field, status)
 		}
 	}
 }

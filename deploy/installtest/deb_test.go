@@ -3,123 +3,221 @@
 package installtest
 
 import (
-	"errors"
-	"io/fs"
+	"fmt"
 	"os"
-	"os/exec"
-	"os/user"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 const (
-	debBinary = "/usr/bin/surehook"
-	debUnit   = "/usr/lib/systemd/system/surehook.service"
 	debData   = "/var/lib/surehook"
-	debEtc    = "/etc/surehook"
-	debConfig = debEtc + "/surehook.yaml"
-	debEnv    = debEtc + "/surehook.env"
+	debConfig = "/etc/surehook/surehook.yaml"
+	debEnv    = "/etc/surehook/surehook.env"
+
+	firstVersion  = "1.0.0-rc.1"
+	secondVersion = "1.0.0"
 )
 
-func onHost(t *testing.T, name string, args ...string) string {
-	t.Helper()
-	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %q: %v\n%s", name, args, err, out)
-	}
-	return strings.TrimSpace(string(out))
-}
-
-// requireCleanHost ensures that the cleanup removes only what the test created.
-func requireCleanHost(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Fatal("installing the .deb needs root")
-	}
-	for _, path := range []string{debBinary, debUnit, debData, debEtc, "/etc/systemd/system/surehook.service"} {
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-			t.Fatalf("refusing to run: %s exists", path)
-		}
-	}
-	for _, query := range [][2]string{{"dpkg", "--status"}, {"getent", "passwd"}, {"getent", "group"}} {
-		if exec.Command(query[0], query[1], "surehook").Run() == nil {
-			t.Fatalf("refusing to run: %s %s finds surehook", query[0], query[1])
-		}
-	}
-}
-
+// buildDeb returns a directory with the release files of a version. The tests share it.
 func buildDeb(t *testing.T, version string) string {
-	dir := t.TempDir()
-	onHost(t, "make", "-C", "../..", "dist", "DIST="+dir, "VERSION="+version, "TARGETS=linux/"+runtime.GOARCH)
-	onHost(t, "env", "-C", dir, "sha256sum", "--check", "checksums.txt")
-	return filepath.Join(dir, "surehook_"+version+"_linux_"+runtime.GOARCH+".deb")
+	dir := filepath.Join(workDir, "dist-"+version)
+	if _, err := os.Stat(dir); err != nil {
+		onHost(t, "make", "-C", "../..", "dist", "DIST="+dir, "VERSION="+version, "TARGETS=linux/"+runtime.GOARCH)
+		onHost(t, "env", "-C", dir, "sha256sum", "--check", "checksums.txt")
+	}
+	return dir
 }
 
-// debService runs the installed unit's command with its user and environment, without systemd.
-func debService(t *testing.T) *container {
-	unit := func(key string) string { return onHost(t, "sed", "-n", "s/^"+key+"=//p", debUnit) }
-	account, err := user.Lookup(unit("User"))
-	must(t, err)
-	uid, err := strconv.ParseUint(account.Uid, 10, 32)
-	must(t, err)
-	gid, err := strconv.ParseUint(account.Gid, 10, 32)
-	must(t, err)
-	command := strings.Fields(unit("ExecStart"))
-	name, key, _ := strings.Cut(onHost(t, "cat", strings.TrimPrefix(unit("EnvironmentFile"), "-")), "=")
-
-	c := newContainer(t)
-	c.root, c.binary, c.args, c.key = "/", command[0], command[1:], key
-	c.user = syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-	c.env = map[string]string{name: key, "SUREHOOK_LISTEN": ":" + c.port}
-	return c
+// machine is a container that runs systemd, with the package installed.
+type machine struct {
+	container
+	receiver *receiver
+	server   api
 }
 
-func TestDebKeepsEventsThroughUpgradeAndRemoval(t *testing.T) {
-	installTier(t)
-	requireCleanHost(t)
-	first, second := buildDeb(t, "1.0.0-rc.1"), buildDeb(t, "1.0.0")
+// installDeb follows the manual's steps on a new machine.
+func installDeb(t *testing.T) *machine {
+	h := newHost(t)
+	m := &machine{container: h.container("machine"), receiver: h.startReceiver("test", standardSignature)}
+	// Without SYS_ADMIN, systemd would start the service and silently leave out its mount namespace.
+	h.podman("run", "--detach", "--name=machine", "--network=test", "--systemd=always", "--cap-add=SYS_ADMIN", "--security-opt=apparmor=unconfined",
+		"--volume="+buildDeb(t, firstVersion)+":/dist:ro", "--volume="+buildDeb(t, secondVersion)+":/upgrade:ro", debianImage, "/lib/systemd/systemd")
 	t.Cleanup(func() {
-		err := errors.Join(exec.Command("dpkg", "--purge", "surehook").Run(),
-			os.RemoveAll(debData), os.RemoveAll(debEtc), exec.Command("userdel", "surehook").Run())
-		_ = exec.Command("groupdel", "surehook").Run() // userdel usually removes the group
-		must(t, err)
-		requireCleanHost(t)
+		if t.Failed() {
+			t.Log(m.sh("journalctl --unit=surehook --lines=60"))
+		}
 	})
-	onHost(t, "dpkg", "--install", first)
-	if out := onHost(t, "systemd-analyze", "verify", debUnit); strings.Contains(out, "surehook") {
+	m.awaitBoot()
+	m.sh(strings.ReplaceAll(manualLine(t, "install.md", "apt install"), "amd64", runtime.GOARCH))
+	m.configure("allow-networks: [" + containerNetworks + "]")
+	m.sh(manualLine(t, "install.md", "systemctl enable"))
+	_, key, _ := strings.Cut(m.sh(manualLine(t, "install.md", "cat "+debEnv)), "=")
+	m.server = newAPI(t, m.network(), "127.0.0.1:8080", key)
+	m.server.awaitOK("/readyz")
+	return m
+}
+
+func (m *machine) sh(script string) string {
+	m.t.Helper()
+	return m.podman("exec", m.name, "sh", "-ec", script)
+}
+
+func (m *machine) awaitBoot() {
+	testkit.WaitFor(m.t, patience, "systemd has started", func() bool {
+		return m.sh("systemctl is-system-running || true") == "running"
+	})
+}
+
+func (m *machine) writeFile(path, text string) {
+	m.podman("exec", m.name, "sh", "-ec", `mkdir -p "${0%/*}"; printf '%s\n' "$1" >>"$0"`, path, text)
+}
+
+func (m *machine) configure(setting string) { m.writeFile(debConfig, setting) }
+
+func (m *machine) property(name string) string {
+	return m.sh("systemctl show --value --property=" + name + " surehook")
+}
+
+// process returns the path under which the test can read the service's directory in /proc.
+func (m *machine) process() string {
+	return m.path("/proc/" + m.inspect("State/Pid") + "/root/proc/" + m.property("MainPID"))
+}
+
+func (m *machine) restart() {
+	m.sh("systemctl restart surehook")
+	m.server.awaitOK("/readyz")
+}
+
+func TestDebRunsInItsSandbox(t *testing.T) {
+	m := installDeb(t)
+	m.server.subscribe()
+	m.receiver.await(m.server.publish())
+	if out := m.sh("systemd-analyze verify surehook.service 2>&1"); out != "" {
 		t.Errorf("systemd-analyze verify: %s", out)
 	}
-	onHost(t, "sed", "-i", "$a allow-networks: [127.0.0.0/8]", debConfig)
-	c := debService(t)
-	stop := c.start()
-	id, await := c.receive()
-	await(c.publish())
-	if got := onHost(t, "stat", "-c", "%U %a", debEnv, debData, debData+"/master.key"); got != "root 600\nsurehook 700\nsurehook 600" {
+	if got := m.sh("stat -c '%U %a' " + debEnv + " " + debData + " " + debData + "/master.key"); got != "root 600\nsurehook 700\nsurehook 600" {
 		t.Errorf("owners and modes:\n%s", got)
 	}
-
-	c.client("webhooks", "pause", id)
-	pending := c.publish()
-	onHost(t, "dpkg", "--refuse-downgrade", "--install", second)
-	stop()
-	if got := onHost(t, debBinary, "version"); !strings.HasPrefix(got, "surehook 1.0.0 (commit ") {
-		t.Errorf("version after the upgrade: %s", got)
+	if strings.Contains(m.sh("journalctl --unit=surehook"), m.server.key) {
+		t.Error("the journal has the admin key")
 	}
-	c = debService(t)
-	stop = c.start()
-	c.client("webhooks", "resume", id)
-	await(pending)
-	stop()
+	process := m.process()
+	wantStatus(t, readFile(t, process+"/status"), "Uid: "+m.sh("id -u surehook"), "CapBnd: 0000000000000000", "NoNewPrivs: 1")
 
-	kept := []string{debEnv, debData + "/surehook.db", debData + "/master.key"}
-	before := onHost(t, "sha256sum", kept...)
-	for _, step := range [][]string{{"--remove", "surehook"}, {"--purge", "surehook"}, {"--install", second}} {
-		onHost(t, "dpkg", step...)
-		if onHost(t, "sha256sum", kept...) != before {
-			t.Errorf("dpkg %s changed the data or the keys", step[0])
+	// The service's mounts restrict even root.
+	for _, dir := range []string{"/etc/surehook", "/usr/bin", "/var/lib", "/srv"} {
+		wantError(t, os.WriteFile(process+"/root"+dir+"/other", nil, 0o600), "read-only file system")
+	}
+	for _, file := range []string{"/home/private", "/tmp/private"} {
+		m.sh("touch " + file)
+		_, err := os.Stat(process + "/root" + file)
+		wantError(t, err, "no such file")
+	}
+
+	m.sh("systemctl stop surehook")
+	if out := m.sh(manualLine(t, "install.md", "systemd-run")); !strings.Contains(out, "key") {
+		t.Errorf("want a new admin key from the offline command, got %q", out)
+	}
+}
+
+func TestDebReloadsItsCertificateWithoutARestart(t *testing.T) {
+	m := installDeb(t)
+	const issue = `cd /etc/surehook; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out tls.crt -keyout tls.key; chown surehook tls.key`
+	serves := func(name string) func() bool {
+		return func() bool {
+			return strings.Contains(m.sh("openssl s_client -connect 127.0.0.1:8080 </dev/null 2>&1 || true"), "CN = "+name)
 		}
+	}
+	m.sh(fmt.Sprintf(issue, "first"))
+	m.configure("tls-cert: /etc/surehook/tls.crt\ntls-key: /etc/surehook/tls.key")
+	m.sh("systemctl restart surehook")
+	testkit.WaitFor(t, patience, "the server has the first certificate", serves("first"))
+	process := m.property("MainPID")
+
+	m.sh(fmt.Sprintf(issue, "second") + "; systemctl reload surehook")
+	testkit.WaitFor(t, patience, "the server has the second certificate", serves("second"))
+	if m.property("MainPID") != process || m.property("NRestarts") != "0" {
+		t.Error("a reload ended the server")
+	}
+}
+
+func TestDebKeepsEventsThroughUpgradeCrashRebootAndRemoval(t *testing.T) {
+	for _, store := range []string{"sqlite", "postgres"} {
+		t.Run(store, func(t *testing.T) {
+			m := installDeb(t)
+			if store == "postgres" {
+				m.usePostgres()
+			}
+			m.server.subscribe()
+			m.receiver.wantDeliveryAcross(m.server.publish, func() {
+				m.sh("apt-get install --yes /upgrade/*.deb")
+			})
+			if got := onHost(t, m.process()+"/exe", "version"); !strings.HasPrefix(got, "surehook "+secondVersion+" (commit ") {
+				t.Errorf("after the upgrade, the service runs %s", got)
+			}
+			m.receiver.wantDeliveryAcross(m.server.publish, func() {
+				m.sh("systemctl kill --signal=KILL surehook")
+			})
+			m.receiver.wantDeliveryAcross(m.server.publish, func() {
+				m.podman("restart", "--time=120", m.name)
+				m.awaitBoot()
+			})
+			m.wantRemovalToKeepTheData()
+		})
+	}
+}
+
+func (m *machine) usePostgres() {
+	m.sh(`systemctl enable postgresql; systemctl start postgresql@15-main; sudo -u postgres createuser surehook; sudo -u postgres createdb --owner=surehook surehook`)
+	m.writeFile(debEnv, "SUREHOOK_DATABASE=postgres:///surehook?host=/run/postgresql\nSUREHOOK_MASTER_KEY="+masterKey)
+	m.sh("systemctl stop surehook; rm " + debData + "/*")
+	m.restart()
+}
+
+func (m *machine) wantRemovalToKeepTheData() {
+	m.sh("apt-get remove --yes surehook")
+	if state := m.property("ActiveState"); state != "inactive" {
+		m.t.Errorf("after the removal, the service is %s", state)
+	}
+	const checksums = "find " + debEnv + " " + debData + " -type f -exec sha256sum {} +"
+	before := m.sh(checksums)
+	m.sh("apt-get purge --yes surehook; apt-get install --yes /upgrade/*.deb")
+	if m.sh(checksums) != before {
+		m.t.Error("purging and installing the package changed the data or the keys")
+	}
+	m.server = newAPI(m.t, m.network(), "127.0.0.1:8080", m.server.key)
+	m.configure("allow-networks: [" + containerNetworks + "]")
+	m.restart()
+	m.receiver.await(m.server.publish())
+}
+
+func TestDebReadsAnOutboxInAnotherUsersSQLiteFile(t *testing.T) {
+	const sqlite = "sudo -u shop sqlite3 -cmd '.timeout 10000' /srv/shop/shop.db"
+	m := installDeb(t)
+	m.server.subscribe()
+	m.sh("useradd shop; install -d -o shop -m 700 /srv/shop")
+	m.sh("(echo 'PRAGMA journal_mode = WAL;'; surehook outbox schema sqlite) | " + sqlite)
+	insert := func() (marker string) {
+		marker = newMarker()
+		m.sh(sqlite + ` "INSERT INTO surehook_outbox (event) VALUES (json_object('type', 'order.paid', 'data', json_object('order', '` + marker + `')))"`)
+		return marker
+	}
+	waiting := insert()
+
+	m.writeFile("/etc/systemd/system/surehook.service.d/override.conf", manualBlock(t, "outbox.md", "[Service]"))
+	m.sh("systemctl daemon-reload")
+	m.restart()
+	m.receiver.await(waiting)
+	m.receiver.await(insert())
+
+	// Shared memory stands for whatever else the application owns.
+	m.sh("sudo -u shop touch /dev/shm/shop")
+	m.receiver.wantDeliveryAcross(insert, func() { m.sh("apt-get install --yes /upgrade/*.deb") })
+	if m.sh("ls /dev/shm") != "shop" {
+		t.Error("stopping the service deleted the application's shared memory")
 	}
 }

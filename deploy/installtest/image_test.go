@@ -3,92 +3,131 @@
 package installtest
 
 import (
+	"encoding/json"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"math/rand/v2"
+	"net/http"
 	"regexp"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/surehook/surehook/bench/payload"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
-// imageStore is a private buildah store that needs neither a container runtime nor a registry.
-type imageStore struct {
-	t   *testing.T
-	dir string
+// createKeys writes deploy/compose/.env as the manual does, and returns the admin key.
+func (h *host) createKeys() string {
+	h.shell(manualBlock(h.t, "install.md", "cat > deploy/compose/.env"))
+	return regexp.MustCompile(`SUREHOOK_ADMIN_KEY=(.*)`).FindStringSubmatch(h.run("cat", "deploy/compose/.env"))[1]
 }
 
-func (s imageStore) buildah(args ...string) string {
-	flags := []string{"--root", s.dir + "/root", "--runroot", s.dir + "/run", "--storage-driver=vfs"}
-	out, err := output(exec.CommandContext(s.t.Context(), "buildah", append(flags, args...)...))
-	must(s.t, err)
-	return strings.TrimSpace(out)
+// dockerReadOnly makes --read-only mean what it does in Docker. Podman would add a writable /tmp.
+const dockerReadOnly = "--read-only-tmpfs=false"
+
+// runImage starts the image with the manual's command and further flags.
+func runImage(t *testing.T, flags string) (container, api, *receiver) {
+	h := newHost(t)
+	h.buildImage()
+	key := h.createKeys()
+	r := h.startReceiver("test", standardSignature)
+	flags += " " + dockerReadOnly + " --network=test --env=SUREHOOK_ALLOW_NETWORKS=" + containerNetworks
+	h.shell(strings.Replace(manualLine(t, "install.md", "docker run -d"), "docker run", "docker run "+flags, 1))
+	c := h.container("surehook")
+	c.awaitHealthy()
+	return c, newAPI(t, h.network(), "127.0.0.1:8080", key), r
 }
 
-// standIn creates an empty image with the name of a base image. Its links lead to
-// this machine's programs once /usr is mounted.
-func (s imageStore) standIn(name string, links []string, env ...string) {
-	working := s.buildah("from", "--pull-never", "scratch")
-	root := s.buildah("mount", working)
-	must(s.t, os.Mkdir(filepath.Join(root, "tmp"), 0o755))
-	for _, link := range links {
-		must(s.t, os.Symlink("usr/"+link, filepath.Join(root, link)))
+func TestImageKeepsPendingEventsThroughAStopAndAKill(t *testing.T) {
+	c, server, r := runImage(t, "")
+	c.wantConfined()
+	server.subscribe()
+	r.await(server.publish())
+
+	r.wantDeliveryAcross(server.publish, func() {
+		c.podman("stop", c.name)
+		c.wantCleanExit()
+		c.podman("start", c.name)
+	})
+	c.awaitHealthy()
+	r.wantDeliveryAcross(server.publish, func() {
+		c.podman("kill", c.name)
+		c.podman("wait", c.name)
+		c.podman("start", c.name)
+	})
+}
+
+func TestImageRunsWithoutSettings(t *testing.T) {
+	h := newHost(t)
+	h.buildImage()
+	h.podman("run", "--detach", "--name=surehook", "--network=none", "--read-only", dockerReadOnly, "surehook")
+	c := h.container("surehook")
+	c.awaitHealthy()
+	testkit.WaitFor(t, patience, "the log has a link that a browser can open", func() bool {
+		return strings.Contains(c.logs(), "console: http://127.0.0.1:8080/console/")
+	})
+	if path := c.inspect("Mounts/0/Destination"); path != "/var/lib/surehook" {
+		t.Fatalf("the image's volume is at %q, want /var/lib/surehook", path)
 	}
-	for _, variable := range env {
-		s.buildah("config", "--env", variable, working)
+	volume := c.inspect("Mounts/0/Source")
+	if got := h.run("stat", "--format=%u %a", volume, volume+"/master.key"); got != "65532 700\n65532 600" {
+		t.Errorf("want the volume and the master key to be private to user 65532, got:\n%s", got)
 	}
-	s.buildah("commit", "--rm", working, name)
+	_, err := output(h.command("podman", "exec", "--env=SUREHOOK_LISTEN=:8081", c.name, "surehook", "healthcheck"))
+	wantError(t, err, "connection refused")
+
+	// The offline commands need no temporary directory.
+	h.podman("exec", c.name, "surehook", "backup", "/var/lib/surehook/copy.db")
+	h.podman("stop", c.name)
+	for _, command := range []string{"restore --force /var/lib/surehook/copy.db", "compact", "recover-admin-key"} {
+		h.shell("podman run --rm --network=none --read-only " + dockerReadOnly + " --volumes-from=surehook surehook " + command)
+	}
+	h.podman("start", c.name)
+	c.awaitHealthy()
 }
 
-// build builds the Dockerfile. This machine's Go toolchain and caches replace the Go image.
-func (s imageStore) build(name string) {
-	t := s.t
-	dockerfile, err := os.ReadFile("../Dockerfile")
-	must(t, err)
-	bases := regexp.MustCompile(`(?m)^FROM (?:--\S+ )?(\S+)`).FindAllStringSubmatch(string(dockerfile), -1)
-	s.standIn(bases[0][1], []string{"bin", "lib", "lib64"}, "PATH=/goroot/bin:/usr/bin", "GOMODCACHE=/modules", "GOCACHE=/cache", "GOPROXY=off")
-	s.standIn(bases[1][1], nil)
-	onHost(t, "go", "mod", "download")
-	s.buildah("build", "--pull-never", "--isolation=chroot", "--file=../Dockerfile", "--tag="+name,
-		"--format=docker", // the OCI format has no health check
-		"--volume=/usr:/usr:ro", "--volume="+onHost(t, "go", "env", "GOROOT")+":/goroot:ro",
-		"--volume="+onHost(t, "go", "env", "GOMODCACHE")+":/modules:ro", "--volume="+onHost(t, "go", "env", "GOCACHE")+":/cache",
-		testkit.Root(t))
+func TestImageDeliversABacklogLargerThanItsMemoryLimit(t *testing.T) {
+	large := make([][]byte, 12)
+	random := rand.NewChaCha8([32]byte{})
+	for i := range large {
+		content := make([]byte, 760_000) // just under max-event-bytes in base64, and hardly compressible
+		_, _ = random.Read(content)
+		large[i], _ = json.Marshal(content)
+	}
+	t.Run("typical events", func(t *testing.T) { deliverBacklog(t, payload.Generate(1, 500), 1) })
+	t.Run("largest events to 20 endpoints", func(t *testing.T) { deliverBacklog(t, large, 20) })
 }
 
-func TestImageBuildsAndDeliversAsItsUser(t *testing.T) {
-	installTier(t)
-	store := imageStore{t, t.TempDir()}
-	store.build("surehook")
-	config := parse(t, store.buildah("inspect", "--type=image", "surehook"))[0].at("Docker/config")
-	words := func(path string) (words []string) {
-		for _, item := range config.list(path) {
-			words = append(words, fmt.Sprint(item.value))
+// deliverBacklog stores twice the container's memory in events, in batches of the payloads.
+// Then every endpoint gets its share of them at once.
+func deliverBacklog(t *testing.T, payloads [][]byte, endpoints int) {
+	const limit = 256 << 20
+	c, server, r := runImage(t, "--memory=256m --memory-swap=256m")
+	process := c.inspect("State/Pid")
+	var paths []string
+	for i := range endpoints {
+		endpoint := map[string]any{"url": fmt.Sprint(receiverURL, i), "secret": receiverSecret, "events": []string{payloadType(i)}}
+		paths = append(paths, "/v1/webhooks/"+server.call(http.MethodPost, "/v1/webhooks", endpoint).text("id"))
+		server.call(http.MethodPatch, paths[i], map[string]bool{"paused": true})
+	}
+	var markers []string
+	for size := 0; size < 2*limit; {
+		var events []any
+		for _, data := range payloads {
+			marker := newMarker()
+			events = append(events, map[string]any{"type": payloadType(len(markers) % endpoints), "data": []any{marker, json.RawMessage(data)}})
+			markers = append(markers, marker)
+			size += len(data)
 		}
-		return words
+		server.call(http.MethodPost, "/v1/events/batch", map[string]any{"events": events})
 	}
-	c := newContainer(t)
-	c.chroot, c.root = store.buildah("mount", store.buildah("from", "--pull-never", "surehook")), "/"
-	c.binary, c.args = config.text("Entrypoint/0"), words("Cmd")
-	if want := slices.Concat([]string{"CMD", c.binary}, c.healthcheck); !slices.Equal(words("Healthcheck/Test"), want) {
-		t.Errorf("the health check is %q, want %q", words("Healthcheck/Test"), want)
+	for _, path := range paths {
+		server.call(http.MethodPatch, path, map[string]bool{"paused": false})
 	}
-	_, err := fmt.Sscanf(config.text("User"), "%d:%d", &c.user.Uid, &c.user.Gid)
-	must(t, err)
-	c.env = map[string]string{"SUREHOOK_ADMIN_KEY": adminKey, "SUREHOOK_ALLOW_NETWORKS": "127.0.0.0/8"}
-	for _, variable := range words("Env") {
-		name, value, _ := strings.Cut(variable, "=")
-		c.env[name] = value
+	for _, marker := range markers {
+		r.await(marker)
 	}
-	c.start()
-	c.subscribe()(c)
-	info, err := os.Stat(c.chroot + "/var/lib/surehook/surehook.db")
-	must(t, err)
-	if owner := info.Sys().(*syscall.Stat_t).Uid; owner != 65532 {
-		t.Errorf("user %d wrote the store", owner)
+	if c.inspect("State/Pid") != process {
+		t.Fatal("the server was restarted")
 	}
+	t.Logf("%d events; %s", len(markers), regexp.MustCompile(`VmHWM.*`).FindString(readFile(t, c.path("/proc/"+process+"/status"))))
 }

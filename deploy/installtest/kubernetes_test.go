@@ -3,13 +3,10 @@
 package installtest
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -30,9 +27,8 @@ contexts: [{name: test, context: {cluster: test, user: test}}]}`
 
 // cluster is a Kubernetes API server without controllers or nodes, so no pod runs.
 type cluster struct {
-	t                  *testing.T
-	url, token, config string
-	client             *http.Client
+	api
+	config string
 }
 
 // daemon runs a program until the test ends, and shows its log if the test fails.
@@ -52,11 +48,11 @@ func daemon(t *testing.T, program string, args ...string) {
 
 func startCluster(t *testing.T) *cluster {
 	dir, address := t.TempDir(), testkit.FreeAddr(t)
-	c := &cluster{t: t, url: "https://" + address, token: rand.Text(), config: filepath.Join(dir, "kubeconfig")}
+	c := &cluster{api: api{t: t, url: "https://" + address, key: rand.Text()}, config: filepath.Join(dir, "kubeconfig")}
 	cert, key := selfSigned(t, dir)
 	tokens := filepath.Join(dir, "tokens.csv")
-	must(t, os.WriteFile(tokens, []byte(c.token+",admin,1,system:masters\n"), 0o600))
-	must(t, os.WriteFile(c.config, fmt.Appendf(nil, kubeconfig, c.url, cert, c.token), 0o600))
+	must(t, os.WriteFile(tokens, []byte(c.key+",admin,1,system:masters\n"), 0o600))
+	must(t, os.WriteFile(c.config, fmt.Appendf(nil, kubeconfig, c.url, cert, c.key), 0o600))
 
 	etcd := "http://" + testkit.FreeAddr(t)
 	daemon(t, "etcd", "--data-dir="+filepath.Join(dir, "etcd"), "--listen-client-urls="+etcd,
@@ -80,29 +76,6 @@ func startCluster(t *testing.T) *cluster {
 		return err == nil
 	})
 	return c
-}
-
-func (c *cluster) request(method, path string, object any) (string, error) {
-	body, err := json.Marshal(object)
-	must(c.t, err)
-	req, err := http.NewRequestWithContext(c.t.Context(), method, c.url+path, bytes.NewReader(body))
-	must(c.t, err)
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	resp, err := c.client.Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if body, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode >= 300 {
-		err = fmt.Errorf("%s %s: %s", method, path, body)
-	}
-	return string(body), err
-}
-
-func (c *cluster) get(path string) document {
-	out, err := c.request(http.MethodGet, path, nil)
-	must(c.t, err)
-	return parse(c.t, out)[0]
 }
 
 func (c *cluster) helm(namespace string, args ...string) {
@@ -150,4 +123,22 @@ func TestChartInstallsUpgradesAndRollsBackUnderRestrictedPodSecurity(t *testing.
 	if c.get("/api/v1/namespaces/sqlite/persistentvolumeclaims/surehook").text("metadata/deletionTimestamp") != "" {
 		t.Error("uninstalling deletes the SQLite volume")
 	}
+}
+
+func TestRelayManifestAppliesUnderRestrictedPodSecurity(t *testing.T) {
+	installTier(t)
+	c := startCluster(t)
+	namespace := parse(t, `{metadata: {name: relay, labels: {pod-security.kubernetes.io/enforce: restricted}}}`)[0]
+	_, err := c.request(http.MethodPost, "/api/v1/namespaces", namespace.value)
+	must(t, err)
+	objects := relayManifest(t)
+	for kind, object := range objects.fields() {
+		group := "/api/v1"
+		if kind == "Deployment" {
+			group = "/apis/apps/v1"
+		}
+		_, err := c.request(http.MethodPost, group+"/namespaces/relay/"+strings.ToLower(kind)+"s?fieldValidation=Strict", object)
+		must(t, err)
+	}
+	must(t, c.admit("relay", objects.at("Deployment/spec/template")))
 }

@@ -21,7 +21,15 @@ import (
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
-var binary string
+const (
+	masterKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	adminKey  = "an-admin-key-for-the-installation-tests"
+)
+
+var (
+	workDir string // for files that several tests use
+	binary  string
+)
 
 func installTier(t *testing.T) {
 	t.Helper()
@@ -36,6 +44,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		panic(err)
 	}
+	workDir = dir
 	binary = filepath.Join(dir, "surehook")
 	err = testkit.Build(context.Background(), binary)
 	code := 1
@@ -70,6 +79,30 @@ func output(cmd *exec.Cmd) (string, error) {
 		return "", fmt.Errorf("%s: %w\n%s%s", cmd.Args[0], err, out, &stderr)
 	}
 	return string(out), nil
+}
+
+// onHost runs a program on this machine.
+func onHost(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(name, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v\n%s", name, args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
+}
+
+// writeFile creates a file and its directory. Every user can read both.
+func writeFile(t *testing.T, path, text string) {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, []byte(text), 0o644))
 }
 
 // document is parsed YAML, addressed by paths such as spec/ports/0/name.

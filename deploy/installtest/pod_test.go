@@ -3,115 +3,172 @@
 package installtest
 
 import (
+	"encoding/base64"
 	"fmt"
-	"io/fs"
 	"net/http"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit"
 )
 
-const allowLoopback = "--set-json=settings={\"allow-networks\":[\"127.0.0.0/8\"],\"inbox-events\":5000000}"
+// Podman keeps claims and ConfigMaps in one namespace of volumes, and the chart gives both one name.
+const onSQLite = "persistence.existingClaim=data"
 
-func keySecrets() map[string]string {
-	return map[string]string{"keys/master-key": masterKey, "keys/admin-key": adminKey}
+// secret returns the manifest of a Secret. The fields are pairs of a name and a value.
+func secret(name string, fields ...string) string {
+	text := fmt.Sprintf("---\napiVersion: v1\nkind: Secret\nmetadata: {name: %s}\ndata:\n", name)
+	for pair := range slices.Chunk(fields, 2) {
+		text += fmt.Sprintf("  %s: %q\n", pair[0], base64.StdEncoding.EncodeToString([]byte(pair[1])))
+	}
+	return text
 }
 
-// applyPod sets up the rendered pod as the kubelet would. Secrets are keyed by name/field.
-func (c *container) applyPod(objects document, secrets map[string]string) {
-	pod := objects.at(podSpec)
-	spec, security := pod.at("containers/0"), pod.at("securityContext").fields()
-	c.user.Uid, c.user.Gid = uint32(security["runAsUser"].(int)), uint32(security["runAsGroup"].(int))
-	c.user.Groups = []uint32{uint32(security["fsGroup"].(int))}
-	c.port, c.args = spec.text("ports/0/containerPort"), nil
-	for _, arg := range spec.list("args") {
-		c.args = append(c.args, fmt.Sprint(arg.value))
-	}
-	for _, v := range spec.list("env") {
-		c.env[v.text("name")] = v.text("value")
-		if ref := v.at("valueFrom/secretKeyRef"); ref.value != nil {
-			c.env[v.text("name")] = secrets[ref.text("name")+"/"+ref.text("key")]
+// pod is the pod of a Deployment. Podman starts one, whatever the number of replicas.
+type pod struct {
+	container
+	objects document
+	podName string
+}
+
+// play starts a manifest's pod. Podman ignores fsGroup, so play applies it to the volumes
+// as the kubelet does.
+func (h *host) play(manifest string) pod {
+	h.t.Helper()
+	objects := byKind(h.t, manifest)
+	name := objects.text("Deployment/metadata/name") + "-pod"
+	p := pod{h.container(name + "-" + objects.text(podSpec+"/containers/0/name")), objects, name}
+	h.write("manifest.yaml", manifest)
+	h.podman("kube", "play", "--start=false", "--build=false", "--network=test", "manifest.yaml")
+	group := objects.text(podSpec + "/securityContext/fsGroup")
+	for _, mount := range parse(h.t, h.podman("container", "inspect", p.name))[0].list("0/Mounts") {
+		mode := "g+rX"
+		if mount.text("RW") == "true" {
+			mode = "g+rwX"
 		}
+		h.run("chgrp", "--recursive", group, mount.text("Source"))
+		h.run("chmod", "--recursive", mode, mount.text("Source"))
 	}
-	mounts := map[string]string{}
-	for _, m := range spec.list("volumeMounts") {
-		mounts[m.text("name")] = c.root + m.text("mountPath")
-	}
-	for _, v := range pod.list("volumes") {
-		dir := mounts[v.text("name")]
-		must(c.t, os.MkdirAll(dir, 0o755))
-		switch secret := v.at("secret"); {
-		case secret.value != nil:
-			for _, item := range secret.list("items") {
-				c.project(dir, item.text("path"), secrets[secret.text("secretName")+"/"+item.text("key")], os.FileMode(secret.fields()["defaultMode"].(int)))
-			}
-		case v.text("configMap/name") == objects.text("ConfigMap/metadata/name"):
-			for name, text := range objects.at("ConfigMap/data").fields() {
-				c.project(dir, name, text.(string), 0o644)
-			}
-		default:
-			c.applyFSGroup(dir)
-		}
-	}
+	h.podman("pod", "start", name)
+	return p
 }
 
-// project writes a file of a Secret or ConfigMap volume: root's, behind a symbolic link.
-func (c *container) project(dir, name, text string, mode os.FileMode) {
-	file, link := filepath.Join(dir, "..data", name), filepath.Join(dir, name)
-	must(c.t, os.MkdirAll(filepath.Dir(file), 0o755))
-	must(c.t, os.RemoveAll(file))
-	must(c.t, os.RemoveAll(link))
-	must(c.t, os.WriteFile(file, []byte(text), mode))
-	must(c.t, os.Symlink(file, link))
-	c.own(file, 0, c.user.Groups[0], mode|0o440)
-}
-
-func (c *container) applyFSGroup(dir string) {
-	must(c.t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		if err != nil {
-			return err
-		}
-		return os.Chmod(path, info.Mode()|0o660)
-	}))
-	c.own(dir, 0, c.user.Groups[0], 0o775|os.ModeSetgid)
-}
-
-func TestSQLitePodKeepsItsKeyThroughAnUpgrade(t *testing.T) {
-	installTier(t)
-	c, secrets, install := newContainer(t), keySecrets(), render(t, "", allowLoopback)
-	c.applyPod(install, secrets)
-	stop := c.start()
+// awaitProbes sends the manifest's probes to the pod's address, as the kubelet does, and returns
+// a client for their port. Podman would run them with curl in the container, which has none.
+func (p pod) awaitProbes() api {
+	p.t.Helper()
+	spec := p.objects.at(podSpec + "/containers/0")
+	address := p.inspect("NetworkSettings/Networks/test/IPAddress") + ":" + spec.text("ports/0/containerPort")
+	server := newAPI(p.t, p.host.network(), address, "")
 	for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
-		resp, err := http.Get("http://" + c.addr + install.text(podSpec+"/containers/0/"+probe+"/httpGet/path"))
-		must(t, err)
-		must(t, resp.Body.Close())
-		if resp.StatusCode != http.StatusOK {
-			t.Errorf("%s: %s", probe, resp.Status)
+		if port := spec.text(probe + "/httpGet/port"); port != spec.text("ports/0/name") {
+			p.t.Fatalf("the %s uses the undeclared port %q", probe, port)
 		}
+		server.awaitOK(spec.text(probe + "/httpGet/path"))
 	}
-	deliver := c.subscribe()
-	deliver(c)
-	stop()
-
-	secrets["other/master-key"], secrets["other/admin-key"] = strings.Repeat("f", 64), adminKey
-	c.applyPod(render(t, "keys.existingSecret=other", "--is-upgrade"), secrets)
-	_, err := output(c.command(c.args...))
-	wantError(t, err, "exit status")
-	wantError(t, err, "master key does not match")
-
-	c.applyPod(render(t, "image.tag=b", allowLoopback, "--is-upgrade"), secrets)
-	c.start()
-	deliver(c)
+	server.key = adminKey
+	return server
 }
 
-func TestPostgresPodRefusesAnEmptyAddress(t *testing.T) {
-	installTier(t)
-	c, secrets := newContainer(t), keySecrets()
-	secrets["db/url"] = ""
-	c.applyPod(render(t, onPostgres), secrets)
-	_, err := output(c.command(c.args...))
-	wantError(t, err, "exit status")
-	wantError(t, err, "SUREHOOK_DATABASE")
-	wantError(t, err, "surehook.db")
+// probe sends one of the manifest's probes once.
+func (p pod) probe(server api, name string) error {
+	_, err := server.request(http.MethodGet, p.objects.text(podSpec+"/containers/0/"+name+"/httpGet/path"), nil)
+	return err
+}
+
+// terminate stops the pod within its grace period, and removes it.
+func (p pod) terminate() {
+	p.t.Helper()
+	want := p.objects.text(podSpec + "/terminationGracePeriodSeconds")
+	if got := p.inspect("Config/StopTimeout"); got != want {
+		p.t.Errorf("the runtime waits %s s for the pod to stop, want %s", got, want)
+	}
+	p.podman("pod", "stop", p.podName)
+	p.wantCleanExit()
+	p.remove()
+}
+
+func (p pod) remove() { p.podman("pod", "rm", "--force", "--time=0", p.podName) }
+
+// wantRefusal waits for the server to exit with a message, and removes the pod.
+func (p pod) wantRefusal(texts ...string) {
+	p.t.Helper()
+	testkit.WaitFor(p.t, patience, "the server exits", func() bool { return p.inspect("RestartCount") != "0" })
+	logs := p.logs()
+	for _, text := range texts {
+		if !strings.Contains(logs, text) {
+			p.t.Errorf("want %q in the log:\n%s", text, logs)
+		}
+	}
+	p.remove()
+}
+
+// newChartHost returns a host with the image, the chart's Secrets and a receiver.
+func newChartHost(t *testing.T, secrets string) (*host, *receiver) {
+	h := newHost(t)
+	h.buildImage()
+	h.write("secrets.yaml", secret("keys", "master-key", masterKey, "admin-key", adminKey)+secrets)
+	h.podman("kube", "play", "secrets.yaml")
+	return h, h.startReceiver("test", standardSignature)
+}
+
+// install plays the chart as a release.
+func (h *host) install(release, values string, flags ...string) pod {
+	h.t.Helper()
+	flags = append(flags, "--name-template="+release, "--set=image.repository=localhost/surehook,image.tag=latest",
+		`--set-json=settings={"allow-networks":["`+containerNetworks+`"],"inbox-events":5000000}`)
+	manifest, err := helm("template", values, flags...)
+	must(h.t, err)
+	return h.play(manifest)
+}
+
+func TestChartOnSQLite(t *testing.T) {
+	h, r := newChartHost(t, secret("other", "master-key", strings.Repeat("f", 64), "admin-key", adminKey)+secret("providers", "shop", sourceToken))
+	p := h.install("surehook", onSQLite)
+	server := p.awaitProbes()
+	p.wantConfined()
+	p.wantNoNewPrivileges()
+	server.subscribe()
+	r.await(server.publish())
+
+	r.wantDeliveryAcross(server.publish, func() {
+		p.terminate()
+		h.install("surehook", onSQLite+",keys.existingSecret=other").wantRefusal("master key does not match")
+		p = h.install("surehook", onSQLite+",sourceFiles.existingSecret=providers",
+			`--set-json=sources=[{"name":"shop","type":"webhook","provider":"token","header":"Authorization","prefix":"Bearer ","secret_file":"/etc/surehook/sources/shop"}]`)
+	})
+	r.await(p.awaitProbes().sendInbound())
+}
+
+func TestChartOnPostgres(t *testing.T) {
+	h, r := newChartHost(t, secret("db", "url", "postgres://surehook:test@postgres/surehook")+secret("empty", "url", ""))
+	h.install("empty", onPostgres+",database.existingSecret=empty").wantRefusal("SUREHOOK_DATABASE", "surehook.db")
+
+	// A pod waits for its database.
+	first := h.install("first", allOptions)
+	h.podman("run", "--detach", "--name=postgres", "--network=test", "--env=POSTGRES_USER=surehook", "--env=POSTGRES_PASSWORD=test", postgresImage(t))
+	server := first.awaitProbes()
+	first.wantConfined()
+	first.wantNoNewPrivileges()
+	server.subscribe()
+	r.await(server.publish())
+
+	// As in a rolling update, the new pod is ready before the old one stops.
+	var second pod
+	r.wantDeliveryAcross(server.publish, func() {
+		second = h.install("second", allOptions)
+		server = second.awaitProbes()
+		first.terminate()
+	})
+
+	// Without its database, a pod gets no traffic, but is not restarted.
+	h.podman("stop", "postgres")
+	testkit.WaitFor(t, patience, "the readiness probe fails", func() bool { return second.probe(server, "readinessProbe") != nil })
+	must(t, second.probe(server, "livenessProbe"))
+	h.podman("start", "postgres")
+	r.await(second.awaitProbes().publish())
+	if restarts := second.inspect("RestartCount"); restarts != "0" {
+		t.Errorf("the pod was restarted %s times", restarts)
+	}
 }

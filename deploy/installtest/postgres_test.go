@@ -5,6 +5,8 @@ package installtest
 import (
 	"crypto/rand"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,27 +16,28 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
-// usePostgres18 makes pgserver find the version that scripts/install-test-deps.sh installed.
+// usePostgres makes pgserver find a major version that scripts/install-test-deps.sh installed.
 // That build has absolute paths, so the server's user must be able to read the checkout.
-func usePostgres18(t *testing.T) {
-	t.Setenv("PATH", filepath.Join(testkit.Root(t), "bin/tools/conda/postgresql/bin")+":"+os.Getenv("PATH"))
+func usePostgres(t *testing.T, major string) {
+	t.Setenv("PATH", filepath.Join(testkit.Root(t), "bin/tools/conda/postgresql-"+major+"/bin")+":"+os.Getenv("PATH"))
 	t.Setenv(pgserver.Env, "")
 	bin, err := pgserver.Find()
 	must(t, err)
-	if version := onHost(t, filepath.Join(bin, "postgres"), "--version"); !strings.Contains(version, ") 18.") {
+	if version := onHost(t, filepath.Join(bin, "postgres"), "--version"); !strings.Contains(version, ") "+major+".") {
 		t.Fatalf("found %s in %s", version, bin)
 	}
 }
 
-// selfSigned writes a certificate for 127.0.0.1 and its key.
+// selfSigned writes a certificate and its key, for 127.0.0.1 and the name "receiver".
 func selfSigned(t *testing.T, dir string) (cert, key string) {
 	cert, key = filepath.Join(dir, "server.crt"), filepath.Join(dir, "server.key")
 	onHost(t, "openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test",
-		"-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key)
+		"-addext", "subjectAltName=IP:127.0.0.1,DNS:receiver", "-out", cert, "-keyout", key)
 	return cert, key
 }
 
@@ -55,7 +58,7 @@ func hardenedDatabase(t *testing.T) string {
 	must(t, admin.QueryRow(t.Context(), "SHOW data_directory").Scan(&data))
 	must(t, admin.Close(t.Context()))
 
-	dir, err := os.MkdirTemp(filepath.Dir(binary), "tls-")
+	dir, err := os.MkdirTemp(workDir, "tls-")
 	must(t, err)
 	must(t, os.Chmod(dir, 0o755))
 	cert, key := selfSigned(t, dir)
@@ -75,25 +78,31 @@ func hardenedDatabase(t *testing.T) string {
 
 func TestTwoNodesDeliverOnPostgres18WithTLSAndNoSuperuser(t *testing.T) {
 	installTier(t)
-	usePostgres18(t)
-	secrets, objects := keySecrets(), render(t, allOptions, allowLoopback)
-	secrets["db/url"] = hardenedDatabase(t)
-	first, second := newContainer(t), newContainer(t)
-	first.applyPod(objects, secrets)
-	second.applyPod(objects, secrets)
-	stop := first.start()
-	second.start()
-	deliver := first.subscribe()
-	deliver(first)
-	stop()
-	deliver(second)
+	usePostgres(t, "18")
+	database := hardenedDatabase(t)
+	first := newRollingNode(t, database, binary)
+	second := newRollingNode(t, database, binary)
+	r := &receiver{t: t, verify: standardSignature}
+	server := httptest.NewServer(r)
+	t.Cleanup(server.Close)
+	_, err := first.api.CreateWebhook(t.Context(), client.WebhookInput{URL: server.URL, Secret: receiverSecret})
+	must(t, err)
+	for _, node := range []*rollingNode{first, second} {
+		r.await(api{t, http.DefaultClient, "http://" + node.address, rollingAdminKey}.publish())
+		node.stop(t)
+	}
 }
 
-func TestStoreTestsPassOnPostgres18(t *testing.T) {
+// make test-all runs the same tests on the installed version.
+func TestStoreTestsPassOnOtherPostgresVersions(t *testing.T) {
 	installTier(t)
-	usePostgres18(t)
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-timeout=15m", "../../store/postgres")
-	cmd.Env = append(os.Environ(), testkit.TierEnv+"=all")
-	_, err := output(cmd)
-	must(t, err)
+	for _, major := range []string{"16", "17", "18"} {
+		t.Run(major, func(t *testing.T) {
+			usePostgres(t, major)
+			cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-timeout=15m", "../../store/postgres")
+			cmd.Env = append(os.Environ(), testkit.TierEnv+"=all")
+			_, err := output(cmd)
+			must(t, err)
+		})
+	}
 }

@@ -42,18 +42,3 @@ func TestChartMountsSources(t *testing.T) {
 		wantError(t, err, want)
 	}
 }
-
-func TestComposeMountsSources(t *testing.T) {
-	installTier(t)
-	for store, names := range map[string][]string{"sqlite": {"surehook"}, "postgres": {"surehook-1", "surehook-2"}} {
-		out, err := composeConfig(store + ".yaml " + store + "-sources.yaml")
-		must(t, err)
-		for _, name := range names {
-			service := parse(t, out)[0].at("services/" + name)
-			file := service.text("environment/SUREHOOK_SOURCES")
-			if service.text("volumes/0/target") != "/var/lib/surehook" || service.text("volumes/1/target") != filepath.Dir(file) {
-				t.Errorf("%s reads %q, and mounts %s", name, file, service.text("volumes"))
-			}
-		}
-	}
-}

@@ -23,6 +23,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # their SUREHOOK_RELAY_* variables would look like settings
+      terminationGracePeriodSeconds: 30 # the relay needs up to shutdown-grace plus 5s
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
