@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook/bench/payload"
 	"github.com/surehook/surehook/internal/testkit"
@@ -93,19 +94,20 @@ func TestImageDeliversABacklogLargerThanItsMemoryLimit(t *testing.T) {
 		_, _ = random.Read(content)
 		large[i], _ = json.Marshal(content)
 	}
-	t.Run("typical events", func(t *testing.T) { deliverBacklog(t, payload.Generate(1, 500), 1) })
-	t.Run("largest events to 20 endpoints", func(t *testing.T) { deliverBacklog(t, large, 20) })
+	t.Run("typical events", func(t *testing.T) { deliverBacklog(t, payload.Generate(1, 500), 1, 0) })
+	t.Run("largest events to 20 slow endpoints", func(t *testing.T) { deliverBacklog(t, large, 20, 2*time.Second) })
 }
 
 // deliverBacklog stores twice the container's memory in events, in batches of the payloads.
 // Then every endpoint gets its share of them at once.
-func deliverBacklog(t *testing.T, payloads [][]byte, endpoints int) {
+func deliverBacklog(t *testing.T, payloads [][]byte, endpoints int, responseTime time.Duration) {
 	const limit = 256 << 20
 	c, server, r := runImage(t, "--memory=256m --memory-swap=256m")
 	process := c.inspect("State/Pid")
+	r.responseTime.Store(int64(responseTime))
 	var paths []string
 	for i := range endpoints {
-		endpoint := map[string]any{"url": fmt.Sprint(receiverURL, i), "secret": receiverSecret, "events": []string{payloadType(i)}}
+		endpoint := map[string]any{"url": fmt.Sprint(receiverURL, i), "secret": receiverSecret, "event_types": []string{payloadType(i)}}
 		paths = append(paths, "/v1/webhooks/"+server.call(http.MethodPost, "/v1/webhooks", endpoint).text("id"))
 		server.call(http.MethodPatch, paths[i], map[string]bool{"paused": true})
 	}

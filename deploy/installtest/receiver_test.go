@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
@@ -33,8 +34,9 @@ func newMarker() string { return "marker-" + rand.Text() }
 type receiver struct {
 	t                 *testing.T
 	verify            func(body []byte, header http.Header) error
-	stallNext         atomic.Bool // whether the next request gets no response
-	stalled, accepted sync.Map    // by marker
+	responseTime      atomic.Int64 // in nanoseconds
+	stallNext         atomic.Bool  // whether the next request gets no response
+	stalled, accepted sync.Map     // by marker
 }
 
 func standardSignature(body []byte, header http.Header) error {
@@ -81,6 +83,7 @@ func (r *receiver) ServeHTTP(_ http.ResponseWriter, request *http.Request) {
 		}
 		return
 	}
+	<-time.After(time.Duration(r.responseTime.Load()))
 	r.accepted.Store(marker, true)
 }
 
