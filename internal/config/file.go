@@ -23,7 +23,7 @@ func readDocument(path string) (*yaml.Node, error) {
 	}
 	root, bad := yamlfile.DecodeYAML(text, yamlfile.Small)
 	if bad != nil {
-		return nil, fmt.Errorf("%s: %w", path, bad)
+		return nil, fmt.Errorf("%s: %w", path, *bad)
 	}
 	if root != nil && root.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("%s: line %d: expected settings in the form \"name: value\"", path, root.Line)

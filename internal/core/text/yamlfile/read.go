@@ -31,7 +31,7 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, tooLarge(limit)
 	case info.Size() > maxUnmeasured:
 		if bad := measure(io.NewSectionReader(f, 0, limit), Large); bad != nil {
-			return nil, fmt.Errorf("is invalid: %w", bad)
+			return nil, fmt.Errorf("is invalid: %w", *bad)
 		}
 	}
 	return read(f, info.Size(), limit)
