@@ -7,7 +7,7 @@ from typing import Any, Self, Unpack
 import httpx
 
 from . import _calls as calls
-from ._calls import Call, Fields, Method, Model, T
+from ._calls import Call, Fields, Method
 from ._events import MAX_EVENT_BYTES, Event, EventOptions
 from ._transport import AsyncPool, Transport
 from ._types import (
@@ -96,10 +96,12 @@ class AsyncSurehook:
             self._pools[loop] = AsyncPool(self._http_client or httpx.AsyncClient())
         return self._pools[loop]
 
-    async def _send(self, call: Call[T]) -> T:
+    async def _send[T](self, call: Call[T]) -> T:
         return await self._transport.send_async(self._pool(), call)
 
-    async def _list(self, model: type[Model], query: Fields) -> AsyncIterator[Model]:
+    async def _list[Model: (Receipt, Tenant, Endpoint)](
+        self, model: type[Model], query: Fields
+    ) -> AsyncIterator[Model]:
         cursor = ""
         while True:
             items, cursor = await self._send(calls.page(model, query, cursor))

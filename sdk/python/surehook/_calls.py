@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from functools import partial
 from operator import itemgetter
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 from urllib.parse import quote, urlencode
 from uuid import uuid4
 
@@ -17,15 +17,13 @@ from ._values import ID, Platform, identifier, plain, tenant_field, to_json
 MAX_BATCH_EVENTS = 1000
 MAX_BATCH_BYTES = 16 << 20
 
-T = TypeVar("T")
-Model = TypeVar("Model", Receipt, Tenant, Endpoint)
 Method = Literal["GET", "POST", "PUT", "PATCH", "DELETE"]
 Fields = Mapping[str, object]
-Page = tuple[list[T], str]
+type Page[T] = tuple[list[T], str]
 
 
 @dataclass(frozen=True)
-class Call(Generic[T]):
+class Call[T]:
     method: Method
     path: str
     parse: Callable[[Any], T]
@@ -105,19 +103,19 @@ def portal_url(tenant: ID, options: Fields) -> Call[str]:
     return Call("POST", "/v1/portal-links", itemgetter("url"), to_json("", body), max_retry_for=3)
 
 
-def get(model: type[Model], id: ID) -> Call[Model]:
+def get[Model: (Receipt, Tenant, Endpoint)](model: type[Model], id: ID) -> Call[Model]:
     return Call("GET", _path(model, id), _reader(model))
 
 
-def update(model: type[Model], id: ID, changes: Fields) -> Call[Model]:
+def update[Model: (Receipt, Tenant, Endpoint)](model: type[Model], id: ID, changes: Fields) -> Call[Model]:
     return Call("PATCH", _path(model, id), _reader(model), to_json("", changes))
 
 
-def delete(model: type[Model], id: ID) -> Call[None]:
+def delete[Model: (Receipt, Tenant, Endpoint)](model: type[Model], id: ID) -> Call[None]:
     return Call("DELETE", _path(model, id), lambda _: None)
 
 
-def page(model: type[Model], query: Fields, cursor: str) -> Call[Page[Model]]:
+def page[Model: (Receipt, Tenant, Endpoint)](model: type[Model], query: Fields, cursor: str) -> Call[Page[Model]]:
     def parse(response: Any) -> Page[Model]:
         return [_reader(model)(item) for item in response["items"]], response.get("next", "")
 
@@ -172,5 +170,5 @@ def _with_query(path: str, query: Fields) -> str:
     return path
 
 
-def _reader(model: type[Model]) -> Callable[[Any], Model]:
+def _reader[Model: (Receipt, Tenant, Endpoint)](model: type[Model]) -> Callable[[Any], Model]:
     return lambda response: model(**{f.name: response[f.name] for f in fields(model) if f.name in response})

@@ -7,7 +7,7 @@ from typing import Any, Self, Unpack
 import httpx
 
 from . import _calls as calls
-from ._calls import Call, Fields, Method, Model, T
+from ._calls import Call, Fields, Method
 from ._events import MAX_EVENT_BYTES, Event, EventOptions
 from ._transport import Transport
 from ._types import (
@@ -93,10 +93,10 @@ class Surehook:
         process = os.getpid()
         return self._pools.get(process) or self._pools.setdefault(process, httpx.Client())
 
-    def _send(self, call: Call[T]) -> T:
+    def _send[T](self, call: Call[T]) -> T:
         return self._transport.send(self._http_client or self._pool(), call)
 
-    def _list(self, model: type[Model], query: Fields) -> Iterator[Model]:
+    def _list[Model: (Receipt, Tenant, Endpoint)](self, model: type[Model], query: Fields) -> Iterator[Model]:
         cursor = ""
         while True:
             items, cursor = self._send(calls.page(model, query, cursor))

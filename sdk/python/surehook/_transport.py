@@ -9,11 +9,11 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from email.utils import parsedate_to_datetime
-from typing import Any, Generic
+from typing import Any
 
 import httpx
 
-from ._calls import Call, T
+from ._calls import Call
 from ._errors import SurehookError, from_problem, invalid
 
 FIRST_BACKOFF = 0.1
@@ -63,7 +63,7 @@ class Transport:
         self._retry_for = retry_for
         self._timeout = timeout
 
-    def send(self, http: httpx.Client, call: Call[T]) -> T:
+    def send[T](self, http: httpx.Client, call: Call[T]) -> T:
         if interceptors:
             return call.parse(interceptors[-1](call))
         request = self._build(http, call)
@@ -78,7 +78,7 @@ class Transport:
                 return _read(call, response)
             time.sleep(retries.after_response(response))
 
-    async def send_async(self, pool: AsyncPool, call: Call[T]) -> T:
+    async def send_async[T](self, pool: AsyncPool, call: Call[T]) -> T:
         if interceptors:
             return call.parse(interceptors[-1](call))
         request = self._build(pool.http, call)
@@ -113,7 +113,7 @@ class Transport:
             raise call.explain(invalid("url", str(cause))) from None
 
 
-class Retries(Generic[T]):
+class Retries[T]:
     """Each method returns the seconds until the next try, or raises the call's error."""
 
     def __init__(self, call: Call[T], retry_for: float) -> None:
@@ -155,7 +155,7 @@ def _retry_after(header: str) -> float:
 _WRONG_FORMAT = (ValueError, LookupError, TypeError, AttributeError)
 
 
-def _read(call: Call[T], response: httpx.Response) -> T:
+def _read[T](call: Call[T], response: httpx.Response) -> T:
     try:
         return call.parse(response.json() if response.content else None)
     except _WRONG_FORMAT:

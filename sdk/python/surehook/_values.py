@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from enum import Enum
-from typing import Final, TypeAlias
+from typing import Final
 from uuid import UUID
 
 from ._errors import invalid
@@ -16,7 +16,7 @@ from ._errors import invalid
 MAX_DEPTH = 200
 MAX_EXPONENT = 1000
 
-ID: TypeAlias = str | int | UUID
+type ID = str | int | UUID
 
 
 class Platform(Enum):

@@ -22,6 +22,8 @@ def definitions(body: list[ast.stmt]) -> Iterator[tuple[str, ast.stmt]]:
                 yield name, node
             case ast.AnnAssign(target=ast.Name(id=name)) | ast.Assign(targets=[ast.Name(id=name)]):
                 yield name, node
+            case ast.TypeAlias(name=ast.Name(id=name)):
+                yield name, node
 
 
 def alternatives(annotation: ast.expr | None) -> list[str]:
@@ -84,7 +86,7 @@ class Package:
                 self.class_(subject, node)
             case ast.FunctionDef() | ast.AsyncFunctionDef():
                 self.function(subject, node)
-            case ast.AnnAssign(annotation=ast.Name(id="TypeAlias"), value=value):
+            case ast.AnnAssign(annotation=ast.Name(id="TypeAlias"), value=value) | ast.TypeAlias(value=value):
                 self.accepts(subject, value)
             case ast.Assign(value=ast.Subscript() | ast.BinOp() as alias):
                 self.accepts(subject, alias)

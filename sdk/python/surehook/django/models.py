@@ -1,3 +1,6 @@
+# Django's fields are generic only in its stubs, so reading unquoted annotations would fail.
+# ruff: noqa: UP037
+
 from datetime import datetime
 
 from django.db import models
