@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 base=$1
-ruff=0.17.8 mypy=2.5.0 eslint=9.9.1
+ruff=0.17.8 mypy=2.5.0 eslint=10.17.0
 requirements=$(git hash-object examples/bridge/requirements.txt)
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/surehook-tests/ruff-$ruff-mypy-$mypy-eslint-$eslint-${requirements:0:12}
 
@@ -11,7 +11,7 @@ scripts/install-test-deps.sh lint-new
 if [ ! -e "$tools/.complete" ]; then
   python3 -m venv "$tools"
   "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff" "mypy==$mypy" --requirement examples/bridge/requirements.txt
-  npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel=error "eslint@$eslint" "@eslint/js@$eslint" globals@15.9.0
+  npm install --prefix "$tools" --ignore-scripts --no-audit --no-fund --loglevel=error "eslint@$eslint" @eslint/js@10.0.1 globals@17.16.0
   echo 'const { node, browser } = require("globals");
 module.exports = [require("@eslint/js").configs.recommended, { languageOptions: { globals: { ...node, ...browser } } }];' >"$tools/eslint.config.cjs"
   touch "$tools/.complete"
