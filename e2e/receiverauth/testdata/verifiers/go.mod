@@ -1,10 +1,10 @@
 module verifiers
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/google/go-github/v75 v75.0.0
-	github.com/stripe/stripe-go/v82 v82.5.1
+	github.com/google/go-github/v93 v93.0.0
+	github.com/stripe/stripe-go/v85 v85.2.0
 )
 
-require github.com/google/go-querystring v1.1.0 // indirect
+require github.com/google/go-querystring v1.2.0 // indirect

@@ -10,8 +10,8 @@ import (
 	"log"
 	"os"
 
-	"github.com/google/go-github/v75/github"
-	"github.com/stripe/stripe-go/v82/webhook"
+	"github.com/google/go-github/v93/github"
+	"github.com/stripe/stripe-go/v85/webhook"
 )
 
 func main() {

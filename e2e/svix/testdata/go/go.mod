@@ -1,6 +1,6 @@
 module svixclient
 
-go 1.26.0
+go 1.27.0
 
 require github.com/svix/svix-webhooks v1.99.1
 

@@ -17,7 +17,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/labstack/echo/v4"
+	"github.com/labstack/echo/v5"
 	_ "github.com/ncruces/go-sqlite3/driver"
 
 	"github.com/surehook/surehook/receiver"
