@@ -37,7 +37,7 @@ def verified(headers, body: bytes) -> int:
     # 1. The package takes ids with a dot, which can be cut at another place.
     if "." in headers["webhook-id"]:
         return 400
-    # 2. It verifies text: what isn't UTF-8 isn't JSON either.
+    # 2. Version 1.1 verifies text: what isn't UTF-8 isn't JSON either.
     try:
         text = body.decode()
     except UnicodeDecodeError:
@@ -46,7 +46,7 @@ def verified(headers, body: bytes) -> int:
         try:
             webhook.verify(text, dict(headers), json_parse=False)
             return 200
-        except Exception:  # 3. Malformed signatures raise ValueError and others, not its own error alone.
+        except Exception:  # 3. In 1.1, malformed signatures raise ValueError and others, not its own error alone.
             continue
     return 401
 

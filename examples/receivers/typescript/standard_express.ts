@@ -29,7 +29,7 @@ function check(headers: Record<string, string>, body: Buffer): number {
   if (!headers["webhook-id"] || !headers["webhook-timestamp"] || !headers["webhook-signature"]) return 400;
   // 1. The package takes ids with a dot, which can be cut at another place.
   if (headers["webhook-id"].includes(".")) return 400;
-  // 2. It signs a Buffer's UTF-8 decoding, in which bytes that aren't UTF-8 are all
+  // 2. Version 1.1 signs a Buffer's UTF-8 decoding, in which bytes that aren't UTF-8 are all
   // the same character: whoever sits in between could change them. So give it text.
   let text: string;
   try {
