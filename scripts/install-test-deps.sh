@@ -86,6 +86,13 @@ find_missing_interpreters() {
 	have node || apt="$apt nodejs"
 	have npm || apt="$apt npm"
 	python3 -c 'import venv, ensurepip' 2>/dev/null || apt="$apt python3 python3-venv"
+	# Debian's packages may be older still, so an old interpreter is only named.
+	if have node && ! node -e 'process.exit(Number(parseInt(process.versions.node) < 26))'; then
+		echo "Node.js 26 or later is needed, but the PATH has $(node --version)." >&2
+	fi
+	if have python3 && ! python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))'; then
+		echo "Python 3.15 or later is needed, but the PATH has $(python3 --version)." >&2
+	fi
 }
 
 # find_missing sets one list of package names for each way of installing.

@@ -48,6 +48,18 @@ jobs:
             ${{ steps.go.outputs.path }}
           key: ${{ matrix.job }}-${{ steps.go.outputs.version }}-${{ hashFiles('go.sum', 'Makefile') }}
           restore-keys: ${{ matrix.job }}-${{ steps.go.outputs.version }}-
+      # Debian's Python and Node.js are older than the client packages need.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - uses: actions/setup-java@v5
+        if: matrix.job != 'static' # Kafka and Keycloak run on it
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2 # the install script gets Traefik and gh with it
         if: matrix.job != 'static'
         with:
