@@ -99,11 +99,14 @@ func TestHostileRequests(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			rc := create(t, receiver.Standard(secret), memory())
-			srv := httptest.NewServer(rc.Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			srv := httptest.NewUnstartedServer(rc.Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if m, ok := receiver.FromContext(r.Context()); !ok || string(m.Body) != text || m.ID != "e1" {
 					t.Errorf("%+v", m)
 				}
 			}))) // a handler that reads nothing
+			// By default, net/http refuses 5,000 headers before the receiver sees them.
+			srv.Config.MaxHeaderValueCount = 10_000
+			srv.Start()
 			defer srv.Close()
 			if got := send(t, srv, c.request, c.finish); got != c.want {
 				t.Errorf("%d, not %d", got, c.want)

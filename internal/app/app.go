@@ -314,7 +314,8 @@ func (a *App) Failed() <-chan error { return a.failed }
 func (a *App) serve(l net.Listener, h http.Handler, closing func()) {
 	srv := &http.Server{Handler: stripOptionalPrefix(a.prefix, h), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, WriteTimeout: 2 * time.Minute,
 		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: api.ConnContext, ConnState: api.ConnState,
-		ErrorLog: slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
+		MaxHeaderValueCount: 64 << 10, // only their size limits the headers
+		ErrorLog:            slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)}
 	if closing != nil {
 		srv.RegisterOnShutdown(closing)
 	}
