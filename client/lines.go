@@ -14,6 +14,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
@@ -221,7 +222,7 @@ func misfit(raw []byte, err error) error {
 		}
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		t.Field = strings.TrimPrefix(t.Field, "Event.") // eventLine embeds it
+		t.Field = jsonfield.Path(eventLine{}, t)
 		want := "a string"
 		if strings.HasPrefix(t.Field, "subjects") || strings.HasPrefix(t.Field, "webhook_ids") {
 			want = "an array of strings"

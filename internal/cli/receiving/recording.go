@@ -14,6 +14,7 @@ import (
 	"runtime"
 
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 )
@@ -67,7 +68,7 @@ func (rr *recordingReader) next() (*received, error) {
 	var r received
 	err := json.Unmarshal(line, &r)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-		return nil, &badRecordError{"is not a recorded request: its field " + wrong.Field + " has another type"}
+		return nil, &badRecordError{"is not a recorded request: its field " + jsonfield.Path(&r, wrong) + " has another type"}
 	}
 	switch {
 	case !json.Valid(line):

@@ -115,10 +115,10 @@ func decodeStrictly[T any](schemas huma.Registry, body []byte, limit int, v *T) 
 		if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 			return surehook.Invalid(accept.ClipPath(strings.Trim(name, `"`)), "is not a known field")
 		}
-		if path, message, ok := strings.Cut(jsonError(err).Error(), pathMark); ok {
+		if path, message, ok := strings.Cut(jsonError(v, err).Error(), pathMark); ok {
 			return surehook.Invalid(cmp.Or(path, "body"), message)
 		}
-		return surehook.Invalid("body", jsonError(err).Error())
+		return surehook.Invalid("body", jsonError(v, err).Error())
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return surehook.Invalid("body", "must be one JSON value")

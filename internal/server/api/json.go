@@ -5,15 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/token"
 	"io"
 	"reflect"
-	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -59,9 +57,9 @@ var format = huma.Format{
 			return errors.New("must be valid UTF-8")
 		}
 		if to, ok := v.(*any); ok {
-			return jsonError(loose(data, to))
+			return jsonError(v, loose(data, to))
 		}
-		return jsonError(json.Unmarshal(data, v))
+		return jsonError(v, json.Unmarshal(data, v))
 	},
 }
 
@@ -111,12 +109,12 @@ func floats(v any) any {
 	return v
 }
 
-func jsonError(err error) error {
+func jsonError(v any, err error) error {
 	if s, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return fmt.Errorf("is not valid JSON (at byte %d)", s.Offset)
 	}
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return errors.New(withoutEmbedded(t.Field) + pathMark + "must be " + kindName(t.Type))
+		return errors.New(jsonfield.Path(v, t) + pathMark + "must be " + kindName(t.Type))
 	}
 	if err != nil && errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("is not valid JSON: unexpected end of input")
@@ -125,13 +123,6 @@ func jsonError(err error) error {
 		return errors.New("does not match the request schema; see /docs")
 	}
 	return nil
-}
-
-// withoutEmbedded removes the Go names of embedded structs, which encoding/json includes in
-// a field's path. Only those names start with a capital letter.
-func withoutEmbedded(path string) string {
-	names := slices.DeleteFunc(strings.Split(path, "."), token.IsExported)
-	return strings.Join(names, ".")
 }
 
 func kindName(t reflect.Type) string {

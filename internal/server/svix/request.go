@@ -8,13 +8,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/service/access"
 )
 
@@ -66,9 +66,7 @@ func (r *request) decode(v any) error {
 	err := json.Unmarshal(r.body, v)
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		given, _, _ := strings.Cut(wrong.Value, " ")
-		// Capitalized segments are the names of embedded structs.
-		field := slices.DeleteFunc(strings.Split(wrong.Field, "."), func(name string) bool { return name < "a" })
-		return surehook.Invalid(cmp.Or(strings.Join(field, "."), "body"), "cannot be this JSON "+given)
+		return surehook.Invalid(cmp.Or(jsonfield.Path(v, wrong), "body"), "cannot be this JSON "+given)
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return surehook.Invalid("body", fmt.Sprintf("is not valid JSON at byte %d", syntax.Offset))

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/sentinel"
 )
@@ -46,7 +47,7 @@ func decodeMCPParams(call MCPCall) (*mcpParams, error) {
 	}
 	err := json.Unmarshal(call.Params, p)
 	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return p, mcpevents.Invalid("%.80s has the wrong type", cmp.Or(mistyped.Field, "params"))
+		return p, mcpevents.Invalid("%.80s has the wrong type", cmp.Or(jsonfield.Path(p, mistyped), "params"))
 	}
 	if p.Meta.NamesExtension() {
 		p.dialect = mcpevents.SEP

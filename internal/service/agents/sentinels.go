@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -51,6 +53,11 @@ func (u *SentinelUntil) UnmarshalJSON(data []byte) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	return d.Decode(&u.Until)
+}
+
+// UnmarshalJSONFrom calls UnmarshalJSON, and keeps the field's path in its error.
+func (u *SentinelUntil) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return jsonfield.Unmarshal(d, u)
 }
 
 // MarshalJSON implements json.Marshaler, for the hash of a repeated request.

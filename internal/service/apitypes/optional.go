@@ -2,9 +2,12 @@ package apitypes
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"reflect"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/surehook/surehook/internal/core/text/jsonfield"
 )
 
 // Optional is an input that distinguishes an absent value from null.
@@ -23,6 +26,9 @@ func (o *Optional[T]) UnmarshalJSON(data []byte) error {
 	}
 	return json.Unmarshal(data, &o.Value)
 }
+
+// UnmarshalJSONFrom calls UnmarshalJSON, and keeps the field's path in its error.
+func (o *Optional[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error { return jsonfield.Unmarshal(d, o) }
 
 // Schema implements huma.SchemaProvider: T's, or null.
 func (Optional[T]) Schema(r huma.Registry) *huma.Schema {
