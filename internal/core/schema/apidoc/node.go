@@ -201,10 +201,11 @@ func (n *node) with(path []string, value *node) *node {
 	if n.isContainer() {
 		out = n.clone()
 	}
-	if child := n.get(path[0]).with(path[1:], value); child != nil {
-		out.set(path[0], child)
+	name, rest := path[0], path[1:] //nolint:gosec // an empty path has returned above
+	if child := n.get(name).with(rest, value); child != nil {
+		out.set(name, child)
 	} else {
-		out.take(path[0])
+		out.take(name)
 	}
 	return out
 }

@@ -130,7 +130,7 @@ func mysqlConfig(o *source.OutboxTable) *driver.Config {
 func verifyingChain(given *tls.Config, host string) *tls.Config {
 	given = cmp.Or(given, &tls.Config{MinVersion: tls.VersionTLS12})
 	config := tlsFor(given, host)
-	config.InsecureSkipVerify = true // VerifyConnection replaces the default check
+	config.InsecureSkipVerify = true //nolint:gosec // VerifyConnection replaces the default check
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		options := x509.VerifyOptions{Roots: given.RootCAs, DNSName: given.ServerName, Intermediates: x509.NewCertPool()}
 		for _, certificate := range state.PeerCertificates[1:] { // a client always gets at least one
