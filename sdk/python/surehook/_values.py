@@ -16,7 +16,7 @@ from ._errors import invalid
 MAX_DEPTH = 200
 MAX_EXPONENT = 1000
 
-type ID = str | int | UUID
+ID = str | int | UUID  # isinstance refuses an alias made by a type statement
 
 
 class Platform(Enum):
