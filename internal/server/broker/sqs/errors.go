@@ -1,15 +1,21 @@
 package sqs
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/smithy-go"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/surehook/surehook/internal/source"
 )
@@ -19,6 +25,35 @@ var credentialCodes = []string{"InvalidClientTokenId", "InvalidAccessKeyId", "Un
 	"IncompleteSignature", "ExpiredToken", "InvalidSecurity", "MissingAuthenticationToken", "AuthFailure"}
 
 var xmlCode = regexp.MustCompile(`<Code>([\w.]{1,100})</Code>`)
+
+// maxErrorBody is the most that is read of an error response.
+const maxErrorBody = 64 << 10
+
+// keepXMLErrors puts the text of an error response in XML into the error, for errorCode.
+// The SDK keeps only the bytes that its JSON decoder has read, which end before the code.
+func keepXMLErrors(o *sqs.Options) {
+	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
+		return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("KeepXMLErrors", readXMLError), middleware.After)
+	})
+}
+
+func readXMLError(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
+	out, metadata, err := next.HandleDeserialize(ctx, in)
+	response, ok := out.RawResponse.(*smithyhttp.Response)
+	if err != nil || !ok || response.StatusCode < http.StatusBadRequest {
+		return out, metadata, err
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxErrorBody))
+	_ = response.Body.Close() // it was only read
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	if err == nil && bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")) {
+		err = errors.New("the response is not JSON")
+	}
+	if err != nil {
+		return out, metadata, &smithy.DeserializationError{Err: err, Snapshot: body}
+	}
+	return out, metadata, nil
+}
 
 // errorCode returns the code of an error response, or "". Some servers refuse a JSON
 // request in XML, which the SDK cannot read.

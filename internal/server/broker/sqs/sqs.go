@@ -60,7 +60,7 @@ func Opener(cfg *source.SQS) broker.Open {
 		if err != nil {
 			return nil, fmt.Errorf("reading queue_url: %w", err)
 		}
-		c := &consumer{client: sqs.NewFromConfig(loaded, useQueueHost(queue)), url: &cfg.QueueURL,
+		c := &consumer{client: sqs.NewFromConfig(loaded, useQueueHost(queue), keepXMLErrors), url: &cfg.QueueURL,
 			fifo: strings.HasSuffix(cfg.QueueURL, ".fifo"), wait: shortPollSeconds}
 		if _, err := c.Inspect(ctx); err != nil {
 			return nil, err
