@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	keycloakVersion = "26.8.4"
+	keycloakVersion = "26.7.3"
 	realmFile       = "testdata/realm.json" // Keycloak accepts its loopback redirect URI with any port
 	recipeRules     = "groups=/ops=admin,roles=support=read"
 )
