@@ -123,7 +123,7 @@ func configurePodman(t *testing.T) []string {
 }
 
 func (h *host) startNamespaces() {
-	first := exec.Command("sh", "-ec", hostInit) //nolint:noctx // the cleanup needs the host after the test's context has ended
+	first := exec.Command("sh", "-ec", hostInit) // the cleanup needs the host after the test's context has ended
 	first.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET | unix.CLONE_NEWNS | unix.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
 	first.Stderr = os.Stderr
 	out, err := first.StdoutPipe()
@@ -149,7 +149,7 @@ func (h *host) removeContainers() {
 
 func (h *host) command(args ...string) *exec.Cmd {
 	enter := []string{"--target", h.pid, "--net", "--mount", "--pid", "env", "--chdir", h.dir}
-	cmd := exec.Command("nsenter", slices.Concat(enter, args)...) //nolint:noctx // it ends with the host
+	cmd := exec.Command("nsenter", slices.Concat(enter, args)...) // it ends with the host
 	cmd.Env = h.env
 	return cmd
 }

@@ -55,7 +55,7 @@ func (h *host) startReceiver(networkName string, verify func([]byte, http.Header
 	certificate, err := tls.LoadX509KeyPair(filepath.Join(workDir, "server.crt"), filepath.Join(workDir, "server.key"))
 	must(h.t, err)
 	r := &receiver{t: h.t, verify: verify}
-	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: r}} //nolint:gosec // only the test's containers can connect
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: r}}
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 	server.StartTLS()
 	h.t.Cleanup(func() {
