@@ -135,7 +135,11 @@ func TestEnormousSQLiteRowsAreSkipped(t *testing.T) {
 func TestRowThatCannotBeMarkedBlocksNothing(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
 		db.Insert("protected", badRow, event("good"))
-		db.Exec("ALTER TABLE surehook_outbox ADD COLUMN note int CHECK (error IS NULL OR event <> 'protected')")
+		constraint := "CHECK (error IS NULL OR event <> 'protected')"
+		if db.Kind == sqlite {
+			constraint = "COLUMN note int " + constraint // it can add one only with a column
+		}
+		db.Exec("ALTER TABLE surehook_outbox ADD " + constraint)
 		s := newServer(t, db.URL).start()
 		db.awaitRows(1, 1)
 		s.awaitWarning("constraint")
