@@ -208,16 +208,16 @@ func TestRightsOfAKey(t *testing.T) {
 		mine := s.hook(`{"url":"http://127.0.0.1:9/mine","tenant_id":"acme"}`)
 		b := s.signIn(s.key("acme", "read"))
 		for path, absent := range map[string][]string{
-			"/console/":                                    {"Tenants", "API keys", "Create endpoint"},
-			"/console/endpoints":                           {"Create endpoint", w.well, w.failing},
-			"/console/endpoints/" + mine:                   {"Send test event"},
+			"/console/":                  {"Tenants", "API keys", "Create endpoint"},
+			"/console/endpoints":         {"Create endpoint", w.well, w.failing},
+			"/console/endpoints/" + mine: {"Send test event"},
 			"/console/endpoints/" + mine + "?tab=signing":  {"Rotate"},
 			"/console/endpoints/" + mine + "?tab=settings": {"Delete"},
-			"/console/events":                              {w.event},
-			"/console/event-types":                         {"Add event type"},
-			"/console/dead-letters":                        {w.failing},
-			"/console/replays":                             {w.replay},
-			"/console/events?tenant_id=b":                  {w.event},
+			"/console/events":             {w.event},
+			"/console/event-types":        {"Add event type"},
+			"/console/dead-letters":       {w.failing},
+			"/console/replays":            {w.replay},
+			"/console/events?tenant_id=b": {w.event},
 		} {
 			b.lacks(b.get(path), absent...)
 		}
