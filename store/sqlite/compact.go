@@ -64,8 +64,8 @@ func rebuildInto(ctx context.Context, c *conn, path string) error {
 // may have the store open. The disk needs room for a copy of the data that is in use.
 // The file is replaced atomically, so an error or a crash leaves it as it was.
 func CompactFile(ctx context.Context, path string) (err error) {
-	if _, err := os.Stat(path); err != nil {
-		return surehook.Errorf(surehook.NotFound, "there is no store in %s", filepath.Dir(path)).WithCause(err)
+	if err := requireFile(path); err != nil {
+		return err
 	}
 	lock := flock.New(path + ".lock")
 	locked, err := lock.TryLock()

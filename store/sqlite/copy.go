@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -19,16 +20,31 @@ import (
 // Deliveries go on meanwhile; the server's write-ahead log can't be cut back
 // until the copy is done.
 func BackupFile(ctx context.Context, from, to string, progress func(done, total int)) error {
-	if _, err := os.Stat(from); err != nil {
-		return surehook.Errorf(surehook.NotFound, "there is no store in %s", filepath.Dir(from)).WithCause(err)
+	if err := requireFile(from); err != nil {
+		return err
 	}
 	return publishWhole(to, func(partial string) error {
 		c, err := open(from, true, 4<<10, Full)
+		// If the server is stopped, this reader has created both files, and cannot remove them.
+		inheritFileOwner(from + "-wal")
+		inheritFileOwner(from + "-shm")
 		if err != nil {
 			return wrap(err)
 		}
 		return errors.Join(copySnapshot(ctx, c, partial, progress), c.close())
 	})
+}
+
+// requireFile distinguishes a missing store from one that this user cannot reach.
+func requireFile(path string) error {
+	_, err := os.Stat(path)
+	if errors.Is(err, fs.ErrPermission) {
+		return surehook.Errorf(surehook.InvalidRequest, "permission denied for %s; run the command as the server's user", path).WithCause(err)
+	}
+	if err != nil {
+		return surehook.Errorf(surehook.NotFound, "there is no store in %s", filepath.Dir(path)).WithCause(err)
+	}
+	return nil
 }
 
 // copySnapshot copies within one read transaction: without it, each write of

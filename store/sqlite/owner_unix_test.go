@@ -32,3 +32,28 @@ func TestRestoredFilesBelongToTheDirectoryOwner(t *testing.T) {
 		}
 	}
 }
+
+func TestBackupOfAStoppedStoreLeavesNoFileOfAnotherUser(t *testing.T) {
+	dir := t.TempDir()
+	owner := os.Geteuid()
+	if owner == 0 {
+		owner = 65534
+	}
+	path := filepath.Join(dir, "surehook.db")
+	s, err := Open(t.Context(), path, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(s.Close(), os.Chown(dir, owner, -1)); err != nil {
+		t.Fatal(err)
+	}
+	if err := BackupFile(t.Context(), path, filepath.Join(t.TempDir(), "backup.db"), nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{path + "-wal", path + "-shm"} {
+		var file syscall.Stat_t
+		if syscall.Stat(name, &file) == nil && int(file.Uid) != owner {
+			t.Errorf("%s belongs to %d, want %d", name, file.Uid, owner)
+		}
+	}
+}
