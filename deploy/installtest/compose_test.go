@@ -124,7 +124,7 @@ func TestComposeOnPostgres(t *testing.T) {
 		h.container(name).wantNoNewPrivileges()
 	}
 	r := h.startReceiver("surehook-postgres_default", standardSignature)
-	first.subscribe()
+	endpoint := first.subscribe()
 	r.await(first.publish())
 	r.await(second.publish())
 
@@ -143,6 +143,18 @@ func TestComposeOnPostgres(t *testing.T) {
 	for _, node := range []api{first, second} {
 		node.awaitOK("/readyz")
 		r.await(node.publish())
+	}
+
+	backUp := manualBlock(t, "install.md", "pg_dump")
+	defineTool := manualLine(t, "install.md", "postgres() {") + "\n"
+	h.compose(backUp)
+	first.call(http.MethodPatch, endpoint, map[string]string{"url": receiverURL + "/changed"})
+	h.write("empty.sql", manualBlock(t, "backup.md", "SET client_min_messages"))
+	h.compose(compose + "stop surehook-1 surehook-2")
+	h.compose(defineTool + manualBlock(t, "install.md", "pg_restore"))
+	h.compose(compose + "up --wait")
+	if url := second.get(endpoint).text("url"); url != receiverURL {
+		t.Errorf("after the restore, the endpoint's URL is %s, want %s", url, receiverURL)
 	}
 	h.addSources("postgres", r, first, second)
 	h.wantDownToKeepTheData(compose, up, second)

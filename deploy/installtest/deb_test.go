@@ -122,6 +122,10 @@ func TestDebRunsInItsSandbox(t *testing.T) {
 	if out := m.sh(manualLine(t, "install.md", "systemd-run")); !strings.Contains(out, "key") {
 		t.Errorf("want a new admin key from the offline command, got %q", out)
 	}
+	_, err := output(m.command("podman", "exec", "--user=nobody", m.name, "surehook", "backup", "--data", debData, "/tmp/refused.db"))
+	wantError(t, err, "run the command as the server's user")
+	m.sh("surehook backup --data " + debData + " /root/surehook.db")
+	m.restart() // root has left no file that the service cannot open
 }
 
 func TestDebReloadsItsCertificateWithoutARestart(t *testing.T) {

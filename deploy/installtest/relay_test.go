@@ -66,7 +66,8 @@ func TestRelayInComposeFollowsItsLogThroughRotations(t *testing.T) {
 	c.awaitHealthy()
 	c.wantConfined()
 	c.wantNoNewPrivileges()
-	newAPI(t, h.network(), "127.0.0.1:9090", "").awaitOK("/readyz")
+	admin := newAPI(t, h.network(), "127.0.0.1:9090", "")
+	admin.awaitOK("/readyz")
 	r := h.startReceiver("surehook-relay_default", relaySignature)
 	r.await(log.block())
 	for _, marker := range log.blockAroundRotation(".1") {
@@ -84,6 +85,13 @@ func TestRelayInComposeFollowsItsLogThroughRotations(t *testing.T) {
 	})
 	for _, marker := range whileStopped {
 		r.await(marker)
+	}
+
+	h.shell("sed -i s/siem/renamed/ relay.yaml") // replaces the mounted file
+	h.compose(variables + compose + "restart")
+	admin.awaitOK("/readyz")
+	if metrics, err := admin.request(http.MethodGet, "/metrics", nil); !strings.Contains(metrics, `"renamed"`) {
+		t.Errorf("want the edited subscriber in the metrics after a restart (error: %v)", err)
 	}
 }
 

@@ -3,6 +3,7 @@
 #
 # Every user can read this file. Put secrets in /etc/surehook/surehook.env, such as
 # SUREHOOK_DATABASE=postgres://... to use PostgreSQL instead of SQLite.
+# That does not copy existing data: run "surehook migrate-store" first.
 
 # The SQLite file and the master key. Another directory needs ReadWritePaths= in the unit.
 data: /var/lib/surehook

@@ -84,7 +84,7 @@ func (f *sqliteFile) verify() error {
 
 func (f *sqliteFile) notWritable(cause error) error {
 	return source.WithReason(source.ReasonPermission, fmt.Errorf(
-		"%w; Surehook must be able to write %s and its directory. Under systemd, add the directory to ReadWritePaths", cause, f.link))
+		"%w; Surehook must be able to write %s and its directory. In a container, mount the directory. Under systemd, add it to ReadWritePaths, and below /home also set ProtectHome=read-only", cause, f.link))
 }
 
 // copyModeToLog gives the log's files the permissions of the database, as SQLite's C library
