@@ -311,6 +311,7 @@ func TestRelayReload(t *testing.T) {
 		b.reload()
 		later := b.audit(2, "low")
 		b.same("other", b.objects(relaySecret, two.Wait(t, 2)), later)
+		one.Wait(t, 5)
 
 		b.file(first+", enabled: false", other) // paused
 		b.reload()
