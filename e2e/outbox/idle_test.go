@@ -12,12 +12,8 @@ func TestEmptyPollIsSmall(t *testing.T) {
 	eachServerTable(t, func(t *testing.T, db *table) {
 		// A third of what a whole poll of an empty table transfers, in both directions.
 		limit := map[string]int64{postgres: 535, mysql: 177}[db.Kind]
-		network := newProxy(t, db.URL)
-		url := network.url
-		if db.Kind == mysql {
-			url += "?ssl-mode=DISABLED" // MySQL offers TLS by default, which adds 44 bytes
-		}
-		newServer(t, url).start().await("lag", 0)
+		network := db.countingProxy()
+		newServer(t, network.url).start().await("lag", 0)
 		var size int64
 		if !eventually(func() bool { // for a second after the start, the reader expects rows
 			size = medianRequestSize(t, network)

@@ -26,7 +26,7 @@ func (db *table) watchTraffic() (url string, expectBelow func(limit int64)) {
 	if db.Kind == sqlite {
 		return db.URL, func(int64) {}
 	}
-	network := newProxy(db.t, db.URL)
+	network := db.countingProxy()
 	return network.url, func(limit int64) {
 		db.t.Helper()
 		if got := network.received.Load(); got >= limit {
@@ -75,4 +75,13 @@ func TestBatchesAreBoundedByBytes(t *testing.T) {
 			t.Errorf("%d events are stored, want %d", got, count)
 		}
 	})
+}
+
+// countingProxy returns a proxy whose counts leave out the overhead of TLS, which MySQL offers by default.
+func (db *table) countingProxy() *proxy {
+	network := newProxy(db.t, db.URL)
+	if db.Kind == mysql {
+		network.url += "?ssl-mode=DISABLED"
+	}
+	return network
 }
