@@ -104,6 +104,14 @@ func deliverBacklog(t *testing.T, payloads [][]byte, endpoints int, responseTime
 	const limit = 256 << 20
 	c, server, r := runImage(t, "--memory=256m --memory-swap=256m")
 	process := c.inspect("State/Pid")
+	metrics, err := server.request(http.MethodGet, "/metrics", nil)
+	must(t, err)
+	var softLimit float64
+	_, err = fmt.Sscan(regexp.MustCompile(`(?m)^go_gc_gomemlimit_bytes (.*)`).FindStringSubmatch(metrics)[1], &softLimit)
+	must(t, err)
+	if softLimit >= limit {
+		t.Errorf("the garbage collector's limit is %g bytes, want it below the container's", softLimit)
+	}
 	r.responseTime.Store(int64(responseTime))
 	var paths []string
 	for i := range endpoints {

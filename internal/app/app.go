@@ -114,6 +114,7 @@ func Start(ctx context.Context, cfg config.Config, opt Options) (_ *App, err err
 		}
 	}()
 	RaiseHeapFloor()
+	limitHeapToContainer()
 	lines := newLines(opt.Log)
 	a.stack.push("the log", lines.stop)
 	a.log = newLogger(cfg, opt, lines)

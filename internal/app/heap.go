@@ -8,6 +8,8 @@ import (
 	runtimemetrics "runtime/metrics"
 	"sync"
 	"sync/atomic"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // By default Go collects when the heap has doubled. That is too often for a small
@@ -39,6 +41,23 @@ func RaiseHeapFloor() {
 	if currentGCPercent() == defaultGCPercent {
 		startGCTuning.Do(tuneGC)
 	}
+}
+
+// containerMemoryPercent leaves room for SQLite's cache and the program's code, which the collector does not count.
+const containerMemoryPercent = 70
+
+// limitHeapToContainer makes the collector work harder as the process nears the memory limit
+// of its control group. The target that tuneGC sets is a multiple of the live heap, so it can
+// be far too high for a cycle after a burst. GOMEMLIMIT takes precedence.
+func limitHeapToContainer() {
+	if os.Getenv("GOMEMLIMIT") != "" {
+		return
+	}
+	limit, err := memlimit.FromCgroup()
+	if err != nil {
+		return // there is no limit, or this is not Linux
+	}
+	debug.SetMemoryLimit(int64(limit / 100 * containerMemoryPercent)) //nolint:gosec // a control group's limit fits in 63 bits
 }
 
 // addEndpointHeadroom makes the heap's headroom follow count until the app stops.
