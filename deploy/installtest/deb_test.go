@@ -128,6 +128,22 @@ func TestDebRunsInItsSandbox(t *testing.T) {
 	m.restart() // root has left no file that the service cannot open
 }
 
+func TestDebReportsAFailedStart(t *testing.T) {
+	m := installDeb(t)
+	m.configure("tls-cert: /missing.crt\ntls-key: /missing.key")
+	if out := m.sh("apt-get install --yes /upgrade/*.deb 2>&1"); !strings.Contains(out, "Surehook did not restart") {
+		t.Errorf("want a warning from the upgrade, got:\n%s", out)
+	}
+	_, err := output(m.command("podman", "exec", m.name, "systemctl", "restart", "surehook"))
+	wantError(t, err, "surehook.service failed")
+
+	// The shell stands for a wrapper that keeps running beside the server.
+	m.sh("sed -i /missing/d " + debConfig)
+	m.writeFile("/etc/systemd/system/surehook.service.d/override.conf",
+		"[Service]\nExecStart=\nExecStart=/bin/sh -c 'surehook serve --config "+debConfig+"; true'")
+	m.sh("systemctl daemon-reload; timeout 120 systemctl restart surehook; surehook healthcheck")
+}
+
 func TestDebReloadsItsCertificateWithoutARestart(t *testing.T) {
 	m := installDeb(t)
 	const issue = `cd /etc/surehook; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=%s -out tls.crt -keyout tls.key; chown surehook tls.key`

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
+
 	"github.com/surehook/surehook/internal/config"
 )
 
@@ -43,6 +45,9 @@ func Run(ctx context.Context, cfg config.Config, opt Options, started func(*App)
 	}
 	if started != nil {
 		started(a)
+	}
+	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
+		a.log.Warn("cannot tell systemd that the server is ready", "error", err)
 	}
 	var failure error
 	select {
