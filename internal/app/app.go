@@ -232,6 +232,9 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	if err != nil {
 		return nil, err
 	}
+	if !used {
+		warnAboutUnmovedSQLiteStore(cfg, a.log)
+	}
 	keys, err := masterKeys(cfg, used, opt.Notice)
 	if err != nil {
 		return nil, err
