@@ -57,7 +57,7 @@ func limitHeapToContainer() {
 	if err != nil {
 		return // there is no limit, or this is not Linux
 	}
-	debug.SetMemoryLimit(int64(limit / 100 * containerMemoryPercent)) //nolint:gosec // a control group's limit fits in 63 bits
+	debug.SetMemoryLimit(int64(limit / 100 * containerMemoryPercent))
 }
 
 // addEndpointHeadroom makes the heap's headroom follow count until the app stops.
