@@ -29,7 +29,7 @@ func filesEndingIn(t *testing.T, suffixes ...string) []string {
 		if err != nil {
 			return err
 		}
-		if slices.Contains([]string{".git", ".venv", "node_modules", "dist", "testdata"}, entry.Name()) && entry.IsDir() {
+		if slices.Contains([]string{".git", ".venv", "node_modules", "bin", "dist", "testdata"}, entry.Name()) && entry.IsDir() {
 			return fs.SkipDir
 		}
 		if slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) }) && !entry.IsDir() {
