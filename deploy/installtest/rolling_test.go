@@ -30,7 +30,8 @@ const (
 
 	firstRelease            = "f8126b0" // 0.1.0
 	lastUncompressedRelease = "d9fcbe2" // 1.0.0
-	previousRelease         = "809df73" // 1.1.0
+	lastReleaseBeforeOutbox = "809df73" // 1.1.0
+	previousRelease         = "a1bdc03" // 1.2.0
 
 	compressedEvents = `surehook.events WHERE original_size > 0`
 	pendingRetries   = `surehook.pending WHERE attempt > 0`
@@ -46,6 +47,7 @@ func buildRelease(t *testing.T, commit string) string {
 
 type rollingNode struct {
 	address, data, database string
+	arguments               []string // the command, and the flags that only it has
 	settings                []string // further variables for the next start
 	api                     *client.Client
 	process                 *exec.Cmd
@@ -53,17 +55,24 @@ type rollingNode struct {
 }
 
 func newRollingNode(t *testing.T, database, program string) *rollingNode {
+	return startNode(t, database, program, "serve", "--allow-networks", "127.0.0.0/8")
+}
+
+// startNode runs a server or a relay. Without a database, it uses SQLite.
+func startNode(t *testing.T, database, program string, arguments ...string) *rollingNode {
 	address := testkit.FreeAddr(t)
 	api, err := client.New("http://"+address, rollingAdminKey)
 	must(t, err)
-	n := &rollingNode{address: address, data: t.TempDir(), database: database, api: api.WithPublishRetries(0)} // retries would hide a failure
+	n := &rollingNode{address: address, data: t.TempDir(), database: database, arguments: arguments}
+	n.api = api.WithPublishRetries(0) // retries would hide a failure
 	t.Cleanup(func() { _ = n.process.Wait() })
 	n.start(t, program)
 	return n
 }
 
 func (n *rollingNode) command(ctx context.Context, program string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, program, "serve", "--listen", n.address, "--data", n.data, "--allow-networks", "127.0.0.0/8", "--log-level", "warn")
+	cmd := exec.CommandContext(ctx, program, n.arguments...)
+	cmd.Args = append(cmd.Args, "--listen", n.address, "--data", n.data, "--log-level", "warn")
 	cmd.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
 	cmd.Env = append(cmd.Env, n.settings...)
 	return cmd
@@ -172,9 +181,13 @@ func checkReads(t *testing.T, c *rollingCluster, n *rollingNode) {
 	left := 100
 	for listed, err := range n.api.Events(t.Context(), client.EventFilter{}) {
 		must(t, err)
+		index, published := c.indexes[listed.Type]
+		if !published {
+			continue // a test's own event
+		}
 		event, err := n.api.Event(t.Context(), listed.ID)
 		must(t, err)
-		if !bytes.Equal(event.Data, c.payloads[c.indexes[event.Type]]) {
+		if !bytes.Equal(event.Data, c.payloads[index]) {
 			t.Errorf("%s has wrong data: %.100q", event.ID, event.Data)
 		}
 		if left--; left == 0 {

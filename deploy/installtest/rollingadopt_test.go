@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -25,7 +27,7 @@ const adoptingTenant = "acme"
 func TestRollingUpgradeAdoptsAnOutboxTableSubscriptionsAndAddressing(t *testing.T) {
 	installTier(t)
 	const events = 1000
-	old := buildRelease(t, previousRelease)
+	old := buildRelease(t, lastReleaseBeforeOutbox)
 	c := startRollingCluster(t, old, 10*time.Millisecond)
 	first := c.nodes[0]
 	second := c.nodes[1]
@@ -77,14 +79,14 @@ func checkImport(t *testing.T, n *rollingNode) {
 	}
 }
 
-// adopter is a tenant that starts to use the features which the previous release lacks.
+// adopter is a tenant that starts to use the features which 1.1.0 lacks.
 type adopter struct {
 	cluster      *rollingCluster
 	agent, named *receivertest.Receiver
 	namedID      string
 }
 
-// newAdopter creates the tenant's endpoint and event type, through a node of the previous release.
+// newAdopter creates the tenant's endpoint and event type, through a node of 1.1.0.
 func newAdopter(t *testing.T, c *rollingCluster) *adopter {
 	a := &adopter{cluster: c, agent: receivertest.New(t, receivertest.EchoChallenge), named: receivertest.New(t, nil)}
 	api := c.nodes[0].api
@@ -97,7 +99,12 @@ func newAdopter(t *testing.T, c *rollingCluster) *adopter {
 }
 
 func (a *adopter) subscribe(t *testing.T, n *rollingNode) error {
-	params := fmt.Appendf(nil, `{"name":%q,"delivery":{"mode":"webhook","url":%q,"secret":%q}}`, payloadType(0), a.agent.URL, rollingSecret)
+	return subscribe(t, n, payloadType(0), a.agent.URL)
+}
+
+// subscribe creates an agent's MCP subscription through a node, or renews it.
+func subscribe(t *testing.T, n *rollingNode, eventType, url string) error {
+	params := fmt.Appendf(nil, `{"name":%q,"delivery":{"mode":"webhook","url":%q,"secret":%q}}`, eventType, url, rollingSecret)
 	response, err := n.api.ForwardMCP(t.Context(), client.ForwardedMCPCall{TenantID: adoptingTenant, User: "agent",
 		MCPCall: client.MCPCall{Method: "events/subscribe", Params: params}})
 	if response.Error != nil {
@@ -114,10 +121,7 @@ func (a *adopter) publishAddressed(t *testing.T, n *rollingNode) (client.Receipt
 // rows before, between and after the restarts, and returns their events' IDs.
 func (a *adopter) addOutboxTable(t *testing.T) (ids []string) {
 	c := a.cluster
-	schema, err := output(exec.CommandContext(t.Context(), binary, "outbox", "schema", "postgres"))
-	must(t, err)
-	_, err = c.db.Exec(t.Context(), schema)
-	must(t, err)
+	createOutboxTable(t, c.db, binary)
 	insertRows := func() {
 		for range 50 {
 			id := "row-" + strconv.Itoa(len(ids))
@@ -135,6 +139,14 @@ func (a *adopter) addOutboxTable(t *testing.T) (ids []string) {
 		insertRows()
 	}
 	return ids
+}
+
+func createOutboxTable(t *testing.T, db *pgxpool.Pool, program string) {
+	t.Helper()
+	schema, err := output(exec.CommandContext(t.Context(), program, "outbox", "schema", "postgres"))
+	must(t, err)
+	_, err = db.Exec(t.Context(), schema)
+	must(t, err)
 }
 
 // awaitEvents waits until a receiver has a request for each of the events.

@@ -98,7 +98,10 @@ func (c *rollingCluster) receiver(t *testing.T) http.HandlerFunc {
 		if err := errors.Join(err, json.Unmarshal(body, &event)); err != nil {
 			t.Errorf("%s: %v", id, err)
 		}
-		index := c.indexes[event.Type]
+		index, published := c.indexes[event.Type]
+		if !published {
+			return // a test's own event, which the test checks at its own receiver
+		}
 		if !bytes.Equal(event.Data, c.payloads[index]) {
 			t.Errorf("%s arrived with wrong data: %.100q", id, event.Data)
 		}
