@@ -24,7 +24,7 @@ func TestWalkthroughs(t *testing.T) {
 		"sentinels":  "docs/sentinels.md#try-it",
 		"mcp events": "docs/mcp-events.md#try-it",
 		"relay":      "docs/relay.md#try-it",
-		"pylota":     "docs/profiles.md#try-the-pylota-profile",
+		"pylota":     "docs/pylota.md#try-it",
 	} {
 		t.Run(name, func(t *testing.T) { clitest.NewTutorial(t).Follow(section) })
 	}

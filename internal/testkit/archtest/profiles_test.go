@@ -66,6 +66,7 @@ func profileTable(all ...profile.Profile) string {
 		}
 		return over
 	})
+	row("Retries during an outage", outageRetries)
 	// Outcomes with the same decisions share a row.
 	var order []string
 	names := map[string][]string{}
@@ -84,6 +85,17 @@ func profileTable(all ...profile.Profile) string {
 		b.WriteString("| " + strings.Join(names[cells], ", ") + " | " + cells + " |\n")
 	}
 	return b.String()
+}
+
+// outageRetries names the rule for retries while a receiver fails every request.
+func outageRetries(p profile.Profile) string {
+	switch {
+	case p.FixedSchedule:
+		return "[fixed schedule](scheduling.md#fixed-schedules)"
+	case p.SerialRetries:
+		return "[serial retries](scheduling.md#serial-retries)"
+	}
+	return "[circuit breaker](scheduling.md#circuit-breaker)"
 }
 
 // decision names the result of an outcome. The dispatcher holds a delivery whose secret is
