@@ -11,11 +11,13 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/buildinfo"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -28,16 +30,28 @@ func (loopbackResolver) LookupNetIP(context.Context, string, string) ([]netip.Ad
 	return []netip.Addr{netip.MustParseAddr("127.0.0.1")}, nil
 }
 
-// sampleSite delivers to https://*.example.com on a loopback receiver, which rejects euros.
-func sampleSite(t *testing.T, path string) *site {
-	t.Helper()
-	receiver := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), `"EUR"`) {
+// sampleReceiver rejects euros and one request in 60, and is unavailable for refunds.
+func sampleReceiver() http.HandlerFunc {
+	var requests atomic.Int64
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		switch {
+		case strings.Contains(string(body), `"EUR"`):
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(http.StatusInternalServerError)
 			fmt.Fprint(w, `{"error":"unknown currency: EUR"}`)
+		case strings.Contains(string(body), "refund"):
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case r.Header.Get("Surehook-Attempt") == "1" && requests.Add(1)%60 == 0:
+			w.WriteHeader(http.StatusInternalServerError)
 		}
-	}))
+	}
+}
+
+// sampleSite delivers to https://*.example.com on a loopback receiver.
+func sampleSite(t *testing.T, path string) *site {
+	t.Helper()
+	receiver := httptest.NewTLSServer(sampleReceiver())
 	t.Cleanup(receiver.Close)
 	roots := x509.NewCertPool()
 	roots.AddCert(receiver.Certificate())
@@ -46,7 +60,7 @@ func sampleSite(t *testing.T, path string) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: enginetest.Loopback(), RootCAs: roots, Resolver: loopbackResolver{},
+	e := enginetest.Start(t, engine.Options{Store: store, Version: buildinfo.Release, AllowNetworks: enginetest.Loopback(), RootCAs: roots, Resolver: loopbackResolver{},
 		Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", receiver.Listener.Addr().String())
 		}})
@@ -54,21 +68,30 @@ func sampleSite(t *testing.T, path string) *site {
 		t.Fatal(err)
 	}
 	s := &site{t: t, e: e, store: store}
-	s.serve(func(o *console.Options) { o.Theme = console.Theme{Name: "Example Pay", Accent: "#0f766e"} })
+	s.serve(func(o *console.Options) {
+		o.Version = buildinfo.Release
+		o.Theme = console.Theme{Name: "Example Pay", Accent: "#0f766e"}
+	})
 	return s
 }
 
-// spreadAttempts moves the events and their successful attempts into the past hour, so that charts have a shape.
-func spreadAttempts(t *testing.T, path string) {
+// spreadAttempts moves the invoices in dollars and their attempts into the past hour. It gives them an uneven rate,
+// and response times with a long tail, so that the charts look like those of real traffic.
+func spreadAttempts(t *testing.T, path string, events int) {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+path+"?_pragma=busy_timeout(10000)")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = db.Close() }()
-	_, err = db.ExecContext(t.Context(), `UPDATE events SET created_at = created_at - 8500 * (SELECT count(*) FROM events later WHERE later.key > events.key);
-		UPDATE attempts SET duration_us = 40000 + abs(random() % 30000);
-		UPDATE attempts SET key = event_key, created_at = 5 + (SELECT created_at FROM events WHERE key = event_key) WHERE http_status = 200`)
+	_, err = db.ExecContext(t.Context(), fmt.Sprintf(`
+		CREATE TEMP TABLE earlier AS SELECT key, 1 - 1.0 * row_number() OVER (ORDER BY key) / %[1]d AS age FROM events ORDER BY key LIMIT %[1]d;
+		UPDATE events SET created_at = created_at - CAST(3590000 * (age + sin(age * 6 * pi()) / 70 + sin(age * 46 * pi()) / 600) AS INTEGER)
+			FROM earlier WHERE earlier.key = events.key;
+		UPDATE attempts SET duration_us = CAST(45000 / pow((key * 7919 %% 1000 + 10) / 1010.0, 0.45) AS INTEGER);
+		UPDATE attempts SET wait_us = duration_us - 300;
+		UPDATE attempts SET key = event_key + number - 1, created_at = events.created_at + 2 * number
+			FROM events JOIN earlier USING (key) WHERE events.key = event_key`, events))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,18 +104,33 @@ func TestBrowserManualScreenshots(t *testing.T) {
 	path := enginetest.MigratedFile(t, t.TempDir())
 	s := sampleSite(t, path)
 	const invoice = `{"type":"invoice.paid","tenant_id":%q,"data":{"invoice":"in_1042","amount":4200,"currency":%q}}`
+	tenants := []string{"Acme Ltd", "Globex", "Initech", "Umbrella", "Northwind", "Contoso", "Fabrikam", "Tailspin", "Wingtip", "Litware", "Proseware", "Lucerne"}
 	hooks := map[string]string{}
-	for id, name := range map[string]string{"acme": "Acme Ltd", "globex": "Globex", "initech": "Initech", "umbrella": "Umbrella"} {
+	var round []string
+	for _, name := range tenants {
+		id := strings.ToLower(strings.Fields(name)[0])
 		s.rest("PUT", "/v1/tenants/"+id, `{"name":"`+name+`"}`)
-		hooks[id] = s.hook(`{"url":"https://` + id + `.example.com/webhooks","tenant_id":"` + id + `","limits":{"attempts":2,"waits_ms":[1]}}`)
-		s.many(100, fmt.Sprintf(invoice, id, "USD"))
+		limits := `{"attempts":2,"waits_ms":[1]}`
+		if id == "globex" {
+			limits = `{"attempts":3,"waits_ms":[1,600000]}`
+		}
+		hooks[id] = s.hook(`{"url":"https://` + id + `.example.com/webhooks","tenant_id":"` + id + `","limits":` + limits + `}`)
+		round = append(round, fmt.Sprintf(invoice, id, "USD"))
+	}
+	const rounds = 200
+	for range rounds / 8 {
+		s.many(8, strings.Join(round, ","))
 	}
 	s.until("the events are delivered", func() bool {
 		return len(s.rest("GET", "/v1/events?status=pending", "")["items"].([]any)) == 0
 	})
 	s.many(2, fmt.Sprintf(invoice, "acme", "EUR"))
-	s.until("two deliveries have failed", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 2.0 })
-	spreadAttempts(t, path)
+	s.many(3, `{"type":"refund.created","tenant_id":"globex","data":{"invoice":"in_1042"}}`)
+	s.until("two deliveries have failed, and two endpoints are failing", func() bool {
+		overview := s.rest("GET", "/v1/overview", "")
+		return overview["dead_letters"] == 2.0 && overview["webhooks"].(map[string]any)["failing"] == 2.0
+	})
+	spreadAttempts(t, path, rounds*len(tenants))
 
 	b := s.tab(t)
 	b.name = "manual"
