@@ -33,7 +33,9 @@ func (v bufferedVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.F
 }
 
 // walBuffer merges the writes of a commit. SQLite writes each page and its
-// header separately, which costs two system calls per page.
+// header separately, which costs two system calls per page. It writes the page
+// first, although the header precedes it in the file, so the latest write is held
+// back until the next one shows their order.
 //
 // Writes are buffered only during conn.commit. With synchronous = FULL, SQLite
 // syncs the log before it makes a commit visible, and Sync flushes the buffer,
@@ -41,8 +43,14 @@ func (v bufferedVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.F
 type walBuffer struct {
 	vfs.File
 	enabled bool
-	offset  int64 // of pending in the file
-	pending []byte
+	merged  extent
+	latest  extent
+}
+
+// extent is data that has not yet been written to its offset in the file.
+type extent struct {
+	offset int64
+	data   []byte
 }
 
 // commit commits the open transaction.
@@ -61,29 +69,63 @@ func (c *conn) commit() error {
 
 // disable discards the pages of a failed commit. They must not be written later,
 // because the write lock may have been released.
-func (b *walBuffer) disable() { b.enabled, b.pending = false, b.pending[:0] }
+func (b *walBuffer) disable() {
+	b.enabled = false
+	b.merged.data = b.merged.data[:0]
+	b.latest.data = b.latest.data[:0]
+}
 
 func (b *walBuffer) WriteAt(p []byte, offset int64) (int, error) {
 	if !b.enabled {
 		return b.File.WriteAt(p, offset)
 	}
-	if offset != b.offset+int64(len(b.pending)) || len(b.pending)+len(p) > walBufferBytes {
-		if err := b.flush(); err != nil {
-			return 0, err
-		}
-		b.offset = offset
+	if len(b.latest.data) > 0 && offset+int64(len(p)) == b.latest.offset {
+		return len(p), b.merge(p, offset)
 	}
-	b.pending = append(b.pending, p...)
+	if err := b.mergeLatest(); err != nil {
+		return 0, err
+	}
+	b.latest.offset = offset
+	b.latest.data = append(b.latest.data, p...)
 	return len(p), nil
 }
 
-func (b *walBuffer) flush() error {
-	if len(b.pending) == 0 {
+// merge appends p to the merged data, or writes that data first if p does not continue it.
+func (b *walBuffer) merge(p []byte, offset int64) error {
+	size := len(b.merged.data)
+	if offset != b.merged.offset+int64(size) || size+len(p) > walBufferBytes {
+		if err := b.writeMerged(); err != nil {
+			return err
+		}
+		b.merged.offset = offset
+	}
+	b.merged.data = append(b.merged.data, p...)
+	return nil
+}
+
+func (b *walBuffer) mergeLatest() error {
+	if len(b.latest.data) == 0 {
 		return nil
 	}
-	_, err := b.File.WriteAt(b.pending, b.offset)
-	b.pending = b.pending[:0]
+	err := b.merge(b.latest.data, b.latest.offset)
+	b.latest.data = b.latest.data[:0]
 	return err
+}
+
+func (b *walBuffer) writeMerged() error {
+	if len(b.merged.data) == 0 {
+		return nil
+	}
+	_, err := b.File.WriteAt(b.merged.data, b.merged.offset)
+	b.merged.data = b.merged.data[:0]
+	return err
+}
+
+func (b *walBuffer) flush() error {
+	if err := b.mergeLatest(); err != nil {
+		return err
+	}
+	return b.writeMerged()
 }
 
 // Sync also ends buffering, because SQLite may write padding after its last sync.

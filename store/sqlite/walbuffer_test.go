@@ -19,16 +19,21 @@ func TestWALBufferMatchesUnbufferedFile(t *testing.T) {
 		var got, want vfsutil.SliceFile
 		buffer := &walBuffer{File: &got, enabled: true}
 		var offset int64
+		write := func(t *rapid.T, offset int64) (end int64) {
+			p := bytes.Repeat([]byte{rapid.Byte().Draw(t, "byte")}, rapid.IntRange(1, walBufferBytes).Draw(t, "size"))
+			writeAll(t, p, offset, buffer, &want)
+			return offset + int64(len(p))
+		}
 		t.Repeat(map[string]func(*rapid.T){
-			"seek": func(t *rapid.T) { offset = rapid.Int64Range(0, int64(len(want))).Draw(t, "offset") },
-			"write": func(t *rapid.T) {
-				p := bytes.Repeat([]byte{rapid.Byte().Draw(t, "byte")}, rapid.IntRange(1, walBufferBytes).Draw(t, "size"))
-				for _, f := range []vfs.File{buffer, &want} {
-					if _, err := f.WriteAt(p, offset); err != nil {
-						t.Fatal(err)
-					}
+			"seek":  func(t *rapid.T) { offset = rapid.Int64Range(0, int64(len(want))).Draw(t, "offset") },
+			"write": func(t *rapid.T) { offset = write(t, offset) },
+			"write a page, and perhaps its header": func(t *rapid.T) {
+				header := bytes.Repeat([]byte{rapid.Byte().Draw(t, "header")}, 24)
+				end := write(t, offset+int64(len(header)))
+				if rapid.Bool().Draw(t, "with header") {
+					writeAll(t, header, offset, buffer, &want)
 				}
-				offset += int64(len(p))
+				offset = end
 			},
 			"read": func(t *rapid.T) {
 				p := make([]byte, len(want))
@@ -43,6 +48,49 @@ func TestWALBufferMatchesUnbufferedFile(t *testing.T) {
 			},
 		})
 	})
+}
+
+func writeAll(t *rapid.T, p []byte, offset int64, files ...vfs.File) {
+	for _, f := range files {
+		if _, err := f.WriteAt(p, offset); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+type writeCountingFile struct {
+	vfs.File
+	writes int
+}
+
+func (f *writeCountingFile) WriteAt(p []byte, offset int64) (int, error) {
+	f.writes++
+	return f.File.WriteAt(p, offset)
+}
+
+// The buffer relies on the order of SQLite's writes, which a new version of SQLite can change.
+func TestCommitWritesTheWALOnce(t *testing.T) {
+	c, err := open(tempFile(t), false, 1024, Full)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.close() })
+	if err := c.Exec(`CREATE TABLE pages (data BLOB); BEGIN; INSERT INTO pages VALUES (zeroblob(20000))`); err != nil {
+		t.Fatal(err)
+	}
+	journal, err := c.FileControl("main", sqlite3.FCNTL_JOURNAL_POINTER)
+	if err != nil {
+		t.Fatal(err)
+	}
+	buffer := journal.(*walBuffer)
+	file := &writeCountingFile{File: buffer.File}
+	buffer.File = file
+	if err := c.commit(); err != nil {
+		t.Fatal(err)
+	}
+	if file.writes != 1 {
+		t.Errorf("a commit of several pages wrote to the log %d times, want once", file.writes)
+	}
 }
 
 type unwritableFile struct{ vfs.File }
