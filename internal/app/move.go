@@ -86,7 +86,7 @@ func warnAboutUnmovedSQLiteStore(cfg config.Config, log *slog.Logger) {
 		return
 	}
 	log.Warn("starting with an empty PostgreSQL store, so the endpoints and pending events in the SQLite file are not used; "+
-		"to keep them, stop the server and run surehook migrate-store", "file", path)
+		"to keep them, stop the server, drop the new PostgreSQL schema and run surehook migrate-store", "file", path)
 }
 
 // Abandon takes a SQLite file into use again that was moved, or was to be.

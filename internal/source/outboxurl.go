@@ -31,7 +31,7 @@ var (
 	errMySQLURL = errors.New("is not a valid URL of the form mysql://user:password@host:3306/database: " +
 		"percent-encode characters such as / # ? % and spaces in the user, password and database")
 	errSQLiteURL    = errors.New("must have the form sqlite:///absolute/path, without parameters; write ? as %3F, # as %23 and % as %25")
-	errRelativePath = errors.New("names a SQLite file by a relative path; write sqlite:////absolute/path, with the directory that the application uses")
+	errRelativePath = errors.New("names a SQLite file by a relative path; write sqlite:///absolute/path, with the directory that the application uses")
 
 	// urlScheme matches a database's name, and SQLAlchemy's optional +driver.
 	urlScheme = regexp.MustCompile(`^(\w+)(?:\+(\w+))?:`)
