@@ -11,7 +11,7 @@ import (
 
 // Release is the version of this source tree. The Makefile reads it from this line, and a
 // test compares it with the Helm chart, the changelog and the upgrade notes.
-const Release = "1.2.0"
+const Release = "1.3.0"
 
 // commit is set by the linker, for builds in which the go command cannot ask git.
 // It ends in -dirty if the tree was modified.
