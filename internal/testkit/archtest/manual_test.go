@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,9 @@ func TestContentsAreDocumented(t *testing.T) {
 		}
 		text := generatedList.ReplaceAllString(prose(t, page), "")
 		headings := sectionHeading.FindAllStringSubmatch(text, -1)
+		if page == "docs/alerts.md" { // its table of alerts is the index of the subsections
+			headings = slices.DeleteFunc(headings, func(h []string) bool { return h[1] == "###" })
+		}
 		listed := strings.Contains(fileText(t, page), contentsMarker)
 		long := len(strings.Fields(text)) >= longPageWords && len(headings) >= longPageSections
 		if !listed && !long {
