@@ -38,6 +38,9 @@ const (
 	indexRetry     = time.Minute
 )
 
+// noticeableBuild is how long an index build runs before it is logged. A new store's builds are shorter.
+const noticeableBuild = time.Second
+
 var errIndexBusy = errors.New("another session is building an index")
 
 // indexJob builds the missing indexes, and calls tried after each try. Once they exist, it makes no query.
@@ -97,12 +100,18 @@ func (s *Store) buildExclusively(ctx context.Context, index onlineIndex) error {
 	cfg := namedSession(s.connConfig(), "surehook index build")
 	return withLock(ctx, cfg, indexLock, errIndexBusy, func() error {
 		log := s.log.With("index", index.name)
-		log.Info("building an index in the background; some reads are slower until it is ready")
+		log.Debug("starting an index build")
+		notice := time.AfterFunc(noticeableBuild, func() {
+			log.Info("building an index in the background; some reads are slower until it is ready")
+		})
+		defer notice.Stop()
 		defer watchBlockers(ctx, cfg, logBlockers(log, "the index build is waiting for another session's transaction"))()
 		if err := withConnection(ctx, cfg, func(conn *pgx.Conn) error { return s.buildIndex(ctx, conn, index) }); err != nil {
 			return err
 		}
-		log.Info("the index is ready")
+		if !notice.Stop() {
+			log.Info("the index is ready")
+		}
 		return nil
 	})
 }

@@ -132,11 +132,13 @@ func TestIndexBuildBlocksNoWritesAndResumes(t *testing.T) {
 			dsn := migrated(t)
 			conn := connect(t, dsn)
 			var log testkit.Buffer
-			s := reopenable(t, dsn, Options{MaxConns: 1, Logger: loggingTo(&log)})()
+			debugLogger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+			s := reopenable(t, dsn, Options{MaxConns: 1, Logger: debugLogger})()
 			build := func() error { return s.buildIndexes(t.Context(), []onlineIndex{index}) }
 			session, endBackup := beginBackup(t, dsn)
 			built := inBackground(build)
 			awaitLog(t, &log, session)
+			awaitLog(t, &log, "building an index in the background")
 			must(t, deliverOne(t.Context(), s))
 			if err := build(); !errors.Is(err, errIndexBusy) {
 				t.Errorf("a second build: %v", err)
@@ -162,7 +164,7 @@ func TestIndexBuildBlocksNoWritesAndResumes(t *testing.T) {
 				t.Errorf("%d invalid indexes", n)
 			}
 			must(t, build())
-			if n := strings.Count(log.String(), "building an index"); n != 2 {
+			if n := strings.Count(log.String(), "starting an index build"); n != 2 {
 				t.Errorf("%d builds began:\n%s", n, &log)
 			}
 		})
