@@ -57,7 +57,7 @@ func publishWhole(path string, write func(partial string) error) (err error) {
 
 func errTargetExists(err error) error {
 	if err == nil || errors.Is(err, fs.ErrExist) {
-		return surehook.Errorf(surehook.Conflict, "the backup file already exists; choose another name")
+		return surehook.Errorf(surehook.Conflict, "the backup file already exists, or is a directory; give the name of a new file")
 	}
 	return surehook.Errorf(surehook.InvalidRequest, "cannot create the backup file").WithCause(err)
 }

@@ -11,11 +11,14 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/move"
 )
 
 // BackupFile copies a store's file that another process may have open and be
 // writing to: the copy is as of one moment, that of the call. The target
 // appears whole or not at all. Store.Backup does the same from inside.
+//
+// It refuses a file that has been moved to another store.
 //
 // Deliveries go on meanwhile; the server's write-ahead log can't be cut back
 // until the copy is done.
@@ -31,8 +34,20 @@ func BackupFile(ctx context.Context, from, to string, progress func(done, total 
 		if err != nil {
 			return wrap(err)
 		}
+		if err := c.guard(refuseMovedFile); err != nil {
+			return closing(c, err)
+		}
 		return errors.Join(copySnapshot(ctx, c, partial, progress), c.close())
 	})
+}
+
+// refuseMovedFile keeps a scheduled backup from succeeding on a file that no server uses.
+// It accepts a file whose settings cannot be read, because a damaged store may need a backup most.
+func refuseMovedFile(c *conn) error {
+	if marks, _ := c.int64(`SELECT count(*) FROM settings WHERE name = ?`, move.Setting); marks == 0 {
+		return nil
+	}
+	return surehook.Errorf(surehook.Conflict, "this store was moved to PostgreSQL, or is being moved, so it gets no new data; back up that database with pg_dump instead")
 }
 
 // requireFile distinguishes a missing store from one that this user cannot reach.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/move"
 )
 
 // The copy is of one moment, whatever is written while it is made, and needs
@@ -54,6 +55,30 @@ func TestBackupFileBesideAWriter(t *testing.T) {
 		if _, err := copied.Event(t.Context(), nil, c.id); (err == nil) != c.there {
 			t.Errorf("%s: %v", c.id, err)
 		}
+	}
+}
+
+func TestBackupFileRefusesAMovedStoreUntilTheMoveIsAbandoned(t *testing.T) {
+	path := tempFile(t)
+	if err := openFile(t, path, Options{FreeFloor: -1}).Close(); err != nil {
+		t.Fatal(err)
+	}
+	backup := filepath.Join(t.TempDir(), "backup.db")
+	backUpWith := func(mark *move.Mark) error {
+		source, err := OpenSource(t.Context(), path, Options{FreeFloor: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(source.SetMark(t.Context(), mark), source.Close()); err != nil {
+			t.Fatal(err)
+		}
+		return BackupFile(t.Context(), path, backup, nil)
+	}
+	if err := backUpWith(&move.Mark{To: "PostgreSQL"}); surehook.CodeOf(err) != surehook.Conflict {
+		t.Errorf("a backup of a moved store: got %v, want a conflict", err)
+	}
+	if err := backUpWith(nil); err != nil {
+		t.Errorf("a backup under the same name after the move was abandoned: %v", err)
 	}
 }
 
