@@ -14,7 +14,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
-	"github.com/surehook/surehook/internal/core/text/shell"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -78,8 +77,7 @@ func restore(ctx context.Context, c *kit.CLI, data dataLocation, from string, fo
 	if _, err := os.Stat(filepath.Join(cfg.Data, app.KeyFile)); errors.Is(err, fs.ErrNotExist) && cfg.MasterKey == "" && cfg.MasterKeyFile == "" {
 		c.Out.Line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
-	c.Out.Line("to keep the events since the backup, first follow \"After a restore\" in docs/backup.md")
-	c.Out.Line("next: surehook serve --data %s", c.Out.Wording(cfg.Data, shell.Arg(cfg.Data)))
-	c.Out.Line("deliveries pending in the backup will be sent again with the same webhook-id")
+	c.Out.Line("a server on this store sends the backup's pending deliveries again, with the same webhook-id")
+	c.Out.Line("before you start one, follow \"After a restore\" or \"Rehearse a restore\" in docs/backup.md")
 	return nil
 }

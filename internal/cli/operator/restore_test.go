@@ -74,7 +74,7 @@ func TestRestore(t *testing.T) {
 	}
 
 	data = t.TempDir()
-	if out := restore(0, "next: surehook serve --data "+data); !strings.Contains(out, "master.key") || !strings.Contains(out, "same webhook-id") {
+	if out := restore(0, "Rehearse a restore"); !strings.Contains(out, "master.key") || !strings.Contains(out, "same webhook-id") {
 		t.Error("it doesn't say what to do:", out)
 	}
 	backup += ".nowhere"

@@ -21,7 +21,7 @@ var remedies = map[string]string{
 	ProblemStoreFailing:      "Check that the database is running, that the node can reach it, and that nothing locks it. The node's log has the database's own message.",
 	ProblemNoDeliveringNode:  "Start a node without --deliver=false.",
 	ProblemEmailFailing:      "Repair the SMTP server, or correct the email settings and restart.",
-	ProblemSourceFailing:     "Correct what the error names, or retire the source if you no longer use it.",
+	ProblemSourceFailing:     "Correct what the error names. If you have removed the source on purpose, retire it.",
 	ProblemRefusalsAtRisk:    `Correct the source, restart the nodes if you changed the sources file, and run "surehook sources reprocess NAME".`,
 	ProblemOutboxRowsRefused: `Correct or delete the rows, which the source's page and "surehook sources refusals NAME" list. Then select Retry there, or run "surehook sources reprocess NAME".`,
 	ProblemJobFailing:        "Correct the cause, which the node's log has in full. Surehook keeps retrying the jobs.",

@@ -66,7 +66,7 @@ var codes = glossary{
 	"event_id_conflict":  {"Another event took this event’s ID, so it was kept under a new ID and not sent.", "Replay the delivery if the receiver needs both events."},
 	"endpoint_disabled":  {"The endpoint was disabled while the delivery was pending.", "Enable the endpoint, then replay its failed deliveries."},
 	"inbox_full":         {"The inbox was full, so its oldest event was dropped.", "Pull more often. Replay the event to add it to the end of the inbox."},
-	"session_ended":      {"The session ended before the event was pulled.", "Reopen the session, enable its sources, then replay the event."},
+	"session_ended":      {"The session ended before the event was pulled.", "Reopen the session, create a new endpoint for it, then replay the event to that endpoint."},
 	"sentinel_expired":   {"The sentinel expired before the event was sent.", "If you still need these events, create a sentinel that expires later."},
 	"sentinel_removed":   {"The sentinel was removed before the event was sent.", "If you still need these events, create a new sentinel."},
 	"sentinel_full":      {"The sentinel’s queue was full, so its oldest event was dropped.", "Fix the receiver, or raise --sentinel-queue."},
@@ -190,7 +190,7 @@ var DisabledBecause = map[string]Explanation{
 	"gone":        {"The endpoint was disabled because the receiver returned 410 Gone.", "Enable it when the receiver accepts requests again."},
 	"url_changed": {"The endpoint’s URL was changed.", "Pending and new events are held. They are sent after a test passes or you enable the endpoint."},
 
-	"session_not_alive": {"The endpoint’s session has ended.", "Reopen the session, then enable the endpoint."},
+	"session_not_alive": {"The endpoint’s session has ended.", "It cannot be enabled again. Reopen the session, then create a new endpoint."},
 	"expired":           {"The endpoint’s sentinel has expired.", "Remove the sentinel and create a new one to keep watching."},
 }
 
