@@ -34,7 +34,7 @@ for target in $TARGETS; do
 	name=surehook_${VERSION}_${os}_$arch
 	echo "building $name"
 	build "$os" "$arch" "$work/$name"
-	cp -R LICENSE README.md CHANGELOG.md "$work/completions" "$work/$name"
+	cp -R LICENSE README.md CHANGELOG.md deploy/prometheus/rules.yml "$work/completions" "$work/$name"
 	if [ "$os" = windows ]; then
 		(cd "$work" && zip -qr "out/$name.zip" "$name")
 	else

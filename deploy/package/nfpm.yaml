@@ -27,6 +27,9 @@ contents:
   - src: ../../LICENSE
     dst: /usr/share/doc/surehook/copyright
     file_info: {mode: 0o644}
+  - src: ../prometheus/rules.yml
+    dst: /usr/share/surehook/rules.yml
+    file_info: {mode: 0o644}
   - src: ${STAGE}/completions/surehook.bash
     dst: /usr/share/bash-completion/completions/surehook
     expand: true
