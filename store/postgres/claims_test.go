@@ -156,7 +156,7 @@ func TestN06_RetentionOnTwoNodesAtOnce(t *testing.T) {
 	nodes := two(t)
 	newest := fill(t, nodes[0])
 	before := time.Now().Add(-2 * 24 * time.Hour)
-	codes := race(nodes, func(s *Store, _ int) error {
+	pass := func(s *Store, _ int) error {
 		for range 1000 {
 			_, more, err := s.Prune(t.Context(), before, 2000)
 			if err != nil {
@@ -168,14 +168,13 @@ func TestN06_RetentionOnTwoNodesAtOnce(t *testing.T) {
 			}
 		}
 		return fmt.Errorf("there is always more")
-	})
-	if codes["ok"] != racers {
+	}
+	if codes := race(nodes, pass); codes["ok"] != racers {
 		t.Errorf("%v", codes)
 	}
-	for _, s := range nodes {
-		if _, _, err := s.Prune(t.Context(), before, 2000); err != nil { // what another one was at when it was asked
-			t.Fatal(err)
-		}
+	// A pass ends early when it meets another's drop, so all of them can leave days to the next one.
+	if err := pass(nodes[1], 0); err != nil {
+		t.Fatal(err)
 	}
 	if days, err := nodes[1].daysBefore(t.Context(), before.UnixMilli()/dayMs); err != nil || len(days) > 0 {
 		t.Errorf("days %v are left, %v", days, err)
