@@ -146,7 +146,8 @@ type Skipped struct {
 	More   bool // counting stopped at 10,000 events or after 2 s
 	Since  time.Time
 
-	// Failed counts the other events, whose deliveries became dead letters in the outage.
+	// Failed counts the other events that were accepted before the outage ended, and whose
+	// deliveries have failed since it began.
 	Failed int
 	// AcceptedSince is set if an event was scheduled, or occurred long before it was accepted. It keeps
 	// events from before the outage out of the replay. It is also set with More, and

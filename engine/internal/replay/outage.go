@@ -32,8 +32,24 @@ func (o *outage) keys() keyRange {
 func (o *outage) firstDisabled() time.Time { return o.disabled[len(o.disabled)-1].Start }
 
 // skips reports whether the endpoint was disabled when an event was accepted.
-func (o *outage) skips(ev *surehook.Event) bool {
-	return slices.ContainsFunc(o.disabled, func(p storage.Period) bool { return p.Contains(ev.Key) })
+func (o *outage) skips(eventKey int64) bool {
+	return slices.ContainsFunc(o.disabled, func(p storage.Period) bool { return p.Contains(eventKey) })
+}
+
+// countsAsFailed reports whether a dead letter was recorded since the outage began, for
+// an event that was accepted before the outage ended.
+func (o *outage) countsAsFailed(d surehook.DeadLetter) bool {
+	if d.Key < o.success.Key && d.EventKey < o.success.EventKey { // outcomes are not recorded in order, so both count
+		return false
+	}
+	end := o.keys().last
+	if d.EventKey > end {
+		return false
+	}
+	if d.Key > end {
+		return !o.skips(d.EventKey) // a skipped event still counts as skipped after its replay has failed
+	}
+	return true
 }
 
 // lastOutage returns nil if the endpoint has never been disabled.

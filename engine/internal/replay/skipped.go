@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -76,22 +75,27 @@ func (c *outageCount) count(ctx context.Context) error {
 		return err
 	}
 	c.failedCounted = true
-	return c.scan(ctx, "missed", c.outage.keys().after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev) })
+	return c.scan(ctx, "missed", c.outage.keys().after, func(ev *surehook.Event) bool { return !c.failed[ev.Key] && c.outage.skips(ev.Key) })
 }
 
 // countFailed starts from the dead letters, because a delivery that was pending when the
-// outage began can be much older than the outage.
+// outage began can be much older than the outage. It also reads those since the outage,
+// because a replay that fails replaces a dead letter with a new one.
 func (c *outageCount) countFailed(ctx context.Context) error {
 	var oldest int64
 	success := c.outage.success
-	for filter, page := c.firstLetters(); ; {
+	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
+	if c.finder.Recovery == nil { // a custom store's dead letters may have keys of their own
+		filter.Since = success.CreatedAt.Truncate(time.Millisecond)
+	}
+	for page := (surehook.Page{Limit: 200}); ; {
 		letters, err := c.finder.Store.ListDeadLetters(ctx, filter, page)
 		if err != nil {
 			return err
 		}
 		for _, d := range letters {
 			page.Cursor = d.Key
-			if d.Key < success.Key && d.EventKey < success.EventKey { // outcomes are not recorded in order, so both count
+			if !c.outage.countsAsFailed(d) {
 				continue
 			}
 			c.failed[d.EventKey] = true
@@ -113,20 +117,6 @@ func (c *outageCount) countFailed(ctx context.Context) error {
 		return errCountLimit
 	}
 	return nil
-}
-
-// firstLetters selects the first page of the dead letters up to the end of the outage.
-func (c *outageCount) firstLetters() (surehook.DeadLetterFilter, surehook.Page) {
-	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
-	page := surehook.Page{Limit: 200}
-	switch last := c.outage.keys().last; {
-	case c.finder.Recovery == nil: // a custom store's dead letters may have keys of their own
-		filter.Since = c.outage.success.CreatedAt.Truncate(time.Millisecond)
-		filter.Until = c.outage.disabled[0].End.Add(clockSlack)
-	case last < math.MaxInt64:
-		page.Cursor = last + 1
-	}
-	return filter, page
 }
 
 // scan counts the selected events that have a replay status and follow a key.

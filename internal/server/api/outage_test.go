@@ -34,26 +34,33 @@ func (s *site) waitDisabled(hook string) {
 	})
 }
 
+type skippedReport struct {
+	Events, Failed int
+	Replay         string
+}
+
 // recoverOutage enables an endpoint, checks the report, and runs the replay that it offers.
 func (s *site) recoverOutage(hook string, events, failed int) {
 	s.t.Helper()
-	var out struct {
-		Skipped struct {
-			Events, Failed int
-			Replay         string
-		}
-	}
+	var out struct{ Skipped skippedReport }
 	s.admin("PATCH", hook, `{"enabled":true}`).into(&out)
 	if out.Skipped.Events != events || out.Skipped.Failed != failed {
 		s.t.Fatalf("want %d skipped and %d failed: %+v", events, failed, out.Skipped)
 	}
-	request := strings.SplitN(out.Skipped.Replay, " ", 3)
+	s.runOfferedReplay(out.Skipped)
+}
+
+// runOfferedReplay expects a report's replay to queue exactly the events that the report counts.
+func (s *site) runOfferedReplay(report skippedReport) {
+	s.t.Helper()
+	request := strings.SplitN(report.Replay, " ", 3)
 	var started struct{ Replay struct{ ID string } }
 	s.admin(request[0], request[1], request[2]).into(&started)
 	job := "/v1/replays/" + started.Replay.ID
 	s.until("the replay is done", func() bool { return s.admin("GET", job, "").field("state") == "done" })
-	if queued := s.admin("GET", job, "").field("queued"); queued != float64(events+failed) {
-		s.t.Errorf("the replay queued %v, want %d", queued, events+failed)
+	want := report.Events + report.Failed
+	if queued := s.admin("GET", job, "").field("queued"); queued != float64(want) {
+		s.t.Errorf("the replay queued %v, want %d", queued, want)
 	}
 }
 
@@ -98,6 +105,62 @@ func TestTheOfferedReplayCoversPendingDeliveries(t *testing.T) {
 		s.status(held, "dead")
 		s.recoverOutage(hook, 0, 1)
 		s.status(held, "succeeded")
+	})
+}
+
+func TestAFailedReplayLeavesTheSkippedCountsUnchanged(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
+		r := receivertest.New(t, respond(400))
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`","limits":{"attempts":1}}`)
+		s.ends("dead", "") // before the outage
+		r.Use(nil)
+		s.ends("succeeded", "")
+		r.Use(respond(400))
+		undelivered := []string{s.ends("dead", ""), s.ends("dead", "")}
+		s.admin("PATCH", hook, `{"enabled":false}`)
+		undelivered = append(undelivered, s.publish(`{"type":"a","data":1}`))
+		s.recoverOutage(hook, 1, 2)
+		for _, id := range undelivered {
+			s.status(id, "dead")
+		}
+
+		var report skippedReport
+		s.admin("GET", hook+"/skipped", "").into(&report)
+		if report.Events != 1 || report.Failed != 2 {
+			t.Fatalf("after a failed replay, want 1 skipped and 2 failed: %+v", report)
+		}
+		r.Use(nil)
+		s.runOfferedReplay(report)
+		for _, id := range undelivered {
+			s.status(id, "succeeded")
+		}
+		r.Use(respond(400))
+		s.ends("dead", "") // after the outage
+		var left skippedReport
+		s.admin("GET", hook+"/skipped", "").into(&left)
+		if left != (skippedReport{}) {
+			t.Errorf("after a successful replay, want nothing left: %+v", left)
+		}
+	})
+}
+
+func TestADeliveryThatOutlastsAnOutageAndThenFailsIsCounted(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
+		r := receivertest.New(t, respond(400))
+		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`","limits":{"attempts":1}}`)
+		s.admin("PATCH", hook, `{"paused":true}`)
+		held := s.ends("pending", "")
+		s.admin("PATCH", hook, `{"enabled":false}`)
+		s.admin("PATCH", hook, `{"enabled":true}`)
+		s.admin("PATCH", hook, `{"paused":false}`)
+		s.status(held, "dead")
+		var report skippedReport
+		s.admin("GET", hook+"/skipped", "").into(&report)
+		if report.Events != 0 || report.Failed != 1 {
+			t.Errorf("want 0 skipped and 1 failed: %+v", report)
+		}
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 // SkippedView reports the events that an endpoint's last outage left undelivered.
 type SkippedView struct {
 	Events        int                `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
-	Failed        int                `json:"failed" doc:"The number of other replayable events whose deliveries became dead letters in the outage."`
+	Failed        int                `json:"failed" doc:"The number of other replayable events that were accepted before the outage ended, and whose deliveries have failed since it began."`
 	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
 	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped events and failed deliveries, replay from this time with status missed."`
 	AcceptedSince *time.Time         `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
