@@ -65,7 +65,8 @@ func (s *server) webhooks() {
 		example: `{"type":"order.paid","data":{"order_id":"1042"}}`}, s.svc.Endpoints.TestWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/check", spec: operation.CheckWebhook, tag: tag, summary: "Check an endpoint's connections",
 		about: "Resolves the host, and connects and shakes hands with each address, as a delivery would. It sends no request and changes nothing."}, s.svc.Endpoints.CheckWebhook)
-	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled"}, s.svc.Endpoints.CountSkipped)
+	route(s, op{method: "GET", path: "/v1/webhooks/{id}/skipped", spec: operation.WebhookSkipped, tag: tag, summary: "Count events skipped while disabled",
+		about: "Reports on the latest outage, which lasts from the last successful delivery before the endpoint was disabled until it was enabled again."}, s.svc.Endpoints.CountSkipped)
 	routeBody(s, op{method: "POST", path: "/v1/check-url", spec: operation.CheckURL, tag: tag, summary: "Check an endpoint URL",
 		about:   "Validates the URL and resolves its host name, as when creating an endpoint. Nothing is sent or stored.",
 		example: `{"url":"https://hooks.example.com/orders"}`}, s.svc.Endpoints.CheckURL)
