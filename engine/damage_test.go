@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -158,6 +159,10 @@ func TestADamagedEndpointIsHeldUntilItIsRepaired(t *testing.T) {
 		if len(named()) != 2 || len(held.Requests()) != 0 || len(b.deliveries(id)) != 2 {
 			t.Fatalf("%d damaged endpoints got %d requests, with deliveries %+v; want 2, none, and no delivery for an unknown subscription",
 				len(named()), len(held.Requests()), b.deliveries(id))
+		}
+		_, err := b.Replay(t.Context(), unrouted.ID, engine.ReplayRequest{Since: b.now().Add(-time.Hour)}, engine.Actor{})
+		if surehook.CodeOf(err) != surehook.Conflict || !strings.Contains(err.Error(), "damaged") {
+			t.Errorf("a replay returned %v, want a conflict that names the damage", err)
 		}
 		b.change(damaged, engine.Patch{Headers: &map[string]string{"X-Key": "repaired"}})
 		if got := held.Wait(t, 1)[0].Get("X-Key"); got != "repaired" {

@@ -102,7 +102,7 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 		if ep.Enabled || p.URL == nil && endpointstate.Of(ep).Queues { // also ends the hold of an earlier URL change
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
-	case ep.DisabledReason == surehook.ReasonSession:
+	case endpointstate.Of(ep).Ended: // a patch never reaches a sentinel's endpoint
 		return surehook.Invalid("enabled", "the endpoint's session has ended; create a new endpoint")
 	case endpointstate.Of(ep).NeedsTest:
 		return surehook.Invalid("enabled", "the URL has changed; a successful test (POST …/test) enables the endpoint")

@@ -242,10 +242,15 @@ func (rp *replayer) flushedEndpoint(ctx context.Context, id string) (*surehook.E
 }
 
 func checkReplays(ep *surehook.Endpoint) error {
-	if !endpointstate.Of(ep).Replays {
-		return surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s); enable it first", ep.DisabledReason)
+	switch state := endpointstate.Of(ep); {
+	case state.Replays:
+		return nil
+	case state.Ended:
+		return surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s), and cannot be enabled again; replay the events to a new endpoint", ep.DisabledReason)
+	case state.Has(endpointstate.Damaged):
+		return surehook.Errorf(surehook.Conflict, "the endpoint's stored settings are damaged; repair them first")
 	}
-	return nil
+	return surehook.Errorf(surehook.Conflict, "the endpoint is disabled (%s); enable it first", ep.DisabledReason)
 }
 
 func (rp *replayer) StartReplay(ctx context.Context, id string, req ReplayRequest, by Actor) (*surehook.Replay, error) {

@@ -9,8 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/cli"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/testkit/clitest"
 )
 
 func TestErrorsSuggestAFix(t *testing.T) {
@@ -100,4 +103,22 @@ func TestReprocessingAnOutboxSaysHowToSeeTheResult(t *testing.T) {
 	if want := "surehook sources refusals shop"; !strings.Contains(stderr, want) {
 		t.Errorf("got %q on standard error, want %q in it", stderr, want)
 	}
+}
+
+func TestAReplayDoesNotAdviseEnablingTheEndpointOfAnEndedSession(t *testing.T) {
+	f := clitest.NewApplyFixture(t, "")
+	_, err := f.Engine.OpenSession(t.Context(), engine.SessionScope{}, "agent", false, engine.Actor{})
+	f.Check(err)
+	endpoint, _, err := f.Engine.CreateWebhook(t.Context(), engine.Webhook{Pull: true, Session: "agent"}, engine.Actor{})
+	f.Check(err)
+	_, err = f.Engine.Publish(t.Context(), surehook.Event{Type: "order.paid", Data: []byte("{}")})
+	f.Check(err)
+	f.Check(f.API.CloseSession(t.Context(), "agent"))
+
+	const advice = "cannot be enabled again"
+	f.Command("dead-letters replay --endpoint "+endpoint.ID, kit.ExitFailed, advice)
+	f.Command("endpoints replay --status missed --since 1h "+endpoint.ID, kit.ExitFailed, advice)
+
+	f.Disable(endpoint.ID, surehook.ReasonManual)
+	f.Command("dead-letters replay --endpoint "+endpoint.ID, kit.ExitFailed, "endpoints update "+endpoint.ID+" --enable")
 }

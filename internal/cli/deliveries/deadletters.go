@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
@@ -261,9 +262,22 @@ func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f clien
 		}
 	}
 	if result.Queued == 0 && disabled != "" {
-		return kit.Fail(kit.ExitFailed, "surehook endpoints update "+shell.Arg(disabled)+" --enable", "nothing was replayed: the endpoint %s is disabled", disabled)
+		return kit.Fail(kit.ExitFailed, disabledRemedy(ctx, api, disabled), "nothing was replayed: the endpoint %s is disabled", disabled)
 	}
 	return err
+}
+
+// disabledRemedy returns the next step for the failed deliveries of a disabled endpoint.
+func disabledRemedy(ctx context.Context, api *client.Client, id string) string {
+	enable := "surehook endpoints update " + shell.Arg(id) + " --enable"
+	endpoint, err := api.Webhook(ctx, id)
+	if err != nil {
+		return enable // the usual remedy
+	}
+	if endpointstate.Decide(endpointstate.Facts{DisabledReason: kit.Deref(endpoint.DisabledReason)}).Ended {
+		return "it cannot be enabled again; create a new endpoint, and send the events to it with surehook endpoints replay"
+	}
+	return enable
 }
 
 func deadDiscardCmd(c *kit.CLI) *cobra.Command {

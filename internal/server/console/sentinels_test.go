@@ -116,6 +116,28 @@ func TestSessionsAndInboxes(t *testing.T) {
 	})
 }
 
+func TestNoPageOffersToEnableTheEndpointOfAnEndedSession(t *testing.T) {
+	s := newSite(t, "")
+	s.rest("PUT", "/v1/sessions/agent", "")
+	id := s.rest("POST", "/v1/webhooks", `{"target":"pull","session_id":"agent"}`)["id"].(string)
+	event := s.publish(`{"type":"order.paid","data":{}}`)
+	s.until("the event is in the inbox", func() bool {
+		return s.rest("GET", "/v1/sessions/agent", "")["inbox"].(map[string]any)["events"] == 1.0
+	})
+	s.rest("DELETE", "/v1/sessions/agent", "")
+	b := s.signIn(adminKey)
+	for path, action := range map[string]string{"/console/endpoints/" + id: `/enable"`, "/console/events/" + event: "<button>Replay</button>"} {
+		p := b.get(path)
+		b.sees(p, 200, "Reopen the session")
+		if strings.Contains(p.Body, action) {
+			t.Errorf("%s contains %s, want no action that must fail", path, action)
+		}
+	}
+	letter := s.rest("GET", "/v1/dead-letters", "")["items"].([]any)[0].(map[string]any)["id"].(string)
+	b.get("/console/dead-letters")
+	b.sees(b.post("/console/dead-letters", "action", "replay", "ids", letter), 200, "It cannot be enabled again")
+}
+
 // All of it in a real browser: the form shows what belongs to an inbox, a challenge that
 // fails says so, and the way leads from a session to what feeds it.
 func TestBrowserInboxesSentinelsSessions(t *testing.T) {

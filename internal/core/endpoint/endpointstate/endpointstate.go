@@ -50,6 +50,8 @@ type State struct {
 	Replays bool
 	// NeedsTest is true if only a passing test can enable the endpoint.
 	NeedsTest bool
+	// Ended is true if the endpoint cannot be enabled again, because its session or sentinel has ended.
+	Ended bool
 
 	reasons Reason
 }
@@ -73,6 +75,7 @@ func Decide(f Facts) State {
 	case !f.Pulled: // the inbox of a disabled endpoint can still be read
 		s.reasons = Disabled
 	}
+	s.Ended = f.DisabledReason == surehook.ReasonSession || f.DisabledReason == surehook.ReasonExpired
 	if f.Suspended {
 		s.reasons |= Suspended
 	}

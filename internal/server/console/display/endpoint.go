@@ -163,6 +163,9 @@ func (e Endpoint) Because() Explanation {
 // NeedsTest reports that only a passing test can enable the endpoint.
 func (e Endpoint) NeedsTest() bool { return e.Delivery(false).NeedsTest }
 
+// Ended reports that the endpoint cannot be enabled again.
+func (e Endpoint) Ended() bool { return e.Delivery(false).Ended }
+
 // EndpointInPath reads the endpoint whose ID is in the request's path.
 func EndpointInPath(v *session.Visit) (Endpoint, error) {
 	return GetEndpoint(v, v.R.PathValue("id"))
