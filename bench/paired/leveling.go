@@ -6,9 +6,16 @@ import (
 	"io"
 	"math"
 	"slices"
+	"time"
+
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 const megabyte = 1e6
+
+// leakedAfter is the age at which a connection to a receiver counts as leaked. A node
+// reuses a connection for 10 minutes, and closes it once its last request has ended.
+const leakedAfter = 11 * time.Minute
 
 // gauge is a figure of the soak test. It has leveled off if its median in the last third
 // of the samples is at most factor times that in the middle third, plus slack units.
@@ -17,18 +24,36 @@ type gauge struct {
 	unit, factor, slack float64
 }
 
-var nodeMetrics = []string{"process_resident_memory_bytes", "go_goroutines", "process_open_fds"}
-
-// gauges are nodeMetrics for each node, the receivers' connections, and the figures of soakQuery.
+// gauges are the figures of processFigures, and then those of soakQuery.
 var gauges = []gauge{
-	{"RSS 1 MB", megabyte, 1.1, 0}, {"goroutines 1", 1, 1.1, 5}, {"files 1", 1, 1.1, 5},
-	{"RSS 2 MB", megabyte, 1.1, 0}, {"goroutines 2", 1, 1.1, 5}, {"files 2", 1, 1.1, 5},
-	{"receiver conns", 1, 1.1, 5},
+	{"RSS 1 MB", megabyte, 1.1, 0}, {"goroutines 1", 1, 1.1, 5},
+	{"RSS 2 MB", megabyte, 1.1, 0}, {"goroutines 2", 1, 1.1, 5},
+	{"receiver conns", 1, 1.5, 5}, // the pools follow the last minute's bursts, so leaks show in the next two figures
+	{"leaked conns", 1, 0, 0},
+	{"other files", 1, 1.1, 5},
 	{"database conns", 1, 1.1, 2},
 	{"partitions MB", megabyte, 1.25, 0}, // retention's pass drifts through the day, which adds up to a day
 	{"tables MB", megabyte, 1.1, 0.5},
 	{"permanent MB", megabyte, 1, math.Inf(1)}, // the audit log and deleted endpoints are never removed
 	{"outbox MB", megabyte, 1.25, 2},           // the application's table, which autovacuum empties about once a minute
+}
+
+// processFigures returns the first figures of gauges. connections has the age of each open
+// connection to a receiver.
+func processFigures(nodes []traffic.NodeResources, connections []time.Duration) []float64 {
+	var figures []float64
+	var files, leaked float64
+	for _, n := range nodes {
+		figures = append(figures, n.ResidentBytes, n.Goroutines)
+		files += n.OpenFiles
+	}
+	for _, age := range connections {
+		if age > leakedAfter {
+			leaked++
+		}
+	}
+	open := float64(len(connections))
+	return append(figures, open, leaked, files-open)
 }
 
 // soakQuery leaves out the unlogged tables, which only reserve disk space. Its last column counts the days.

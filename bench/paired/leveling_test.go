@@ -2,7 +2,12 @@ package paired
 
 import (
 	"io"
+	"slices"
+	"strings"
 	"testing"
+	"time"
+
+	"github.com/surehook/surehook/bench/traffic"
 )
 
 func TestSoakFailsOnlyOnLastingGrowth(t *testing.T) {
@@ -25,6 +30,34 @@ func TestSoakFailsOnlyOnLastingGrowth(t *testing.T) {
 		err := judge(io.Discard, []gauge{{"constant", 1, 1, 0}, {name, 1, 1.1, 5}}, samples)
 		if grows := err != nil; grows != c.grows {
 			t.Errorf("%s: got %v, want growth to be %v", name, err, c.grows)
+		}
+	}
+}
+
+func TestSoakTellsLeaksFromPooledConnections(t *testing.T) {
+	const otherFiles = 120
+	sample := func(pooled, leakedConnections, leakedFiles int) []float64 {
+		ages := slices.Repeat([]time.Duration{10 * time.Minute}, pooled)
+		ages = append(ages, slices.Repeat([]time.Duration{12 * time.Minute}, leakedConnections)...)
+		nodes := []traffic.NodeResources{{OpenFiles: float64(len(ages) + leakedFiles)}, {OpenFiles: otherFiles}}
+		return processFigures(nodes, ages)
+	}
+	for name, c := range map[string]struct {
+		middle, last []float64
+		grows        string
+	}{
+		"larger bursts":            {sample(750, 0, 0), sample(900, 0, 0), ""},
+		"a growing pool":           {sample(750, 0, 0), sample(1200, 0, 0), "receiver conns"},
+		"one leaked connection":    {sample(750, 1, 0), sample(750, 1, 0), "leaked conns"},
+		"a leak as the pool drops": {sample(900, 0, 0), sample(750, 0, 20), "other files"},
+	} {
+		err := judge(io.Discard, gauges[:len(c.last)], [][]float64{c.middle, c.middle, c.last})
+		var got string
+		if err != nil {
+			got, _, _ = strings.Cut(err.Error(), " grew")
+		}
+		if got != c.grows {
+			t.Errorf("%s: got %v, want growth of %q", name, err, c.grows)
 		}
 	}
 }

@@ -157,7 +157,7 @@ func (s *soak) watch(ctx context.Context) error {
 }
 
 func (s *soak) sample(ctx context.Context) ([]float64, error) {
-	values, receivers, err := s.side.deployment.Resources(ctx, nodeMetrics...)
+	nodes, receiverConnections, err := s.side.deployment.Resources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (s *soak) sample(ctx context.Context) ([]float64, error) {
 	if err := s.store.db.QueryRowContext(ctx, soakQuery).Scan(&connections, &partitions, &tables, &permanent, &outbox, &days); err != nil {
 		return nil, fmt.Errorf("read the database's statistics: %w", err)
 	}
-	values = append(values, receivers, connections, partitions, tables, permanent, outbox)
+	values := append(processFigures(nodes, receiverConnections), connections, partitions, tables, permanent, outbox)
 	if days == len(s.store.days) {
 		return values, nil
 	}

@@ -27,6 +27,6 @@ func flood(ctx context.Context, r *rig) {
 	accepted, delivered := flooding.rates()
 	r.record("flooding_accepted_per_s", accepted, noTarget)
 	r.record("flooding_delivered_per_s", delivered, noTarget)
-	r.record("connections", float64(r.connections.Load()), noTarget)
+	r.record("connections", float64(r.connections.total()), noTarget)
 	r.record("peak_rss_mb", r.peakMegabytes(), noTarget)
 }

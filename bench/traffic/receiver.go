@@ -90,15 +90,7 @@ func (r *rig) serve(handler http.Handler) string {
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{r.env.cert.pair}},
 		Protocols: new(http.Protocols),
 		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelError), // killing a node interrupts handshakes
-		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
-			r.connections.Add(1)
-			return ctx
-		},
-		ConnState: func(_ net.Conn, state http.ConnState) {
-			if state == http.StateClosed || state == http.StateHijacked {
-				r.closed.Add(1)
-			}
-		},
+		ConnState: r.connections.observe,
 	}
 	s.Protocols.SetHTTP1(!r.env.HTTP2)
 	s.Protocols.SetHTTP2(r.env.HTTP2)

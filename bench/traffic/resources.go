@@ -7,26 +7,43 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 )
 
-// Resources returns the named metrics of each node in turn, and the receivers' open connections.
-func (d *Deployment) Resources(ctx context.Context, metrics ...string) (values []float64, connections float64, err error) {
+// NodeResources are figures from a node's metrics.
+type NodeResources struct {
+	ResidentBytes, Goroutines, OpenFiles float64
+}
+
+// Resources returns each node's figures, and the ages of the receivers' open connections.
+func (d *Deployment) Resources(ctx context.Context) (nodes []NodeResources, connections []time.Duration, err error) {
 	for _, n := range d.rig.nodes {
-		page, err := n.metrics(ctx)
+		used, err := n.resources(ctx)
 		if err != nil {
-			return nil, 0, fmt.Errorf("read a node's metrics: %w", err)
+			return nil, nil, err
 		}
-		for _, name := range metrics {
-			_, rest, _ := strings.Cut(page, "\n"+name+" ")
-			text, _, _ := strings.Cut(rest, "\n")
-			value, err := strconv.ParseFloat(text, 64)
-			if err != nil {
-				return nil, 0, fmt.Errorf("read the metric %s: %w", name, err)
-			}
-			values = append(values, value)
+		nodes = append(nodes, used)
+	}
+	return nodes, d.rig.connections.ages(), nil
+}
+
+func (n *node) resources(ctx context.Context) (used NodeResources, err error) {
+	page, err := n.metrics(ctx)
+	if err != nil {
+		return used, fmt.Errorf("read a node's metrics: %w", err)
+	}
+	for name, value := range map[string]*float64{
+		"process_resident_memory_bytes": &used.ResidentBytes,
+		"go_goroutines":                 &used.Goroutines,
+		"process_open_fds":              &used.OpenFiles,
+	} {
+		_, rest, _ := strings.Cut(page, "\n"+name+" ")
+		text, _, _ := strings.Cut(rest, "\n")
+		if *value, err = strconv.ParseFloat(text, 64); err != nil {
+			return used, fmt.Errorf("read the metric %s: %w", name, err)
 		}
 	}
-	return values, float64(d.rig.connections.Load() - d.rig.closed.Load()), nil
+	return used, nil
 }
 
 func (n *node) metrics(ctx context.Context) (string, error) {

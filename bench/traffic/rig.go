@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 
@@ -43,8 +42,7 @@ type rig struct {
 	bystander   *bystander   // see listenApart; may be nil
 	receivers   []*http.Server
 	ledger      ledger
-	connections atomic.Int64 // accepted by all receivers
-	closed      atomic.Int64 // those of them that have ended
+	connections connectionTracker
 }
 
 // deploy starts the binary on an empty store, calls measure and removes everything.

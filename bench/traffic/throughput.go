@@ -38,7 +38,7 @@ func fleet(ctx context.Context, r *rig) {
 	}
 	r.subscribeAll(ctx, tenantName, origins)
 	r.recordThroughput(r.saturate(ctx, zipf(r.Params.Tenants), Workload{}))
-	r.record("connections", float64(r.connections.Load()), noTarget)
+	r.record("connections", float64(r.connections.total()), noTarget)
 }
 
 // realistic puts full load on one receiver, with JSON payloads of about 10 KB.
