@@ -187,10 +187,6 @@ lint-new: lint-install ## lint the code added since LINT_BASE, tests included
 docs: ## regenerate the reference tables in docs/
 	SUREHOOK_UPDATE_DOCS=1 TEST_TIER=all $(GO) test -count=1 -p 1 -run 'AreDocumented$$' ./internal/... ./deploy
 
-.PHONY: surface
-surface: ## record additions to the public API, commands, settings and metrics, which become permanent
-	SUREHOOK_UPDATE_SURFACE=1 TEST_TIER=all $(GO) test -count=1 -run '^TestReleasedSurfaceIsKept$$' ./internal/testkit/surfacetest
-
 .PHONY: screenshots
 screenshots: ## regenerate the manual's screenshots
 	TEST_TIER=all $(GO) test -count=1 -run '^TestBrowserManualScreenshots$$' ./internal/server/console

@@ -59,7 +59,7 @@
 // # Only for the server
 //
 // Surehook's server needs these methods, and a program that embeds the engine does not.
-// They stay compatible like all others.
+// They can change in any release.
 //
 //   - Dry runs: [Engine.CheckEvent], [Engine.CheckWebhook], [Engine.CheckUpdate], [Engine.CheckURL], [Engine.CheckReplay],
 //     [Engine.CheckSentinel], [Engine.PatchTo], [Engine.IsCurrentSecret], [Engine.Matching], [Engine.Subscribed]
