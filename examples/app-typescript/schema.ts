@@ -1,7 +1,7 @@
 import { integer, numeric, pgTable, text } from "drizzle-orm/pg-core";
 import { pgOutbox } from "surehook/drizzle";
 
-export const outbox = pgOutbox.enableRLS();
+export const outbox = pgOutbox;
 
 export const orders = pgTable("orders", {
   id: integer().primaryKey().generatedAlwaysAsIdentity(),

@@ -6,7 +6,7 @@ import { PrismaPg } from "@prisma/adapter-pg";
 import { drizzle as onMySQL } from "drizzle-orm/mysql2";
 import { drizzle as onPostgres } from "drizzle-orm/postgres-js";
 import { drizzle as onSQLite } from "drizzle-orm/sql-js";
-import { Client } from "pg";
+import { Client, Pool } from "pg";
 import * as drizzle from "surehook/drizzle";
 import * as pg from "surehook/pg";
 import * as prisma from "surehook/prisma";
@@ -17,6 +17,7 @@ const url = env("DATABASE_URL");
 const note = env("NOTE");
 const options = { tenant: 42 };
 const invalid = { field: "data" };
+const outside = { name: "TypeError", message: /commit the event by itself/ };
 const patience = { maxWait: 120_000, timeout: 120_000 };
 
 /** `transaction` enqueues each value. The second one in the first call is invalid. */
@@ -35,11 +36,10 @@ function each<Tx>(enqueue: (tx: Tx, type: string, data: unknown, o: typeof optio
 
 async function checkPrisma7(orm: PrismaClient): Promise<void> {
   const before = await prisma.enqueued(orm);
-  const array = [orm.surehookOutbox.deleteMany(), ...[1, 2].map((n) => prisma.enqueue(orm, "in.array", n, options))];
+  for (const root of [orm, orm.$extends({})]) assert.throws(() => prisma.enqueue(root, "outside", {}, options), outside);
   // @ts-expect-error tsc refuses the array form too
-  await assert.rejects(orm.$transaction(array), /array form/);
-  await Promise.allSettled(array.slice(1));
-  assert.deepEqual(await prisma.enqueued(orm), before, "the array form must write nothing");
+  assert.throws(() => orm.$transaction([orm.surehookOutbox.deleteMany(), prisma.enqueue(orm, "in.array", {}, options)]), outside);
+  assert.deepEqual(await prisma.enqueued(orm), before, "a root client must write nothing");
 
   await orm.$transaction(async (tx) => {
     const id = await prisma.enqueue(tx, "timed", {}, options);
@@ -48,9 +48,26 @@ async function checkPrisma7(orm: PrismaClient): Promise<void> {
   }, patience);
 }
 
+function checkDrizzleRefuses(db: Parameters<typeof drizzle.enqueued>[0]): void {
+  // @ts-expect-error tsc refuses a root client too
+  assert.throws(() => drizzle.enqueue(db, "outside", {}, options), outside);
+}
+
+async function checkPgNeedsBegin(client: Client): Promise<void> {
+  const withoutStatus = { query: (text: string, values?: string[]) => client.query(text, values) };
+  for (const refused of [new Pool({ connectionString: url }), client, withoutStatus]) {
+    await assert.rejects(pg.enqueue(refused, "outside", {}, options), outside);
+  }
+  for (const accepted of [client, withoutStatus]) {
+    await Promise.all([client.query("BEGIN"), pg.enqueue(accepted, "rolled.back", {}, options)]);
+    await client.query("ROLLBACK");
+  }
+}
+
 if (url.startsWith("postgres")) {
   const db = onPostgres(url);
   await db.delete(drizzle.pgOutbox);
+  checkDrizzleRefuses(db);
   await check((values) => db.transaction(each(drizzle.enqueue, values)), () => drizzle.enqueued(db));
 
   const orm = new PrismaClient({ adapter: new PrismaPg({ connectionString: url }) });
@@ -65,8 +82,10 @@ if (url.startsWith("postgres")) {
     await client.query("COMMIT");
   };
   await check(transaction, () => pg.enqueued(client));
+  await checkPgNeedsBegin(client);
 } else if (url.startsWith("mysql")) {
   const db = onMySQL(url);
+  checkDrizzleRefuses(db);
   await check((values) => db.transaction(each(drizzle.enqueue, values)), () => drizzle.enqueued(db));
 } else {
   // This driver is synchronous, like better-sqlite3, and needs no compiler.
@@ -74,6 +93,7 @@ if (url.startsWith("postgres")) {
   const path = new URL(url).pathname;
   const file = new Database(readFileSync(path));
   const db = onSQLite(file);
+  checkDrizzleRefuses(db);
   const transaction = (values: unknown[]) => db.transaction((tx) => values.map((value) => drizzle.enqueue(tx, "committed", value, options)));
   await check(transaction, () => drizzle.enqueued(db));
   writeFileSync(path, file.export());

@@ -2,22 +2,17 @@
 import { sql } from "drizzle-orm";
 import { bigint, check, index, pgTable, text, timestamp, varchar, type PgTable } from "drizzle-orm/pg-core";
 import type { EventData, EventType } from "./catalog.js";
-import { decode, encodeRow, type OutboxOptions, type RecordedEvent } from "./events.js";
+import { decode, encodeRow, outsideTransaction, type OutboxOptions, type RecordedEvent } from "./events.js";
 
 // These describe every dialect's database and transaction, for which Drizzle has no common type.
 type Database = { execute(query: never): PromiseLike<unknown> } | { run(query: never): unknown };
+type Transaction = Database & { rollback(): never };
 
 interface Reader {
   select(fields: object): { from(source: object): { orderBy(order: object): PromiseLike<{ event: string }[]> } };
 }
 
-/**
- * The outbox table on PostgreSQL. Export `pgOutbox.enableRLS()` from your schema, so that drizzle-kit creates it.
- *
- * Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
- * Export its policies too: `drizzle-kit push` removes the row security and the policies that a schema lacks.
- */
-export const pgOutbox: PgTable & { enableRLS(): PgTable } = pgTable(
+const table = pgTable(
   "surehook_outbox",
   {
     id: bigint("id", { mode: "bigint" }).primaryKey().generatedByDefaultAsIdentity(),
@@ -25,15 +20,24 @@ export const pgOutbox: PgTable & { enableRLS(): PgTable } = pgTable(
     createdAt: timestamp("created_at", { withTimezone: true }).notNull().defaultNow(),
     error: varchar("error", { length: 500 }),
   },
-  (table) => [
-    index("surehook_outbox_pending").on(table.id).where(sql`error IS NULL`),
+  (columns) => [
+    index("surehook_outbox_pending").on(columns.id).where(sql`error IS NULL`),
     check("surehook_outbox_error_check", sql`error <> ''`),
   ],
 );
+table.enableRLS(); // a schema cannot revoke grants
+
+/**
+ * The outbox table on PostgreSQL. Export it from your schema, so that drizzle-kit creates it.
+ *
+ * Row security closes it to all but its owner. Export a policy for each other role that uses it: see docs/sdk.md#drizzle.
+ */
+export const pgOutbox: PgTable & { enableRLS(): PgTable } = table;
 
 /** Inserts an event, and returns its ID. Pass the `tx` of `db.transaction`. */
-export function enqueue<Type extends EventType>(tx: Database, type: Type, data: EventData<Type>, options: OutboxOptions): Promise<string> {
+export function enqueue<Type extends EventType>(tx: Transaction, type: Type, data: EventData<Type>, options: OutboxOptions): Promise<string> {
   // This function is not async: a synchronous SQLite transaction rolls back only if the error is thrown at once.
+  if (typeof tx.rollback !== "function") throw outsideTransaction("the tx of db.transaction(async (tx) => …)");
   const row = encodeRow(type, data, options);
   const insert = sql`INSERT INTO surehook_outbox (event) VALUES (${row.body})` as never;
   const result = "execute" in tx ? tx.execute(insert) : tx.run(insert);

@@ -165,3 +165,8 @@ function endpointName(field: string, value: unknown): string {
   if (!/^[\w.-]{1,256}$/.test(name)) throw invalid(field, "must be 1 to 256 letters, digits, underscores, dots and hyphens");
   return name;
 }
+
+/** Returns the error for a pool or root client. `wanted` names the object to pass instead. */
+export function outsideTransaction(wanted: string): TypeError {
+  return new TypeError(`enqueue would commit the event by itself, even if your transaction rolls back; pass ${wanted}, or use publish`);
+}

@@ -1,6 +1,6 @@
 // The outbox for Prisma 7 and 8. It goes through the model SurehookOutbox, which unlike raw SQL follows the client's PostgreSQL schema.
 import type { EventData, EventType } from "./catalog.js";
-import { decode, encodeRow, type OutboxOptions, type RecordedEvent } from "./events.js";
+import { decode, encodeRow, outsideTransaction, type OutboxOptions, type RecordedEvent } from "./events.js";
 
 interface Prisma7 {
   surehookOutbox: {
@@ -28,23 +28,20 @@ interface Table {
 
 /** Inserts an event, and returns its ID. Pass the `tx` of `db.transaction(async (tx) => …)`, or in Prisma 7 of `$transaction`. */
 export function enqueue<Type extends EventType>(tx: Client, type: Type, data: EventData<Type>, options: OutboxOptions): Promise<string> {
-  let inArray = false;
-
-  async function insert(): Promise<string> {
+  // This function is not async: in the array form of $transaction, only an error that is thrown at once stops the other elements.
+  if (isRoot(tx)) throw outsideTransaction("the tx of db.transaction(async (tx) => …), or in Prisma 7 of $transaction(async (tx) => …)");
+  const insert = async (): Promise<string> => {
     const row = encodeRow(type, data, options);
-    await Promise.resolve(); // lets $transaction([…]) look at its elements before anything is written
-    if (inArray) throw new TypeError("enqueue cannot join the array form of $transaction; use $transaction(async (tx) => …)");
     await table(tx).insert(row.body);
     return row.id;
-  }
+  };
+  return insert();
+}
 
-  const result = insert();
-  function requestTransaction(): Promise<string> {
-    inArray = true;
-    return result;
-  }
-  // Prisma 7 calls requestTransaction on each element with this tag, and runs none of them after one has failed.
-  return Object.defineProperties(result, { [Symbol.toStringTag]: { value: "PrismaPromise" }, requestTransaction: { value: requestTransaction } });
+/** Only a root client manages connections. */
+function isRoot(client: Client): boolean {
+  const { $connect, runtime } = client as { $connect?: unknown; runtime?: unknown };
+  return typeof $connect === "function" || typeof runtime === "function";
 }
 
 /** Returns the events in the outbox table, oldest first. It is meant for tests. */

@@ -1,4 +1,4 @@
-// Rolls events back, and commits two with NOTE as their data: one in a transaction, and one by itself.
+// Rolls events back, and commits two with NOTE as their data: one in a transaction, and one in a nested one.
 import assert from "node:assert/strict";
 import postgres from "@prisma/orm-postgres/runtime";
 import { contractFromJson } from "@prisma/orm-postgres/static";
@@ -20,6 +20,7 @@ const first = await db.transaction(async (tx) => {
   await assert.rejects(tx.transaction(rollBack), RangeError);
   return enqueue(tx, "committed", note, options);
 });
-const second = await enqueue(db, "committed", note, options);
+assert.throws(() => enqueue(db, "outside", note, options), /commit the event by itself/);
+const second = await db.transaction((tx) => tx.transaction((nested) => enqueue(nested, "committed", note, options)));
 assert.deepEqual((await enqueued(db)).map((event) => event.id), [first, second]);
 await db.close();
