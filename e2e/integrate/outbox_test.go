@@ -38,6 +38,13 @@ func checkDrained(t *testing.T, db *outboxtest.Database, want int) {
 	checkNoWarning(t, node)
 }
 
+// openNewTables does what a data API's provider does. A source drains only a table that is closed nevertheless.
+func openNewTables(db *outboxtest.Database) {
+	if db.Kind == outboxtest.Postgres {
+		db.Exec("ALTER DEFAULT PRIVILEGES GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO PUBLIC")
+	}
+}
+
 // checkNoWarning fails if a table that has been drained lacks something, such as its index.
 func checkNoWarning(t *testing.T, node *nodetest.Node) {
 	t.Helper()
@@ -53,6 +60,7 @@ func TestPythonORMsEnqueueInTheirTransaction(t *testing.T) {
 	for orm, events := range map[string]int{"django": 1, "sqlalchemy": 5} {
 		t.Run(orm, func(t *testing.T) {
 			outboxtest.Each(t, func(t *testing.T, db *outboxtest.Database) {
+				openNewTables(db)
 				p.with("DATABASE_URL="+db.URL).run(t, "python orm_"+orm+".py")
 				checkDrained(t, db, events)
 			})

@@ -33,6 +33,7 @@ func TestPrisma8EnqueuesInItsTransaction(t *testing.T) {
 		t.Run(schema, func(t *testing.T) {
 			db := outboxtest.New(t, outboxtest.Postgres)
 			db.Exec("ALTER DATABASE " + db.Name + " SET search_path = " + schema)
+			openNewTables(db)
 			p := prisma8Project(t).with("NOTE="+note, "DATABASE_URL="+db.URL)
 			p.write(t, "contract.prisma", fmt.Sprintf("// use prisma-8\ncapabilities {\n+postgres15\n+postgresDriver\n}\nnamespace %s {\n%s}\n",
 				schema, manual(t, "sdk.md", "@@check")))
@@ -55,7 +56,7 @@ func prisma8Project(t *testing.T) project {
 	return p
 }
 
-func TestDrizzleKitKeepsDeclaredRowSecurity(t *testing.T) {
+func TestDrizzleKitCreatesAClosedTableAndKeepsItsPolicies(t *testing.T) {
 	t.Parallel()
 	p := nodeProject(t)
 	db := outboxtest.New(t, outboxtest.Postgres)
@@ -65,26 +66,25 @@ func TestDrizzleKitKeepsDeclaredRowSecurity(t *testing.T) {
 
 	p.write(t, "schema.ts", `export { pgOutbox } from "surehook/drizzle";`)
 	p.run(t, "drizzle-kit push; drizzle-kit generate")
-	if db.Int(secured) != 0 {
-		t.Error("the plain table has row security, want none: it would stop a reader that has only grants")
+	if db.Int(secured) != 1 || !strings.Contains(p.run(t, "cat drizzle/0000_*.sql"), "ENABLE ROW LEVEL SECURITY") {
+		t.Error("push or the migration creates an open table, want row security")
 	}
 
 	reader := "reader_" + strings.ToLower(rand.Text())
-	db.Exec(fmt.Sprintf(`CREATE ROLE %[1]s; ALTER TABLE surehook_outbox ENABLE ROW LEVEL SECURITY;
-		CREATE POLICY surehook_reader ON surehook_outbox TO %[1]s USING (true)`, reader))
-	p.write(t, "schema.ts", strings.Replace(manual(t, "sdk.md", "pgPolicy"), `to: "surehook"`, `to: "`+reader+`"`, 1))
+	db.Exec(fmt.Sprintf(`CREATE ROLE %[1]s; CREATE POLICY surehook_reader ON surehook_outbox TO %[1]s USING (true)`, reader))
+	p.write(t, "schema.ts", strings.NewReplacer(`to: "surehook"`, `to: "`+reader+`"`, `to: "shop"`, `to: "`+reader+`"`).Replace(manual(t, "sdk.md", "pgPolicy")))
 	p.run(t, "tsc; drizzle-kit push; drizzle-kit generate")
 	if db.Int(secured) != 1 || db.Int("SELECT count(*) FROM pg_policies WHERE policyname = 'surehook_reader' AND qual = 'true'") != 1 {
 		t.Error("push has changed row security or the reader's policy, want both as they were")
 	}
 	migration := p.run(t, "cat drizzle/0001_*.sql")
-	if !strings.Contains(migration, "ENABLE ROW LEVEL SECURITY") || !strings.Contains(migration, "USING (true)") {
-		t.Errorf("the migration is %s, want row security and the reader's policy", migration)
+	if !strings.Contains(migration, "USING (true)") {
+		t.Errorf("the migration is %s, want the reader's policy", migration)
 	}
 
-	p.write(t, "schema.ts", manual(t, "integrate.md", "pgOutbox"))
-	p.run(t, "drizzle-kit push")
+	p.write(t, "schema.ts", `import { pgOutbox } from "surehook/drizzle"; export const outbox = pgOutbox.enableRLS();`)
+	p.run(t, "tsc; drizzle-kit push")
 	if db.Int(secured) != 1 {
-		t.Error("the guide's schema has turned row security off, want it on")
+		t.Error("a schema that calls enableRLS has turned row security off, want it on")
 	}
 }

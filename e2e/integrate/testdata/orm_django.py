@@ -27,7 +27,8 @@ settings.configure(INSTALLED_APPS=["surehook.django"], DATABASES={"default": dat
 django.setup()
 
 call_command("makemigrations", "--check")
-migration = call_command("sqlmigrate", "surehook", "0001", stdout=io.StringIO())
+migrations = [call_command("sqlmigrate", "surehook", name, stdout=io.StringIO()) for name in ("0001", "0002")]
+migration = "".join(line for line in "\n".join(migrations).splitlines() if not line.startswith(("--", "BEGIN;", "COMMIT;")))
 schema = subprocess.check_output(["surehook", "outbox", "schema", url.scheme], text=True)
 schema = "".join(line for line in schema.splitlines() if not line.startswith("--"))
 assert "".join(schema.split()) in "".join(migration.split()), f"the migration differs from the command: {migration}"

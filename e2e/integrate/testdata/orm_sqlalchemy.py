@@ -17,6 +17,7 @@ from sqlalchemy.dialects import mysql
 from sqlalchemy.ext.asyncio import (
     AsyncSession,
     async_scoped_session,
+    async_sessionmaker,
     create_async_engine,
 )
 from sqlalchemy.orm import Session
@@ -33,6 +34,9 @@ engine = sa.create_engine(url.set(drivername=sync_driver))
 metadata = sa.MetaData()
 outbox_table(metadata)
 metadata.create_all(engine)
+if url.drivername == "postgres":
+    with engine.connect() as connection:
+        assert not connection.scalar(sa.text("SELECT has_table_privilege('public', 'surehook_outbox', 'INSERT')"))
 metadata.drop_all(engine)
 with engine.begin() as connection:
     context = MigrationContext.configure(connection, opts={"compare_server_default": True})
@@ -51,6 +55,9 @@ with Session(engine) as session, engine.connect() as connection:
 
 async def main():
     engine = create_async_engine(url.set(drivername=async_driver), poolclass=sa.NullPool)
+    for factory in (engine, async_sessionmaker(engine)):
+        with pytest.raises(TypeError, match="your transaction"):
+            await enqueue_async(factory, "never.committed", {}, tenant=42)
     async with AsyncSession(engine) as session, engine.connect() as connection:
         for db in (session, connection, async_scoped_session(lambda: session, asyncio.current_task)):
             with pytest.raises(TypeError, match="enqueue_async"):

@@ -21,7 +21,7 @@ func OutboxCmd(c *kit.CLI) *cobra.Command {
 		Long: `Print the SQL that creates the outbox table, for your application's own migration.
 DATABASE is postgres, mysql (also for MariaDB) or sqlite. It needs no running server.
 Then give the database's URL to serve, with --outbox or in the sources file.
-Whoever can insert into the table can publish events for every tenant.
+On PostgreSQL, the SQL also revokes the access of PUBLIC and of a data API's users.
 
 To publish, insert a row whose event column has the JSON of POST /v1/events:
 

@@ -16,9 +16,8 @@ func TestOutboxSchema(t *testing.T) {
 	}{
 		{"postgres", kit.ExitOK, "CREATE INDEX surehook_outbox_pending ON surehook_outbox (id)"},
 		{"MariaDB --table shop.order", kit.ExitOK, "CREATE TABLE `shop`.`order` ("},
-		{"sqlite --json", kit.ExitOK, `for every tenant.\nCREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
-		{"postgres --table app.Events", kit.ExitOK, `--   REVOKE ALL ON "app"."Events" FROM PUBLIC, anon, authenticated`},
-		{"mysql --json", kit.ExitOK, `{"sql":"-- Whoever can insert into this table can publish events for every tenant.`},
+		{"sqlite --json", kit.ExitOK, `{"sql":"CREATE TABLE surehook_outbox (\n  id INTEGER PRIMARY KEY AUTOINCREMENT`},
+		{"postgres --table app.Events", kit.ExitOK, `REVOKE ALL ON "app"."Events" FROM PUBLIC`},
 		{"oracle", kit.ExitUsage, "mysql"},
 		{"postgres --table a;b", kit.ExitUsage, "the table must be a name"},
 		{"sqlite --table main.outbox", kit.ExitUsage, "cannot have a schema"},

@@ -8,9 +8,11 @@ import sqlalchemy as sa
 from sqlalchemy.dialects import mysql
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.orm import Session, scoped_session
-from sqlalchemy.sql.compiler import SQLCompiler
+from sqlalchemy.schema import ExecutableDDLElement
+from sqlalchemy.sql.compiler import DDLCompiler, SQLCompiler
 
 from ._events import Event, OutboxOptions, decode, encode_row
+from ._grants import CLOSE_TABLE
 from ._sqlalchemy_routing import TABLE_NAME, declared_tables, routed
 
 if TYPE_CHECKING:  # the module needs greenlet, which synchronous applications may not have
@@ -50,8 +52,12 @@ async def enqueue_async(
     **options: Unpack[OutboxOptions],
 ) -> str:
     """Works like `enqueue`, with an AsyncSession or AsyncConnection."""
-    if callable(db):  # a scoped session
+    from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
+
+    if isinstance(db, async_scoped_session):
         db = db()
+    if not isinstance(db, AsyncSession | AsyncConnection):
+        raise TypeError("enqueue_async needs the AsyncSession or AsyncConnection of your transaction")
     return await db.run_sync(enqueue, type, data, table=table, **options)
 
 
@@ -65,7 +71,7 @@ def outbox_table(metadata: sa.MetaData, *, schema: str | None = None) -> sa.Tabl
     """Adds the outbox table to your metadata, for `enqueue`, Alembic's autogenerate and `create_all`.
 
     Without `schema`, the table is in the connection's default schema, even if the metadata has another.
-    Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
+    On PostgreSQL, creating the table also revokes the access of PUBLIC and of a data API's users.
     """
     precise_time = sa.DateTime(timezone=True).with_variant(mysql.DATETIME(fsp=6), "mysql", "mariadb")
     pending = sa.text("error IS NULL")
@@ -90,6 +96,24 @@ def outbox_table(metadata: sa.MetaData, *, schema: str | None = None) -> sa.Tabl
     )
     declared_tables.append(table)
     return table
+
+
+# An Alembic revision declares a table of its own, which a listener on the result of outbox_table would miss.
+@sa.event.listens_for(sa.Table, "after_create")
+def _close_table(table: sa.Table, connection: sa.Connection, **_: object) -> None:
+    if table.name == TABLE_NAME and connection.dialect.name == "postgresql":
+        connection.execute(_CloseTable(table))
+
+
+class _CloseTable(ExecutableDDLElement):
+    def __init__(self, table: sa.Table) -> None:
+        self.table = table
+
+
+@compiles(_CloseTable)
+def _compile_close_table(element: _CloseTable, compiler: DDLCompiler, **_: object) -> str:
+    name = compiler.preparer.format_table(element.table)
+    return CLOSE_TABLE.format(table=name.replace("\\", "\\\\").replace("'", "'" * 4))  # inside two literals
 
 
 class _Now(sa.ColumnElement[Any]):

@@ -202,7 +202,7 @@ func (c *consumer) retryDeferred(ctx context.Context) ([]broker.Message, error) 
 		}
 	}
 	c.bypass.WaitFor(map[sources.OwnerKey]bool{}) // nextBatch has kept the order
-	return c.start(batch{rows: rows, retry: true, at: started}), nil
+	return c.start(ctx, batch{rows: rows, retry: true, at: started})
 }
 
 // probe reports whether a poll may find rows. For an idle table, it is much cheaper than a poll.
@@ -267,20 +267,24 @@ func (c *consumer) poll(ctx context.Context, unsettled []row) ([]broker.Message,
 	if !more {
 		c.schedule(started, active)
 	}
-	return c.start(batch{rows: rows, at: started}), nil
+	return c.start(ctx, batch{rows: rows, at: started})
 }
 
-// start returns the messages of a batch, which is unsettled from then on.
-func (c *consumer) start(b batch) []broker.Message {
+// start returns the messages of a batch, which is unsettled from then on. It checks the grants
+// after the rows were read, because a grant is committed no later than the rows that it allows.
+func (c *consumer) start(ctx context.Context, b batch) ([]broker.Message, error) {
 	if len(b.rows) == 0 {
-		return nil
+		return nil, nil
+	}
+	if err := c.table.checkExposure(ctx); err != nil {
+		return nil, err
 	}
 	c.batches = append(c.batches, b)
 	messages := make([]broker.Message, len(b.rows))
 	for i := range b.rows {
 		messages[i] = c.message(&b.rows[i])
 	}
-	return messages
+	return messages, nil
 }
 
 // message puts all rows into one partition, which keeps their order.

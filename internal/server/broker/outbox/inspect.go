@@ -66,6 +66,11 @@ func (c *consumer) measure(ctx context.Context) error {
 	if c.gauges.watched || !c.empty {
 		c.announce(ctx)
 	}
+	if c.table.exposed != nil && c.gauges.polled { // the problem ends soon after its remedy
+		if err := c.table.checkExposure(ctx); err != nil {
+			return err
+		}
+	}
 	if err := c.countWaiting(ctx); err != nil {
 		return err
 	}
@@ -94,7 +99,11 @@ func (c *consumer) report() broker.Report {
 	rivalWarning, rivalFailure := c.rivals.report(time.Now())
 	deferredWarning, deferredFailure := c.held.deferred.report(c.opt.Source.Outbox.Table)
 	warnings = slices.DeleteFunc(append(warnings, rivalWarning, deferredWarning), func(text string) bool { return text == "" })
-	return broker.Report{Lag: -1, Warning: strings.Join(warnings, ". Also, "), Failure: cmp.Or(rivalFailure, deferredFailure)}
+	failure := cmp.Or(rivalFailure, deferredFailure)
+	if failure == nil && c.table != nil {
+		failure = c.table.exposed
+	}
+	return broker.Report{Lag: -1, Warning: strings.Join(warnings, ". Also, "), Failure: failure}
 }
 
 // recent reports whether a count of some rows need not be repeated yet.

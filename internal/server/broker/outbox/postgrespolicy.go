@@ -37,7 +37,9 @@ type policyClause struct {
 var (
 	insertClauses = []policyClause{{forInsert, true}}
 	updateClauses = []policyClause{{forUpdate, false}, {forUpdate, true}}
-	readerClauses = slices.Concat(updateClauses, []policyClause{{forSelect, false}, {forDelete, false}})
+	selectClauses = []policyClause{{forSelect, false}}
+	deleteClauses = []policyClause{{forDelete, false}}
+	readerClauses = slices.Concat(updateClauses, selectClauses, deleteClauses)
 )
 
 // expression is empty if the policy has no part in the clause.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/surehook/surehook/internal/source"
@@ -42,53 +41,33 @@ func missingTable(o *source.OutboxTable, cause error) error {
 type accessChecker interface {
 	// checkReader returns an error if rows might be hidden from the source's role.
 	checkReader(ctx context.Context) error
-	// checkWriters finds the roles of strangers that can publish events.
-	checkWriters(ctx context.Context) (exposure, error)
+	// exposure finds the access of untrusted roles.
+	exposure(ctx context.Context) (exposure, error)
 }
 
-// exposure lists roles that should not be able to write the table, and the statements that stop them.
-type exposure struct{ roles, remedies []string }
-
-func (e *exposure) add(role string, remedies ...string) {
-	if !slices.Contains(e.roles, role) {
-		e.roles = append(e.roles, role)
-	}
-	for _, remedy := range remedies {
-		if !slices.Contains(e.remedies, remedy) {
-			e.remedies = append(e.remedies, remedy)
-		}
-	}
-}
-
-// checkAccess returns the warning about strangers who can write the table, if there are any.
-func (t *table) checkAccess(ctx context.Context) (warnings []string, err error) {
+// checkAccess returns an error if the source's role has too little access, or an untrusted role has too much.
+func (t *table) checkAccess(ctx context.Context) error {
 	checker, ok := t.conn.(accessChecker)
 	if !ok {
-		return nil, nil
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
-	var e exposure
-	if err = checker.checkReader(ctx); err == nil {
-		e, err = checker.checkWriters(ctx)
+	if err := checker.checkReader(ctx); err != nil {
+		return t.accessCheckFailed(ctx, err)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("checking access to the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
-	}
-	if len(e.roles) == 0 {
-		return nil, nil
-	}
-	return []string{fmt.Sprintf("%s can write to %s, and so publish events for every tenant; "+
-		"make sure that the application and the source have grants of their own, and run %s",
-		strings.Join(e.roles, ", "), t.cfg.Table, strings.Join(e.remedies, "; "))}, nil
+	return t.checkExposure(ctx)
+}
+
+func (t *table) accessCheckFailed(ctx context.Context, err error) error {
+	return fmt.Errorf("checking access to the table %s: %w", t.cfg.Table, explainTimeout(ctx, err))
 }
 
 // verify returns an error unless rows can be read, deleted and marked safely. Otherwise it
 // returns the warnings about the setup. It reads and changes no row.
 func (t *table) verify(ctx context.Context) (warnings []string, err error) {
 	// This comes first, so that a table with row security causes no error in the server's log.
-	exposed, err := t.checkAccess(ctx)
-	if err != nil {
+	if err := t.checkAccess(ctx); err != nil {
 		return nil, err
 	}
 	if err := t.query(ctx, `SELECT id, event, created_at, error FROM `+t.name+` WHERE 1 = 0`, func([][]byte) {}); err != nil {
@@ -102,7 +81,7 @@ func (t *table) verify(ctx context.Context) (warnings []string, err error) {
 			return nil, err
 		}
 	}
-	return append(exposed, warnings...), nil
+	return warnings, nil
 }
 
 // chooseIndex makes the polls use the index of waiting rows, if the planner needs a hint.

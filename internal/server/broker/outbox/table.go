@@ -27,6 +27,8 @@ type table struct {
 	// skipped has the refused rows that are too large to mark, by number. Queries for waiting rows
 	// leave them out, because even reading their other columns is slow.
 	skipped map[string]row
+
+	exposed error // untrusted roles could read or remove rows at the last check
 }
 
 // openTable connects. Call verify before reading rows.

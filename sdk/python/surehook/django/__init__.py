@@ -1,7 +1,4 @@
-"""The outbox for Django. Add "surehook.django" to INSTALLED_APPS, and run `manage.py migrate`.
-
-Whoever can insert into the table can publish for every tenant: see docs/outbox.md#who-can-publish.
-"""
+"""The outbox for Django. Add "surehook.django" to INSTALLED_APPS, and run `manage.py migrate`."""
 
 from typing import Unpack
 

@@ -6,6 +6,9 @@ import (
 	"slices"
 )
 
+// dataAPIRoles are the names that data APIs give to the roles of end users.
+const dataAPIRoles = `'anon', 'anonymous', 'authenticated', 'web_anon'`
+
 // untrustedRoles lists PUBLIC, the roles that data APIs give to end users, and those that
 // PostgREST's authenticator can switch to. Supabase's service_role is for servers.
 // "through" is the listed role whose membership alone puts a role on the list.
@@ -16,45 +19,60 @@ const untrustedRoles = `switchable (oid, through) AS (
 		WHERE m.roleid::regrole::text <> 'service_role' AND to_jsonb(m) ->> 'set_option' IS DISTINCT FROM 'false'
 	), listed (oid, through) AS (
 		SELECT 0::oid, NULL::text
-		UNION SELECT oid, NULL FROM pg_roles WHERE rolname IN ('anon', 'anonymous', 'authenticated', 'web_anon')
+		UNION SELECT oid, NULL FROM pg_roles WHERE rolname IN (` + dataAPIRoles + `)
 		UNION SELECT oid, through FROM switchable WHERE oid::regrole::text <> 'authenticator'
 	), untrusted AS (
 		SELECT DISTINCT ON (oid) * FROM listed ORDER BY oid, through NULLS FIRST
 	)`
 
-// writersQuery finds the untrusted roles that have a privilege to write events. A partition has
+// exposureQuery finds the untrusted roles that have a privilege on the table. A partition has
 // privileges and row security of its own.
-var writersQuery = `WITH RECURSIVE ` + untrustedRoles + `, relations (oid) AS (
+var exposureQuery = `WITH RECURSIVE ` + untrustedRoles + `, relations (oid) AS (
 		SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM relations JOIN pg_inherits ON inhparent = relations.oid
 	)
 	SELECT ` + qualifiedName + ` AS table, coalesce(quote_ident(r.rolname), 'PUBLIC') AS role, u.through,
 		has_column_privilege(u.oid, c.oid, a.attnum, 'INSERT') AS inserts, has_column_privilege(u.oid, c.oid, a.attnum, 'UPDATE') AS updates,
+		has_column_privilege(u.oid, c.oid, a.attnum, 'SELECT') AS selects, has_any_column_privilege(u.oid, c.oid, 'UPDATE') AS marks,
+		has_table_privilege(u.oid, c.oid, 'DELETE') AS deletes, has_table_privilege(u.oid, c.oid, 'TRUNCATE') AS truncates,
 		c.relrowsecurity AND (r.rolsuper OR r.rolbypassrls) IS NOT TRUE
 			AND (c.relforcerowsecurity OR NOT pg_has_role(u.oid, c.relowner, 'USAGE')) AS secured,
 		` + policiesOf(`u.oid`) + ` AS policies, r.rolsuper AS superuser, c.relowner = u.oid AS owner,
 		ARRAY(SELECT DISTINCT jsonb_build_object('to', CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
-				'by', nullif(grantor, c.relowner)::regrole::text) FROM aclexplode(c.relacl || a.attacl)
-			WHERE grantee IN (0, u.oid) AND privilege_type IN ('INSERT', 'UPDATE') ORDER BY 1) AS grants,
-		ARRAY(SELECT roleid::regrole::text FROM pg_auth_members WHERE member = u.oid
-			AND has_column_privilege(roleid, c.oid, a.attnum, 'INSERT, UPDATE') ORDER BY 1) AS groups
+				'by', nullif(grantor, c.relowner)::regrole::text) FROM pg_attribute, aclexplode(c.relacl || attacl)
+			WHERE attrelid = c.oid AND grantee IN (0, u.oid) ORDER BY 1) AS grants,
+		ARRAY(SELECT roleid::regrole::text FROM pg_auth_members WHERE member = u.oid AND ` + hasPrivilege(`roleid`) + ` ORDER BY 1) AS groups
 	FROM relations JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = 'event',
 		untrusted u LEFT JOIN pg_roles r USING (oid)
-	WHERE has_schema_privilege(u.oid, c.relnamespace, 'USAGE') AND has_column_privilege(u.oid, c.oid, a.attnum, 'INSERT, UPDATE')
+	WHERE has_schema_privilege(u.oid, c.relnamespace, 'USAGE') AND ` + hasPrivilege(`u.oid`) + `
 	ORDER BY c.oid, r.rolname NULLS FIRST`
 
-// untrustedWriter is a row of writersQuery.
-type untrustedWriter struct {
+// suspicionQuery has a row whenever exposureQuery has one. It runs for each batch, in a fifth of the time.
+var suspicionQuery = `SELECT FROM pg_class c WHERE c.oid = to_regclass($1) AND (c.relhassubclass OR ` + hasPrivilege(`0::oid`) + `
+	OR EXISTS (SELECT FROM pg_roles r WHERE r.rolname <> 'service_role'
+		AND (r.rolname IN (` + dataAPIRoles + `) OR pg_has_role(to_regrole('authenticator'), r.oid, 'MEMBER')) AND ` + hasPrivilege(`r.oid`) + `))`
+
+// hasPrivilege is SQL for whether a role may read or change any part of the relation c.
+func hasPrivilege(role string) string {
+	return fmt.Sprintf(`(has_any_column_privilege(%[1]s, c.oid, 'SELECT, INSERT, UPDATE') OR has_table_privilege(%[1]s, c.oid, 'DELETE, TRUNCATE'))`, role)
+}
+
+// untrustedRole is a row of exposureQuery.
+type untrustedRole struct {
 	Table     string   `json:"table"`
 	Role      string   `json:"role"`
 	Through   string   `json:"through"`
 	Inserts   bool     `json:"inserts"`
 	Updates   bool     `json:"updates"`
+	Selects   bool     `json:"selects"`
+	Marks     bool     `json:"marks"` // it may update some column, such as error, which holds a row back
+	Deletes   bool     `json:"deletes"`
+	Truncates bool     `json:"truncates"`
 	Secured   bool     `json:"secured"` // row security applies to the role
 	Policies  policies `json:"policies"`
 	Superuser bool     `json:"superuser"`
 	Owner     bool     `json:"owner"`
 	Grants    []grant  `json:"grants"` // to the role itself and to PUBLIC
-	Groups    []string `json:"groups"` // the role is their member, and they may write
+	Groups    []string `json:"groups"` // the role is their member, and they have a privilege
 }
 
 type grant struct {
@@ -71,18 +89,24 @@ func (g grant) revocation(table string) string {
 	return fmt.Sprintf("SET ROLE %s; %s; RESET ROLE", g.By, revoke)
 }
 
-func (w *untrustedWriter) canPublish() bool {
-	if !w.Secured {
-		return true
-	}
-	inserts := w.Inserts && !w.Policies.stop(insertClauses)
-	updates := w.Updates && !w.Policies.stop(updateClauses)
-	return inserts || updates
+// can reports whether row security lets the role use a privilege.
+func (w *untrustedRole) can(privileged bool, clauses []policyClause) bool {
+	return privileged && (!w.Secured || !w.Policies.stop(clauses))
+}
+
+func (w *untrustedRole) canPublish() bool {
+	return w.can(w.Inserts, insertClauses) || w.can(w.Updates, updateClauses)
+}
+
+func (w *untrustedRole) canReadOrRemove() bool {
+	// Row security does not apply to TRUNCATE, but it closes a table to a data API, which has no such request.
+	truncates := w.Truncates && (!w.Secured || w.Role == "PUBLIC")
+	return truncates || w.can(w.Selects, selectClauses) || w.can(w.Deletes, deleteClauses) || w.can(w.Marks, updateClauses)
 }
 
 // remedies returns statements that take the privilege from the role. They end a membership
 // instead of changing the group, to which the application may belong too.
-func (w *untrustedWriter) remedies() (statements []string) {
+func (w *untrustedRole) remedies() (statements []string) {
 	switch {
 	case w.Through != "":
 		return []string{fmt.Sprintf("REVOKE %s FROM %s", w.Role, w.Through)}
@@ -103,12 +127,18 @@ func (w *untrustedWriter) remedies() (statements []string) {
 	return statements
 }
 
-// checkWriters implements accessChecker.
-func (c *postgresConn) checkWriters(ctx context.Context) (e exposure, err error) {
-	writers, err := catalog[untrustedWriter](ctx, c, writersQuery, c.quotedTable())
-	for _, w := range writers {
-		if w.canPublish() {
-			e.add(w.Role, w.remedies()...)
+// exposure implements accessChecker.
+func (c *postgresConn) exposure(ctx context.Context) (e exposure, err error) {
+	if suspicious, err := catalog[struct{}](ctx, c, suspicionQuery, c.quotedTable()); len(suspicious) == 0 {
+		return e, err
+	}
+	roles, err := catalog[untrustedRole](ctx, c, exposureQuery, c.quotedTable())
+	for _, r := range roles {
+		switch {
+		case r.canPublish():
+			e.writers.add(r.Role, r.remedies()...)
+		case r.canReadOrRemove():
+			e.others.add(r.Role, r.remedies()...)
 		}
 	}
 	return e, err
