@@ -41,6 +41,10 @@ type Event struct {
 	// were cut since; zero: of the event as it is.
 	Given [16]byte
 
+	// TextLimit is set by the engine if the data's extracted_text is longer than its tenant
+	// allows. Endpoints with the pylota profile get at most this many bytes of it.
+	TextLimit int
+
 	Message *Message // nil unless it was published through the Svix API
 
 	// DeliverAt delays the first attempt, by at most MaxScheduleAhead. A zero or past time

@@ -64,6 +64,9 @@ type Profile struct {
 	// event, which excludes batches, other methods and other body formats.
 	SingleJSONPost bool
 
+	// CapsText means that bodies have at most Event.TextLimit bytes of the data's extracted_text.
+	CapsText bool
+
 	// PerAttempt: the body is rendered for each attempt rather than stored once.
 	PerAttempt bool
 	MaxBody    int // bytes; beyond it the data is clamped or the delivery is dead. 0: the server's bound

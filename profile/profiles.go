@@ -68,6 +68,7 @@ func pylota() Profile {
 	p.TypeHeader = ""
 	p.SingleJSONPost = true
 	p.Envelope = surehook.EnvelopePylota
+	p.CapsText = true
 	p.UserAgentSettable = true
 	p.WindowFromOccurrence = true
 	p.LenientReplay = true

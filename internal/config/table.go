@@ -195,7 +195,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.APIVersion = v; return accept.APIVersion(v) }},
 	{Name: "text-fields", Value: "field,...", Help: "paths of event data fields to truncate to text-bytes, such as extracted_text,message.text; use the same value on every node",
 		set: func(c *Config, v string) error { c.TextFields = items(v); return textFields(c.TextFields) }},
-	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, from 1KiB to 64KiB, unless the tenant has its own text_bytes; truncation never splits a character",
+	{Name: "text-bytes", Default: "16KiB", Value: "size", Help: "maximum UTF-8 size of each field in text-fields, and of extracted_text at pylota endpoints, from 1KiB to 64KiB, unless the tenant has its own text_bytes; truncation never splits a character",
 		set: func(c *Config, v string) (err error) { c.TextBytes, err = size(v, 1<<10, accept.MaxText); return err }},
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "SQLite: disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure. PostgreSQL ignores it",

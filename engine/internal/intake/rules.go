@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -107,20 +108,18 @@ func (r *Rules) settle(ev *surehook.Event) {
 	ev.APIVersion = r.APIVersion
 }
 
-// truncateTexts shortens the fields in Texts to the limit of each event's tenant. It is
-// idempotent. A tenant is read once per call, and only if its event has such a field, so a
-// new limit applies on all nodes at once.
+// truncateTexts shortens the fields in Texts to the limit of each event's tenant, and sets
+// TextLimit. It is idempotent. A tenant is read once per call, and only if its event has such a
+// field, so a new limit applies on all nodes at once.
 func (r *Rules) truncateTexts(ctx context.Context, events ...*surehook.Event) error {
-	if r.Texts == nil {
-		return nil
-	}
-	limits := map[string]int{"": r.MaxTextBytes}
+	var limits map[string]int
 	for _, ev := range events {
-		if ev.Message != nil {
-			continue // its payload is sent byte for byte
-		}
-		if _, mayExceed := truncated(ev.Data, r.Texts.WithLimit(1)); !mayExceed {
+		ev.TextLimit = 0
+		if ev.Message != nil || !r.hasText(ev.Data) { // a message's payload is sent byte for byte
 			continue
+		}
+		if limits == nil {
+			limits = map[string]int{"": r.MaxTextBytes}
 		}
 		if _, known := limits[ev.Tenant]; !known {
 			limit, err := r.textLimit(ctx, ev.Tenant)
@@ -129,12 +128,35 @@ func (r *Rules) truncateTexts(ctx context.Context, events ...*surehook.Event) er
 			}
 			limits[ev.Tenant] = limit
 		}
-		if data, changed := truncated(ev.Data, r.Texts.WithLimit(limits[ev.Tenant])); changed {
+		r.applyTextLimit(ev, limits[ev.Tenant])
+	}
+	return nil
+}
+
+// hasText reports whether some limit could shorten the data.
+func (r *Rules) hasText(data []byte) bool {
+	if bytes.Contains(data, []byte(accept.CappedField)) {
+		return true
+	}
+	if r.Texts == nil {
+		return false
+	}
+	_, changed := r.Texts.WithLimit(1).CutEvent(data)
+	return changed
+}
+
+// applyTextLimit leaves the capped field whole, because only some endpoints get less of it. Storing
+// the limit keeps their bodies the same in every attempt.
+func (r *Rules) applyTextLimit(ev *surehook.Event, limit int) {
+	if r.Texts != nil {
+		if data, changed := r.Texts.WithLimit(limit).CutEvent(ev.Data); changed {
 			ev.Given = ev.ContentHash() // a repeat is compared with the original data
 			ev.Data = data
 		}
 	}
-	return nil
+	if _, exceeds := accept.CappedTexts.WithLimit(limit).CutEvent(ev.Data); exceeds {
+		ev.TextLimit = limit
+	}
 }
 
 func (r *Rules) textLimit(ctx context.Context, tenant string) (int, error) {
@@ -148,20 +170,4 @@ func (r *Rules) textLimit(ctx context.Context, tenant string) (int, error) {
 		return r.MaxTextBytes, nil
 	}
 	return cmp.Or(*t.TextBytes, r.MaxTextBytes), nil
-}
-
-// truncated returns event data with its long texts shortened. The field paths of a
-// CloudEvent start at its own data.
-func truncated(data []byte, texts accept.Texts) (_ []byte, changed bool) {
-	_, content, _, isCloudEvent := surehook.SplitCloudEvent(data)
-	if !isCloudEvent {
-		cut := texts.Cut(data)
-		return cut, len(cut) < len(data)
-	}
-	cut := texts.Cut(content)
-	if len(cut) == len(content) {
-		return data, false
-	}
-	head := len(data) - 1 - len(content)
-	return slices.Concat(data[:head], cut, data[len(data)-1:]), true
 }

@@ -128,7 +128,7 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 	f.StringVar(&in.partner, "partner", "", "ID of the tenant's partner")
 	f.StringVar(&in.status, "status", "", "active or suspended")
 	f.IntVar(&in.eventsDays, "events-days", 0, "days to keep the tenant's events, attempts and failed deliveries; 0 for the server's retention")
-	f.IntVar(&in.textBytes, "text-bytes", 0, "bytes to which the server's --text-fields are truncated in the tenant's events, up to 65536; 0 for the server's limit")
+	f.IntVar(&in.textBytes, "text-bytes", 0, "bytes to which --text-fields and pylota's extracted_text are truncated in the tenant's events, up to 65536; 0 for the server's limit")
 	f.StringArrayVar(&in.metadata, "metadata", nil, kit.MetadataHelp)
 	f.StringSliceVar(&in.contacts, "contact-email", nil, "address that gets email about failing endpoints; repeat it for up to five")
 	f.StringVar(&in.cleared, "clear", "", "setting to remove: metadata, contact-email or quota")

@@ -24,7 +24,7 @@ type TenantInput struct {
 
 	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
 
-	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
+	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
@@ -56,7 +56,7 @@ type TenantView struct {
 
 	ContactEmails []string `json:"contact_emails,omitempty" doc:"The addresses that get email about failing endpoints."`
 
-	TextBytes int `json:"text_bytes,omitempty" doc:"The size in bytes to which the server's text-fields are truncated. It is absent if the server's limit applies."`
+	TextBytes int `json:"text_bytes,omitempty" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated. It is absent if the server's limit applies."`
 
 	Status string       `json:"status" doc:"Either active or suspended."`
 	Quota  *TenantQuota `json:"quota,omitempty" doc:"The tenant's own daily limits. It is absent if the server's defaults apply."`
@@ -113,7 +113,7 @@ type TenantPatch struct {
 
 	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
 
-	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields are truncated in the tenant's new events. Null or 0 restores the server's limit."`
+	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. Null or 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 

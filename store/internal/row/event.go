@@ -25,11 +25,9 @@ func DecodeMessage(e *surehook.Event, text string) {
 	noteDamage(e, "message", err)
 }
 
-// DecodeHeaders sets an event's Headers and TraceState.
+// DecodeHeaders sets an event's Headers, TraceState and TextLimit.
 func DecodeHeaders[T string | []byte](e *surehook.Event, raw T) {
-	var err error
-	e.Headers, e.TraceState, err = ParseEventHeaders(raw)
-	noteDamage(e, "headers", err)
+	noteDamage(e, "headers", parseEventHeaders(e, raw))
 }
 
 // DecodeData sets an event's Data, which does not share memory with stored. It must come

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,31 +80,45 @@ func ParseHeaders[T string | []byte](raw T) (map[string]string, error) {
 // No event may have a header of that name, and a version without the field sends it as one.
 const tracestate = "tracestate"
 
-// EventHeaders returns the stored form of an event's Headers and TraceState, which is empty for most events.
+// textLimit is the same for Event.TextLimit.
+const textLimit = "surehook-text-limit"
+
+// EventHeaders returns the stored form of an event's Headers, TraceState and TextLimit, which is empty for most events.
 func EventHeaders(e *surehook.Event) string {
+	if e.TraceState == "" && e.TextLimit == 0 {
+		if len(e.Headers) == 0 {
+			return ""
+		}
+		return Headers(e.Headers)
+	}
+	headers := map[string]string{}
 	if e.TraceState != "" {
-		headers := map[string]string{tracestate: e.TraceState}
-		maps.Copy(headers, e.Headers)
-		return Headers(headers)
+		headers[tracestate] = e.TraceState
 	}
-	if len(e.Headers) == 0 {
-		return ""
+	if e.TextLimit != 0 {
+		headers[textLimit] = strconv.Itoa(e.TextLimit)
 	}
-	return Headers(e.Headers)
+	maps.Copy(headers, e.Headers)
+	return Headers(headers)
 }
 
-// ParseEventHeaders reverses EventHeaders.
-func ParseEventHeaders[T string | []byte](raw T) (headers map[string]string, traceState string, err error) {
+// parseEventHeaders reverses EventHeaders.
+func parseEventHeaders[T string | []byte](e *surehook.Event, raw T) error {
+	e.Headers, e.TraceState, e.TextLimit = nil, "", 0
 	if len(raw) == 0 {
-		return nil, "", nil
+		return nil
 	}
-	headers, err = ParseHeaders(raw)
-	traceState = headers[tracestate]
+	headers, err := ParseHeaders(raw)
+	if limit, found := headers[textLimit]; found {
+		e.TextLimit, err = strconv.Atoi(limit)
+	}
+	e.TraceState = headers[tracestate]
 	delete(headers, tracestate)
-	if len(headers) == 0 {
-		headers = nil
+	delete(headers, textLimit)
+	if len(headers) > 0 {
+		e.Headers = headers
 	}
-	return headers, traceState, err
+	return err
 }
 
 // WebhookIDs returns the stored form of an event's WebhookIDs. An ID has no spaces.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
@@ -40,5 +41,13 @@ func (r *Route) enveloped(p *Parcel) []byte {
 	if r.verbatim(p.event) {
 		return messagelog.Payload(p.event)
 	}
+	if r.caps(p.event) {
+		capped := *p.event
+		capped.Data, _ = accept.CappedTexts.WithLimit(capped.TextLimit).CutEvent(capped.Data)
+		return Render(&capped, r.envelope, capped.WebhookID(r.Scope()))
+	}
 	return p.body(r.envelope, p.event.WebhookID(r.Scope()))
 }
+
+// caps reports whether the endpoint gets less of the event's text than is stored.
+func (r *Route) caps(ev *surehook.Event) bool { return ev.TextLimit > 0 && r.profile.CapsText }

@@ -87,7 +87,7 @@ func (r *Route) body(p *Parcel, a *surehook.Attempt) []byte {
 // Compact returns a parcel whose event data points into its rendered body, so
 // that a large request in flight keeps one copy of the data alive instead of two.
 func (r *Route) Compact(p *Parcel) *Parcel {
-	if r.profile.PerAttempt || r.Transform != "" || p.erased.Load() {
+	if r.profile.PerAttempt || r.Transform != "" || r.caps(p.event) || p.erased.Load() {
 		return p
 	}
 	event, id := *p.event, p.event.WebhookID(r.Scope())

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
 
@@ -69,6 +70,27 @@ func NewTexts(fields []string, most int) (Texts, error) {
 func (t Texts) WithLimit(bytes int) Texts {
 	t.max = bytes
 	return t
+}
+
+// CappedField is the field that a profile with CapsText truncates.
+const CappedField = "extracted_text"
+
+// CappedTexts has only CappedField. Give it a limit with WithLimit.
+var CappedTexts = Texts{root: &field{below: map[string]*field{CappedField: {text: true}}}}
+
+// CutEvent is Cut for an event's stored data. The field paths of a CloudEvent start at its own data.
+func (t Texts) CutEvent(data []byte) (_ []byte, changed bool) {
+	_, content, _, isCloudEvent := surehook.SplitCloudEvent(data)
+	if !isCloudEvent {
+		cut := t.Cut(data)
+		return cut, len(cut) < len(data)
+	}
+	cut := t.Cut(content)
+	if len(cut) == len(content) {
+		return data, false
+	}
+	head := len(data) - 1 - len(content)
+	return slices.Concat(data[:head], cut, data[len(data)-1:]), true
 }
 
 // Cut gives data with its texts cut. data is one JSON value, and isn't changed;
