@@ -62,7 +62,12 @@ func (s *scriptedService) received() []awsCall {
 	return slices.Clone(s.calls)
 }
 
-func acceptMessages(int, awsCall) (int, string) { return http.StatusOK, sqsSuccess }
+func acceptMessages(_ int, call awsCall) (int, string) {
+	if call.header.Get("X-Amz-Target") == "AWSEvents.DescribeEventBus" {
+		return http.StatusOK, `{"Name":"orders"}`
+	}
+	return http.StatusOK, sqsSuccess
+}
 
 func withKeys(t surehook.DestinationType) *surehook.Destination {
 	d := &surehook.Destination{Type: t, Region: "us-east-1", AccessKeyID: testKeyID, SecretAccessKey: testSecret}

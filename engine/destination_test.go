@@ -68,7 +68,7 @@ func TestAnUnacceptableMessageIsADeadLetterAtOnce(t *testing.T) {
 func TestAFailedEntryIsRetried(t *testing.T) {
 	b := start(t)
 	service := newScriptedService(t, func(int, awsCall) (int, string) {
-		return http.StatusOK, `{"FailedEntryCount":1,"Entries":[{"ErrorCode":"InternalFailure"}]}`
+		return http.StatusOK, `{"Name":"orders","FailedEntryCount":1,"Entries":[{"ErrorCode":"InternalFailure"}]}`
 	})
 	ep := b.createDestination(service.webhook(withKeys(surehook.DestinationEventBridge)))
 	b.deliverForAcme(`1`)
@@ -100,6 +100,54 @@ func TestATestChecksTheEventBus(t *testing.T) {
 			if a := b.attempts(ep)[0]; a.Status != want.status || !strings.Contains(a.Error, want.message) {
 				t.Errorf("%s: %+v", code, a)
 			}
+		}
+	})
+}
+
+func TestDeliveriesGoOnlyToABusThatIsKnownOrTested(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		var description atomic.Value
+		var puts atomic.Int32
+		service := newScriptedService(t, func(_ int, call awsCall) (int, string) {
+			if call.header.Get("X-Amz-Target") == "AWSEvents.PutEvents" { // as AWS does for a missing bus
+				puts.Add(1)
+				return http.StatusOK, `{"FailedEntryCount":0,"Entries":[{"EventId":"1"}]}`
+			}
+			if code := description.Load().(string); code != "" {
+				return http.StatusBadRequest, `{"__type":"` + code + `"}`
+			}
+			return http.StatusOK, `{"Name":"orders"}`
+		})
+		w := service.webhook(withKeys(surehook.DestinationEventBridge))
+		ep := b.createDestination(w)
+		deliver := func(code string, status surehook.AttemptStatus, message string) {
+			t.Helper()
+			description.Store(code)
+			before := puts.Load()
+			b.deliverForAcme(`1`)
+			a := b.attempts(ep)[0]
+			if sent := puts.Load() > before; a.Status != status || !strings.Contains(a.Error, message) || sent != (status == surehook.AttemptSucceeded) {
+				t.Fatalf("with %q the attempt is %s (%s, sent: %t), want %s with %q", code, a.Status, a.Error, sent, status, message)
+			}
+		}
+		deliver("ResourceNotFoundException", surehook.AttemptDead, "the event bus does not exist")
+		b.restart() // which closes the circuit breaker
+		deliver("AccessDeniedException", surehook.AttemptDead, "allow events:DescribeEventBus")
+		b.testDestination(ep)
+		b.restart()
+		deliver("AccessDeniedException", surehook.AttemptSucceeded, "")
+		b.restart()
+		deliver("ResourceNotFoundException", surehook.AttemptDead, "the event bus does not exist")
+
+		if err := b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}); err != nil {
+			t.Fatal(err)
+		}
+		ep = b.createDestination(w)
+		calls := len(service.received())
+		deliver("", surehook.AttemptSucceeded, "")
+		if got := len(service.received()) - calls; got != 2 {
+			t.Errorf("the first delivery made %d requests, want the check and the event", got)
 		}
 	})
 }

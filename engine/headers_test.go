@@ -155,7 +155,8 @@ func TestDestinationsGetNoForwardedHeaders(t *testing.T) {
 		service := newScriptedService(t, acceptMessages)
 		b.createDestination(service.webhook(withKeys(to)))
 		b.publishWithHeaders("X-From-GitHub")
-		call := service.received()[0]
+		calls := service.received()
+		call := calls[len(calls)-1]
 		if text := strings.ToLower(fmt.Sprintf("%s %s", call.header, call.body)); strings.Contains(text, forwardedPrefix) {
 			t.Errorf("%s got %s", to, text)
 		}

@@ -134,7 +134,7 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 	opt := &e.opt
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
 	e.decisions = progress.NewDecisions(opt.monotonic)
-	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(),
+	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(), HasSucceeded: endpoint.HasSucceeded(e.store),
 		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: !e.caps.SelectiveClaims,
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,

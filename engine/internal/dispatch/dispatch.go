@@ -78,6 +78,8 @@ type Options struct {
 	Decided func(endpoint int64)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error
+
+	HasSucceeded func(context.Context, *surehook.Endpoint) bool // see request.Options
 }
 
 // store is what the dispatcher needs of one.
@@ -145,7 +147,7 @@ func New(opt Options) *Dispatcher {
 	d.steps.d = d
 	d.Faults = newFaults(d)
 	d.sender = request.NewSender(request.Options{Client: opt.Client, Keyring: opt.Keyring, AWS: opt.AWS, Logger: opt.Logger, Now: opt.Now,
-		NewID: opt.NewID, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace})
+		NewID: opt.NewID, UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, HasSucceeded: opt.HasSucceeded})
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.open, d.halt = context.WithCancel(d.ctx)
 	d.recorder = newRecorder(d)

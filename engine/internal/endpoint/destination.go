@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
@@ -175,6 +176,23 @@ func (ds *Destinations) CheckDeclared(ctx context.Context, was, want *surehook.E
 		return nil // a restart must not depend on STS
 	}
 	return ds.CheckAccess(ctx, want, d)
+}
+
+// HasSucceeded returns a function that reports whether a delivery or a recent test has succeeded
+// at an endpoint. It reports false if the store fails.
+func HasSucceeded(store surehook.Store) func(context.Context, *surehook.Endpoint) bool {
+	return func(ctx context.Context, ep *surehook.Endpoint) bool {
+		if !ep.Health.LastSuccessAt.IsZero() {
+			return true
+		}
+		ctx, cancel := context.WithTimeout(ctx, time.Second) // the attempt must end within its lease
+		defer cancel()
+		if stored, err := store.Endpoint(ctx, ep.ID); err == nil && !stored.Health.LastSuccessAt.IsZero() {
+			return true
+		}
+		attempts, _ := store.EndpointAttempts(ctx, ep.Key, surehook.Page{Limit: 100}) // a test does not change the health
+		return slices.ContainsFunc(attempts, func(a surehook.Attempt) bool { return a.Status == surehook.AttemptSucceeded })
+	}
 }
 
 // SameReceiver reports whether two versions of an endpoint deliver to the same place.

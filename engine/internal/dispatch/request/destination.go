@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
@@ -21,13 +22,11 @@ func (s *Sender) sendToDestination(ctx context.Context, r *Route, ev *surehook.E
 		return unsent(err)
 	}
 	var warning string
-	if r.auth.Test && to.Type == surehook.DestinationEventBridge {
-		check := s.describeBus(ctx, r, a, req)
-		var missing bool
-		missing, warning = destination.BusCheck(&check)
-		if missing {
-			destination.ReadResponse(to, message, &check)
-			return check
+	if to.Type == surehook.DestinationEventBridge && !r.busChecked.Load() {
+		var failure *egress.Result
+		if warning, failure = s.checkBus(ctx, r, a, req, message); failure != nil {
+			a.RequestRecord = nil
+			return *failure
 		}
 	}
 	res := s.callService(ctx, r, a, req, wrapped)
@@ -41,12 +40,29 @@ func (s *Sender) sendToDestination(ctx context.Context, r *Route, ev *surehook.E
 	return res
 }
 
-func (s *Sender) describeBus(ctx context.Context, r *Route, a *surehook.Attempt, req *egress.Request) egress.Result {
+// checkBus returns a failure unless the message may be put on the bus, and takes its time from req.
+// If the service does not say whether the bus exists, a test goes on with a warning. A delivery
+// goes on only if the endpoint has had a success, so that its owner has seen that warning.
+func (s *Sender) checkBus(ctx context.Context, r *Route, a *surehook.Attempt, req *egress.Request, m *destination.Message) (warning string, failure *egress.Result) {
 	call, err := destination.BusRequest(r.Credentials.Destination, r.URL)
 	if err != nil {
-		return unsent(err)
+		return "", new(unsent(err))
 	}
-	return s.callService(ctx, r, a, req, call)
+	check := s.callService(ctx, r, a, req, call)
+	missing, warning := destination.BusCheck(&check)
+	if missing || check.Status == 0 {
+		destination.ReadResponse(r.Credentials.Destination, m, &check)
+		return "", &check
+	}
+	req.Timeout = max(req.Timeout-check.Phases.Total, time.Millisecond)
+	if r.test {
+		return warning, nil
+	}
+	if warning != "" && !s.opt.HasSucceeded(ctx, r.Endpoint) {
+		return "", &egress.Result{Code: surehook.DestinationFailed, Err: warning + "; or send a test, and confirm that it arrives", Phases: check.Phases}
+	}
+	r.busChecked.Store(true)
+	return "", nil
 }
 
 // callService signs and sends call, with the timeouts of the ordinary request.

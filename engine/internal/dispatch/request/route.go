@@ -3,6 +3,7 @@ package request
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -36,6 +37,7 @@ type Route struct {
 	keys        *wire.Keys   // nil in a route that only shows requests
 	auth        *auth.Sender // nil without credentials
 	test        bool
+	busChecked  *atomic.Bool       // of an EventBridge destination; each new route checks it again
 	snapshot    string             // see requestRecord
 	transformed []byte             // the body, in the route of one attempt; see With
 	computed    *expr.RequestParts // the request transform's value, likewise
@@ -99,6 +101,7 @@ func Envelope(e *surehook.Endpoint) surehook.Envelope { return describe(e).envel
 func (s *Sender) Compile(e *surehook.Endpoint, timeout time.Duration) *Route {
 	r := describe(e)
 	r.timeout = timeout
+	r.busChecked = new(atomic.Bool)
 	r.expires = s.opt.Now().Add(secretTTL)
 	if e.Deleted || e.Pulled() {
 		return r // nothing is sent

@@ -45,6 +45,9 @@ type Options struct {
 	UserAgent  string                 // replaces the profile's, unless it is empty
 	Version    string                 // of Surehook, for the profile's user agent
 	CarryTrace bool                   // forward the publisher's traceparent
+
+	// HasSucceeded reports whether a delivery or a test is known to have succeeded at an endpoint.
+	HasSucceeded func(context.Context, *surehook.Endpoint) bool
 }
 
 // Sender makes the attempts of all endpoints. It is safe for concurrent use.
