@@ -37,6 +37,7 @@ const (
 	Interrupted       Code = "interrupted"        // a shutdown ended the attempt; the delivery is sent again without using a retry
 	EventDamaged      Code = "event_damaged"      // the stored event cannot be decoded
 	EventIDConflict   Code = "event_id_conflict"  // another event took its ID while it waited in the outbox
+	LogForgeable      Code = "log_forgeable"      // the relay read it from a log to which a client can add lines
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -45,7 +46,7 @@ const (
 func (c Code) Final() bool {
 	switch c {
 	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict:
+		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict, LogForgeable:
 		return true
 	}
 	return false

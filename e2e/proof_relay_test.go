@@ -68,7 +68,7 @@ func newRelayRun(t *testing.T, args ...string) *relayRun {
 	r.path, r.config = filepath.Join(dir, "access.log"), filepath.Join(dir, "relay.yaml")
 	subscriber := httptest.NewServer(http.HandlerFunc(r.receive))
 	t.Cleanup(subscriber.Close)
-	text := fmt.Sprintf("sources:\n - {type: log_tail, path: %q, from_beginning: true}\nrelay: {instance_id: proof}\nsubscribers:\n", r.path)
+	text := fmt.Sprintf("sources:\n - {type: log_tail, path: %q, from_beginning: true, allow_forgeable: true}\nrelay: {instance_id: proof}\nsubscribers:\n", r.path)
 	for _, s := range relaySubscribers {
 		text += fmt.Sprintf(" - {id: %s, url: %q, secret_env: RELAY_SECRET, filter: %s, retry: {base_delay_ms: 50}}\n", s.id, subscriber.URL+"/"+s.id, s.filter)
 		r.got[s.id] = map[int]string{}

@@ -154,13 +154,13 @@ type relay struct {
 	subscriber *receivertest.Receiver
 }
 
-func startRelay(t *testing.T, log string) *relay {
+func startRelay(t *testing.T, log string, allowForgeable bool) *relay {
 	t.Helper()
 	dir := t.TempDir()
 	r := &relay{t: t, addr: testkit.FreeAddr(t), output: filepath.Join(dir, "relay.log"), subscriber: receivertest.New(t, nil)}
 	write(t, dir+"/secret", secret)
-	write(t, dir+"/relay.yaml", fmt.Sprintf("sources: [{type: log_tail, path: %q, from_beginning: true}]\n"+
-		"subscribers: [{id: siem, url: %q, secret_file: secret}]\n", log, r.subscriber.URL))
+	write(t, dir+"/relay.yaml", fmt.Sprintf("sources: [{type: log_tail, path: %q, from_beginning: true, allow_forgeable: %t}]\n"+
+		"subscribers: [{id: siem, url: %q, secret_file: secret}]\n", log, allowForgeable, r.subscriber.URL))
 	start(t, dir, r.output, testkit.Binary(t), "relay", "--config", "relay.yaml", "--listen", r.addr)
 	return r
 }

@@ -97,7 +97,7 @@ func TestRelayDeliversOnlyThePluginsLines(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startTraefik(t, c.flags...)
-			live := startRelay(t, p.output)
+			live := startRelay(t, p.output, !c.lineBreaks)
 			p.forge(c.lineBreaks)
 			want := map[event]int{wasmEvent: 1}
 			if c.debug {
@@ -111,7 +111,7 @@ func TestRelayDeliversOnlyThePluginsLines(t *testing.T) {
 				t.Run(name, func(t *testing.T) {
 					path, wrapped := filepath.Join(t.TempDir(), "0.log"), wrap(log, format)
 					write(t, path, wrapped)
-					check(t, startRelay(t, path), wrapped, want)
+					check(t, startRelay(t, path, !c.lineBreaks), wrapped, want)
 				})
 			}
 		})
@@ -146,7 +146,7 @@ func TestManualsSettingsAreSafe(t *testing.T) {
 			}
 			p.forge(true)
 			p.get("/wasm")
-			got := startRelay(t, path).events(strings.Count(read(t, path), "\n"))
+			got := startRelay(t, path, false).events(strings.Count(read(t, path), "\n"))
 			if !maps.Equal(got, map[event]int{wasmEvent: 1}) {
 				t.Errorf("delivered %v", got)
 			}
@@ -157,9 +157,9 @@ func TestManualsSettingsAreSafe(t *testing.T) {
 	}
 }
 
-// The relay's warning is needed for as long as Traefik writes these line breaks unescaped.
-func TestRelayWarnsAboutLogsThatAClientCanAddLinesTo(t *testing.T) {
-	const injected = "\ninjected: line\n"
+// The relay must hold these events back for as long as Traefik writes the line breaks unescaped.
+func TestRelaySendsNothingFromLogsThatAClientCanAddLinesTo(t *testing.T) {
+	const injected = "\n" + forged + "\n"
 	for name, c := range map[string]struct {
 		flags  []string
 		target string
@@ -169,13 +169,17 @@ func TestRelayWarnsAboutLogsThatAClientCanAddLinesTo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startTraefik(t, c.flags...)
-			r := startRelay(t, p.output)
+			r := startRelay(t, p.output, false)
 			p.get("/")
 			testkit.WaitFor(t, patience, "the warning", func() bool {
 				return strings.Contains(read(t, r.output), "accessLog.format")
 			})
 			if p.get(c.target); !strings.Contains(read(t, p.output), injected) {
-				t.Error("Traefik escaped the line breaks")
+				t.Fatal("Traefik escaped the line breaks")
+			}
+			testkit.WaitFor(t, patience, "a failed delivery", func() bool { return r.metric("pwrelay_dlq_depth") > 0 })
+			if requests := r.subscriber.Requests(); len(requests) > 0 {
+				t.Errorf("the subscriber got %d requests, want none", len(requests))
 			}
 		})
 	}

@@ -24,6 +24,7 @@ type Report struct {
 	TooLong     int         `json:"oversized_lines"`
 	Subscribers []Recipient `json:"subscribers"`
 	Unmatched   int         `json:"unmatched_events"` // passed no subscriber's filter
+	Forgeable   bool        `json:"forgeable"`        // so its events would become failed deliveries
 	Notes       []string    `json:"notes"`            // why lines were not found, and other advice
 }
 
@@ -53,6 +54,7 @@ func Check(ctx context.Context, sample io.Reader, src config.Source, c *config.C
 	if err := k.read(ctx, in, src.LinePrefix); err != nil {
 		return nil, err
 	}
+	k.report.Forgeable = k.report.Forgeable && !src.AllowForgeable
 	k.explain()
 	return &k.report, nil
 }
@@ -126,6 +128,7 @@ func (k *checker) inspect(line source.Line) {
 func (k *checker) add(b *source.Batch) {
 	r := &k.report
 	r.Lines += b.Lines
+	r.Forgeable = r.Forgeable || b.Forgeable
 	r.AuditLines += len(b.Events)
 	r.Rejected += b.Rejected
 	r.Malformed += b.Malformed
@@ -166,7 +169,7 @@ func (k *checker) explain() {
 	if r.AuditLines == 0 && len(r.Notes) == 0 {
 		k.note("%s", k.whyNone())
 	}
-	if k.kinds[audit.CommonAccess]+k.kinds[audit.TextDebug] > 0 {
+	if r.Forgeable {
 		k.note("%s", audit.ForgeryAdvice)
 	}
 	if r.AuditLines > 0 && k.skippedHTTP {

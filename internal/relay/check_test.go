@@ -65,7 +65,7 @@ func TestCheck_FiltersAfterLookupsAndSkipsHTTPEnrichments(t *testing.T) {
 	if r.Lines != 3 || r.AuditLines != 2 || r.Rejected != 1 || r.Unmatched != 1 || !slices.Equal(r.Subscribers, want) {
 		t.Errorf("%+v", r)
 	}
-	if len(r.Notes) != 2 || r.Notes[0] != audit.ForgeryAdvice || !strings.Contains(r.Notes[1], "http enrichments") {
+	if !r.Forgeable || len(r.Notes) != 2 || r.Notes[0] != audit.ForgeryAdvice || !strings.Contains(r.Notes[1], "http enrichments") {
 		t.Errorf("notes %q", r.Notes)
 	}
 }

@@ -10,7 +10,7 @@ import (
 // manyLines is how many lines a source may read without an audit line before a warning.
 const manyLines = 1000
 
-// monitor logs signs that a source is set up wrongly, each at most once.
+// monitor logs signs that a source is set up wrongly, without repeating itself.
 type monitor struct {
 	log *slog.Logger
 
@@ -19,6 +19,7 @@ type monitor struct {
 
 	warnedSilent   bool
 	warnedRejected bool
+	forgeable      bool // the last batch
 }
 
 func (m *monitor) observe(b *source.Batch) {
@@ -33,7 +34,11 @@ func (m *monitor) observe(b *source.Batch) {
 		m.log.Warn("ignoring lines with other text around an audit object, which is right if a request imitates one; " +
 			"if real audit lines have a prefix, set the source's line_prefix, and test it with surehook relay --check")
 	}
-	if b.Forgeable {
-		m.log.Warn(audit.ForgeryAdvice)
+	switch {
+	case b.Forgeable && !m.forgeable:
+		m.log.Error("this source's events become failed deliveries; " + audit.ForgeryAdvice)
+	case !b.Forgeable && m.forgeable:
+		m.log.Info("this source's events are delivered again; review the failed deliveries before you replay them")
 	}
+	m.forgeable = b.Forgeable
 }

@@ -18,6 +18,7 @@ func TestMonitor_WarnsOnce(t *testing.T) {
 		"few lines":     {batch: source.Batch{Lines: manyLines/3 - 1}},
 		"an audit line": {batch: source.Batch{Lines: manyLines, Events: make([]audit.Event, 1)}},
 		"no audit line": {batch: source.Batch{Lines: manyLines / 2}, want: []string{"log.level", "log.filePath"}},
+		"forgeable":     {batch: source.Batch{Lines: 1, Forgeable: true}, want: []string{"failed deliveries", "accessLog.format", "allow_forgeable"}},
 		"a lookalike":   {batch: source.Batch{Lines: 1, Rejected: 1}, want: []string{"line_prefix"}},
 	} {
 		var log bytes.Buffer

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/source"
 )
@@ -26,6 +27,8 @@ type feed struct {
 	done   chan struct{}
 	failed atomic.Pointer[error]
 	stuck  atomic.Bool
+
+	allowForgeable atomic.Bool
 }
 
 // ready is a batch with the events that somebody gets.
@@ -38,6 +41,7 @@ func (r *Relay) start(c config.Source) *feed {
 	ctx, stop := context.WithCancel(r.read)
 	src := r.opt.Open(c)
 	f := &feed{src: src, stop: stop, done: make(chan struct{})}
+	f.allowForgeable.Store(c.AllowForgeable)
 	r.opt.Metrics.source(src.ID())
 	batches := make(chan ready)
 	go r.fill(ctx, f, src, batches)
@@ -71,6 +75,7 @@ func (r *Relay) fill(ctx context.Context, f *feed, src source.Source, batches ch
 			return
 		}
 		r.opt.Metrics.read(src.ID(), b)
+		b.Forgeable = b.Forgeable && !f.allowForgeable.Load()
 		health.observe(b)
 		batches <- ready{b, r.prepare(b)}
 	}
@@ -87,6 +92,9 @@ func (r *Relay) prepare(b *source.Batch) []surehook.Event {
 	events := make([]surehook.Event, 0, len(b.Events))
 	for i := range b.Events {
 		if ev, ok := p.event(&b.Events[i], r.opt.Metrics.matched); ok {
+			if b.Forgeable {
+				ev.Subjects = append(ev.Subjects, accept.ForgeableSubject)
+			}
 			events = append(events, ev)
 		}
 	}

@@ -30,7 +30,7 @@ const Tenant = "purple-wolf-relay"
 
 // Bounds that the engine needs to be told.
 const (
-	MaxSubjects   = config.MaxSubscribers // an event may be for all of them
+	MaxSubjects   = config.MaxSubscribers + 1 // an event may be for all of them, and have accept.ForgeableSubject
 	MaxEventBytes = 2 << 20
 )
 
@@ -121,6 +121,7 @@ func (r *Relay) follow(sources []config.Source) {
 			r.feeds[s.ID()] = r.start(s)
 		}
 		r.feeds[s.ID()].src.SetPrefix(s.LinePrefix)
+		r.feeds[s.ID()].allowForgeable.Store(s.AllowForgeable)
 		r.reading.Unlock()
 	}
 	for id, f := range r.running() {

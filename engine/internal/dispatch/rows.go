@@ -2,11 +2,13 @@ package dispatch
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
@@ -135,6 +137,9 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 	if ev.Damaged != "" {
 		d.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", ev.ID, "tenant", ev.Tenant, "column", ev.Damaged, "webhook_id", p.ID)
 		return surehook.EventDamaged, storage.DamageReason(ev)
+	}
+	if ev.Type == surehook.TypeAudit && row.FirstAttempt == 1 && !row.Manual && slices.Contains(ev.Subjects, accept.ForgeableSubject) {
+		return surehook.LogForgeable, "a client can add lines to the log that this event is from; review the event before you replay it"
 	}
 	if mcpevents.Is(p.Endpoint) {
 		return d.subscriptionRefusal(p.Endpoint, ev)

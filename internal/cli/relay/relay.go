@@ -86,7 +86,7 @@ The configuration is reloaded when the file changes, or on SIGHUP.`,
 	relay.Flags().StringVarP(&file, "config", "c", "", "relay configuration file, YAML or JSON (required, except with --check) ["+relayConfigEnv+"]")
 	relay.Flags().StringVar(&adminAddr, "admin-addr", "", "alias for --listen ["+relayAddrEnv+"]")
 	relay.Flags().BoolVar(&check, "validate-only", false, "validate the configuration and exit with 0 if it is valid, or 2 if not")
-	relay.Flags().StringVar(&sample, "check", "", "count the audit lines in a log `file` (- for standard input) and who would get them; sends nothing, and exits with 1 if there are none")
+	relay.Flags().StringVar(&sample, "check", "", "count the audit lines in a log `file` (- for standard input) and who would get them; sends nothing, and exits with 1 if there are none or the log is forgeable")
 	config.AddFlags(relay.Flags(), relayDefaults)
 	kit.Offer(relay, "sync", "full", "normal")
 	kit.Offer(relay, "log-level", "debug", "info", "warn", "error")

@@ -33,14 +33,14 @@ func relayCheck(ctx context.Context, c *kit.CLI, path string, cfg *relayconfig.C
 	} else {
 		printRelayReport(c, name, report)
 	}
-	if err == nil && report.AuditLines == 0 {
+	if err == nil && (report.AuditLines == 0 || report.Forgeable) {
 		return kit.ErrSilent
 	}
 	return err
 }
 
 // sampleSource returns the source that reads path. Any other sample is read with the
-// first source's line prefix.
+// first source's settings.
 func sampleSource(path string, sources []relayconfig.Source) relayconfig.Source {
 	sample := relayconfig.Source{Type: relayconfig.LogTail}
 	if path == "-" {
@@ -51,6 +51,7 @@ func sampleSource(path string, sources []relayconfig.Source) relayconfig.Source 
 	})
 	if len(sources) > 0 {
 		sample.LinePrefix = sources[max(i, 0)].LinePrefix
+		sample.AllowForgeable = sources[max(i, 0)].AllowForgeable
 	}
 	return sample
 }
@@ -81,7 +82,10 @@ func printRecipients(c *kit.CLI, r *relay.Report) {
 	}
 	for _, s := range r.Subscribers {
 		paused := ""
-		if !s.Enabled {
+		switch {
+		case r.Forgeable:
+			paused = " only by a replay"
+		case !s.Enabled:
 			paused = " once it is enabled"
 		}
 		c.Out.Line("  %s would get %s%s", s.ID, kit.Plural(s.Events, "event", "events"), paused)

@@ -41,6 +41,8 @@ type Source struct {
 	FromBeginning bool   // of LogTail: the first start reads what is there already
 
 	LinePrefix *audit.Prefix // nil if lines have none
+
+	AllowForgeable bool // deliver events even if a client can add lines to the log
 }
 
 // ID names the source in metrics and in the store: "stdin", or "log_tail:" and the

@@ -142,15 +142,16 @@ func (r *reader) sources(parent, v value) []Source {
 func (r *reader) source(v value) Source {
 	switch typ := v.Kind(Stdin, LogTail); typ {
 	case Stdin:
-		get := v.Fields("type", "line_prefix")
-		return Source{Type: Stdin, LinePrefix: linePrefix(get("line_prefix"))}
+		get := v.Fields("type", "line_prefix", "allow_forgeable")
+		return Source{Type: Stdin, LinePrefix: linePrefix(get("line_prefix")), AllowForgeable: get("allow_forgeable").Flag(false)}
 	case LogTail:
-		get := v.Fields("type", "path", "from_beginning", "line_prefix")
+		get := v.Fields("type", "path", "from_beginning", "line_prefix", "allow_forgeable")
 		s := Source{Type: LogTail, Path: get("path").Required(v), FromBeginning: get("from_beginning").Flag(false)}
 		if strings.ContainsRune(s.Path, 0) || len(s.Path) > 4096 {
 			get("path").Fault("must be a path of at most 4096 bytes")
 		}
 		s.LinePrefix = linePrefix(get("line_prefix"))
+		s.AllowForgeable = get("allow_forgeable").Flag(false)
 		return s
 	}
 	return Source{}

@@ -24,6 +24,9 @@ func (t *tail) begin(ctx context.Context) error {
 		st.Saved = t.o.Now()
 	}
 	t.state, t.scan = st, true
+	if st.Forgeable {
+		t.forgeableAt = t.o.Now()
+	}
 	switch {
 	case !fresh && (!marked || st.ours(t.bookmark.present)):
 		t.resume()

@@ -15,22 +15,26 @@ const (
 	batchBytes  = 1 << 20 // of the events' objects, about
 	batchLines  = 8 << 20 // bytes looked through for one batch, about
 
-	// Each second, this many lines are checked for a format in which a client can forge lines.
-	probesPerSecond = 500
+	// A log counts as forgeable for this long after a line in a format that lets a client add
+	// lines. A rotation does not end that, because it changes none of Traefik's settings.
+	forgeableFor = 15 * time.Minute
 )
 
 var bom = []byte(usertext.BOM)
 
 // decoder is the state that a source keeps from one batch to the next.
 type decoder struct {
-	parser    audit.Parser
-	joiner    joiner
-	prefix    atomic.Pointer[audit.Prefix]
-	inspect   func(Line) // may be nil
-	number    int        // of the lines in earlier batches
-	probes    int        // left in this second
-	probedAt  time.Time  // the start of that second
-	forgeable bool       // a probe has found such a format
+	parser  audit.Parser
+	joiner  joiner
+	prefix  atomic.Pointer[audit.Prefix]
+	inspect func(Line) // may be nil
+	number  int        // of the lines in earlier batches
+
+	forgeableAt time.Time // when a line of an audit.Kind that is Forgeable was last read
+}
+
+func (d *decoder) forgeable(now time.Time) bool {
+	return !d.forgeableAt.IsZero() && now.Sub(d.forgeableAt) < forgeableFor
 }
 
 // SetPrefix implements Source.
@@ -51,10 +55,6 @@ type collector struct {
 
 func newCollector(d *decoder, source string, now time.Time, id func([]byte, int64) string) *collector {
 	d.parser.Prefix = d.prefix.Load()
-	if !d.forgeable && now.Sub(d.probedAt) >= time.Second {
-		d.probes = probesPerSecond
-		d.probedAt = now
-	}
 	return &collector{decoder: d, source: source, now: now, id: id, batch: &Batch{}}
 }
 
@@ -130,7 +130,7 @@ func (c *collector) line(line []byte, offset int64, candidate bool) {
 		c.batch.Events = append(c.batch.Events, ev)
 		c.batch.held += len(ev.JSON)
 	}
-	if c.probes > 0 {
+	if !c.batch.Forgeable {
 		c.probe(text)
 	}
 	if verdict == audit.Foreign && c.inspect == nil { // nearly every line
@@ -191,10 +191,8 @@ func (c *collector) count(verdict audit.Verdict, text []byte) {
 
 // probe marks the batch if the current record's text is in a format that lets a client add lines.
 func (c *collector) probe(text []byte) {
-	c.probes--
 	if audit.MayBeForgeable(text) && c.classify(text).Forgeable() {
-		c.probes = 0
-		c.forgeable = true
+		c.forgeableAt = c.now
 		c.batch.Forgeable = true
 	}
 }
@@ -243,6 +241,7 @@ func (c *collector) unfinished() {
 // end completes the batch. files are the places up to which the source has read.
 func (c *collector) end(files []position) *Batch {
 	c.number += c.batch.Lines
+	c.batch.Forgeable = c.forgeable(c.now)
 	c.batch.safe = c.joiner.advance(files, c.seen)
 	return c.batch
 }

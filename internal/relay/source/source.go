@@ -53,7 +53,7 @@ type Batch struct {
 	Malformed int // meant to be audit lines, but cut or broken
 	TooLong   int // longer than MaxLine, skipped
 
-	Forgeable bool // it has the first line that was found to be of an audit.Kind that is Forgeable
+	Forgeable bool // it or a recent batch has a line of an audit.Kind that is Forgeable
 
 	held int         // bytes of the events' JSON
 	safe *checkpoint // may be saved once the events are stored

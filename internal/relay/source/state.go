@@ -30,6 +30,8 @@ type state struct {
 	Left time.Time `json:"left,omitzero"`
 	// MidLine applies to the place up to which Files are read. It is nil if unknown.
 	MidLine *midLine `json:"mid_line,omitempty"`
+	// Forgeable makes the next run start with a whole period of forgeableFor.
+	Forgeable bool `json:"forgeable,omitempty"`
 }
 
 // fileState is a file that isn't finished, oldest first.

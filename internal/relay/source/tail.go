@@ -98,6 +98,7 @@ func (t *tail) step(ctx context.Context) (b *Batch, again bool, stuck error) {
 			return nil, false, err
 		}
 	}
+	t.dirty = t.dirty || t.state.Forgeable != t.forgeable(t.o.Now())
 	if t.unsaved || t.dirty && t.o.Now().Sub(t.saved) >= saveEvery {
 		if err := t.save(ctx); err != nil {
 			t.trouble(cantSave, err)
@@ -283,6 +284,7 @@ func (t *tail) save(ctx context.Context) error {
 		}
 	}
 	s.Saved = t.o.Now()
+	s.Forgeable = t.forgeable(s.Saved)
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err

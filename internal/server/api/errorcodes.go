@@ -76,6 +76,8 @@ var deliveryCodes = []reference.Code{
 		"Read the attempt's message. Check the URL and the permissions."),
 	deliveryCode(surehook.MessageRejected, "The destination can never accept this message, so it is not retried.",
 		"Read the attempt's message, change the envelope or the transform, then replay."),
+	deliveryCode(surehook.LogForgeable, "The relay read the event from a log to which a client can add lines, so it was not sent.",
+		"Change Traefik's log formats to JSON. Review the failed deliveries, and replay the real ones."),
 	deliveryCode(surehook.Interrupted, "The server shut down before the receiver responded. The attempt uses no retry, and does not count against the endpoint.",
 		"Nothing: the delivery is sent again. To avoid the duplicate, set `--shutdown-grace` above the endpoint's timeout."),
 	deliveryCode(surehook.Crashed, "The attempt failed inside Surehook, or the server crashed repeatedly while it held this delivery.",

@@ -64,3 +64,7 @@ func auditStrings(object gjson.Result, name string) bool {
 	})
 	return ok && n > 0 && (name == "labels" || n == len(want))
 }
+
+// ForgeableSubject marks an audit event from a log to which a client can add lines. Its
+// deliveries fail without a request, and only a replay sends it.
+const ForgeableSubject = "surehook:forgeable-log"

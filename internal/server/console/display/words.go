@@ -76,6 +76,7 @@ var codes = glossary{
 	"token_failed":       {"No OAuth 2.0 access token could be obtained.", "Check the token URL, client ID, client secret and scopes."},
 	"credentials_failed": {"No AWS credentials could be obtained.", "Check the role’s ARN, and that its trust policy matches the one on the endpoint’s Settings tab."},
 	"destination_failed": {"The destination did not confirm the message.", "Check the URL, and the permissions of the credentials."},
+	"log_forgeable":      {"The relay read this event from a log that a client can forge.", "Replay the delivery if the event is real."},
 	"message_rejected":   {"The destination cannot accept this message.", "Change the envelope or the transform, then replay the delivery."},
 	"interrupted":        {"The server shut down before the receiver responded.", "The delivery is sent again, so the receiver may get it twice."},
 	"crashed":            {"The server crashed repeatedly during this delivery.", "Check the server log, then replay this delivery by itself."},
