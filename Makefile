@@ -85,11 +85,11 @@ ALONE = -alone $$($(GO) list ./e2e)
 test-rest: test-deps
 	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/rest.json -rest $(RESULTS)/test.json -raced '$(RACE_RESULTS)' $(ALONE) -- $(TESTFLAGS)
 
-# Packages that PACKAGES names are never left out.
+# Packages that PACKAGES names run whole.
 ifeq ($(PACKAGES),./...)
-RACED = $(or $(shell GO="$(GO)" scripts/raced.sh $(SLOWEST) ./...),$(error scripts/raced.sh listed no packages))
+RACED = -concurrent '$(or $(shell GO="$(GO)" scripts/raced.sh $(SLOWEST) ./...),$(error scripts/raced.sh listed no packages))' --
 else
-RACED = $(PACKAGES)
+RACED = -- $(PACKAGES)
 endif
 # Race reports need no debugging information. SQLite itself is generated code that is very slow
 # with the detector's checks. Its driver keeps them.
@@ -97,8 +97,8 @@ RACEFLAGS = -race -gcflags='all=-dwarf=false' -gcflags='github.com/ncruces/go-sq
 
 # Some tests run their own binary as a command, and each exit would wait a second.
 race: export GORACE = atexit_sleep_ms=0
-race: test-deps ## the tests of PACKAGES (all) under the race detector, on both stores
-	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json -- $(TESTFLAGS) $(TOOLFLAGS) -p 3 $(RACEFLAGS) $(RACED)
+race: test-deps ## the tests that have concurrency, or all tests of PACKAGES, under the race detector
+	@TEST_TIER=all $(TESTRUN) -record $(RESULTS)/race.json $(RACED) $(TESTFLAGS) $(TOOLFLAGS) -p 3 $(RACEFLAGS)
 
 # The changes since the upstream branch, or since main if there is none.
 BASE ?= $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null || echo HEAD)

@@ -2,6 +2,7 @@
 //
 //	testrun [-record FILE] -- ARGUMENTS    run go test with the arguments
 //	testrun -rest FILE -- FLAGS            run only the tests that a recorded run left out
+//	testrun -concurrent PACKAGES -- FLAGS  run only those tests of the packages that have concurrency
 //	testrun -repeat FILE -- FLAGS          repeat the tests that scripts/affected -tests has listed
 //
 // With -rest, it fails if one of those tests does not run, or if another test runs again.
@@ -19,6 +20,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -44,6 +46,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	restOf := flags.String("rest", "", "run the tests that were left out in this `file`")
 	raced := flags.String("raced", "", "with -rest, omit the tests that ran at their normal size in this `file`")
 	repeat := flags.String("repeat", "", "repeat the tests that this `file` lists")
+	concurrent := flags.String("concurrent", "", "run the tests that have concurrency in these `packages`")
 	limit := flags.Duration("for", 5*time.Minute, "with -repeat, the time to use, such as 30s or 5m (STRESS_TIME in make stress)")
 	alone := flags.String("alone", "", "with -rest or -repeat, run this `package` last, with nothing beside it")
 	pauses := flags.Bool("pauses", false, "suspend the tests' processes at random")
@@ -66,6 +69,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		log, err = r.rest(ctx, *restOf, *raced)
 	case *repeat != "":
 		log, err = r.repeat(ctx, *repeat, *limit)
+	case *concurrent != "":
+		log, err = r.concurrent(ctx, strings.Fields(*concurrent))
 	default:
 		log, err = goTest(ctx, flags.Args(), out)
 	}

@@ -60,12 +60,16 @@ func (r runner) runTogether(ctx context.Context, selections []selection, total *
 		return err
 	}
 	for _, log := range logs {
-		total.Packages = append(total.Packages, log.Packages...)
-		total.FailedPackages = append(total.FailedPackages, log.FailedPackages...)
-		total.Tests = append(total.Tests, log.Tests...)
-		total.Failed = total.Failed || log.Failed
+		merge(total, log)
 	}
 	return nil
+}
+
+func merge(total, log *testlog.Log) {
+	total.Packages = append(total.Packages, log.Packages...)
+	total.FailedPackages = append(total.FailedPackages, log.FailedPackages...)
+	total.Tests = append(total.Tests, log.Tests...)
+	total.Failed = total.Failed || log.Failed
 }
 
 // pattern returns a value for -run that selects the named tests and their subtests.

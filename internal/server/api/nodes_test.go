@@ -20,7 +20,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	enginetest.RaceOnlyPostgres()
 	os.Exit(pgserver.Main(m))
 }
 

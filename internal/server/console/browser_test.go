@@ -388,7 +388,7 @@ func (b *tab) looks(what, name string, everyPicture bool) {
 }
 
 // stories runs a browser test on one store, which the test's name chooses, or on both in a
-// full run. The browser is most of the cost, and the tests without one use both stores.
+// full run. The browser is most of the cost.
 func stories(t *testing.T, f func(*testing.T, *site)) {
 	findBrowser(t) // skips before a server is started
 	t.Parallel()

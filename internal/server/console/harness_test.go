@@ -26,7 +26,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	enginetest.RaceOnlyPostgres()
 	code := pgserver.Main(m)
 	for _, f := range ending {
 		f()

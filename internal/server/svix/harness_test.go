@@ -17,7 +17,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	enginetest.RaceOnlyPostgres()
 	os.Exit(pgserver.Main(m))
 }
 

@@ -14,6 +14,7 @@ import (
 // storeRunners lists the functions that may run a caller's test on several stores, as "directory.function".
 var storeRunners = []string{
 	"internal/testkit/enginetest.EachStore",
+	"internal/testkit/enginetest.OneStore",
 	"engine.eachCorrection",           // repeats a test for four clock corrections
 	"engine.withAndWithoutShortcuts",  // repeats a test behind a wrapper
 	"internal/server/console.stories", // chooses one store, except in a full run
@@ -32,7 +33,7 @@ func runsTestOnStores(fn *ast.FuncDecl) bool {
 
 func startsStoreSubtest(call *ast.CallExpr) bool {
 	switch types.ExprString(call.Fun) {
-	case "enginetest.EachStore":
+	case "enginetest.EachStore", "enginetest.OneStore":
 		return true
 	case "t.Run":
 		name := strings.ToLower(types.ExprString(call.Args[0]))

@@ -21,20 +21,23 @@ import (
 // a new PostgreSQL database.
 func EachStore(t *testing.T, test func(t *testing.T, dsn string)) {
 	t.Run("SQLite", func(t *testing.T) {
-		if raceOnlyPostgres {
-			testkit.SkipUnderRace(t, "the PostgreSQL variant covers the same handlers")
+		if !testkit.Full() {
+			testkit.SkipUnderRace(t, "the PostgreSQL variant covers the same code above the store, and many tests use only SQLite")
 		}
 		test(t, "")
 	})
 	t.Run("PostgreSQL", func(t *testing.T) { test(t, Database(t)) })
 }
 
-var raceOnlyPostgres bool
-
-// RaceOnlyPostgres makes EachStore skip SQLite under the race detector. Call it from the
-// TestMain of an HTTP interface, whose shared memory is the same on either store.
-// The tests of the engine and the service run on both.
-func RaceOnlyPostgres() { raceOnlyPostgres = true }
+// OneStore is EachStore for a test of a form, a response or a command's output, whose result
+// does not depend on a store's SQL. Only a full run repeats it on PostgreSQL.
+func OneStore(t *testing.T, test func(t *testing.T, dsn string)) {
+	if testkit.Full() {
+		EachStore(t, test)
+		return
+	}
+	t.Run("SQLite", func(t *testing.T) { test(t, "") })
+}
 
 // Database returns the DSN of a new PostgreSQL database with the current schema.
 func Database(t testing.TB) string {
