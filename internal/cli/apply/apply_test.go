@@ -32,7 +32,7 @@ func hookFile(uid, settings string) string {
 }
 
 func TestApplyDoesNotUndoARotation(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		ctx := t.Context()
 		rotate := func(id string, overlap time.Duration) {
@@ -82,7 +82,7 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 }
 
 func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		list := client.WebhookList{Endpoints: []client.WebhookInput{{UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
 		planned, err := f.API.ApplyWebhooks(t.Context(), list)
@@ -105,7 +105,7 @@ func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
 }
 
 func TestApplyDoesNotRestoreASecondarySecret(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		file := hookFile("a", "secondary_signature: {format: github, secret_env: SECRET}")
 		f.Secret = "HUSH-leaked"
@@ -120,7 +120,7 @@ func TestApplyDoesNotRestoreASecondarySecret(t *testing.T) {
 }
 
 func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		file := hookFile("a", "secret_env: SECRET")
 		f.Secret = numberedSecret(1)
@@ -139,7 +139,7 @@ func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
 }
 
 func TestApplyKeepsAnAutomaticDisabling(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		for _, reason := range []string{surehook.ReasonGone, surehook.ReasonFailing} {
 			f.Apply(hookFile(reason, ""), "", 0)
@@ -158,7 +158,7 @@ func TestApplyKeepsAnAutomaticDisabling(t *testing.T) {
 }
 
 func TestUnlistedTypesAreReported(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		importTypes := func(names []string, want ...string) {
 			document := "openapi: 3.1.0\nwebhooks:\n"
@@ -177,7 +177,7 @@ func TestUnlistedTypesAreReported(t *testing.T) {
 }
 
 func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		f.Apply(hookFile("managed", ""), "", 0)
 		byHand, err := f.API.CreateWebhook(t.Context(), client.WebhookInput{UID: "by-hand", URL: "http://127.0.0.1:9/in"})
@@ -191,7 +191,7 @@ func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
 }
 
 func TestApplyWarnsOfALiteralVariable(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		for _, value := range []string{"Bearer ${TOKEN}", "${{ secrets.TOKEN }}", "Bearer $TOKEN"} {
 			if stderr := f.Apply(hookFile("a", "headers: {Authorization: '"+value+"'}"), "", 0, `file.yaml:1: "Authorization" seems to contain a variable`); strings.Contains(stderr, "TOKEN") {

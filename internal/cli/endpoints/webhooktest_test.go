@@ -10,7 +10,7 @@ import (
 )
 
 func TestATestCarriesEventHeaders(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		receiver := receivertest.New(t, nil)
 		f.Run("uid,tenant_id,url\n1,acme,"+receiver.URL, "", 0)

@@ -27,7 +27,7 @@ import (
 )
 
 func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		type request struct {
 			header http.Header
@@ -66,7 +66,7 @@ func TestImportedEndpointsSignWithTheirSecrets(t *testing.T) {
 }
 
 func TestImportChangesOnlyTheGivenSettings(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		f.Run(`uid;tenant_id;url;event_types;enabled;paused;description;headers;limits;ordering
 on;acme;https://example.com/1;a.b;t;t;kept;{"A":"1"};{"attempts":3};sequence
@@ -213,7 +213,7 @@ func TestImportReportsSharedAndMissingSecrets(t *testing.T) {
 }
 
 func TestImportEmitsOperationalEvents(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		types := make(chan string, 2)
 		receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

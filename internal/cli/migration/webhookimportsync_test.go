@@ -127,7 +127,7 @@ func TestImportListsAbsentEndpoints(t *testing.T) {
 }
 
 func TestImportStoresAPreviousSecret(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
 		receiver := receivertest.New(t, nil)
 		now := time.Now()

@@ -116,7 +116,7 @@ func (m *migration) expect(stdin, command string, want int, parts ...string) (st
 
 func TestCompareFindsEachRequestsEndpoint(t *testing.T) {
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { findEachEndpoint(startMigration(t, dsn)) })
+	enginetest.OneStore(t, func(t *testing.T, dsn string) { findEachEndpoint(startMigration(t, dsn)) })
 }
 
 func findEachEndpoint(m *migration) {

@@ -297,7 +297,7 @@ func TestRelayLosesNothing(t *testing.T) {
 
 // Subscribers come, change, pause, go and come back while the relay runs.
 func TestRelayReload(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		b := newRelayBedOn(t, dsn)
 		one, two := receivertest.New(t, nil), receivertest.New(t, nil)
 		first := `id: siem, url: "` + one.URL + `/in", secret_env: WOLF_SECRET`

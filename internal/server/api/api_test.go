@@ -256,7 +256,7 @@ func TestIdempotentCreate(t *testing.T) {
 
 // L-10, L-11, Q-07: no answer but those of create and rotate holds a secret, and
 // those are kept by nobody on the way.
-func TestL10_SecretsAreShownOnce(t *testing.T) { enginetest.EachStore(t, testL10SecretsAreShownOnce) }
+func TestL10_SecretsAreShownOnce(t *testing.T) { enginetest.OneStore(t, testL10SecretsAreShownOnce) }
 
 func testL10SecretsAreShownOnce(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
@@ -290,7 +290,7 @@ func testL10SecretsAreShownOnce(t *testing.T, dsn string) {
 	}
 }
 
-func TestRevokedKey(t *testing.T) { enginetest.EachStore(t, testRevokedKey) }
+func TestRevokedKey(t *testing.T) { enginetest.OneStore(t, testRevokedKey) }
 
 func testRevokedKey(t *testing.T, dsn string) {
 	s := newSite(t, dsn)

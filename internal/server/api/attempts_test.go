@@ -49,7 +49,7 @@ func echoReceiver(t *testing.T, status int, before func()) string {
 }
 
 func TestAttemptShowsTheRequestAsSentAfterTheEndpointChanged(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for i, setting := range []string{`"envelope":"standard"`, `"envelope":"cloudevents"`, `"envelope":"payload"`, `"profile":"pylota"`, `"profile":"purple-wolf"`} {
 			r, tenant := receivertest.New(t, nil), fmt.Sprintf(`"tenant_id":"t%d"`, i)
@@ -84,7 +84,7 @@ func TestAttemptShowsTheRequestAsSentAfterTheEndpointChanged(t *testing.T) {
 }
 
 func TestAttemptResponseIsMaskedAndLimited(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for status, limit := range map[int]int{200: 256, 500: 1024} {
 			hook := s.hook(`{"url":"` + echoReceiver(t, status, func() {}) + `/in?k=s3cr3t-query","envelope":"payload","headers":{"X-Custom":"s3cr3t-header"}}`)

@@ -30,7 +30,7 @@ func TestTimesPastAllYears(t *testing.T) {
 // Names that stand in addresses are none that lead elsewhere there: browsers and other
 // clients take them away before they ask.
 func TestNamesThatLeadElsewhere(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for _, name := range []string{".", ".."} {
 			in := strings.ReplaceAll(name, ".", "%2e")

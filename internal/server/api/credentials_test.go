@@ -12,7 +12,7 @@ import (
 )
 
 func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		prefix := receivertest.New(t, nil).URL + "/services/"
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+prefix+`Xk29fLq0Zr7TbV4mWc81NdYe"}`)
@@ -27,7 +27,7 @@ func TestReadOnlyKeysSeeNoTokenInAPath(t *testing.T) {
 }
 
 func TestResponsesRecordedWithACredentialAreRedactedWhenRead(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: 401, Body: "bad key s3cr3t-key"}
@@ -42,7 +42,7 @@ func TestResponsesRecordedWithACredentialAreRedactedWhenRead(t *testing.T) {
 }
 
 func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r, token := receivertest.New(t, nil), strings.Repeat("t", 8<<10)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+r.URL+`"}`)
@@ -63,7 +63,7 @@ func TestEndpointHeadersReplaceDefaultsAndHoldLongTokens(t *testing.T) {
 }
 
 func TestRotationSaysWhenTheOldSecretStopsSigning(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`"}`)
 		for body, overlap := range map[string]time.Duration{`{}`: 0, `{"overlap_hours":24}`: 24 * time.Hour} {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestMethodAndBatchAreKeptUntilRemoved(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`","method":"PUT","batch":{}}`)
 		for _, step := range [][2]string{

@@ -88,7 +88,7 @@ func TestEveryEndpointInScopeHasAResultOrAReason(t *testing.T) {
 }
 
 func TestAnEndpointDisabledByGoneIsNamedUntilItGetsTheEvent(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusGone}

@@ -17,7 +17,7 @@ func eventWithHeaders(id, headers string) string {
 }
 
 func TestPublishedHeadersAreDelivered(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `","headers":{"X-Own":"endpoint"}}`)

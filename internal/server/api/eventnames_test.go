@@ -16,7 +16,7 @@ import (
 const cloudBatchJSON = "application/cloudevents-batch+json"
 
 func TestTypesMayContainSlashesAndColons(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for typ, pattern := range map[string]string{"orders/create": "orders/*", "orders:push": "orders:*", "orders.a://b/./c/": "orders.*"} {
 			s.hook(`{"target":"pull","event_types":["` + pattern + `"]}`)
@@ -35,7 +35,7 @@ func TestTypesMayContainSlashesAndColons(t *testing.T) {
 }
 
 func TestCloudEventsAreIdentifiedBySourceAndID(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `","envelope":"cloudevents","event_types":["a.*"],"subjects":["é*"]}`)

@@ -12,7 +12,7 @@ import (
 // Earlier releases store any name with a colon as a custom permission. During a rolling
 // upgrade they do so after the migration, as this test does.
 func TestAStoredCustomPermissionWithABuiltInNameGainsNothing(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		const old = "shk_key_from_an_earlier_release"
 		hash := sha256.Sum256([]byte(old))

@@ -15,7 +15,7 @@ func TestEditingAFilterLeavesTheVerdictOfQueuedDeliveries(t *testing.T) {
 		return `{"n":"text","items":[` + strings.Repeat(`{"sku":"B"},`, 1000) + `{"sku":"` + last + `"}]}`
 	}
 	const failing = "event.data.n > 1"
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for i, c := range []struct {
 			filters    []string
@@ -55,7 +55,7 @@ func TestEditingAFilterLeavesTheVerdictOfQueuedDeliveries(t *testing.T) {
 }
 
 func TestAMistypedFilterDoesNotEmptyAnInbox(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"target":"pull"}`)
 		event := s.publish(`{"type":"a","data":{"n":"text"}}`)

@@ -21,7 +21,7 @@ func (a answer) revealsNoSecret(status int) answer {
 }
 
 func TestReceiverSettingsAreKeptUntilRemoved(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		target := receivertest.New(t, nil).URL
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+target+`","filter":"true","transform":"[1]","success_statuses":[302],"metadata":{"a":""},

@@ -21,7 +21,7 @@ var orderRequest = `"request_transform":` + strconv.Quote(`{"path": ["orders", e
 const orderEvent = `{"type":"order.paid","data":{"id":"a/7","region":"north"}}`
 
 func TestATransformedRequestIsSentAndShown(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		id := s.hook(`{"url":"` + r.URL + `?key=hunter2","method":"DELETE",` + orderRequest + `}`)

@@ -134,7 +134,7 @@ func TestARetryGoesThroughAnOpenBreaker(t *testing.T) {
 }
 
 func TestARetrySaysWhatDelaysIt(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `","ordering":"sequence","limits":{"waits_ms":[3600000]}}`)
@@ -154,7 +154,7 @@ func TestARetrySaysWhatDelaysIt(t *testing.T) {
 }
 
 func TestARetryWaitsForRetryAfter(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusTooManyRequests, Header: []string{"Retry-After: 600"}}

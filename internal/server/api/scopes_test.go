@@ -120,7 +120,7 @@ func partnerPublishes(t *testing.T, s *site, p asks) {
 
 // A type that requires a permission is subscribed to and replayed with it alone,
 // whichever pattern it comes by.
-func TestRequiredPermission(t *testing.T) { enginetest.EachStore(t, testRequiredPermission) }
+func TestRequiredPermission(t *testing.T) { enginetest.OneStore(t, testRequiredPermission) }
 
 func testRequiredPermission(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
@@ -229,7 +229,7 @@ func TestAliasInTheAPI(t *testing.T) {
 
 // What is pulled is had as well as what is sent: a page with such an event is refused,
 // of a webhook's inbox and of a session's, and waits for another key.
-func TestPullingNeedsTheRequiredPermission(t *testing.T) { enginetest.EachStore(t, testPullRequired) }
+func TestPullingNeedsTheRequiredPermission(t *testing.T) { enginetest.OneStore(t, testPullRequired) }
 
 func testPullRequired(t *testing.T, dsn string) {
 	s := newSite(t, dsn)

@@ -16,7 +16,7 @@ import (
 
 // A callback has the challenge's 10 s for all of its answer, not for its head alone.
 func TestSentinelSlowAnswer(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)

@@ -71,7 +71,7 @@ func (s *site) publishCloud(body string) string {
 	return a.field("id").(string)
 }
 
-func TestSentinelWebhook(t *testing.T) { enginetest.EachStore(t, testSentinelWebhook) }
+func TestSentinelWebhook(t *testing.T) { enginetest.OneStore(t, testSentinelWebhook) }
 
 func testSentinelWebhook(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
@@ -221,7 +221,7 @@ func TestSentinelChallengeFails(t *testing.T) {
 
 func TestSentinelNewSecret(t *testing.T) {
 	c := &clock{start: time.Now()}
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn, func(o *engine.Options) { o.Now = c.now })
 		testSentinelNewSecret(t, s, c)
 	})

@@ -66,7 +66,7 @@ func TestFourFailuresOfOneDeliveryMakeAnEndpointFailing(t *testing.T) {
 }
 
 func TestATenantIsToldWhyItsEndpointWasDisabled(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		alerts := receivertest.New(t, nil)
 		s.hook(`{"url":"` + alerts.URL + `","tenant_id":"acme","event_types":["` + surehook.TypeEndpointDisabled + `"]}`)

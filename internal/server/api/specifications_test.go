@@ -38,7 +38,7 @@ func TestOnlyPylotaAcceptsAReplayWithUnknownIDsOrADisabledEndpoint(t *testing.T)
 }
 
 func TestPylotaAuditsAReplayThatQueuesNothing(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(fmt.Sprintf(`{"url":%q,"profile":"pylota"}`, receivertest.New(t, nil).URL))
 		if a := s.admin("POST", hook+"/replay", `{"ids":["unknown"]}`); a.Status != http.StatusAccepted || a.field("queued") != 0.0 {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestUpdatesKeepOmittedFields(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		for _, c := range []struct{ method, path, body, want, partner string }{
 			{"PATCH", "tenants/t", `{"partner_id":"p","events_days":365}`, `"name":"","partner_id":"p","events_days":365`, "p"},

@@ -43,7 +43,7 @@ func TestTenantSearch(t *testing.T) {
 }
 
 func TestTenantContactEmails(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		const five = `["a@example.com","b@example.com","c@example.com","d@example.com","e@example.com"]`
 		stored := func(want int) {

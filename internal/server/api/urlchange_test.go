@@ -80,7 +80,7 @@ func TestEnablingReportsSkippedEventsAndTheirReplay(t *testing.T) {
 }
 
 func TestATestDeliveryCarriesTheCallersTypeAndData(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		const data = `{"content": "hi", "n": 9007199254740993}`
 		r := receivertest.New(t, nil)

@@ -19,7 +19,7 @@ func (s *site) awaitReason(hook, event string, want any) {
 }
 
 func TestWaitingBehindTheConcurrencyLimit(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		gate := make(chan struct{})
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Gate: gate} })

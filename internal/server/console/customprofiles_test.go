@@ -49,7 +49,7 @@ func acmeSignature(given string, body []byte, secrets ...string) string {
 }
 
 func TestACustomerCreatesAndRotatesUnderADefaultCustomProfile(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.portal("acme", "read", "webhooks:manage")

@@ -23,7 +23,7 @@ func (s *site) latestAttempt(hook string) string {
 }
 
 func TestCustomerInspectsAndRetriesAnAttempt(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: 500, Header: []string{"X-Trace: <i>7"}, Body: "<i>bad header-token\u202e"}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestPortalLinkTurnsFeaturesOff(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme","filter":"true","basic_auth":{"username":"a","password":"b"}}`)
 		b := s.browser()

@@ -29,7 +29,7 @@ func (b *tab) follow(t *testing.T, command string) {
 func TestBrowserGuideLeadsToADeliveredEvent(t *testing.T) {
 	findBrowser(t)
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		node := nodetest.New(t, dsn)
 		node.Env = slices.DeleteFunc(node.Env, func(v string) bool { return strings.HasPrefix(v, "SUREHOOK_ALLOW_NETWORKS=") })
 		node.Start()

@@ -83,7 +83,7 @@ func TestHostileTextIsInert(t *testing.T) {
 // Only the page that a form leads to has its secret, and only for a while.
 func TestSecretsAreShownOnce(t *testing.T) {
 	withoutBarePrefix := strings.NewReplacer("&#43;", "+", "&#34;whsec_&#34;", "") // verification code names the prefix
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)

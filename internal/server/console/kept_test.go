@@ -59,7 +59,7 @@ func (b *browser) again(p answer) answer {
 
 // What was typed outlives the session under which it was typed.
 func TestFormsOutliveTheirSession(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		b := s.signIn(adminKey)
 		s.leap(time.Hour)

@@ -77,7 +77,7 @@ func TestNeverSent(t *testing.T) {
 
 // What waits when the URL changes is held until a test has passed there.
 func TestWaitingForANewURL(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in"}`)

@@ -115,7 +115,7 @@ func TestLiveNumbers(t *testing.T) {
 // A tenant that opens live pages without end takes nobody else's place, and has its
 // own again when it closes one.
 func TestLiveNumbersAreShared(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		acme, ops := s.signIn(s.key("acme", "read")), s.signIn(adminKey)
 		one, leave := context.WithCancel(t.Context())

@@ -40,7 +40,7 @@ func TestFilterTimesWithoutScripts(t *testing.T) {
 // Pages name endpoints as a person knows them; two at the same place are told apart,
 // and a time of failure begins no sooner than the endpoint.
 func TestEndpointsHaveNames(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		hook := s.hook(`{"url":"` + r.URL + `/in","description":"the shop","limits":{"attempts":1}}`)

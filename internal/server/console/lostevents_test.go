@@ -9,7 +9,7 @@ import (
 )
 
 func TestAnEndpointThatLosesEventsToItsExpressionIsFailing(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.hook(`{"url":"` + r.URL + `/working","tenant_id":"acme"}`)

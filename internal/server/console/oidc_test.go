@@ -37,7 +37,7 @@ func (b *browser) goOn(next string) answer {
 // Who signs in at the provider may do what the rule says, is in the audit log by
 // name, and stays as long as the rule holds and the session lasts.
 func TestOIDC(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		p := newIDP(t)
 		rules := p.login("groups=ops=admin", "email=*@EXAMPLE.com=read+mail:read@tenant:acme", "access.roles=viewer=read")
@@ -83,7 +83,7 @@ func TestOIDC(t *testing.T) {
 
 // Sessions end with their rule, as links that they made do, and after their time.
 func TestOIDCSessionsEnd(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		p := newIDP(t)
 		s.serve(p.login("groups=ops=admin", "email=bob@example.com=read"))

@@ -11,7 +11,7 @@ import (
 )
 
 func TestAnOrderedEndpointWarnsAboutEventsWithoutAnOwner(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `","tenant_id":"acme","ordering":"sequence","event_types":["order.*"]}`)

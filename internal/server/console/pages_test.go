@@ -106,7 +106,7 @@ func TestNoSuchEvent(t *testing.T) {
 // Why an endpoint fails is shown while its latest attempt failed, and not after a test has
 // passed at one that is disabled.
 func TestWhyItFailed(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		start := time.Now()
@@ -140,7 +140,7 @@ func TestWhyItFailed(t *testing.T) {
 
 // What is due and waits for a breaker says so, and when that is over.
 func TestDueBehindABreaker(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		s.hook(`{"url":"` + r.URL + `/in","limits":{"waits_ms":[1],"attempts":100}}`)

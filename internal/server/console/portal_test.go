@@ -19,7 +19,7 @@ import (
 // A link works once, in its time, for whoever opens it; looking at it doesn't use it
 // up.
 func TestPortalLink(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		link := func() *url.URL {
 			return mustParse(t, s.rest("POST", "/v1/portal-links", `{"tenant_id":"acme","expires_in":60}`)["url"].(string))

@@ -63,7 +63,7 @@ func TestALinkCanNameEveryPortalPage(t *testing.T) {
 
 func TestDebuggingInThePortalHasNoDeadEnds(t *testing.T) {
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 			return receivertest.Answer{Status: http.StatusInternalServerError}

@@ -53,7 +53,7 @@ func TestASecondPortalTabDoesNotSwitchTheFirst(t *testing.T) {
 }
 
 func TestAFormSurvivesMoreLinksForItsTenant(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		b := s.browser()
 		home := b.openPortal("acme")

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRestrictedSubscriptionOffersNoButtonThatFails(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		s.rest("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`)

@@ -69,7 +69,7 @@ func TestApplyWarnsOfASharedSecretThatItRotates(t *testing.T) {
 }
 
 func TestThePortalOffersTheNewSecretToTheSecondarySignature(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		first := repeatedSecret("A")

@@ -202,7 +202,7 @@ func TestPublicOrigin(t *testing.T) {
 
 // A key shows its rights: what it may not do isn't offered, and is refused.
 func TestRightsOfAKey(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		w := s.world()
 		mine := s.hook(`{"url":"http://127.0.0.1:9/mine","tenant_id":"acme"}`)

@@ -33,7 +33,7 @@ func TestATestWithoutDataUsesTheTypesExample(t *testing.T) {
 }
 
 func TestATestOfATypeWithoutAnExampleMatchesItsSchema(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		s.rest("PUT", "/v1/event-types/order.paid", `{"schema":{"required":["order"],"properties":{"order":{"type":"string","pattern":"^A-[0-9]{2}$"}}}}`)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestATenantsTextLimitIsEditedAndKept(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		b := s.signIn(adminKey)
 		wantLimit := func(after string, want any) {

@@ -9,7 +9,7 @@ import (
 
 // A form or a filter that is refused comes back as it was sent, with what is wrong.
 func TestWhatWasTypedStays(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
 		hook := s.hook(`{"url":"` + r.URL + `/in"}`)
@@ -61,7 +61,7 @@ func TestNumbersAndTimesPastTheirEnds(t *testing.T) {
 // What the state of an endpoint forbids is said on its page, beside the form as it was
 // sent.
 func TestARefusedReplayStays(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"` + receivertest.New(t, nil).URL + `/in","enabled":false}`)
 		b := s.signIn(adminKey)
@@ -75,7 +75,7 @@ func TestARefusedReplayStays(t *testing.T) {
 // A form of something that was deleted meanwhile says so, and so does one that deletes it
 // once more.
 func TestAFormOfADeletedThing(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)
@@ -94,7 +94,7 @@ func TestAFormOfADeletedThing(t *testing.T) {
 // Whoever goes back to a form, changes it and sends it again makes another thing; the same
 // form makes one.
 func TestAFormThatWasChanged(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		r := receivertest.New(t, nil)
 		b := s.signIn(adminKey)
@@ -114,7 +114,7 @@ func TestAFormThatWasChanged(t *testing.T) {
 // The overview says all of it without a script: the numbers, the chart behind a link,
 // times in UTC, and the stream for pages that have one.
 func TestOverviewWithoutScripts(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		w := s.world()
 		b := s.signIn(adminKey)

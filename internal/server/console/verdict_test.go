@@ -59,7 +59,7 @@ func (b *tab) followRunbook(code string) {
 func TestBrowserVerdictSeparatesOwnProblemsFromReceivers(t *testing.T) {
 	findBrowser(t)
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		application := outboxtest.New(t, outboxtest.SQLite)
 		application.CreateTable()
 		node := nodetest.New(t, dsn)

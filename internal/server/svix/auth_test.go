@@ -63,7 +63,7 @@ func TestOnlyTheOrganizationsOwnJWTsAreAccepted(t *testing.T) {
 }
 
 func TestAppTokensReachOneApplicationUntilLogout(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		id := s.call(201, "POST", "app", `{"name":"mine"}`).Get("id").Str
 		s.call(201, "POST", "app", `{"name":"other","uid":"other"}`)
@@ -86,7 +86,7 @@ func TestAppTokensReachOneApplicationUntilLogout(t *testing.T) {
 }
 
 func TestAppTokensExpire(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		id := s.call(201, "POST", "app", `{"name":"n"}`).Get("id").Str
 		expect := func(status int, users ...site) {

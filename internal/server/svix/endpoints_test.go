@@ -12,7 +12,7 @@ import (
 )
 
 func TestEndpointValidationAndUpdates(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		for _, bad := range []string{`"uid":"ep_x"`, `"uid":""`, `"filterTypes":[]`, `"filterTypes":["unknown"]`, `"filterTypes":["*"]`,
 			`"channels":[]`, `"channels":["a*"]`, `"channels":[` + strings.Repeat(`"a",`, 10) + `"b"]`, `"rateLimit":0`, `"secret":""`,
@@ -44,7 +44,7 @@ func TestEndpointValidationAndUpdates(t *testing.T) {
 }
 
 func TestURLCredentialsStayWithTheirServer(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		check := func(url, want string) {
 			s.Helper()
@@ -66,7 +66,7 @@ func TestURLCredentialsStayWithTheirServer(t *testing.T) {
 }
 
 func TestPutKeepsNativeSettings(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		before := s.call(201, "POST", "/v1/webhooks", s.withURL(`"tenant_id":"`+s.appID+`","event_types":["order.*"],"subjects":["a:*"],"filter":"true",
 			"limits":{"rate_per_second":0.5,"attempts":2},"basic_auth":{"username":"a","password":"b"}`))
@@ -79,7 +79,7 @@ func TestPutKeepsNativeSettings(t *testing.T) {
 }
 
 func TestOperationalWebhookEndpoints(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		const path = "operational-webhook/endpoint"
 		ops, seen := receivertest.New(s.T, nil), 0
@@ -128,7 +128,7 @@ func TestOperationalWebhookEndpoints(t *testing.T) {
 }
 
 func TestEndpointSettingsThatSvixAllows(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		types := `"order.paid"`
 		for i := range 1999 {

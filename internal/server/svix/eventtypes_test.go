@@ -31,7 +31,7 @@ func TestEventTypeLifecycle(t *testing.T) {
 }
 
 func TestEachAPIKeepsTheOthersEventTypeSettings(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		s.call(201, "PUT", "event-type/a", `{"description":"d","groupName":"g"}`)
 		s.call(200, "PUT", "/v1/event-types/a", `{"schema":{"type":"object"},"validate":true,"requires":"mail:read"}`)

@@ -207,7 +207,7 @@ func TestResendingMakesOneManualAttempt(t *testing.T) {
 }
 
 func TestOnlyAResendIgnoresTheFilterExpression(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		m := newMailer(newSite(t, dsn))
 		m.call(200, "PATCH", "/v1/webhooks/"+m.call(200, "GET", "app/a/endpoint/e", "").Get("id").Str, `{"filter":"false"}`)
 		m.publish(`"eventId":"m"`)

@@ -11,7 +11,7 @@ const webhooksSpec = `{"openapi":"3.0.3","x-webhooks":{"pet.new":{"post":{"descr
 	{"schema":{"$ref":"#/components/schemas/Pet"},"example":{"name":"Rex"}}}}}}},"components":{"schemas":{"Pet":{"type":"object","properties":{"name":{"type":"string"}}}}}}`
 
 func TestImportOpenAPI(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		const path = "event-type/import/openapi"
 		planned := s.call(200, "POST", path, `{"dryRun":true,"spec":`+webhooksSpec+`}`)

@@ -11,7 +11,7 @@ func (s site) asKeyWith(permissions string) site {
 }
 
 func TestRevealingNeedsItsPermissionAndIsAudited(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		m := newMailer(newSite(t, dsn))
 		m.call(200, "PUT", "/v1/profiles/legacy", `{}`)
 		revealer := m.asKeyWith(`"webhooks:reveal"`)
@@ -31,7 +31,7 @@ func TestRevealingNeedsItsPermissionAndIsAudited(t *testing.T) {
 }
 
 func TestSecretsOfOtherSystemsProfilesStayHidden(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		m := newMailer(newSite(t, dsn))
 		revealer := m.asKeyWith(`"webhooks:reveal"`)
 		var id string

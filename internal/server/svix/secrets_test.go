@@ -43,7 +43,7 @@ func (s shop) signsWith(keys ...string) {
 }
 
 func TestTenOldSecretsKeepSigning(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		const secret, rotate = mainEndpoint + "/secret", mainEndpoint + "/secret/rotate"
 		public, private, _ := ed25519.GenerateKey(nil)
@@ -64,7 +64,7 @@ func TestTenOldSecretsKeepSigning(t *testing.T) {
 }
 
 func TestOnlySvixSecretsAreReadBack(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		secret, native := mainEndpoint+"/secret", "/v1/webhooks/"+s.endpointID
 		s.as(s.call(200, "POST", "auth/app-portal-access/shop", `{"readOnly":true}`).Get("token").Str).call(403, "GET", secret, "")

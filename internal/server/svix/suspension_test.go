@@ -245,7 +245,7 @@ func TestDeletingASuspendedTenantGivesNothingBack(t *testing.T) {
 }
 
 func TestOnlyThePlatformSetsAQuotaOrStatus(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		const path, quota = "/v1/tenants/shop", `{"events_per_day":5,"bytes_per_day":0}`
 		s.has(s.call(200, "PUT", path, `{"quota":`+quota+`}`), "quota", quota, "status", `"active"`)

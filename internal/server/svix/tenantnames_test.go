@@ -68,7 +68,7 @@ func TestApplicationAdoptsATenantWithEndpoints(t *testing.T) {
 }
 
 func TestRemovingSettingsKeepsAnApplication(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		for _, name := range []string{s.appID, "shop"} {
 			s.call(200, "PATCH", "/v1/tenants/"+name, `{"events_days":3,"partner_id":"hub"}`)

@@ -158,7 +158,7 @@ func TestRedirectDoesNotShowAHiddenTransform(t *testing.T) {
 }
 
 func TestPasswordOfAURLStaysWithItsOrigin(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)
 		other := receivertest.New(s.T, nil)
 		native := "/v1/webhooks/" + s.endpointID

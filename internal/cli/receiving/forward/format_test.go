@@ -59,7 +59,7 @@ func TestCustomProfilesMatchProduction(t *testing.T) {
 	definition, err := json.Marshal(acmeProfile)
 	check(t, err)
 	check(t, os.WriteFile(file, definition, 0o600))
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
 		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)

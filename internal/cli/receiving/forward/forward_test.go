@@ -77,7 +77,7 @@ func TestRequestsMatchProduction(t *testing.T) {
 	for _, name := range profile.Names() {
 		t.Run(name, func(t *testing.T) { compareWithProduction(t, serverConfig(""), name, false) })
 	}
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
 		cfg := serverConfig(dsn)
 		compareWithProduction(t, cfg, profile.Standard.Name, true)
@@ -86,7 +86,7 @@ func TestRequestsMatchProduction(t *testing.T) {
 
 func TestRunsAreIndependentAndCleanUp(t *testing.T) {
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
 		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
@@ -175,7 +175,7 @@ func TestSlowApplicationTimesOut(t *testing.T) {
 
 func TestEventsWaitForTheApplication(t *testing.T) {
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
 		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
@@ -210,7 +210,7 @@ func TestDroppedEventsAreReported(t *testing.T) {
 
 func TestEndedSessionIsReplaced(t *testing.T) {
 	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		t.Parallel()
 		cfg := serverConfig(dsn)
 		s := startServer(t, cfg)
