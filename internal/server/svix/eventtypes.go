@@ -44,7 +44,7 @@ func viewEventType(t usecase.VersionedEventType) eventTypeOut {
 func (s *server) listEventTypes(r *request) (any, error) {
 	all, err := s.uses.ListVersionedEventTypes(r.Context(), r.caller, apitypes.NoInput{})
 	page, pageErr := r.paging()
-	archived, archivedErr := r.flag("include_archived", false)
+	active, archived, archivedErr := r.archiveStatus()
 	content, contentErr := r.flag("with_content", false)
 	if err := cmp.Or(err, pageErr, archivedErr, contentErr); err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (s *server) listEventTypes(r *request) (any, error) {
 		direction = -1
 	}
 	all = slices.DeleteFunc(all, func(t usecase.VersionedEventType) bool {
-		return t.Archived && !archived || page.iterator != "" && strings.Compare(t.Name, page.iterator) != direction
+		return t.Archived && !archived || !t.Archived && !active || page.iterator != "" && strings.Compare(t.Name, page.iterator) != direction
 	})
 	items := make([]eventTypeOut, min(len(all), page.limit))
 	for i := range items {
@@ -72,6 +72,19 @@ func (s *server) listEventTypes(r *request) (any, error) {
 		slices.Reverse(items)
 	}
 	return newList(items, len(items) == len(all), func(t eventTypeOut) string { return t.Name }), nil
+}
+
+// archiveStatus returns the event types to list. archive_status replaces include_archived.
+func (r *request) archiveStatus() (active, archived bool, err error) {
+	if !r.query.Has("archive_status") {
+		archived, err = r.flag("include_archived", false)
+		return true, archived, err
+	}
+	status := r.query.Get("archive_status")
+	if status != "active" && status != "archived" && status != "all" {
+		return false, false, surehook.Invalid("query.archive_status", "must be active, archived or all")
+	}
+	return status != "archived", status != "active", nil
 }
 
 func (s *server) getEventType(r *request) (any, error) {

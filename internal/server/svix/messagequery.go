@@ -3,6 +3,7 @@ package svix
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,9 @@ import (
 )
 
 const maxQueryTypes = 250
+
+// filterExpression matches the start of hosted Svix's expressions, which are not a tag to search for.
+var filterExpression = regexp.MustCompile(`^\s*(any|all|not)\s*\(`)
 
 func (r *request) messagePath() usecase.MessagePath {
 	return usecase.MessagePath{App: r.PathValue("app"), Endpoint: r.PathValue("ep"), Message: r.PathValue("msg"), Attempt: r.PathValue("attempt")}
@@ -48,6 +52,8 @@ func checkFilter(f *surehook.MessageFilter, prefix, types, class string) (err er
 		return surehook.Invalid(prefix+types, fmt.Sprintf("must have at most %d entries", maxQueryTypes))
 	case len(f.Tag) > usecase.MaxTagBytes:
 		return surehook.Invalid(prefix+"tag", fmt.Sprintf("must be at most %d bytes", usecase.MaxTagBytes))
+	case filterExpression.MatchString(f.Tag):
+		return surehook.Invalid(prefix+"tag", "must be a single tag; any(), all() and not() are not supported")
 	case f.Channel != "":
 		err = svixid.CheckName(prefix+"channel", f.Channel)
 	}

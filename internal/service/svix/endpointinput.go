@@ -3,6 +3,7 @@ package svix
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -32,6 +33,10 @@ type AppEndpointInput struct {
 	RateLimit    apitypes.Optional[int]               `json:"rateLimit" minimum:"1" maximum:"65535"` // the older name
 	Metadata     apitypes.Optional[map[string]string] `json:"metadata"`
 
+	// Hosted Svix narrows deliveries by these fields, so they must not be ignored.
+	ChannelsQuery *json.RawMessage `json:"channelsQuery"`
+	Expiry        *json.RawMessage `json:"expiry"`
+
 	// These apply only to a new endpoint.
 	Secret  apitypes.Optional[string] `json:"secret" minLength:"1" maxLength:"200"`
 	Headers map[string]string         `json:"headers"`
@@ -42,6 +47,12 @@ type AppEndpointInput struct {
 // even if Svix would refuse them, so that a client can send back what it has read.
 // Such a client may send both names of a field, and then the changed one counts.
 func (s *Service) endpointPatch(ctx context.Context, ep *surehook.Endpoint, in *AppEndpointInput, replace bool) (p engine.Patch, err error) {
+	switch {
+	case in.ChannelsQuery != nil:
+		return p, surehook.Invalid("channelsQuery", "is not supported; list the channels in channels, or give the endpoint a filter through /v1")
+	case in.Expiry != nil:
+		return p, surehook.Invalid("expiry", "is not supported; disable or delete the endpoint when its time has come")
+	}
 	p = engine.Patch{UID: in.UID.Assigned(replace), Description: in.Description.Assigned(replace),
 		Subjects: in.Channels.Assigned(replace), Metadata: in.Metadata.Assigned(replace)}
 	rate, types := in.ThrottleRate.Or(in.RateLimit), in.EventTypes.Or(in.FilterTypes)

@@ -59,6 +59,8 @@ type EventTypeChange struct {
 	FeatureFlags apitypes.Optional[[]string]                   `json:"featureFlags" maxItems:"100" maxLength:"256"`
 	Schemas      apitypes.Optional[map[string]json.RawMessage] `json:"schemas"`
 
+	FeatureFlagsQuery *json.RawMessage `json:"featureFlagsQuery"` // hosted Svix hides the type by it, so it must not be ignored
+
 	Replace bool `json:"-"` // create the type if needed, and clear absent fields
 	Create  bool `json:"-"` // with Replace, fail if the type exists and is not archived
 }
@@ -118,6 +120,9 @@ func (s *Service) changedType(ctx context.Context, in *EventTypeChange) (*sureho
 func (in *EventTypeChange) apply(ctx context.Context, t *surehook.EventType) error {
 	if in.Description.Null || in.Replace && !in.Description.Set {
 		return surehook.Invalid("description", "is required")
+	}
+	if in.FeatureFlagsQuery != nil {
+		return surehook.Invalid("featureFlagsQuery", "is not supported; list the flags in featureFlags, of which a token needs one")
 	}
 	t.Attributes = new(catalog.AttributesOf(t))
 	in.Description.AssignTo(&t.Description, in.Replace)

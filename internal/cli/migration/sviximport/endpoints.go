@@ -116,6 +116,11 @@ func (im *importer) addCredentials(ctx context.Context, item Item, ep endpoint, 
 	if err != nil {
 		return nil, err
 	}
+	restrictions, err := im.restrictions(ctx, item, ep, copyState{})
+	if err != nil {
+		return nil, err
+	}
+	reasons = append(reasons, restrictions...)
 	for _, name := range union(c.Sensitive) {
 		reasons = append(reasons, "the value of its header "+name+" cannot be read; set it again")
 	}

@@ -15,16 +15,23 @@ func (im *importer) updateEndpoint(ctx context.Context, item Item, ep endpoint, 
 	if holder := inv.rival(ep.resource); holder != "" && im.Update {
 		return existing, uidTaken(ep.UID, holder)
 	}
-	var state struct {
-		Paused bool
-		URL    string
-	}
+	var state copyState
 	if err := im.Destination.get(ctx, child("/v1/webhooks", ep.ID), &state); err != nil {
 		return existing, err
 	}
 	want, err := readCredentials(ctx, im.Source, item)
 	if err != nil {
 		return existing, err
+	}
+	restrictions, err := im.restrictions(ctx, item, ep, state)
+	if err != nil {
+		return existing, err
+	}
+	if err := im.pauseUnrestricted(ctx, item, &state, restrictions); err != nil { // before the update can widen it
+		return existing, err
+	}
+	if ep.ChannelsQuery != "" {
+		ep.Channels = inv.items[ep.ID].Channels
 	}
 	settings, err := im.updateSettings(ctx, item, ep, inv.items[ep.ID], state.URL)
 	if err != nil {
@@ -35,6 +42,7 @@ func (im *importer) updateEndpoint(ctx context.Context, item Item, ep endpoint, 
 	if err != nil {
 		return result, err
 	}
+	missing = append(missing, restrictions...)
 	if !state.Paused {
 		im.problem(item, differs, missing...)
 		return result, nil

@@ -140,6 +140,12 @@ func (im *importer) importEventType(ctx context.Context, t eventType) error {
 	if err != nil {
 		return im.record(&im.report.EventTypes, item, copied, err)
 	}
+	if t.FeatureFlagsQuery != "" {
+		if len(current.FeatureFlags) == 0 {
+			return im.record(&im.report.EventTypes, item, copied, errFlagsQuery)
+		}
+		t.FeatureFlag, t.FeatureFlags = "", current.FeatureFlags // the operator's replacement stays
+	}
 	if !exists {
 		return im.record(&im.report.EventTypes, item, copied, im.checkAndCreate(ctx, typesPath, item, t.fields()))
 	}

@@ -55,6 +55,7 @@ type eventType struct {
 	Schemas                      json.RawMessage
 	FeatureFlag                  string // the older form of FeatureFlags
 	FeatureFlags                 []string
+	FeatureFlagsQuery            string
 }
 
 func (t eventType) fields() fields {
@@ -95,7 +96,9 @@ type endpoint struct {
 	Disabled             bool
 	FilterTypes          []string // the older name of EventTypes
 	EventTypes, Channels []string
-	SurehookCredentials  bool // a source Surehook has sealed credentials for it
+	ChannelsQuery        string
+	Expiry               string // a time; it is only reported
+	SurehookCredentials  bool   // a source Surehook has sealed credentials for it
 }
 
 func (e endpoint) fields() fields {

@@ -13,6 +13,8 @@ var (
 	methods         = []string{"post", "put", "patch", "get", "delete"} // in the order of preference
 )
 
+const flagQueryKey = "x-svix-feature-flags-query"
+
 // maxAlternatives bounds the media types and examples of one webhook that are looked at.
 const maxAlternatives = 100
 
@@ -100,7 +102,13 @@ func (r *reader) webhookEntry(root *node, key string, at *node, d dialect) (*ent
 	e.tags = operation.get("tags")
 	e.internal = r.isInternal(at, item.get(present[0]), operation.get("requestBody")) || r.inInternalPart(root, e.tags)
 	e.group = first(operation.get(extensionGroup), item.get(extensionGroup))
-	if e.FeatureFlags, err = r.featureFlags(append(r.chain(at), r.chain(item.get(present[0]))...), flagKeys...); err != nil {
+	objects := append(r.chain(at), r.chain(item.get(present[0]))...)
+	for _, object := range objects {
+		if query := object.get(flagQueryKey); query.str() != "" { // without it, every customer would see the type
+			return nil, r.errorf(query, "is not supported; list the flags in %s", extensionFlags)
+		}
+	}
+	if e.FeatureFlags, err = r.featureFlags(objects, flagKeys...); err != nil {
 		return nil, err
 	}
 	if err := r.readRequestBody(e, operation); err != nil {
