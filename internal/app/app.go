@@ -27,6 +27,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/system/background"
+	"github.com/surehook/surehook/internal/core/system/durable"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/broker/outbox"
 	"github.com/surehook/surehook/internal/server/inbound"
@@ -35,20 +36,22 @@ import (
 
 // The files in a data directory.
 const (
-	StoreFile = "surehook.db"
-	KeyFile   = "master.key"
+	StoreFile    = "surehook.db"
+	KeyFile      = "master.key"
+	AdminKeyFile = "admin.key" // a generated first admin key, if no terminal could show it
 )
 
 // Options of a server beyond its configuration.
 type Options struct {
-	Version string
-	Log     io.Writer             // where log lines go
-	Text    bool                  // log as text where the configuration leaves it open
-	Notice  func(line string)     // says something to the person who started it
-	Observe func(t engine.Try)    // hears of every attempt as well; nil: nobody
-	Environ func() []string       // of commands that it runs; nil: os.Environ
-	Engine  func(*engine.Options) // last changes, for tests; nil: none
-	Relay   *Relay                // run a relay in place of the API; nil: don't
+	Version  string
+	Log      io.Writer             // where log lines go
+	Text     bool                  // log as text where the configuration leaves it open
+	Terminal bool                  // Notice writes to a terminal, and not to a log
+	Notice   func(line string)     // says something to the person who started it
+	Observe  func(t engine.Try)    // hears of every attempt as well; nil: nobody
+	Environ  func() []string       // of commands that it runs; nil: os.Environ
+	Engine   func(*engine.Options) // last changes, for tests; nil: none
+	Relay    *Relay                // run a relay in place of the API; nil: don't
 
 	EmailPoll       time.Duration // for tests; 0: the default
 	OutboxReconnect time.Duration // likewise
@@ -218,6 +221,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	}
 	a.stack.push("traces", tracer.stop)
 
+	PrepareDataDir(cfg.Data)
 	if cfg.Database == "" && !missing(filepath.Join(cfg.Data, StoreFile)) {
 		if _, err := masterKeys(cfg, true, nil); err != nil { // before the store is touched
 			return nil, err
@@ -306,7 +310,15 @@ func (a *App) firstKey(ctx context.Context, e *engine.Engine, cfg config.Config,
 		opt.Notice("The first admin key is the one in SUREHOOK_ADMIN_KEY; later starts ignore that variable.")
 		return nil
 	}
-	opt.Notice("The first admin key, shown this once: " + shown)
+	if opt.Terminal {
+		opt.Notice("The first admin key, shown this once: " + shown)
+		return nil
+	}
+	path := filepath.Join(cfg.Data, AdminKeyFile)
+	if err := durable.Replace(path, []byte(shown+"\n")); err != nil {
+		return fmt.Errorf("cannot save the first admin key; issue another with surehook recover-admin-key: %w", err)
+	}
+	opt.Notice("The first admin key is in " + path + ". Keep it in a safe place, and delete that file.")
 	return nil
 }
 

@@ -89,7 +89,7 @@ func root(c *kit.CLI) *cobra.Command {
 		Long: `Surehook sends signed webhooks and retries failed deliveries.
 
 API commands, including endpoints and events, read the server's URL from SUREHOOK_URL and
-the API key from SUREHOOK_KEY. The server prints an admin key at its first start.
+the API key from SUREHOOK_KEY. The server creates an admin key at its first start.
 
 With --json, standard output contains one JSON value per line, and an empty list prints
 nothing. Errors and warnings are always plain text on standard error.

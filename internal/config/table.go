@@ -272,7 +272,7 @@ var options = []Option{
 		set: func(c *Config, v string) error { c.MasterKeyFile = v; return nil }},
 	{Name: "master-key-lost", Default: "false", Flag: true, Help: "start with a new master key after losing the old one; nothing is sent to an endpoint until its signing secret is rotated",
 		set: func(c *Config, v string) (err error) { c.KeyLost, err = parse.Bool(v); return err }},
-	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "initial admin API key, used only at first start; generated and printed once if not set",
+	{Name: "admin-key", Secret: true, EnvOnly: true, Help: "initial admin API key, used only at first start; if not set, one is generated, and printed on a terminal or else written to admin.key in the data directory",
 		set: func(c *Config, v string) error { c.AdminKey = v; return adminKey(v) }},
 }
 

@@ -50,6 +50,7 @@ func restore(ctx context.Context, c *kit.CLI, data dataLocation, from string, fo
 	if err != nil {
 		return err
 	}
+	app.PrepareDataDir(cfg.Data)
 	to := filepath.Join(cfg.Data, app.StoreFile)
 	show, end := c.Bar("MiB copied")
 	kept, err := sqlite.RestoreFile(ctx, from, to, force, show)

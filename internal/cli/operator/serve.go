@@ -103,7 +103,7 @@ func runServer(c *kit.CLI, cc *cobra.Command, cfg config.Config) error {
 	if len(cfg.PortalFrames) > 0 && (cfg.PublicURL == nil || cfg.PublicURL.Scheme != "https") {
 		say("--portal-frames: an embedded portal requires HTTPS, except on localhost. For production, set --public-url to the portal's https:// URL.")
 	}
-	opt := app.Options{Version: c.Version, Log: c.Env.Stderr, Text: c.Env.StderrTerminal, Notice: say,
+	opt := app.Options{Version: c.Version, Log: c.Env.Stderr, Text: c.Env.StderrTerminal, Terminal: c.Env.StderrTerminal, Notice: say,
 		Environ: func() []string { return c.Env.Environ }}
 	where := cfg.Data
 	if cfg.Database != "" {
