@@ -27,7 +27,7 @@ persistence:
   size: 10Gi
 
 # The configuration file (docs/configuration.md), such as "retain: 168h".
-# It is stored in a ConfigMap: pass secrets through extraEnv with valueFrom.
+# Secrets, and addresses with a password, go in extraEnv with valueFrom.
 settings: {}
 extraEnv: []
 extraVolumes: []
@@ -50,6 +50,7 @@ service:
   port: 8080
   annotations: {}
 
+# Publishes every route except /metrics.
 ingress:
   enabled: false
   host: ""

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
@@ -28,6 +29,7 @@ http {
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
   server {
     listen %s;
+    location = /hooks/metrics { return 404; }
     location /hooks/ { proxy_pass http://%s; proxy_http_version 1.1; proxy_buffering off; client_max_body_size 16m; }
   }
 }`
@@ -52,6 +54,24 @@ func behindNginx(t *testing.T, upstreamPath string) *site {
 		return err == nil && conn.Close() == nil
 	})
 	return s
+}
+
+func TestTheManualsProxyHidesTheMetrics(t *testing.T) {
+	s := behindNginx(t, "")
+	manual, err := os.ReadFile("../../../docs/operations.md")
+	if err != nil || !strings.Contains(string(manual), "location = /hooks/metrics { return 404; }") {
+		t.Fatalf("the manual should have the tested configuration: %v", err)
+	}
+	for path, want := range map[string]int{"/healthz": 200, "/metrics": 404, "/%6detrics": 404, "/v1/../metrics": 404} {
+		resp, err := http.Get(s.srv.URL + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("%s: got %d, want %d", path, resp.StatusCode, want)
+		}
+	}
 }
 
 func TestBrowserUnderAPathPrefixBehindNginx(t *testing.T) {

@@ -18,10 +18,21 @@
   {{- fail "settings.sources names another file than the chart's sources: set only one of them" }}
 {{- end }}
 {{- range $source := .Values.sources }}
-  {{- range $field := list "secret" "previous_secret" "url" "password" }}
-    {{- if or (hasKey $source $field) (hasKey ($source.sasl | default dict) $field) }}
-      {{- fail (printf "source %s would put a secret in a ConfigMap: use %s_file with sourceFiles.existingSecret" $source.name $field) }}
+  {{- $objects := list $source }}
+  {{- range $name, $value := omit $source "headers" }}
+    {{- if kindIs "map" $value }}
+      {{- $objects = append $objects $value }}
     {{- end }}
+  {{- end }}
+  {{- range $object := $objects }}
+    {{- range $field := list "secret" "previous_secret" "url" "password" "token" }}
+      {{- if hasKey $object $field }}
+        {{- fail (printf "source %s would put a secret in a ConfigMap: use %s_file with sourceFiles.existingSecret" $source.name $field) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if regexMatch `://[^\s"]*:[^\s"]*@` (toJson $source) }}
+    {{- fail (printf "source %s would put an address with a password in a ConfigMap: use a file in sourceFiles.existingSecret" $source.name) }}
   {{- end }}
 {{- end }}
 
@@ -46,5 +57,20 @@
     {{- if eq .name (printf "SUREHOOK_%s" ($setting | upper | replace "-" "_")) }}
       {{- fail (printf "extraEnv %s is managed by the chart: use %s" .name $value) }}
     {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* The server would refuse a misspelled name, but only after its value was in the ConfigMap. */}}
+{{- $secrets := list "masterkey" "adminkey" "database" "svixjwtsecret" "oidcclientsecret" "githubwebhooksecret" "notifyurl" }}
+{{- $addresses := list "databaselisten" "egressproxy" "outbox" "smtpurl" "otlpendpoint" }}
+{{- range $setting, $value := $settings }}
+  {{- $name := regexReplaceAll "[-_]" (lower $setting) "" | trimPrefix "surehook" }}
+  {{- $text := toString $value }}
+  {{- $secret := or (has $name $secrets) (regexMatch `://\S*:\S*@` $text) }}
+  {{- if has $name $addresses }}
+    {{- $secret = regexMatch `(?i):.*@|(password|passwd|pwd|secret|token|api.?key)\s*=` (regexReplaceAll `^\s*[\w+.-]+://` $text "") }}
+  {{- end }}
+  {{- if $secret }}
+    {{- fail (printf "settings.%s would put a secret in a ConfigMap: set SUREHOOK_%s in extraEnv, with valueFrom" $setting ($setting | upper | replace "-" "_" | trimPrefix "SUREHOOK_")) }}
   {{- end }}
 {{- end }}
