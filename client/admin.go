@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
@@ -78,6 +79,9 @@ type EventType struct {
 	Managed bool `json:"managed,omitempty"` // created by surehook apply; read-only
 
 	Warnings []string `json:"warnings,omitempty"` // probable mistakes in the request that saved it; read-only
+
+	// Clear names the fields that PutEventType resets: description, example, schema, validate or requires.
+	Clear []string `json:"-"`
 }
 
 // EventTypeLabels organize an event type in the catalog. Saving a nil field keeps the stored value.
@@ -104,13 +108,34 @@ func (c *Client) EventType(ctx context.Context, name string) (EventType, error) 
 	return get[EventType](ctx, c, "/v1/event-types/"+seg(name), nil)
 }
 
-// PutEventType describes a type.
+// clearedTypeFields has the value that resets each field that EventType.Clear can name.
+var clearedTypeFields = map[string]string{"description": `""`, "example": "null", "schema": "null", "validate": "false", "requires": `""`}
+
+// PutEventType creates or updates a type. An empty field keeps the stored value, unless t.Clear names it.
 func (c *Client) PutEventType(ctx context.Context, t EventType) (EventType, error) {
 	name := t.Name
 	t.Name, t.CreatedAt, t.UpdatedAt = "", "", ""
 	t.Managed = false
 	t.Warnings = nil
-	return send[EventType](ctx, c, http.MethodPut, "/v1/event-types/"+seg(name), t)
+	raw, err := encode(t)
+	if err != nil {
+		return EventType{}, err
+	}
+	var body map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &body); err != nil {
+		return EventType{}, err
+	}
+	if !t.Validate {
+		delete(body, "validate")
+	}
+	for _, field := range t.Clear {
+		value, ok := clearedTypeFields[field]
+		if !ok {
+			return EventType{}, fmt.Errorf("cannot clear %q; Clear takes description, example, schema, validate or requires", field)
+		}
+		body[field] = json.RawMessage(value)
+	}
+	return send[EventType](ctx, c, http.MethodPut, "/v1/event-types/"+seg(name), body)
 }
 
 // DeleteEventType takes a type out of the catalogue. Use [WithWarnings] to learn whether it had subscribers.
@@ -139,9 +164,9 @@ type Tenant struct {
 	Quota  *Quota `json:"quota,omitempty"` // nil if the server's defaults apply
 }
 
-// TenantInput is what is said of a tenant. Empty fields take away what was.
+// TenantInput is a tenant to create or update. An empty field keeps the stored value.
 type TenantInput struct {
-	Name       string `json:"name"`
+	Name       string `json:"name,omitempty"`
 	PartnerID  string `json:"partner_id,omitempty"`
 	EventsDays int    `json:"events_days,omitempty"`
 
@@ -152,7 +177,7 @@ type TenantInput struct {
 	TextBytes *int `json:"text_bytes,omitempty"` // nil keeps the stored limit; 0 restores the server's
 
 	Status string `json:"status,omitempty"` // active or suspended; empty keeps the stored status
-	Quota  *Quota `json:"quota,omitempty"`  // nil keeps the stored quota; an empty one restores the server's defaults
+	Quota  *Quota `json:"quota,omitempty"`  // a nil limit keeps the stored one
 }
 
 // Tenants lists tenants.
@@ -175,7 +200,7 @@ func (c *Client) Tenant(ctx context.Context, id string) (Tenant, error) {
 	return get[Tenant](ctx, c, "/v1/tenants/"+seg(id), nil)
 }
 
-// PutTenant creates or replaces a whole tenant. UpdateTenant changes single fields.
+// PutTenant creates or updates a tenant. UpdateTenant can also clear its fields.
 func (c *Client) PutTenant(ctx context.Context, id string, in TenantInput) (Tenant, error) {
 	return send[Tenant](ctx, c, http.MethodPut, "/v1/tenants/"+seg(id), in)
 }
@@ -189,7 +214,11 @@ type TenantPatch struct {
 	ContactEmails   *[]string
 	TextBytes       *int
 	Status          *string // active or suspended
-	Quota           *Quota  // replaces all limits
+	Quota           *Quota  // a nil limit keeps the stored one
+
+	// DefaultQuota names the limits that return to the server's default: events_per_day,
+	// bytes_per_day or deliveries_per_day. It wins over Quota.
+	DefaultQuota []string
 }
 
 // UpdateTenant atomically changes the given fields of a tenant, and creates its entry
@@ -217,8 +246,8 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 	if p.Status != nil {
 		body["status"] = *p.Status
 	}
-	if p.Quota != nil {
-		body["quota"] = p.Quota
+	if p.Quota != nil || len(p.DefaultQuota) > 0 {
+		body["quota"] = quotaChanges(p.Quota, p.DefaultQuota)
 	}
 	if p.EventsDays != nil {
 		body["events_days"] = *p.EventsDays

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -16,6 +17,7 @@ type eventLine struct {
 	IdentityID  json.RawMessage `json:"identity_id"`
 	Owner       json.RawMessage `json:"owner"`
 	Traceparent json.RawMessage `json:"traceparent"`
+	WebhookIDs  json.RawMessage `json:"webhook_ids"`
 }
 
 func (l *eventLine) event() (Event, error) {
@@ -26,8 +28,21 @@ func (l *eventLine) event() (Event, error) {
 		parseIdentifier("tenant_id", l.TenantID, &e.TenantID),
 		parseIdentifier("identity_id", l.IdentityID, &e.IdentityID),
 		parseIdentifier("owner", l.Owner, &e.Owner),
+		parseWebhookIDs(l.WebhookIDs, &e.WebhookIDs),
 	)
 	return e, err
+}
+
+// parseWebhookIDs refuses null, which encoding/json would read as an event for every subscriber.
+func parseWebhookIDs(value json.RawMessage, to *[]string) error {
+	switch {
+	case value == nil:
+	case string(value) == "null":
+		return errors.New("webhook_ids must not be null; name the endpoints, or omit the field to reach every subscribed endpoint")
+	case json.Unmarshal(value, to) != nil:
+		return errors.New("webhook_ids must be an array of strings")
+	}
+	return nil
 }
 
 // parseIdentifier reads a string, or an integer as its decimal text. value is empty or valid JSON.

@@ -224,7 +224,7 @@ func misfit(raw []byte, err error) error {
 	if t, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		t.Field = jsonfield.Path(eventLine{}, t)
 		want := "a string"
-		if strings.HasPrefix(t.Field, "subjects") || strings.HasPrefix(t.Field, "webhook_ids") {
+		if strings.HasPrefix(t.Field, "subjects") {
 			want = "an array of strings"
 		}
 		if strings.HasPrefix(t.Field, "headers") {

@@ -2,15 +2,29 @@ package client
 
 import (
 	"context"
+	"maps"
 	"net/http"
 )
 
-// Quota limits what is accepted for a tenant in one UTC day. A nil limit uses the server's
-// default, and 0 means no limit.
+// Quota limits what is accepted for a tenant in one UTC day. 0 means no limit. A tenant
+// with a nil limit has the server's default.
 type Quota struct {
 	EventsPerDay     *int64 `json:"events_per_day,omitempty"`
 	BytesPerDay      *int64 `json:"bytes_per_day,omitempty"` // of event data
 	DeliveriesPerDay *int64 `json:"deliveries_per_day,omitempty"`
+}
+
+// quotaChanges returns the members of an update's quota. Null selects the server's default.
+func quotaChanges(q *Quota, defaults []string) map[string]*int64 {
+	changes := map[string]*int64{}
+	if q != nil {
+		changes = map[string]*int64{"events_per_day": q.EventsPerDay, "bytes_per_day": q.BytesPerDay, "deliveries_per_day": q.DeliveriesPerDay}
+		maps.DeleteFunc(changes, func(_ string, limit *int64) bool { return limit == nil })
+	}
+	for _, name := range defaults {
+		changes[name] = nil
+	}
+	return changes
 }
 
 // OffboardedTenant counts what one call of OffboardTenant ended.

@@ -16,7 +16,7 @@ type WebhookImport struct {
 	Sync                  bool   `json:"sync,omitempty"`                    // like Update, and resets the settings in each endpoint's Empty
 	EmptyEventTypes       string `json:"empty_event_types,omitempty"`       // "all" or "disable"; without it, Sync refuses empty event types
 	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty"`       // lets a replaced signing secret sign again
-	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty"` // lets stored credentials follow a URL to another host despite Sync or Empty
+	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty"` // lets stored credentials follow a URL to another host
 }
 
 // ImportedWebhook is one endpoint of an import. It needs a UID. A zero field gets its default

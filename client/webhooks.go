@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
+	"math"
 	"net/http"
 	"time"
 
@@ -98,28 +99,14 @@ type WebhookPatch struct {
 
 	UID *string `json:"uid,omitempty"`
 
-	// Clear names fields to set to null: event_types (every type), subjects and
+	// Clear names settings to remove: event_types (every type), subjects and
 	// identity_ids (no filter), headers (none), limits (the profile's), description,
 	// filter, transform, request_transform, success_statuses, method (POST), batch, metadata,
 	// oauth2, basic_auth, tls, secondary_signature, destination and uid.
-	Clear []string `json:"-"`
-}
-
-// MarshalJSON implements json.Marshaler.
-func (p WebhookPatch) MarshalJSON() ([]byte, error) {
-	type fields WebhookPatch // without this method
-	raw, err := encode(fields(p))
-	if err != nil || len(p.Clear) == 0 {
-		return raw, err
-	}
-	all := make(map[string]json.RawMessage)
-	if err := json.Unmarshal(raw, &all); err != nil {
-		return nil, err
-	}
-	for _, name := range p.Clear {
-		all[name] = json.RawMessage("null")
-	}
-	return encode(all)
+	//
+	// An object such as Limits or TLS keeps the stored members that it leaves at zero.
+	// To replace all of its members, set it and also name it here.
+	Clear []string `json:"clear,omitempty"`
 }
 
 // Webhook is an endpoint. Secret is set in the answer to CreateWebhook alone.
@@ -257,15 +244,26 @@ type Rotated struct {
 	Warning                string `json:"warning,omitempty"`                   // a problem that the rotation leaves, for people to read
 }
 
-// RotateSecret gives an endpoint a new secret; the old one signs beside it for
-// overlap.
+// DefaultOverlap selects the overlap of the endpoint's profile in a rotation: 24 hours, or the
+// profile's maximum if that is lower.
+const DefaultOverlap time.Duration = math.MinInt64
+
+// RotateSecret gives an endpoint a new secret. The old one also signs during the overlap,
+// which is usually DefaultOverlap; 0 ends it at once.
 func (c *Client) RotateSecret(ctx context.Context, id string, overlap time.Duration) (Rotated, error) {
-	return send[Rotated](ctx, c, http.MethodPost, "/v1/webhooks/"+seg(id)+"/rotate-secret", map[string]float64{"overlap_hours": overlap.Hours()})
+	return c.rotate(ctx, id, map[string]any{}, overlap)
 }
 
 // RotateSecretTo is RotateSecret with a secret that the caller supplies.
 func (c *Client) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration) (Rotated, error) {
-	return send[Rotated](ctx, c, http.MethodPost, "/v1/webhooks/"+seg(id)+"/rotate-secret", map[string]any{"overlap_hours": overlap.Hours(), "secret": secret})
+	return c.rotate(ctx, id, map[string]any{"secret": secret}, overlap)
+}
+
+func (c *Client) rotate(ctx context.Context, id string, body map[string]any, overlap time.Duration) (Rotated, error) {
+	if overlap != DefaultOverlap {
+		body["overlap_hours"] = overlap.Hours()
+	}
+	return send[Rotated](ctx, c, http.MethodPost, "/v1/webhooks/"+seg(id)+"/rotate-secret", body)
 }
 
 // RevokePreviousSecret ends a rotation's overlap at once.

@@ -38,7 +38,7 @@ func TestStoredSecretsAreNotReusedForAnotherServer(t *testing.T) {
 		for _, required := range []bool{false, true} {
 			c.patch.RequireSecrets = required
 			err := c.patch.guardCredentials(&surehook.Endpoint{URL: "https://a.example/old", Credentials: c.stored})
-			if want := c.refused && required; (err != nil) != want {
+			if want := c.refused && (required || c.patch.URL != nil); (err != nil) != want {
 				t.Errorf("%s, with RequireSecrets %t: %v", name, required, err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"math"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -80,7 +81,7 @@ func (e *Engine) CheckWebhook(ctx context.Context, w Webhook) (limit int, err er
 //
 // Unlike CreateWebhook and UpdateWebhook, it trusts the URL: a new one needs no test, and its
 // name is not resolved before the first attempt. A destination that moves is still held until
-// a test passes. A legacy concurrency cap stays unless w sets a cap; Patch.Concurrency removes it.
+// a test passes, and a new scheme, host or port needs the credentials' secrets in w. A legacy concurrency cap stays unless w sets a cap; Patch.Concurrency removes it.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	return e.editor.Declare(ctx, id, w, by)
 }
@@ -125,6 +126,10 @@ type Patch struct {
 	// disabled endpoint whose URL changes.
 	KeepHold bool
 
+	// MergeLimits computes Limits from the stored limits, in the update's transaction.
+	// It may be called more than once.
+	MergeLimits func(stored surehook.Limits) surehook.Limits
+
 	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
 	// including a legacy one, which Limits without a Concurrency leaves in place.
 	// Without Limits, a cap below the endpoint's InitialConcurrency lowers that too.
@@ -150,16 +155,22 @@ type Patch struct {
 	Destination        *surehook.Destination // a new type or event bus counts as a new URL
 
 	// RequireSecrets is for an editor who may not know the stored credentials. They must then be
-	// given again if the URL's origin changes, or the OAuth scopes, audience or resource.
-	// A destination's keys must be given again if it delivers to another resource.
+	// given again if the OAuth scopes, audience or resource change, or a destination delivers
+	// to another resource.
 	RequireSecrets bool
+
+	// MayFollow names the stored settings that may follow the URL to another scheme, host or port:
+	// headers, basic_auth, oauth2, tls, destination, or a secret that the profile sends in a header.
+	// The patch must give the others again, or remove them.
+	MayFollow []string
 }
 
 // UpdateWebhook changes an endpoint. A new URL disables it and holds its deliveries,
 // new ones included, until a test passes or it is enabled. The pylota profile
 // requires the test and skips new events meanwhile; see Skipped. Enabling an
 // endpoint resets its count of failures. With a custom profile, or the svix profile and no
-// destination, a new URL applies at once.
+// destination, a new URL applies at once. Except with the pylota profile, an endpoint that was
+// disabled by hand stays disabled.
 //
 // An endpoint that is disabled as gone does not count toward Options.MaxWebhooks, so a change
 // that ends this state can fail with LimitReached. CheckUpdate does not check that limit.
@@ -192,10 +203,14 @@ func (e *Engine) CheckURL(ctx context.Context, url string) (canonical string, er
 	return ep.URL, err
 }
 
-// RotateSecret gives an endpoint a new secret. The old one also signs during the overlap;
-// 0 ends it at once.
+// DefaultOverlap selects the overlap of the endpoint's profile in a rotation: 24 hours, or the
+// profile's maximum if that is lower.
+const DefaultOverlap time.Duration = math.MinInt64
+
+// RotateSecret gives an endpoint a new secret. The old one also signs during the overlap,
+// which is usually DefaultOverlap; 0 ends it at once.
 func (e *Engine) RotateSecret(ctx context.Context, id string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {
-	return e.rotator.rotate(ctx, id, "", overlap, by)
+	return e.rotator.RotateSecretTo(ctx, id, "", overlap, by)
 }
 
 // RotateSecretTo is RotateSecret with a secret supplied by the caller, under the

@@ -272,6 +272,9 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 		return nil, err
 	}
 	if was != nil {
+		if err := guardDeclaredMove(*was, want.URL, w); err != nil {
+			return nil, err
+		}
 		want.Credentials = was.Credentials
 	}
 	w.Credentials.Destination, err = ed.destinations.Resolve(ctx, want, w.Credentials.Destination)
@@ -289,6 +292,27 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 		return was, err
 	}
 	return ed.redeclare(ctx, was, want, w, by)
+}
+
+// guardDeclaredMove refuses a declaration that takes a stored secret to another server.
+func guardDeclaredMove(was surehook.Endpoint, url string, w Webhook) error {
+	p := credentialsPatch(w.Credentials)
+	p.URL, p.Headers = &url, &w.Headers
+	if w.Secret != "" {
+		p.MayFollow = []string{"secret"}
+	}
+	return p.guardCredentials(&was)
+}
+
+// credentialsPatch returns the patch that gives an endpoint exactly the credentials c.
+func credentialsPatch(c surehook.Credentials) Patch {
+	return Patch{
+		OAuth2:             cmp.Or(c.OAuth2, &surehook.OAuth2{}),
+		BasicAuth:          cmp.Or(c.BasicAuth, &surehook.BasicAuth{}),
+		TLS:                cmp.Or(c.TLS, &surehook.ClientTLS{}),
+		SecondarySignature: cmp.Or(c.SecondarySignature, &surehook.SecondarySignature{}),
+		Destination:        cmp.Or(c.Destination, &surehook.Destination{}),
+	}
 }
 
 // redeclare makes a stored endpoint match the validated one that was built from w.
@@ -371,13 +395,10 @@ func (ed *editor) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	case want.Urgency != ep.Urgency:
 		return Patch{}, surehook.Invalid("urgency", fixed)
 	}
-	p := Patch{
-		Limits:             &want.Limits,
-		OAuth2:             cmp.Or(w.Credentials.OAuth2, &surehook.OAuth2{}),
-		BasicAuth:          cmp.Or(w.Credentials.BasicAuth, &surehook.BasicAuth{}),
-		TLS:                cmp.Or(w.Credentials.TLS, &surehook.ClientTLS{}),
-		SecondarySignature: cmp.Or(w.Credentials.SecondarySignature, &surehook.SecondarySignature{}),
-		Destination:        cmp.Or(w.Credentials.Destination, &surehook.Destination{}),
+	p := credentialsPatch(w.Credentials)
+	p.Limits = &want.Limits
+	if w.Secret != "" {
+		p.MayFollow = []string{"secret"}
 	}
 	endpointsettings.Copy(&p, want, "url", "enabled", "uid")
 	if w.URL != "" {

@@ -141,6 +141,7 @@ func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, row enginepart
 	}
 	wasUntested := endpointstate.Of(ep).Has(endpointstate.Untested)
 	p.KeepHold = true
+	p.MayFollow = endpointsettings.Names() // the plan names them, and the caller decides
 	if ep.Enabled && p.Enabled != nil && *p.Enabled {
 		p.Enabled = nil
 	}

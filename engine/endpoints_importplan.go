@@ -9,7 +9,6 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // describe names the settings that a validated update changes, keeps and sends to another host.
@@ -58,29 +57,29 @@ func (im *importer) kept(ep *surehook.Endpoint, empty []string) []string {
 }
 
 // movedCredentials names the stored credentials that a patch takes to another origin without
-// giving them again. Headers and transforms count, because they often hold a token.
+// giving them again. A file can hold the transforms and the secondary signature, so they count too.
 func movedCredentials(was, is *surehook.Endpoint, p *Patch, secret string) (names []string) {
 	if was.URL == is.URL || credential.SameOrigin(was.URL, is.URL) {
 		return nil
 	}
-	stored := was.Credentials
-	for _, c := range []struct {
-		name         string
-		used, reused bool
-	}{
-		{"headers", len(is.Headers) > 0, p.Headers == nil},
-		{"secret", new(profiles.Of(is)).SendsSecret(), secret == ""},
-		{"transform", is.Transform != "", p.Transform == nil},
-		{"request_transform", is.RequestTransform != "", p.RequestTransform == nil},
-		{"oauth2", is.Credentials.OAuth2 != nil, keepsClientSecret(stored.OAuth2, p.OAuth2)},
-		{"basic_auth", is.Credentials.BasicAuth != nil, keepsPassword(stored.BasicAuth, p.BasicAuth)},
-		{"tls", is.Credentials.TLS != nil, keepsPrivateKey(stored.TLS, p.TLS)},
-		{"secondary_signature", is.Credentials.SecondarySignature != nil, p.SecondarySignature == nil || p.SecondarySignature.Secret == ""},
-		{"destination", is.Credentials.Destination != nil, p.keepsAccessKey(stored.Destination)},
-	} {
-		if c.used && c.reused {
-			names = append(names, c.name)
+	moved := *was
+	moved.Profile, moved.ProfileDefinition = is.Profile, is.ProfileDefinition
+	if is.Credentials.BasicAuth == nil {
+		moved.Credentials.BasicAuth = nil // it was part of the old URL
+	}
+	for _, c := range p.keptCredentials(&moved) {
+		if c.setting != "secret" || secret == "" {
+			names = append(names, c.setting)
 		}
+	}
+	if is.Transform != "" && p.Transform == nil {
+		names = append(names, "transform")
+	}
+	if is.RequestTransform != "" && p.RequestTransform == nil {
+		names = append(names, "request_transform")
+	}
+	if is.Credentials.SecondarySignature != nil && (p.SecondarySignature == nil || p.SecondarySignature.Secret == "") {
+		names = append(names, "secondary_signature")
 	}
 	return names
 }

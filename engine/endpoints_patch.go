@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
@@ -32,16 +34,19 @@ func set[T any](to *T, from *T) {
 
 // limits returns the stored limits with the patch applied.
 func (p *Patch) limits(stored surehook.Limits) surehook.Limits {
-	l := stored
-	if p.Limits != nil {
-		l = keepLegacyCap(stored, *p.Limits)
+	l, next := stored, p.Limits
+	if p.MergeLimits != nil {
+		next = new(p.MergeLimits(stored))
+	}
+	if next != nil {
+		l = keepLegacyCap(stored, *next)
 		l.Paused = stored.Paused
 	}
 	set(&l.Paused, p.Paused)
 	if p.Concurrency != nil {
 		l.Concurrency, l.LegacyConcurrency = *p.Concurrency, false
 	}
-	if p.Limits == nil && l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
+	if next == nil && l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
 		l.InitialConcurrency = min(l.InitialConcurrency, l.Concurrency)
 	}
 	return l
@@ -99,7 +104,8 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 	switch {
 	case p.Enabled == nil:
 	case !*p.Enabled:
-		if ep.Enabled || p.URL == nil && endpointstate.Of(ep).Queues { // also ends the hold of an earlier URL change
+		echoesHold := p.KeepHold && p.URL != nil && !was.Enabled
+		if ep.Enabled || endpointstate.Of(ep).Queues && !echoesHold { // also ends the hold of a URL change
 			ep.Enabled, ep.DisabledReason = false, surehook.ReasonManual
 		}
 	case endpointstate.Of(ep).Ended: // a patch never reaches a sentinel's endpoint
@@ -117,8 +123,12 @@ func (p *Patch) enable(was, ep *surehook.Endpoint) error {
 }
 
 // keepsDisabled reports whether a disabled endpoint keeps its reason although its receiver moves.
+// Otherwise a passing test enables it, which must not undo a person's decision.
 func (p *Patch) keepsDisabled(ep *surehook.Endpoint) bool {
-	if !p.KeepHold || p.Enabled == nil || *p.Enabled {
+	if p.Enabled != nil && *p.Enabled {
+		return false
+	}
+	if ep.DisabledReason != surehook.ReasonManual && (p.Enabled == nil || !p.KeepHold) {
 		return false
 	}
 	moved := endpointstate.Decide(endpointstate.Facts{DisabledReason: surehook.ReasonURLChanged, Profile: ep.Profile})
@@ -134,47 +144,79 @@ func sendsToBus(ep *surehook.Endpoint) bool {
 // guardCredentials keeps an update from using stored secrets for another server. It runs
 // before the patch is applied.
 func (p *Patch) guardCredentials(ep *surehook.Endpoint) error {
-	moves := p.URL != nil && !credential.SameOrigin(ep.URL, *p.URL)
-	stored := ep.Credentials
-	if moves {
-		if err := p.guardPassword(ep); err != nil {
+	if p.URL != nil && !credential.SameOrigin(ep.URL, *p.URL) {
+		if err := p.guardMove(ep); err != nil {
 			return err
 		}
 	}
+	stored := ep.Credentials
 	switch {
 	case !p.RequireSecrets:
-		return nil
 	case !endpoint.SameReceiver(ep, p.receiver(ep)) && p.keepsAccessKey(stored.Destination):
 		return surehook.Invalid(credential.SecretAccessKey, "must be given again when the URL or the event bus changes")
-	case moves && new(profiles.Of(ep)).SendsSecret():
-		return surehook.Invalid("url", "must keep its scheme, host and port, because requests carry the endpoint's secret; create a new endpoint instead")
-	case moves && keepsPrivateKey(stored.TLS, p.TLS):
-		return surehook.Invalid(credential.PrivateKey, whenURLMoves)
-	case !keepsClientSecret(stored.OAuth2, p.OAuth2):
-		return nil
-	case moves:
-		return surehook.Invalid(credential.ClientSecret, whenURLMoves)
-	case p.OAuth2 != nil && !sameGrant(stored.OAuth2, p.OAuth2):
+	case p.OAuth2 != nil && keepsClientSecret(stored.OAuth2, p.OAuth2) && !sameGrant(stored.OAuth2, p.OAuth2):
 		return surehook.Invalid(credential.ClientSecret, "must be given again when the scopes, audience or resource change")
 	}
 	return nil
 }
 
-// guardPassword applies to a new origin. In the Svix API a password is part of the URL,
+// guardMove applies to a new origin. In the Svix API a password is part of the URL,
 // and changing the profile first does not unbind it.
-func (p *Patch) guardPassword(ep *surehook.Endpoint) error {
-	boundToURL := endpoint.IsSvix(ep) || svixid.Valid(svixid.Endpoint, ep.ID)
-	switch {
-	case !keepsPassword(ep.Credentials.BasicAuth, p.BasicAuth):
-	case boundToURL && p.BasicAuth == nil:
+func (p *Patch) guardMove(ep *surehook.Endpoint) error {
+	passwordInURL := endpoint.IsSvix(ep) || svixid.Valid(svixid.Endpoint, ep.ID)
+	if passwordInURL && p.BasicAuth == nil {
 		ep.Credentials.BasicAuth = nil
-	case boundToURL, p.RequireSecrets:
-		return surehook.Invalid(credential.Password, whenURLMoves)
 	}
-	return nil
+	var errs accept.FieldErrors
+	for _, c := range p.keptCredentials(ep) {
+		switch {
+		case slices.Contains(p.MayFollow, c.setting) && (c.setting != "basic_auth" || !passwordInURL):
+		case c.setting == "secret":
+			errs.Refuse("url", "must keep its scheme, host and port, because requests carry the endpoint's secret; create a new endpoint instead")
+		default:
+			errs.Refuse(c.path, "must be given again when the URL's scheme, host or port changes; if the new server needs none, clear "+c.setting)
+		}
+	}
+	return errs.Err()
 }
 
-const whenURLMoves = "must be given again when the URL's scheme, host or port changes"
+// keptCredential is a stored secret that requests present to the receiver.
+type keptCredential struct{ setting, path string }
+
+// keptCredentials returns the secrets of ep that a patch neither gives again nor removes.
+// Headers count, because they often hold a token.
+func (p *Patch) keptCredentials(ep *surehook.Endpoint) (kept []keptCredential) {
+	stored := ep.Credentials
+	for _, c := range []struct {
+		keptCredential
+		kept bool
+	}{
+		{keptCredential{"headers", "headers"}, p.keepsHeaders(ep.Headers)},
+		{keptCredential{"secret", "secret"}, new(profiles.Of(ep)).SendsSecret()},
+		{keptCredential{"oauth2", credential.ClientSecret}, keepsClientSecret(stored.OAuth2, p.OAuth2)},
+		{keptCredential{"basic_auth", credential.Password}, keepsPassword(stored.BasicAuth, p.BasicAuth)},
+		{keptCredential{"tls", credential.PrivateKey}, keepsPrivateKey(stored.TLS, p.TLS)},
+		{keptCredential{"destination", credential.SecretAccessKey}, p.keepsAccessKey(stored.Destination)},
+	} {
+		if c.kept {
+			kept = append(kept, c.keptCredential)
+		}
+	}
+	return kept
+}
+
+func (p *Patch) keepsHeaders(stored map[string]string) bool {
+	if p.Headers != nil {
+		return false
+	}
+	kept := maps.Clone(stored)
+	if p.MergeHeaders != nil {
+		for given := range *p.MergeHeaders {
+			maps.DeleteFunc(kept, func(name, _ string) bool { return strings.EqualFold(name, given) })
+		}
+	}
+	return len(kept) > 0
+}
 
 // reuses reports whether a secret in a patch stands for the stored one.
 func reuses(stored, given string) bool { return given == "" || given == stored }

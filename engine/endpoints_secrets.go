@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
 // rotator reads and replaces the signing secrets of stored endpoints. Its exported methods
@@ -30,11 +31,19 @@ func (rt *rotator) RotateSecretTo(ctx context.Context, id, secret string, overla
 	if ep.Sentinel != nil {
 		return nil, "", errOfSentinel
 	}
-	ep, shown, err := rt.rotate(ctx, id, secret, overlap, by)
+	ep, shown, err := rt.rotate(ctx, id, secret, overlapOf(ep, overlap), by)
 	if errors.Is(err, endpoint.ErrHasSecret) {
 		return nil, "", surehook.Invalid("secret", "is already the endpoint's current secret")
 	}
 	return ep, shown, err
+}
+
+// overlapOf resolves DefaultOverlap.
+func overlapOf(ep *surehook.Endpoint, overlap time.Duration) time.Duration {
+	if overlap == DefaultOverlap {
+		return profiles.Of(ep).OverlapDefault
+	}
+	return overlap
 }
 
 func (rt *rotator) rotate(ctx context.Context, id, given string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {

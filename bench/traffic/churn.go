@@ -276,7 +276,7 @@ func (c *churn) change(ctx, publishing context.Context, s *subscription) {
 	sleep(publishing, rand.N(changeGap))
 	switch rand.IntN(4) {
 	case 0:
-		c.update(ctx, s.id, client.WebhookPatch{URL: new(c.randomURL(s)), Enabled: new(true)})
+		c.update(ctx, s.id, client.WebhookPatch{URL: new(c.randomURL(s)), Enabled: new(true), Headers: &map[string]string{}}) // headers do not follow to another origin
 	case 1:
 		c.update(ctx, s.id, client.WebhookPatch{Headers: &map[string]string{"X-Revision": strconv.Itoa(rand.Int())}})
 	case 2:

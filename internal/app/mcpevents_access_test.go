@@ -89,7 +89,9 @@ type accessLoss struct {
 var accessLosses = map[string]accessLoss{
 	"revoked":    {-32024, func(s *mcpSite, _, key string) { s.check(nil, s.RevokeKey(s.t.Context(), key)) }},
 	"offboarded": {-32024, func(s *mcpSite, name, _ string) { s.check(s.OffboardTenant(s.t.Context(), name)) }},
-	"moved":      {-32024, func(s *mcpSite, name, _ string) { s.check(s.PutTenant(s.t.Context(), name, client.TenantInput{})) }},
+	"moved": {-32024, func(s *mcpSite, name, _ string) {
+		s.check(s.UpdateTenant(s.t.Context(), name, client.TenantPatch{PartnerID: new("")}))
+	}},
 	"ended":      {-32024, func(s *mcpSite, name, _ string) { s.check(s.EndMCPSubscriptions(s.t.Context(), name, name)) }},
 	"deleted":    {-32023, func(s *mcpSite, name, _ string) { s.check(nil, s.DeleteEventType(s.t.Context(), name)) }},
 	"restricted": {-32023, func(s *mcpSite, name, _ string) { s.putType(client.EventType{Name: name, Requires: "mail:read"}) }},

@@ -130,7 +130,7 @@ def administration() -> None:
     parsed(put_partner.sync_detailed("resale", client=c, body=m.PartnerInput(name=None)), m.PartnerView)
     tenant = m.TenantInput(name="Acme", events_days=7, quota=m.TenantInputQuotaType0(events_per_day=1000))
     assert parsed(put_tenant.sync_detailed("acme", client=c, body=tenant), m.TenantView).events_days == 7
-    cleared = m.TenantPatch(events_days=None, quota=None)
+    cleared = m.TenantPatch(events_days=0, quota=None)
     assert not parsed(update_tenant.sync_detailed("acme", client=c, body=cleared), m.TenantView).events_days
     key = parsed(create_key.sync_detailed(client=c, body=m.KeyInput(permissions=["read"])), m.KeyCreated)
     assert key.tenant_id is None and isinstance(key.created_at, datetime)
@@ -199,7 +199,7 @@ def deliveries() -> None:
     dead = list_deliveries.sync_detailed(client=c, webhook_id=hook, status=m.ListDeliveriesStatus.DEAD)
     assert parsed(dead, m.ListDeliveryView).items
     parsed(list_event_deliveries.sync_detailed("e", client=c), m.ListDeliveryView)
-    patch = m.WebhookPatch(url=RECEIVER, filter_=None, limits=None)
+    patch = m.WebhookPatch(url=RECEIVER, clear=["filter"], limits=None)
     assert not parsed(update_webhook.sync_detailed(hook, client=c, body=patch), m.WebhookView).filter_
     assert parsed(test_webhook.sync_detailed(hook, client=c), m.TestResult).error is None
     bulk = bulk_replay_dead_letters.sync_detailed(client=c, body=m.BulkReplayInput(webhook_id=hook))

@@ -28,7 +28,7 @@ async function administration(): Promise<void> {
   assert.equal((await ok(c.GET("/readyz"))).status, "ready");
   await ok(c.PUT("/v1/partners/{id}", { ...byId("resale"), body: { name: null } }));
   await ok(c.PUT("/v1/tenants/{id}", { ...byId("acme"), body: { events_days: 7, quota: { events_per_day: 1000 } } }));
-  assert(!(await ok(c.PATCH("/v1/tenants/{id}", { ...byId("acme"), body: { events_days: null, quota: null } }))).events_days);
+  assert(!(await ok(c.PATCH("/v1/tenants/{id}", { ...byId("acme"), body: { events_days: 0, quota: null } }))).events_days);
   const key = await ok(c.POST("/v1/keys", { body: { permissions: ["read"] } }));
   assert.equal(key.tenant_id, null);
   assert.equal((await c.DELETE("/v1/keys/{id}", byId(key.id))).response.status, 204);
@@ -87,7 +87,7 @@ async function deliveries(): Promise<void> {
   assert.equal(detail.http_response?.status, 500);
   const delivery = await ok(c.GET("/v1/webhooks/{id}/deliveries/{event_id}", { params: { path: { id, event_id: "e" } } }));
   assert.equal(delivery.next_attempt_at, null);
-  assert(!(await ok(c.PATCH("/v1/webhooks/{id}", { ...byId(id), body: { url: receiver, filter: null, limits: null } }))).filter);
+  assert(!(await ok(c.PATCH("/v1/webhooks/{id}", { ...byId(id), body: { url: receiver, clear: ["filter"], limits: null } }))).filter);
   assert.equal((await ok(c.POST("/v1/webhooks/{id}/test", byId(id)))).error, null);
   assert.equal((await ok(c.POST("/v1/dead-letters/replay", { body: { ids: [letter.id] } }))).queued, 1);
   await ok(c.POST("/v1/webhooks/{id}/replay", { ...byId(id), body: { since } }));

@@ -142,7 +142,7 @@ func auditDetails(was, is *surehook.Endpoint) string {
 		Paused  *bool    `json:"paused,omitempty"`
 
 		URLApplied bool `json:"url_applied,omitempty"` // the new URL needed no test
-	}{Changed: Changed(was, is), URLApplied: was.URL != is.URL && MovesWithoutTest(was, is)}
+	}{Changed: Changed(was, is), URLApplied: was.URL != is.URL && (MovesWithoutTest(was, is) || is.DisabledReason == surehook.ReasonManual)}
 	if was.Enabled != is.Enabled {
 		out.Enabled = &is.Enabled
 		out.Reason = is.DisabledReason

@@ -14,13 +14,12 @@ import (
 )
 
 type secretRequest struct {
-	Secret       string
-	OverlapHours float64                 `json:"overlap_hours"`
-	Secondary    struct{ Secret string } `json:"secondary_signature"`
+	Secret    string
+	Secondary struct{ Secret string } `json:"secondary_signature"`
 }
 
-// sentToOlderServer runs a command against a server without max_overlap_hours, and returns what it posts.
-func sentToOlderServer(t *testing.T, profile, stdin, command string) secretRequest {
+// sentBy runs a command, and returns what it posts.
+func sentBy(t *testing.T, stdin, command string) secretRequest {
 	t.Helper()
 	posted := make(chan secretRequest, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -29,7 +28,7 @@ func sentToOlderServer(t *testing.T, profile, stdin, command string) secretReque
 			posted <- body
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, `{"id":"whk_1","profile":"`+profile+`"}`) // the command fails without it
+		_, _ = io.WriteString(w, `{"id":"whk_1","profile":"purple-wolf"}`) // the command fails without it
 	}))
 	defer server.Close()
 	var out bytes.Buffer
@@ -53,18 +52,10 @@ func TestATextSecretReachesTheServerUnchanged(t *testing.T) {
 			"webhooks create https://example.com --secondary-signature github --secondary-secret-file -",
 			"webhooks rotate-secret whk_1 --secret-file -",
 		} {
-			sent := sentToOlderServer(t, "purple-wolf", file, command)
+			sent := sentBy(t, file, command)
 			if got := sent.Secret + sent.Secondary.Secret; got != want {
 				t.Errorf("%s sends %q, want %q", command, got, want)
 			}
-		}
-	}
-}
-
-func TestTheDefaultOverlapSuitsAnOlderServer(t *testing.T) {
-	for profile, want := range map[string]float64{"standard": 24, "purple-wolf": 0, "unknown": 24} {
-		if got := sentToOlderServer(t, profile, "", "webhooks rotate-secret whk_1").OverlapHours; got != want {
-			t.Errorf("%s: %g hours, want %g", profile, got, want)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package endpoints
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
@@ -84,22 +83,6 @@ func (a *authFlags) read(files *kit.FlagFiles, in *client.WebhookInput) error {
 		in.SecondarySignature = &a.secondary
 	}
 	return files.Err
-}
-
-// checkTLSReplacement keeps a certificate renewal from removing the CA, and the reverse.
-// It keeps the version limit unless next has one.
-func checkTLSReplacement(ctx context.Context, api *client.Client, id string, next *client.TLS) error {
-	w, err := api.Webhook(ctx, id)
-	switch {
-	case err != nil || w.TLS == nil:
-		return err
-	case w.TLS.HasCA && next.CA == "":
-		return kit.Usage("this would remove the endpoint's CA: pass --tls-ca-file again, or add --clear tls")
-	case w.TLS.ExpiresAt != nil && next.Certificate == "":
-		return kit.Usage("this would remove the client certificate: pass --tls-cert-file and --tls-key-file again, or add --clear tls")
-	}
-	next.MaxVersion = cmp.Or(next.MaxVersion, w.TLS.MaxVersion)
-	return nil
 }
 
 // authFields returns the labels and values that describe an endpoint's credentials.

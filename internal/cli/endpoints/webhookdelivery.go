@@ -2,7 +2,6 @@ package endpoints
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -50,23 +49,6 @@ func (d *deliveryFlags) read(f *pflag.FlagSet, in *client.WebhookInput) error {
 	in.Batch = &client.Batch{MaxEvents: d.maxEvents}
 	if f.Changed("batch-max-wait") {
 		in.Batch.MaxWaitMS = new(int(d.maxWait.Milliseconds()))
-	}
-	return nil
-}
-
-// keepBatchSettings fills the omitted fields of next from the endpoint, because the API
-// replaces the whole setting.
-func keepBatchSettings(ctx context.Context, api *client.Client, id string, next *client.Batch) error {
-	if next == nil {
-		return nil
-	}
-	w, err := api.Webhook(ctx, id)
-	if err != nil {
-		return err
-	}
-	if w.Batch != nil {
-		next.MaxEvents = cmp.Or(next.MaxEvents, w.Batch.MaxEvents)
-		next.MaxWaitMS = cmp.Or(next.MaxWaitMS, w.Batch.MaxWaitMS)
 	}
 	return nil
 }

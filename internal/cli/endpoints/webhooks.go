@@ -278,11 +278,12 @@ func hookUpdateCmd(c *kit.CLI) *cobra.Command {
 		Use:   "update ID",
 		Short: "Update an endpoint",
 		Long: `Update an endpoint. Omitted flags keep their current values. To restore a default, set
-the limit to 0 or use --waits default. --clear removes a setting. The --oauth2, --basic-auth,
---tls and --secondary flags each replace their whole setting.
+the limit to 0 or use --waits default. --clear removes a setting. With the --oauth2, --tls
+or --secondary flags, it replaces that whole setting.
 
 After a URL change, deliveries are held until a test passes; add --enable to switch
-without a test. The pylota profile requires the test and skips new events meanwhile.`,
+without a test. The pylota profile requires the test and skips new events meanwhile.
+A new scheme, host or port needs the headers and credentials again, or their removal.`,
 		Example: "  surehook endpoints update whk_… --type order.paid,order.created\n  surehook endpoints update whk_… --enable",
 		Args:    kit.Exactly("ID"),
 	}
@@ -307,12 +308,13 @@ without a test. The pylota profile requires the test and skips new events meanwh
 		if err := h.receiver.patch(ctx, api, args[0], c.FilesOf(f), &p); err != nil {
 			return err
 		}
-		if given(f, limitFlags) { // the API takes them together
+		if given(f, limitFlags) { // client.Limits cannot tell 0 from an omitted limit, so it replaces all of them
 			stored, err := storedLimits(f, func() (client.Webhook, error) { return api.Webhook(ctx, args[0]) })
 			if err != nil {
 				return err
 			}
 			p.Limits = h.limitsOf(f, stored.Limits)
+			p.Clear = append(p.Clear, "limits")
 		}
 		if enable || disable {
 			p.Enabled = &enable
@@ -393,7 +395,7 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 				return c.Did(args[0], "now signs only with its current secret")
 			}
 			if !flags.Changed("overlap") {
-				overlap = defaultOverlap(ctx, api, args[0])
+				overlap = client.DefaultOverlap
 			}
 			r, err := rotateSecret(ctx, api, args[0], overlap, c.FilesOf(flags))
 			if err != nil {
@@ -415,7 +417,7 @@ old secret immediately. So does rotating again: at most two secrets are active.`
 	}
 	flags = cc.Flags()
 	flags.String("secret-file", "", "file with the new secret, instead of generating one; - for standard input")
-	flags.DurationVar(&overlap, "overlap", usualOverlap, "how long to keep signing with the old secret too, 0 to 168h; the profile may lower the default")
+	flags.DurationVar(&overlap, "overlap", 0, "how long to keep signing with the old secret too, 0 to 168h (default: 24h, or the profile's maximum if that is lower)")
 	flags.BoolVar(&revoke, "end-overlap", false, "expire the old secret now, without rotating")
 	cc.MarkFlagsMutuallyExclusive("overlap", "end-overlap")
 	cc.MarkFlagsMutuallyExclusive("secret-file", "end-overlap")

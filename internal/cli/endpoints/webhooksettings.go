@@ -35,6 +35,9 @@ var settingFlags = map[string][]string{
 	"destination": {"destination", "aws-region", "aws-access-key-id", "aws-secret-file", "aws-role-arn", "aws-server-identity", "event-bus", "event-source"},
 }
 
+// replaceable lists the settings whose flags, beside --clear, keep no stored member.
+var replaceable = []string{"oauth2", "tls", "secondary_signature"}
+
 func clearableSettings() string { return strings.Join(slices.Sorted(maps.Keys(settingFlags)), ", ") }
 
 // receiverFlags are an endpoint's expressions, credentials, delivery options, success statuses and metadata.
@@ -94,21 +97,15 @@ func (r *receiverFlags) patch(ctx context.Context, api *client.Client, id string
 	if err := copyGivenSettings(p, in); err != nil {
 		return err
 	}
-	if err := keepBatchSettings(ctx, api, id, p.Batch); err != nil {
-		return err
-	}
 	p.Destination, err = r.destination.patch(ctx, api, id, files)
 	if err != nil {
 		return err
 	}
-	if p.Clear, err = r.clearedFields(files.Flags); err != nil || p.TLS == nil {
-		return err
+	p.Clear, err = r.clearedFields(files.Flags)
+	if p.Destination != nil { // it is complete, and an empty flag removes a member
+		p.Clear = append(p.Clear, "destination")
 	}
-	if !slices.Contains(p.Clear, "tls") {
-		return checkTLSReplacement(ctx, api, id, p.TLS)
-	}
-	p.Clear = slices.DeleteFunc(p.Clear, func(field string) bool { return field == "tls" })
-	return nil
+	return err
 }
 
 // copyGivenSettings relies on both types having the same JSON fields, and omitting empty ones.
@@ -127,7 +124,7 @@ func (r *receiverFlags) clearedFields(f *pflag.FlagSet) (fields []string, err er
 		if !ok {
 			return nil, kit.Usage("--clear must list some of %s", clearableSettings())
 		}
-		if i := slices.IndexFunc(flags, f.Changed); i >= 0 && field != "tls" {
+		if i := slices.IndexFunc(flags, f.Changed); i >= 0 && !slices.Contains(replaceable, field) {
 			return nil, kit.Usage("use --%s or --clear %s, not both", flags[i], name)
 		}
 		fields = append(fields, field)

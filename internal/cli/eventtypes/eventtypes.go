@@ -76,8 +76,8 @@ func typePutCmd(c *kit.CLI, show func(client.EventType) error) *cobra.Command {
 		Use:   "put NAME",
 		Short: "Create or update an event type",
 		Long: `Create or update an event type. Omitted flags keep their current values. An empty
---schema or --example clears that field. With --validate, events whose data does not
-match the schema are rejected.`,
+--schema, --example or --requires clears that field. With --validate, events whose data does
+not match the schema are rejected.`,
 		Example: "  surehook event-types put order.paid --description 'An order was paid' --schema @order.json --validate",
 		Args:    kit.Exactly("NAME"),
 	}
@@ -89,21 +89,18 @@ match the schema are rejected.`,
 	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
 	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
 	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
-		stored, err := kit.Stored(f, []string{"description", "example", "schema", "validate", "requires"}, func() (client.EventType, error) { return api.EventType(ctx, args[0]) })
-		if err != nil {
-			return err
-		}
+		var err error
 		t.Name = args[0]
-		kit.Keep(f, "description", &t.Description, stored.Description)
-		kit.Keep(f, "validate", &t.Validate, stored.Validate)
-		kit.Keep(f, "requires", &t.Requires, stored.Requires)
+		for flag, empty := range map[string]bool{"description": t.Description == "", "example": example == "", "schema": schema == "", "validate": !t.Validate, "requires": t.Requires == ""} {
+			if empty && f.Changed(flag) {
+				t.Clear = append(t.Clear, flag)
+			}
+		}
 		for _, x := range []struct {
 			flag, from string
 			to         *json.RawMessage
-			stored     json.RawMessage
 			read       func(c *kit.CLI, flag, value string) ([]byte, error)
-		}{{"example", example, &t.Example, stored.Example, (*kit.CLI).Input}, {"schema", schema, &t.Schema, stored.Schema, schemaInput}} {
-			kit.Keep(f, x.flag, x.to, x.stored)
+		}{{"example", example, &t.Example, (*kit.CLI).Input}, {"schema", schema, &t.Schema, schemaInput}} {
 			if x.from == "" {
 				continue
 			}

@@ -70,10 +70,10 @@ func TestImportChangesOnlyTheGivenSettings(t *testing.T) {
 		f := clitest.NewImportFixture(t, dsn)
 		f.Run(`uid;tenant_id;url;event_types;enabled;paused;description;headers;limits;ordering
 on;acme;https://example.com/1;a.b;t;t;kept;{"A":"1"};{"attempts":3};sequence
-off;acme;https://example.com/2;;f;;;;;
-off;globex;https://example.com/3;;f;;;;;`, "", 0, "3 created", "3 rows have no secret: lines 2-4")
+off;acme;https://example.com/2;*;f;;;;;
+off;globex;https://example.com/3;*;f;;;;;`, "", 0, "3 created", "3 rows have no secret: lines 2-4")
 		before := f.Endpoint("acme", "on")
-		f.Run("uid,tenant_id,url,description\non,acme,https://example.org/1,\noff,acme,https://example.org/2,", "--update", 0, "2 updated")
+		f.Run("uid,tenant_id,url,description\non,acme,https://example.org/1,\noff,acme,https://example.org/2,", "--update --allow-moved-credentials", 0, "2 updated")
 		on := f.Endpoint("acme", "on")
 		if on.URL != "https://example.org/1" || !on.Enabled || on.Managed || on.Secrets != before.Secrets || on.Version != 2 {
 			t.Errorf("after a new URL: %+v", on)

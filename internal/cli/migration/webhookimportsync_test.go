@@ -76,7 +76,7 @@ func TestImportKeepsOrResetsEmptyCells(t *testing.T) {
 			f.Run(moved, "--update", 1, notice)
 			f.Run(onlyURL, "--sync", 1, notice)
 			f.Run(onlyURL, "--sync --dry-run --allow-moved-credentials", 0, notice)
-			f.Run(onlyURL, "--update --dry-run", 0, notice)
+			f.Run(onlyURL, "--update --dry-run", 1, notice)
 			f.Run(moved, "--sync --dry-run", 0, "would change url, "+column)
 			f.Run(moved+value, "--sync --dry-run", 0, "would change url\n")
 		}
@@ -101,8 +101,9 @@ func TestImportReportsDoubtfulEventTypes(t *testing.T) {
 	f.Command("event-types put order.paid", 0)
 	const header = "uid,tenant_id,url,event_types\n"
 	const row = ",acme,https://example.com/,"
+	f.Run(header+"4"+row, "", 1, "line 2: refused: event_types: must not be empty")
 	for _, flags := range []string{"--dry-run", "", "--json"} {
-		f.Run(header+"1"+row+"ORDER_PAID\n2"+row+"all\n3"+row+"all\n4"+row, flags, 0,
+		f.Run(header+"1"+row+"ORDER_PAID\n2"+row+"all\n3"+row+"all\n4"+row, flags+" --empty-event-types all", 0,
 			"line 2: warning: The catalog has no event type that matches ORDER_PAID", "lines 3-4: warning", "gets every event (*): line 5")
 	}
 	f.Run(header+"1"+row, "--update", 0, "kept the stored event_types")

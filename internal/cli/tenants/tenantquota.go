@@ -1,8 +1,7 @@
 package tenants
 
 import (
-	"context"
-	"slices"
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -39,32 +38,25 @@ func addQuotaFlags(put *cobra.Command) {
 	}
 }
 
-// changedQuota applies the quota flags to a tenant's stored quota. It returns nil if none is set.
-func changedQuota(ctx context.Context, api *client.Client, tenant string, f *pflag.FlagSet) (*client.Quota, error) {
-	names := make([]string, len(quotaFlags))
-	for i, flag := range quotaFlags {
-		names[i] = flag.name
-	}
-	if !slices.ContainsFunc(names, f.Changed) {
-		return nil, nil
-	}
-	current, err := kit.Stored(f, names, func() (client.Tenant, error) { return api.Tenant(ctx, tenant) })
-	if err != nil {
-		return nil, err
-	}
-	quota := current.Quota
-	if quota == nil {
-		quota = &client.Quota{}
-	}
+// patchQuota adds the quota flags that are set to p. With reset, all limits return to their defaults.
+func patchQuota(p *client.TenantPatch, f *pflag.FlagSet, reset bool) error {
 	for _, flag := range quotaFlags {
-		if !f.Changed(flag.name) {
-			continue
+		var limit *int64
+		if f.Changed(flag.name) {
+			var err error
+			if limit, err = flag.read(f); err != nil {
+				return err
+			}
 		}
-		if *flag.limit(quota), err = flag.read(f); err != nil {
-			return nil, err
+		switch {
+		case limit != nil:
+			p.Quota = cmp.Or(p.Quota, &client.Quota{})
+			*flag.limit(p.Quota) = limit
+		case reset || f.Changed(flag.name):
+			p.DefaultQuota = append(p.DefaultQuota, strings.ReplaceAll(flag.name, "-", "_"))
 		}
 	}
-	return quota, nil
+	return nil
 }
 
 // read returns the flag's limit, or nil for the server's default.

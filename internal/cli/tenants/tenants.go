@@ -141,11 +141,6 @@ While a tenant is suspended, its keys, tokens and portal sessions are refused, a
 		if err != nil {
 			return err
 		}
-		if p.Quota == nil {
-			if p.Quota, err = changedQuota(ctx, api, args[0], f); err != nil {
-				return err
-			}
-		}
 		t, err := api.UpdateTenant(ctx, args[0], p)
 		if err != nil {
 			return err
@@ -179,11 +174,9 @@ func (in *tenantFlags) patch(f *pflag.FlagSet) (client.TenantPatch, error) {
 		p.ContactEmails = &in.contacts
 	}
 	switch in.cleared {
-	case "", "metadata":
+	case "", "metadata", "quota":
 	case "contact-email":
 		p.ContactEmails = &[]string{}
-	case "quota":
-		p.Quota = &client.Quota{}
 	default:
 		return p, kit.Usage("--clear must be metadata, contact-email or quota")
 	}
@@ -194,7 +187,8 @@ func (in *tenantFlags) patch(f *pflag.FlagSet) (client.TenantPatch, error) {
 		}
 		p.Metadata = &metadata
 	}
-	return p, nil
+	err := patchQuota(&p, f, in.cleared == "quota")
+	return p, err
 }
 
 // days shows how long events are kept, where the tenant says so.

@@ -121,7 +121,7 @@ func TestE15_AnEmptyFilterIsRefused(t *testing.T) {
 	if a := s.admin("PATCH", "/v1/webhooks/"+hook, `{"description":"x"}`); fmt.Sprint(a.field("event_types"), a.field("subjects"), a.field("identity_ids")) != "[order.*] [a] [i]" {
 		t.Errorf("what is absent changed: %s", a.Raw)
 	}
-	a := s.admin("PATCH", "/v1/webhooks/"+hook, `{"event_types":null,"subjects":null,"identity_ids":null,"headers":null,"limits":null,"description":null}`)
+	a := s.admin("PATCH", "/v1/webhooks/"+hook, `{"clear":["event_types","subjects","identity_ids"],"headers":null,"limits":null,"description":null}`)
 	if a.Status != 200 || fmt.Sprint(a.field("event_types"), a.field("subjects"), a.field("identity_ids")) != "[*] <nil> <nil>" || a.field("description") != "" {
 		t.Errorf("null doesn't clear: %s", a.Raw)
 	}
@@ -251,7 +251,7 @@ func TestG08_WhatCantBeReplayedIsSaid(t *testing.T) {
 	}
 	s.admin("PATCH", h, `{"event_types":["other"]}`)
 	try(400, surehook.InvalidRequest, "ids[0]", "ids[0]", "event_id")
-	s.admin("PATCH", h, `{"event_types":null,"enabled":false}`)
+	s.admin("PATCH", h, `{"event_types":["*"],"enabled":false}`)
 	try(409, surehook.Conflict, "")
 	s.admin("POST", h+"/replay", `{"since":"2020-01-01T00:00:00Z","background":true}`).refused(409, surehook.Conflict, "")
 	s.admin("PATCH", h, `{"enabled":true}`)

@@ -66,7 +66,7 @@ func TestRotationSaysWhenTheOldSecretStopsSigning(t *testing.T) {
 	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`"}`)
-		for body, overlap := range map[string]time.Duration{`{}`: 0, `{"overlap_hours":24}`: 24 * time.Hour} {
+		for body, overlap := range map[string]time.Duration{`{}`: 24 * time.Hour, `{"overlap_hours":0}`: 0, `{"overlap_hours":3}`: 3 * time.Hour} {
 			a := s.admin("POST", hook+"/rotate-secret", body)
 			expires, err := time.Parse(time.RFC3339, fmt.Sprint(a.field("previous_secret_expires_at")))
 			if err != nil || time.Until(expires).Round(time.Hour) != overlap {

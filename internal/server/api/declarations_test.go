@@ -42,7 +42,7 @@ func TestPutKeepsTheLabelsThatItOmits(t *testing.T) {
 	s := open(t)
 	s.admin("PUT", "/v1/event-types/a", `{"description":"d","group":"G","tags":["t"],"deprecated":true}`)
 	a := s.admin("PUT", "/v1/event-types/a", `{"tags":[]}`)
-	if got := gjson.GetBytes(a.Raw, "[description,group,tags,deprecated]").Raw; got != `["G",true]` {
+	if got := gjson.GetBytes(a.Raw, "[description,group,tags,deprecated]").Raw; got != `["d","G",true]` {
 		t.Errorf("%s", a.Raw)
 	}
 }

@@ -21,7 +21,7 @@ func deliveryCode(code surehook.Code, meaning, action string) reference.Code {
 // deliveryCodes explains why an attempt or a delivery failed.
 var deliveryCodes = []reference.Code{
 	deliveryCode(surehook.Timeout, "The receiver did not respond within the endpoint's timeout.",
-		"Respond before doing slow work, or raise `limits.timeout_ms`. PATCH replaces all of `limits`, so send its other fields too."),
+		"Respond before doing slow work, or raise `limits.timeout_ms`."),
 	deliveryCode(surehook.DNS, "The host name did not resolve.",
 		"Check the URL and its DNS records. Give an internal host's full name, because search domains are not used."),
 	deliveryCode(surehook.TLS, "The TLS handshake failed, or the certificate is not trusted.",

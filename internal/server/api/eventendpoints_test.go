@@ -71,7 +71,7 @@ func TestEveryEndpointInScopeHasAResultOrAReason(t *testing.T) {
 		event := s.publish(`{"type":"order.paid","tenant_id":"acme","data":{"total":1}}`)
 		add("created_later", "")
 		for path, patch := range map[string]string{enabled: `{"enabled":true}`, widened: `{"event_types":["*"]}`, renamed: `{"description":"new"}`,
-			swapped: `{"subjects":null,"event_types":["user.*"]}`, unfiltered: `{"filter":null}`, filteredLater: `{"filter":"false","enabled":true}`} {
+			swapped: `{"clear":["subjects"],"event_types":["user.*"]}`, unfiltered: `{"clear":["filter"]}`, filteredLater: `{"filter":"false","enabled":true}`} {
 			if a := s.admin("PATCH", path, patch); a.Status != http.StatusOK {
 				t.Fatalf("%d %s", a.Status, a.Raw)
 			}

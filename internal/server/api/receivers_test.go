@@ -34,7 +34,7 @@ func TestReceiverSettingsAreKeptUntilRemoved(t *testing.T) {
 			if s.admin("GET", hook, "").revealsNoSecret(200).field(name) == nil {
 				t.Errorf("%s was lost", name)
 			}
-			if s.admin("PATCH", hook, `{"`+name+`":null}`).revealsNoSecret(200).field(name) != nil {
+			if s.admin("PATCH", hook, `{"clear":["`+name+`"]}`).revealsNoSecret(200).field(name) != nil {
 				t.Errorf("%s was not removed", name)
 			}
 		}
@@ -86,7 +86,7 @@ func TestReadOnlyKeysDoNotSeeTokensInTransforms(t *testing.T) {
 	if a := s.admin("GET", s.latestAttempt(id), ""); a.field("http_request").(map[string]any)["body"] != `{"routing_key":"hunter2"}` {
 		t.Errorf("%s", a.Raw)
 	}
-	for _, patch := range []string{`{"oauth2":{"token_url":"` + r.URL + `/hunter2","client_id":"c","client_secret":"s"}}`, `{"transform":null}`} {
+	for _, patch := range []string{`{"oauth2":{"token_url":"` + r.URL + `/hunter2","client_id":"c","client_secret":"s"}}`, `{"clear":["transform"]}`} {
 		s.admin("PATCH", hook, patch).succeeded()
 		for _, path := range []string{hook, "/v1/webhooks", hook + "/attempts", hook + "/history", "/v1/events/" + event + "/attempts", s.latestAttempt(id)} {
 			s.do(reader, "GET", path, "").revealsNoSecret(200)
@@ -119,7 +119,7 @@ func TestPreviewEvaluatesExpressionsWithinTheKeysAccess(t *testing.T) {
 			t.Errorf("%s: want %s in %s", body, want, a.Raw)
 		}
 	}
-	for _, widening := range []string{`{"filter":null}`, `{"transform":"event.data"}`, `{"request_transform":"event.data"}`} {
+	for _, widening := range []string{`{"clear":["filter"]}`, `{"transform":"event.data"}`, `{"request_transform":"event.data"}`} {
 		s.do(key, "PATCH", "/v1/webhooks/"+hook, widening).refused(403, surehook.Forbidden, "")
 	}
 	s.admin("PUT", "/v1/event-types/surehook:endpoint.created", `{}`).refused(400, surehook.InvalidRequest, "name")

@@ -51,12 +51,12 @@ func (s *server) webhooks() {
 	route(s, op{method: "GET", path: "/v1/webhooks", spec: operation.ListWebhooks, tag: tag, summary: "List endpoints"}, s.svc.Endpoints.ListWebhooks)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}", spec: operation.GetWebhook, tag: tag, summary: "Get an endpoint"}, s.svc.Endpoints.GetWebhook)
 	route(s, op{method: "PATCH", path: "/v1/webhooks/{id}", spec: operation.UpdateWebhook, tag: tag, summary: "Update an endpoint",
-		about:   "Omitted fields keep their values, but each given field is replaced as a whole. Sending limits with only timeout_ms removes the rate limit, the concurrency cap and the retry schedule.",
+		about:   "Omitted fields keep their values, also inside objects such as `limits`. A list, `headers` and `metadata` are replaced as a whole. To remove a setting, name it in `clear`.",
 		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.Endpoints.UpdateWebhook)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", spec: operation.DeleteWebhook, tag: tag,
 		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.Endpoints.DeleteWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", spec: operation.RotateSecret, tag: tag, summary: "Rotate the signing secret",
-		about:   "Requests are signed with both secrets for overlap_hours. Without overlap_hours, the old secret is revoked immediately and receivers that still use it reject deliveries.",
+		about:   "Requests are signed with both secrets for `overlap_hours`, which gives the receiver time to switch.",
 		example: `{"overlap_hours":24}`}, s.svc.Endpoints.RotateSecret)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}/previous-secret", spec: operation.RevokePreviousSecret, tag: tag,
 		summary: "Revoke the previous signing secret"}, s.svc.Endpoints.RevokePreviousSecret)
@@ -121,16 +121,16 @@ func (s *server) deliveries() {
 
 func (s *server) admin() {
 	const types, tenants, keys = "Event types", "Tenants", "API keys"
-	route(s, op{method: "PUT", path: "/v1/event-types/{name}", spec: operation.PutEventType, tag: types, summary: "Create or replace an event type",
-		about:     "Replaces the catalog entry and clears omitted fields, except those that say otherwise. If `validate` is true, events that do not match the schema are rejected.",
+	route(s, op{method: "PUT", path: "/v1/event-types/{name}", spec: operation.PutEventType, tag: types, summary: "Create or update an event type",
+		about:     "Omitted fields keep their values. If `validate` is true, events that do not match the schema are rejected.",
 		example:   `{"description":"An order was paid.","example":{"order_id":"1042"},"schema":{"type":"object","required":["order_id"]},"validate":true}`,
 		largeBody: true}, s.svc.EventTypes.PutEventType)
 	route(s, op{method: "GET", path: "/v1/event-types", spec: operation.ListEventTypes, tag: types, summary: "List event types"}, s.svc.EventTypes.ListEventTypes)
 	route(s, op{method: "GET", path: "/v1/event-types/{name}", spec: operation.GetEventType, tag: types, summary: "Get an event type"}, s.svc.EventTypes.GetEventType)
 	register(s, op{method: "DELETE", path: "/v1/event-types/{name}", spec: operation.DeleteEventType, tag: types,
 		summary: "Delete an event type", status: http.StatusNoContent}, deleteEventType(s.svc))
-	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or replace a tenant",
-		about:   "Replaces the whole tenant: an omitted name, partner or retention is cleared. Use PATCH to change single fields.",
+	route(s, op{method: "PUT", path: "/v1/tenants/{id}", spec: operation.PutTenant, tag: tenants, summary: "Create or update a tenant",
+		about:   "Omitted fields keep their values.",
 		example: `{"name":"Acme","events_days":14}`}, s.svc.Tenants.PutTenant)
 	route(s, op{method: "PATCH", path: "/v1/tenants/{id}", spec: operation.UpdateTenant, tag: tenants, summary: "Update a tenant",
 		about:   "Changes only the given fields. Tenants can be used before they have an entry, so a missing entry is created.",

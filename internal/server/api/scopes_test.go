@@ -140,14 +140,14 @@ func testRequiredPermission(t *testing.T, dsn string) {
 		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["order.paid","mail.received"]}`},
 		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["mail.*"]}`},
 		{"PATCH", "/v1/webhooks/" + plain, `{"event_types":["mail.*"]}`},
-		{"PATCH", "/v1/webhooks/" + plain, `{"event_types":null}`},
+		{"PATCH", "/v1/webhooks/" + plain, `{"clear":["event_types"]}`},
 		{"POST", "/v1/webhooks/" + all + "/replay", `{"ids":["` + id + `"]}`},
 		{"POST", "/v1/webhooks/" + all + "/replay", `{"since":"2020-01-01T00:00:00Z"}`},
 		{"POST", "/v1/webhooks/" + all + "/replay", `{"since":"2020-01-01T00:00:00Z","background":true}`},
 		{"POST", "/v1/webhooks/" + all + "/deliveries/" + id + "/replay", ""},
 		{"PATCH", "/v1/webhooks/" + off, `{"enabled":true}`},
-		{"PATCH", "/v1/webhooks/" + all, `{"subjects":null}`},
-		{"PATCH", "/v1/webhooks/" + all, `{"identity_ids":null}`},
+		{"PATCH", "/v1/webhooks/" + all, `{"clear":["subjects"]}`},
+		{"PATCH", "/v1/webhooks/" + all, `{"clear":["identity_ids"]}`},
 		{"PATCH", "/v1/webhooks/" + all, `{"envelope":"standard"}`},
 		{"PATCH", "/v1/webhooks/" + all, `{"profile":"pylota"}`},
 		{"PATCH", "/v1/webhooks/" + all, `{"url":"` + r.URL + `/elsewhere"}`}, // it disables
@@ -171,7 +171,7 @@ func testRequiredPermission(t *testing.T, dsn string) {
 		{"POST", "/v1/webhooks/" + all + "/test", ""},
 		{"PATCH", "/v1/webhooks/" + all, `{"enabled":false}`},
 		{"PATCH", "/v1/webhooks/" + plain, `{"enabled":false}`},
-		{"PATCH", "/v1/webhooks/" + plain, `{"enabled":true,"subjects":null,"identity_ids":null,"envelope":"thin"}`},
+		{"PATCH", "/v1/webhooks/" + plain, `{"enabled":true,"clear":["subjects","identity_ids"],"envelope":"thin"}`},
 	} {
 		if a := s.do(lacks, c.method, c.path, c.body); a.Status >= 300 {
 			t.Errorf("what needs it not: %s %s: %d %s", c.method, c.path, a.Status, a.Raw)

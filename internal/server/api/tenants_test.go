@@ -19,7 +19,7 @@ func TestUpdatesKeepOmittedFields(t *testing.T) {
 			{"PATCH", "tenants/t", `{"name":"` + strings.Repeat("n", 201) + `"}`, `invalid_request`, "p"},
 			{"PATCH", "tenants/t", `{"events_days":-1}`, `invalid_request`, "p"},
 			{"PATCH", "tenants/t", `{"partner_id":null}`, `"name":"n","partner_id":null,"events_days":365`, ""},
-			{"PUT", "tenants/t", `{"name":"m","partner_id":""}`, `"name":"m","partner_id":null,"events_days":0`, ""},
+			{"PUT", "tenants/t", `{"name":"m","partner_id":""}`, `"name":"m","partner_id":null,"events_days":365`, ""},
 			{"PUT", "partners/p", `{"name":"P"}`, `"name":"P","status":"active"`, ""},
 			{"PUT", "partners/p", `{"status":"suspended"}`, `"name":"P","status":"suspended"`, ""},
 			{"PUT", "partners/p", `{"name":""}`, `"name":"","status":"suspended"`, ""},

@@ -263,7 +263,7 @@ func TestTheRegionFollowsANewURL(t *testing.T) {
 	page := "/console/endpoints/" + s.destinationHook("sqs", "https://sqs.eu-west-1.amazonaws.com/123456789012/orders", "")
 	b := s.signIn(adminKey)
 	b.sees(b.get(page+"/edit"), 200, `placeholder="From the URL" value=""`)
-	b.sees(b.post(page, "target", "sqs", "url", "https://sqs.us-east-2.amazonaws.com/123456789012/orders"), 200, "<dd>us-east-2</dd>")
+	b.sees(b.post(page, "target", "sqs", "url", "https://sqs.us-east-2.amazonaws.com/123456789012/orders", "access_key_id", "AKIASECOND", "secret_access_key", "second"), 200, "<dd>us-east-2</dd>")
 }
 
 func TestDestinationRoles(t *testing.T) {

@@ -34,6 +34,7 @@ func TestHistory(t *testing.T) {
 		s.until("it is disabled", func() bool { return s.rest("GET", "/v1/webhooks/"+id, "")["enabled"] == false })
 		do("/enable")
 		do("/disable")
+		do("/enable")
 		s.rest("PATCH", "/v1/webhooks/"+id, `{"event_types":["a","b"],"limits":{"attempts":2}}`)
 		r.Use(nil)
 		do("", "url", r.URL+"/other", "other_types", "*")

@@ -39,7 +39,7 @@ func TestRotationWarnsOnlyOfASharedSecret(t *testing.T) {
 		{"a retired secret", `"profile":"svix",`, a, a, []string{`{"overlap_hours":1}`, `{}`}, true},
 		{"another secret", "", a, b, []string{`{}`}, false},
 		{"the new secret", "", a, b, []string{`{"secret":"` + b + `"}`}, false},
-		{"an unchanged secret", "", a, a, []string{`{"secret":"` + a + `"}`}, false},
+		{"an unchanged secret", "", a, a, []string{`{"overlap_hours":0,"secret":"` + a + `"}`}, false},
 	} {
 		id := sharingEndpoint(s, "http://127.0.0.1:9/", c.fields, c.secret, c.secondary)
 		var got map[string]any

@@ -81,7 +81,7 @@ func (d *decoder) cloudEvent(body []byte, ev *surehook.Event) error {
 		}
 		if c.seen[name] {
 			d.Refuse(name, "appears more than once")
-		} else if c.seen[name] = true; string(v) != "null" || name == "data" { // null: as if it weren't there
+		} else if c.seen[name] = true; string(v) != "null" || name == "data" || namesEndpoints(name) { // null: as if it weren't there
 			c.member(name, v)
 		} else if name != "data_base64" {
 			delete(c.seen, name)
@@ -121,7 +121,7 @@ func (c *cloud) addMissing(members map[string][]byte) {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if v := members[name]; !c.seen[name] && string(v) != "null" {
+		if v := members[name]; !c.seen[name] && (string(v) != "null" || namesEndpoints(name)) {
 			c.member(name, v)
 		}
 	}

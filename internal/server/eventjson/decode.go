@@ -266,6 +266,9 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 		return
 	}
 	if string(v) == "null" {
+		if name == "webhook_ids" {
+			d.Refuse(name, "must not be null; name the endpoints, or omit the field to reach every subscribed endpoint")
+		}
 		return // as if it weren't there
 	}
 	switch name {

@@ -59,7 +59,7 @@ func TestTenOldSecretsKeepSigning(t *testing.T) {
 		s.call(204, "POST", rotate, `{"key":null,"gracePeriodSeconds":0}`)
 		keys[10] = s.call(200, "GET", secret, "").Get("key").Str
 		s.signsWith(keys...)
-		s.signsWith(s.call(200, "POST", "/v1/webhooks/"+s.endpointID+"/rotate-secret", `{}`).Get("secret").Str)
+		s.signsWith(s.call(200, "POST", "/v1/webhooks/"+s.endpointID+"/rotate-secret", `{"overlap_hours":0}`).Get("secret").Str)
 	})
 }
 

@@ -264,7 +264,7 @@ func TestOnlyThePlatformSetsAQuotaOrStatus(t *testing.T) {
 			key.call(403, "DELETE", "app/shop", "")
 		}
 		s.has(s.call(200, "GET", path, ""), "quota", quota)
-		s.has(s.call(200, "PATCH", path, `{"quota":{"events_per_day":null,"deliveries_per_day":9}}`), "quota", `{"deliveries_per_day":9}`)
+		s.has(s.call(200, "PATCH", path, `{"quota":{"events_per_day":null,"deliveries_per_day":9}}`), "quota", `{"bytes_per_day":0,"deliveries_per_day":9}`)
 		s.has(s.call(200, "PATCH", path, `{"quota":null}`), "quota", "")
 		s.has(s.call(200, "GET", path, ""), "quota", "")
 	})

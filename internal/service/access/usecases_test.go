@@ -259,7 +259,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f := fixture{url: servicetest.FailingReceiver(t), key: c.Key.ID}
 	must(s.Tenants.PutPartner(ctx, c, tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}))
 	must(s.Profiles.PutProfile(ctx, c, customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}))
-	must(s.Tenants.PutTenant(ctx, c, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{Name: "Acme", PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, c, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{Name: new("Acme"), PartnerID: new("north")}}))
 	must(s.EventTypes.PutEventType(ctx, c, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "order.paid"}}))
 	f.hook = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Limits: &endpoints.Limits{Attempts: 1}}})).ID
 	f.inbox = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", Target: "pull"}})).ID

@@ -15,6 +15,8 @@ type Optional[T any] struct {
 	Set   bool
 	Null  bool
 	Value T
+
+	object string // the JSON of a struct Value, which shows the members that a request names
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -23,6 +25,9 @@ func (o *Optional[T]) UnmarshalJSON(data []byte) error {
 	if string(data) == "null" {
 		o.Null = true
 		return nil
+	}
+	if reflect.TypeFor[T]().Kind() == reflect.Struct {
+		o.object = string(data)
 	}
 	return json.Unmarshal(data, &o.Value)
 }

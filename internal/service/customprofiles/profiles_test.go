@@ -16,7 +16,7 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	ctx := t.Context()
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
-	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{PartnerID: "north"}}))
+	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{PartnerID: new("north")}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
 	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
 	url := servicetest.FailingReceiver(t)

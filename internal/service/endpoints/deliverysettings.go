@@ -51,12 +51,12 @@ func (v *WebhookView) setMethod(e *surehook.Endpoint) {
 // DeliveryPatch changes DeliverySettings. It is a separate type because an update must
 // distinguish an absent field, which keeps the setting, from null, which removes it.
 type DeliveryPatch struct {
-	Filter           apitypes.Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. Replaces the whole setting. Null removes it."`
-	Transform        apitypes.Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). Replaces the whole setting. Null removes it."`
+	Filter           apitypes.Optional[string]            `json:"filter,omitempty" required:"false" doc:"A CEL expression that selects events, such as event.data.total > 100. To remove it, name it in clear."`
+	Transform        apitypes.Optional[string]            `json:"transform,omitempty" required:"false" doc:"A CEL expression whose value becomes the body, such as slack(event). To remove it, name it in clear."`
 	RequestTransform apitypes.Optional[string]            `json:"request_transform,omitempty" required:"false" doc:"A CEL expression that returns any of path (a list of segments), query and headers (maps), which are added to each request. Replaces the whole setting. Null removes it."`
 	SuccessStatuses  apitypes.Optional[[]int]             `json:"success_statuses,omitempty" required:"false" doc:"HTTP statuses that count as success in addition to 2xx. Redirects are not followed. Replaces the whole setting. Null removes it."`
 	Method           apitypes.Optional[string]            `json:"method,omitempty" required:"false" doc:"The HTTP method of requests: POST, PUT, PATCH or DELETE. Null restores POST."`
-	Batch            apitypes.Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Replaces the whole setting. Null removes it."`
+	Batch            apitypes.Optional[Batch]             `json:"batch,omitempty" required:"false" doc:"Sends a JSON array of events in each request. Omitted members are kept. Null removes it."`
 	Metadata         apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. Replaces the whole setting. Null removes it."`
 }
 

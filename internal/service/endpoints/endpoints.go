@@ -127,20 +127,24 @@ func (s *Service) updateWebhook(ctx context.Context, c *access.Principal, op *op
 		return nil, err
 	}
 	b := &in.Body
+	if err := cmp.Or(b.refuseWideningNull(ep), b.applyClear()); err != nil {
+		return nil, err
+	}
 	if err := restrictPatch(c, ep, b); err != nil {
 		return nil, err
 	}
 	if err := s.policy.PermitProfileChange(ctx, c, ep, b.Profile); err != nil {
 		return nil, err
 	}
+	if err := refuseEmptyCredentials(b.OAuth2.Pointer(), b.BasicAuth.Pointer(), b.TLS.Pointer()); err != nil {
+		return nil, err
+	}
+	b.keepOmittedMembers(ep)
 	p := b.domain()
 	if enables := p.Enabled != nil && *p.Enabled && !ep.Enabled; enables || endpointsettings.Redirects(&p) {
 		if err := s.policy.PermitTypes(ctx, c, *cmp.Or(p.EventTypes, &ep.EventTypes)); err != nil {
 			return nil, err
 		}
-	}
-	if err := refuseEmptyCredentials(b.OAuth2.Pointer(), b.BasicAuth.Pointer(), b.TLS.Pointer()); err != nil {
-		return nil, err
 	}
 	if n := b.Limits.Value.Concurrency; n != 0 && b.Concurrency != nil && n != *b.Concurrency {
 		return nil, surehook.Invalid("concurrency", "conflicts with limits.concurrency")

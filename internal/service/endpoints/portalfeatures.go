@@ -68,7 +68,7 @@ func givenValue(field reflect.Value) (value any, given bool) {
 	return field.Elem().Interface(), true
 }
 
-// keepLimits is keepSettings for the limits, which a patch replaces together.
+// keepLimits is keepSettings for the limits.
 func keepLimits(c *access.Principal, b *WebhookPatch) error {
 	if c.Allows(access.FeatureLimits) {
 		return nil

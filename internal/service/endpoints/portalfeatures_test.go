@@ -118,7 +118,7 @@ func TestAnEndpointKeepsDisabledFeatures(t *testing.T) {
 	before := must(s.Store.Endpoint(t.Context(), id.ID))
 	c := s.PortalUser(t, managingLink(allFeatures()...))
 
-	patch := decoded[endpoints.WebhookPatch](`{"paused":true,"filter":null,"transform":null,"basic_auth":null,"destination":null,
+	patch := decoded[endpoints.WebhookPatch](`{"paused":true,"clear":["filter","transform"],"basic_auth":null,"destination":null,
 		"envelope":"thin","method":null,"limits":{},"concurrency":0,"event_types":["order.sent"]}`)
 	patch.URL = new(in.URL + "/new")
 	must(s.Endpoints.UpdateWebhook(t.Context(), c, endpoints.UpdateWebhookRequest{id, patch}))

@@ -93,8 +93,8 @@ type RotateSecretRequest struct {
 	apitypes.ByWebhook
 	apitypes.Idempotency
 	Body struct {
-		OverlapHours float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default, 0, revokes it immediately."`
-		Secret       string  `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
+		OverlapHours *float64 `json:"overlap_hours,omitempty" minimum:"0" maximum:"168" example:"24" doc:"How long the old secret keeps signing. The default is 24, or the endpoint's max_overlap_hours if that is lower. 0 revokes it immediately."`
+		Secret       string   `json:"secret,omitempty" maxLength:"16384" doc:"The new signing secret (whsec_…, or up to 16,384 bytes of any text for purple-wolf and custom profiles). Generated if omitted."`
 	} `nameHint:"RotateInBody"`
 }
 
@@ -114,7 +114,11 @@ func (s *Service) RotateSecret(ctx context.Context, c *access.Principal, in Rota
 		return nil, err
 	}
 	return idempotency.Do(ctx, s.saved, c, "rotateSecret:"+in.ID, in.IdempotencyKey, in.Body, func() (*RotatedSecret, error) {
-		return Rotate(ctx, s.e, c, in.ID, in.Body.Secret, time.Duration(in.Body.OverlapHours*float64(time.Hour)))
+		overlap := engine.DefaultOverlap
+		if hours := in.Body.OverlapHours; hours != nil {
+			overlap = time.Duration(*hours * float64(time.Hour))
+		}
+		return Rotate(ctx, s.e, c, in.ID, in.Body.Secret, overlap)
 	})
 }
 

@@ -35,7 +35,7 @@ func TestUpdatesThatNeedThePermissionsOfTheEventTypes(t *testing.T) {
 	want := []string{"url", "event_types", "subjects", "identity_ids", "profile", "envelope", "filter", "transform", "request_transform", "destination"}
 	var got []string
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[endpoints.WebhookPatch]()) {
-		if !field.Anonymous && endpointsettings.Redirects(new(endpoints.EnginePatch(patchOf(field)))) {
+		if !field.Anonymous && field.Name != "Clear" && endpointsettings.Redirects(new(endpoints.EnginePatch(patchOf(field)))) {
 			got = append(got, jsonName(field))
 		}
 	}

@@ -19,9 +19,9 @@ type Limits struct {
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
 	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second, up to 100,000."`
-	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. If omitted or 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
+	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. With 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
 
-	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. If omitted or 0, a burst starts with the cap if there is one, and otherwise with 32, or with 1 if the profile has a fixed retry schedule."`
+	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. With 0, a burst starts with the cap if there is one, and otherwise with 32, or with 1 if the profile has a fixed retry schedule."`
 }
 
 func (l *Limits) domain() surehook.Limits {
@@ -80,35 +80,40 @@ type WebhookInput struct {
 
 // WebhookPatch changes an endpoint. An absent field keeps its value.
 type WebhookPatch struct {
-	URL         *string                              `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once."`
+	URL         *string                              `json:"url,omitempty" maxLength:"2048" doc:"A new URL disables the endpoint and holds pending and new events until a test passes or enabled is set to true. The pylota profile requires the test and skips new events meanwhile. With the svix profile or a custom one, the URL applies at once. With other profiles than pylota, an endpoint that was disabled by hand stays disabled. A new scheme, host or port needs the headers and credentials again, or their removal."`
 	Description apitypes.Optional[string]            `json:"description,omitempty" required:"false" doc:"A description for people to read, of up to 1,000 characters."`
-	EventTypes  apitypes.Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. Null selects all types."`
-	Subjects    apitypes.Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
-	IdentityIDs apitypes.Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. Null removes it."`
+	EventTypes  apitypes.Optional[[]string]          `json:"event_types,omitempty" required:"false" doc:"The event types to receive. A single asterisk selects all types."`
+	Subjects    apitypes.Optional[[]string]          `json:"subjects,omitempty" required:"false" doc:"Replaces this filter. To remove it, name it in clear."`
+	IdentityIDs apitypes.Optional[[]string]          `json:"identity_ids,omitempty" required:"false" doc:"Replaces this filter. To remove it, name it in clear."`
 	Profile     *string                              `json:"profile,omitempty" doc:"The retry policy and wire format. Only a platform key can choose or leave a custom profile."`
 	Envelope    *string                              `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Headers     apitypes.Optional[map[string]string] `json:"headers,omitempty" required:"false" doc:"Replaces all custom headers. Null removes them."`
-	Limits      apitypes.Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Replaces all of the endpoint's limits: an omitted rate limit, concurrency cap or retry schedule is removed. To change one limit, send the current limits with it. Null restores the profile's defaults."`
+	Limits      apitypes.Optional[Limits]            `json:"limits,omitempty" required:"false" doc:"Changes the given limits, and keeps the others. 0 or an empty list restores a limit's default, and null restores all of them."`
 	Ordering    *string                              `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
 	Enabled     *bool                                `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
 	Paused      *bool                                `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
 	Concurrency *int                                 `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap, including a legacy one."`
 
 	DeliveryPatch
-	OAuth2             apitypes.Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Replaces the whole setting. Null removes it."`
-	BasicAuth          apitypes.Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Replaces the whole setting. Null removes it."`
-	TLS                apitypes.Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Replaces the whole setting. Null removes it."`
-	SecondarySignature apitypes.Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Replaces the whole setting. Null removes it."`
-	Destination        apitypes.Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Replaces the whole setting, but keeps omitted keys. Null removes it. A new type or event bus counts as a new URL."`
+	OAuth2             apitypes.Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Omitted members are kept. Null removes it."`
+	BasicAuth          apitypes.Optional[BasicAuthInput]          `json:"basic_auth,omitempty" required:"false" doc:"Sends a user name and password. Null removes them."`
+	TLS                apitypes.Optional[TLSInput]                `json:"tls,omitempty" required:"false" doc:"A client certificate, trusted CAs, or both. Omitted members are kept. Null removes it."`
+	SecondarySignature apitypes.Optional[SecondarySignatureInput] `json:"secondary_signature,omitempty" required:"false" doc:"Sends an HMAC in addition to the standard signature. Omitted members are kept, unless the format changes. Null removes it."`
+	Destination        apitypes.Optional[DestinationInput]        `json:"destination,omitempty" required:"false" doc:"Delivers to an SQS queue, an S3 bucket or an EventBridge bus. Omitted members are kept, unless the type changes. Null removes it. A new type or event bus counts as a new URL."`
 	UID                apitypes.Optional[string]                  `json:"uid,omitempty" required:"false" maxLength:"256" doc:"Your own name for the endpoint, unique within its scope. Null removes it."`
+
+	Clear []string `json:"clear,omitempty" maxItems:"100" doc:"The settings to remove, such as subjects or filter. If the request also gives one of them, it keeps none of its stored members."`
 }
 
 func (b *WebhookPatch) domain() engine.Patch {
 	p := engine.Patch{EventTypes: b.EventTypes.Patch([]string{"*"}), Identities: b.IdentityIDs.Patch(nil), Batch: patchBatch(b.Batch),
 		Destination: b.Destination.Patch(DestinationInput{}).domain()}
 	endpointsettings.Copy(&p, b, "event_types")
-	if l := b.Limits.Patch(Limits{}); l != nil {
-		p.Limits = new(l.domain())
+	switch {
+	case b.Limits.Null:
+		p.Limits = &surehook.Limits{}
+	case b.Limits.Set:
+		p.MergeLimits = b.mergeLimits
 	}
 	if b.Ordering != nil {
 		p.Ordered = new(*b.Ordering == inSequence)

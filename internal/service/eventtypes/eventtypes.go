@@ -16,7 +16,7 @@ import (
 
 // The catalog's inputs and results, for transports, which must not import it.
 type (
-	// EventTypeLabels are the fields of an event type that are kept when omitted.
+	// EventTypeLabels organize an event type in the catalog.
 	EventTypeLabels = catalog.EventTypeLabels
 	// ImportEventTypesInput is the input of ImportEventTypes.
 	ImportEventTypesInput = catalog.ImportEventTypesInput
@@ -24,10 +24,10 @@ type (
 	EventTypePlan = catalog.EventTypePlan
 )
 
-// EventTypeInput describes an event type.
-type EventTypeInput struct {
-	Description     string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read, in Markdown. In a response, it is the start of full_description if that is present."`
-	FullDescription string          `json:"full_description,omitempty" maxLength:"65536" doc:"The whole description, if it has more than 4,000 characters. In a request, it replaces description."`
+// EventTypeFields describe an event type.
+type EventTypeFields struct {
+	Description     string          `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read, in Markdown. It is the start of full_description if that is present."`
+	FullDescription string          `json:"full_description,omitempty" maxLength:"65536" doc:"The whole description, if it has more than 4,000 characters."`
 	Example         json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value."`
 	Schema          json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported."`
 	Validate        bool            `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema."`
@@ -39,10 +39,10 @@ type EventTypeInput struct {
 const maxShortDescription = 4000
 
 // Text returns the whole description.
-func (in *EventTypeInput) Text() string { return cmp.Or(in.FullDescription, in.Description) }
+func (in *EventTypeFields) Text() string { return cmp.Or(in.FullDescription, in.Description) }
 
 // SetText sets a description of any length.
-func (in *EventTypeInput) SetText(text string) {
+func (in *EventTypeFields) SetText(text string) {
 	in.Description = text
 	in.FullDescription = ""
 	if utf8.RuneCountInString(text) > maxShortDescription {
@@ -51,20 +51,10 @@ func (in *EventTypeInput) SetText(text string) {
 	}
 }
 
-// textFor keeps a long description if a client that does not know full_description sends its start back.
-func (in *EventTypeInput) textFor(stored *surehook.EventType) string {
-	var shown EventTypeInput
-	shown.SetText(stored.Description)
-	if in.Text() == shown.Description {
-		return stored.Description
-	}
-	return in.Text()
-}
-
 // EventTypeView is an entry of the catalog.
 type EventTypeView struct {
 	Name string `json:"name" doc:"The event type's name."`
-	EventTypeInput
+	EventTypeFields
 	Managed   bool               `json:"managed,omitempty" doc:"Whether surehook apply created the type, and may prune it."`
 	CreatedAt apitypes.Timestamp `json:"created_at" doc:"When the object was created."`
 	UpdatedAt apitypes.Timestamp `json:"updated_at" doc:"When the object was last changed."`
@@ -75,7 +65,7 @@ func viewType(t *surehook.EventType) EventTypeView {
 	attributes := catalog.AttributesOf(t)
 	v := EventTypeView{
 		Name: t.Name,
-		EventTypeInput: EventTypeInput{Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
+		EventTypeFields: EventTypeFields{Example: t.Example, Schema: t.Schema, Validate: t.Validate, Requires: t.Requires,
 			EventTypeLabels: viewLabels(attributes)},
 		Managed:   attributes.Managed,
 		CreatedAt: apitypes.Timestamp(t.CreatedAt),
@@ -117,45 +107,6 @@ func viewLabels(a surehook.EventTypeAttributes) EventTypeLabels {
 // ViewEventTypes returns the views of event types, in the same order.
 func ViewEventTypes(types []*surehook.EventType) []EventTypeView {
 	return apitypes.MapSlice(types, viewType)
-}
-
-// PutEventTypeRequest is the input of PutEventType.
-type PutEventTypeRequest struct {
-	apitypes.ByName
-	Body EventTypeInput
-}
-
-// PutEventType creates or replaces an event type.
-func (s *Service) PutEventType(ctx context.Context, c *access.Principal, in PutEventTypeRequest) (*EventTypeView, error) {
-	if err := s.gate.Begin(c, operation.PutEventType, &in); err != nil {
-		return nil, err
-	}
-	unlock, err := s.types.Lock(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	all, err := s.types.All(ctx)
-	if err != nil {
-		return nil, err
-	}
-	b := &in.Body
-	stored := cmp.Or(catalog.Find(all, in.Name), &surehook.EventType{})
-	t := &surehook.EventType{Name: in.Name, Description: b.textFor(stored), Example: b.Example, Schema: b.Schema, Validate: b.Validate, Requires: b.Requires,
-		CreatedAt: s.now(), Attributes: b.ApplyTo(catalog.AttributesOf(stored))}
-	if err := s.types.Check(ctx, t); err != nil {
-		return nil, err
-	}
-	warnings, err := s.types.Save(ctx, t, c.Auditor(s.now))
-	if err != nil {
-		return nil, err
-	}
-	saved, err := s.eventType(ctx, c, in.Name)
-	if err != nil {
-		return nil, err
-	}
-	saved.Warnings = slices.Concat(warnings, catalog.ExampleWarnings(ctx, t))
-	return saved, nil
 }
 
 // ImportEventTypes creates and updates many event types in one transaction.

@@ -19,7 +19,7 @@ func newCatalog(t *testing.T) (*servicetest.Node, *access.Principal) {
 	admin := s.Caller(t, servicetest.Keys[0])
 	for name, in := range map[string]eventtypes.EventTypeInput{
 		"order.paid":   {},
-		"mail.arrived": {Requires: "mail:read"},
+		"mail.arrived": {Requires: new("mail:read")},
 		"beta.started": {EventTypeLabels: eventtypes.EventTypeLabels{FeatureFlags: []string{"beta"}}},
 		"old.stopped":  {EventTypeLabels: eventtypes.EventTypeLabels{Archived: new(true)}},
 	} {

@@ -97,7 +97,7 @@ func jsonWith(r *rand.Rand, word string) []byte {
 // seedEvents publishes events for acme, which changes its partner halfway, and for globex. It returns the newest first.
 func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEvent) {
 	admin := s.Caller(t, servicetest.Keys[0])
-	must(s.EventTypes.PutEventType(t.Context(), admin, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "mail.received"}, Body: eventtypes.EventTypeInput{Requires: "mail:read"}}))
+	must(s.EventTypes.PutEventType(t.Context(), admin, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: "mail.received"}, Body: eventtypes.EventTypeInput{Requires: new("mail:read")}}))
 	hook, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{Tenant: "acme", URL: servicetest.FailingReceiver(t)}, engine.Actor{})
 	must(hook, err)
 	must(s.Engine.UpdateWebhook(t.Context(), hook.ID, engine.Patch{Paused: new(true)}, engine.Actor{}))

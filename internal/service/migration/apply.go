@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
@@ -20,9 +21,6 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
 )
-
-// appliedSecretOverlap gives a receiver time to get a secret that was changed in a file.
-const appliedSecretOverlap = 24 * time.Hour
 
 // ApplyWebhooksInput is the input of ApplyWebhooks.
 type ApplyWebhooksInput struct {
@@ -84,7 +82,6 @@ type endpointChange struct {
 	created *surehook.Endpoint
 	patches []engine.Patch
 	secret  string // empty if it does not change
-	overlap time.Duration
 }
 
 // ApplyWebhooks makes the endpoints match a list. It validates the whole list, and then
@@ -259,6 +256,9 @@ func (p *endpointPlanner) count(scope endpointScope, limit int) error {
 }
 
 func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *endpoints.WebhookInput) (*endpointChange, error) {
+	if err := refuseMovedHeaders(in, ep); err != nil {
+		return nil, err
+	}
 	keepHidden(in, ep)
 	w, err := endpoints.NewWebhook(ctx, p.s.policy, p.caller, in)
 	if err != nil {
@@ -302,6 +302,20 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	return change, err
 }
 
+// refuseMovedHeaders keeps a placeholder from taking a stored header to another server. The
+// engine guards the other credentials, but cannot tell a filled-in header from a given one.
+func refuseMovedHeaders(in *endpoints.WebhookInput, ep *surehook.Endpoint) error {
+	if url := unmasked(in.URL, ep.URL); url == "" || credential.SameOrigin(ep.URL, url) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(ep.Headers)) {
+		if in.Headers[name] == credential.Hidden {
+			return surehook.Invalid("headers."+name, "must be given again when the URL's scheme, host or port changes; replace the placeholder, or remove the header")
+		}
+	}
+	return nil
+}
+
 // checkUpdate returns an update's result and its patches. A new URL normally holds an endpoint
 // until a test passes. The author of a file knows the receiver, so the endpoint keeps its state
 // instead, unless the pylota profile or a destination requires the test.
@@ -334,7 +348,6 @@ func (p *endpointPlanner) planSecret(ep *surehook.Endpoint, secret string, chang
 	}
 	if !current {
 		change.secret = secret
-		change.overlap = min(appliedSecretOverlap, profiles.Of(ep).OverlapMax)
 		change.Changed = append(change.Changed, "secret")
 	}
 	return nil
@@ -360,7 +373,7 @@ func (s *Service) applyEndpoint(ctx context.Context, c *access.Principal, change
 	if change.secret == "" {
 		return nil
 	}
-	rotated, err := endpoints.Rotate(ctx, s.e, c, change.ID, change.secret, change.overlap)
+	rotated, err := endpoints.Rotate(ctx, s.e, c, change.ID, change.secret, engine.DefaultOverlap)
 	if err != nil {
 		return err
 	}

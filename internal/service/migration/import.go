@@ -38,9 +38,9 @@ type ImportWebhooksInput struct {
 	AllowPlatform bool `json:"allow_platform,omitempty" doc:"Accepts endpoints without a tenant or partner, which receive every tenant's events."`
 
 	Sync                  bool   `json:"sync,omitempty" doc:"Like update, and resets the settings that an endpoint lists in empty, except url, secret, profile, enabled and paused. It deletes no endpoint."`
-	EmptyEventTypes       string `json:"empty_event_types,omitempty" enum:"all,disable" doc:"Whether an endpoint with empty event types gets all types, or is disabled. Without it, sync refuses such an endpoint."`
+	EmptyEventTypes       string `json:"empty_event_types,omitempty" enum:"all,disable" doc:"Whether an endpoint with empty event types gets all types, or is disabled. Without it, such an endpoint is refused if it is new, or with sync."`
 	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty" doc:"Lets an endpoint sign with a secret that was replaced earlier. Without it, such an endpoint is refused."`
-	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty" doc:"Lets stored credentials follow a URL to another scheme, host or port. It is needed with sync, and for a credential that is listed in empty."`
+	AllowMovedCredentials bool   `json:"allow_moved_credentials,omitempty" doc:"Lets stored credentials follow a URL to another scheme, host or port. Without it, such an endpoint is refused."`
 }
 
 // ImportedWebhook is one endpoint of an import.

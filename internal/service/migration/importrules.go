@@ -65,7 +65,8 @@ func (r *importRow) lacksTypes() bool {
 }
 
 // resolveEmptyTypes rewrites a row without event types. Some senders give such an endpoint
-// every event and others none, so a sync does not guess.
+// every event and others none, so an import does not guess. Without a sync, an existing
+// endpoint keeps its types, and a new one from a file without that column gets all.
 func (im *importBatch) resolveEmptyTypes(r *importRow) error {
 	r.noTypes = r.lacksTypes()
 	switch {
@@ -75,7 +76,7 @@ func (im *importBatch) resolveEmptyTypes(r *importRow) error {
 	case im.in.EmptyEventTypes == emptyMeansDisable:
 		r.in.EventTypes = apitypes.Optional[[]string]{}
 		r.in.Enabled = new(false)
-	case im.in.Sync:
+	case im.in.Sync, r.stored == nil && (r.in.EventTypes.Null || slices.Contains(r.in.Empty, "event_types")):
 		return surehook.Invalid("event_types", ambiguousTypes)
 	}
 	return nil
@@ -88,12 +89,7 @@ func (im *importBatch) permitUpdate(r *importRow) error {
 		return surehook.Errorf(surehook.Conflict, "the endpoint is managed by apply; change it in that file")
 	case len(r.oldSecrets) > 0 && !im.in.AllowOldSecrets:
 		return surehook.Errorf(surehook.Conflict, "%s; leave it out, give a new one, or add --allow-old-secrets (allow_old_secrets in the API)", r.oldSecrets[0])
-	case len(r.plan.Moved) == 0, im.in.AllowMovedCredentials:
-		return nil
-	}
-	// An update that does not mention the credentials may move them, and the result says so.
-	leftEmpty := slices.ContainsFunc(r.plan.Moved, func(name string) bool { return slices.Contains(r.in.Empty, name) })
-	if im.in.Sync || leftEmpty {
+	case len(r.plan.Moved) > 0 && !im.in.AllowMovedCredentials:
 		return surehook.Errorf(surehook.Conflict, "the stored %s would follow the URL to another host; give the values, remove them with empty cells and --sync, "+
 			"or add --allow-moved-credentials (allow_moved_credentials in the API)", strings.Join(r.plan.Moved, ", "))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -230,6 +231,7 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *access.Principal, in
 		}
 	}
 	p.RequireSecrets = c.IsEndUser()
+	p.MayFollow = []string{"headers"} // Svix keeps them, and this request cannot give them
 	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.Actor()); err != nil {
 		return nil, false, renameField(err, "basic_auth", "url")
 	}
@@ -272,8 +274,7 @@ func (s *Service) RotateAppSecret(ctx context.Context, c *access.Principal, in R
 			return out, surehook.Invalid("key", "is required: a generated secret of the "+ep.Profile+" profile could not be read back")
 		}
 	}
-	p, _ := profile.ByName(ep.Profile)
-	seconds := *cmp.Or(in.Body.Grace, new(int(p.OverlapDefault.Seconds())))
+	seconds := *cmp.Or(in.Body.Grace, new(int(profiles.Of(ep).OverlapDefault.Seconds())))
 	_, out.Key, err = rotate(ctx, ep.ID, in.Body.Key.Value, time.Duration(seconds)*time.Second, c.Actor())
 	return out, renameField(err, "secret", "key")
 }

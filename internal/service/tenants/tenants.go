@@ -14,32 +14,35 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// TenantInput is a tenant to create or replace.
+// TenantInput is a tenant to create or update.
 type TenantInput struct {
-	Name       string `json:"name,omitempty" maxLength:"200" doc:"The display name."`
-	PartnerID  string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID."`
-	EventsDays int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. 0 uses the server's retention, which is 30 days by default."`
+	Name       *string `json:"name,omitempty" maxLength:"200" doc:"The display name. If omitted, the stored name is kept."`
+	PartnerID  *string `json:"partner_id,omitempty" maxLength:"200" doc:"The partner's ID. If omitted, the stored partner is kept. An empty string removes it."`
+	EventsDays *int    `json:"events_days,omitempty" minimum:"0" maximum:"3650" doc:"Days to keep the tenant's events, attempts and dead letters. If omitted, the stored period is kept. 0 uses the server's retention, which is 30 days by default."`
 
 	Metadata apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Your own keys and values, up to 4 KiB in total. If omitted, the stored metadata is kept. Null removes it."`
 
 	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Up to five addresses that get email about failing endpoints. If omitted, the stored ones are kept. Null or an empty list removes them."`
 
-	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. If omitted, the stored limit is kept. Null or 0 restores the server's limit."`
+	TextBytes *int `json:"text_bytes,omitempty" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. If omitted, the stored limit is kept. 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
-	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces the tenant's daily limits. If omitted, the stored quota is kept. Null restores the server's defaults."`
+	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Changes the given daily limits, and keeps the others. Null restores the server's defaults."`
 }
 
 // TenantQuota limits what is accepted for a tenant in one UTC day.
 type TenantQuota struct {
-	EventsPerDay     *int64 `json:"events_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most events in a UTC day. 0 means no limit. If omitted, the server's default applies."`
-	BytesPerDay      *int64 `json:"bytes_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most bytes of event data in a UTC day. 0 means no limit. If omitted, the server's default applies."`
-	DeliveriesPerDay *int64 `json:"deliveries_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most deliveries in a UTC day. 0 means no limit. If omitted, the server's default applies."`
+	EventsPerDay     *int64 `json:"events_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most events in a UTC day. 0 means no limit. Null selects the server's default."`
+	BytesPerDay      *int64 `json:"bytes_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most bytes of event data in a UTC day. 0 means no limit. Null selects the server's default."`
+	DeliveriesPerDay *int64 `json:"deliveries_per_day,omitempty" nullable:"true" minimum:"0" maximum:"1000000000000000" doc:"The most deliveries in a UTC day. 0 means no limit. Null selects the server's default."`
 }
 
 // patchQuota returns the quota to save: nil if it is absent, and an empty one for null.
-func patchQuota(given apitypes.Optional[TenantQuota]) *surehook.Quota {
+func patchQuota(given apitypes.Optional[TenantQuota], stored *surehook.Quota) *surehook.Quota {
+	if stored != nil {
+		given.Value = given.Over(TenantQuota(*stored))
+	}
 	return (*surehook.Quota)(given.Patch(TenantQuota{}))
 }
 
@@ -85,20 +88,38 @@ type PutTenantRequest struct {
 	Body TenantInput
 }
 
-// PutTenant creates or replaces a tenant.
+// PutTenant creates or updates a tenant.
 func (s *Service) PutTenant(ctx context.Context, c *access.Principal, in PutTenantRequest) (*TenantView, error) {
 	id, err := s.gate.BeginTenant(c, operation.PutTenant, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	t := &surehook.Tenant{ID: id, Name: in.Body.Name, Partner: in.Body.PartnerID, EventsDays: in.Body.EventsDays, CreatedAt: s.now(),
-		Metadata: in.Body.Metadata.Patch(map[string]string{}), ContactEmails: in.Body.ContactEmails.Patch([]string{}), TextBytes: in.Body.TextBytes.Patch(0),
-		Quota: patchQuota(in.Body.Quota), Suspended: patchSuspended(in.Body.Status)}
-	if err := s.e.PutTenant(ctx, t, "tenant.put", c.Actor()); err != nil {
+	stored, err := s.storedTenant(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	b := &in.Body
+	return s.saveTenant(ctx, c, id, engine.TenantPatch{Name: b.Name, Partner: b.PartnerID, EventsDays: b.EventsDays,
+		Metadata: b.Metadata.Patch(map[string]string{}), ContactEmails: b.ContactEmails.Patch([]string{}), TextBytes: b.TextBytes,
+		Quota: patchQuota(b.Quota, stored.Quota), Suspended: patchSuspended(b.Status)})
+}
+
+// storedTenant returns a tenant's entry, or one without an ID if it has none.
+func (s *Service) storedTenant(ctx context.Context, id string) (*surehook.Tenant, error) {
+	t, err := s.store.Tenant(ctx, id)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return &surehook.Tenant{}, nil
+	}
+	return t, err
+}
+
+func (s *Service) saveTenant(ctx context.Context, c *access.Principal, id string, p engine.TenantPatch) (*TenantView, error) {
+	t, err := s.e.UpdateTenant(ctx, id, p, c.Actor())
+	if err != nil {
 		return nil, err
 	}
 	s.accessChanged(ctx, id)
-	return s.tenant(ctx, c, id)
+	return new(viewTenant(t)), nil
 }
 
 var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII characters without spaces, and cannot be . or ..")
@@ -107,23 +128,24 @@ var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII char
 type TenantPatch struct {
 	Name       apitypes.Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
 	PartnerID  apitypes.Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
-	EventsDays apitypes.Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. Null or 0 restores the server's default."`
+	EventsDays apitypes.Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. 0 restores the server's default."`
 
 	Metadata apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
 
 	ContactEmails apitypes.Optional[[]string] `json:"contact_emails,omitempty" required:"false" maxItems:"5" doc:"Replaces the addresses that get email about failing endpoints. Null or an empty list removes them."`
 
-	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. Null or 0 restores the server's limit."`
+	TextBytes apitypes.Optional[int] `json:"text_bytes,omitempty" required:"false" minimum:"0" maximum:"65536" doc:"The size in bytes to which the server's text-fields, and extracted_text at pylota endpoints, are truncated in the tenant's new events. 0 restores the server's limit."`
 
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
-	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Replaces all of the tenant's daily limits. Null restores the server's defaults."`
+	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Changes the given daily limits, and keeps the others. Null restores the server's defaults."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
 type UpdateTenantRequest struct {
 	apitypes.ByID
-	Body TenantPatch
+	Body   TenantPatch
+	Create bool // fail if the tenant already has an entry
 }
 
 // UpdateTenant updates a tenant.
@@ -132,15 +154,23 @@ func (s *Service) UpdateTenant(ctx context.Context, c *access.Principal, in Upda
 	if err != nil {
 		return nil, err
 	}
-	b := &in.Body
-	t, err := s.e.UpdateTenant(ctx, id, engine.TenantPatch{Name: b.Name.Patch(""), Partner: b.PartnerID.Patch(""), EventsDays: b.EventsDays.Patch(0),
-		Metadata: b.Metadata.Patch(map[string]string{}), ContactEmails: b.ContactEmails.Patch([]string{}), TextBytes: b.TextBytes.Patch(0),
-		Quota: patchQuota(b.Quota), Suspended: patchSuspended(b.Status)}, c.Actor())
+	stored, err := s.storedTenant(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	s.accessChanged(ctx, id)
-	return new(viewTenant(t)), nil
+	const notNull = "must not be null; omit it to keep the tenant's value, or send 0 for the server's"
+	b := &in.Body
+	switch {
+	case in.Create && stored.ID != "":
+		return nil, surehook.Invalid("id", "already exists; open that tenant to change it")
+	case b.EventsDays.Null && stored.EventsDays != 0:
+		return nil, surehook.Invalid("events_days", notNull)
+	case b.TextBytes.Null && stored.TextBytes != nil && *stored.TextBytes != 0:
+		return nil, surehook.Invalid("text_bytes", notNull)
+	}
+	return s.saveTenant(ctx, c, id, engine.TenantPatch{Name: b.Name.Patch(""), Partner: b.PartnerID.Patch(""), EventsDays: b.EventsDays.Pointer(),
+		Metadata: b.Metadata.Patch(map[string]string{}), ContactEmails: b.ContactEmails.Patch([]string{}), TextBytes: b.TextBytes.Pointer(),
+		Quota: patchQuota(b.Quota, stored.Quota), Suspended: patchSuspended(b.Status)})
 }
 
 // GetTenant returns a tenant.

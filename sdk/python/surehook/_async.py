@@ -146,9 +146,9 @@ class AsyncEndpoints:
     async def update(self, id: str, **fields: Unpack[EndpointChanges]) -> Endpoint:
         return await self._client._send(calls.update(Endpoint, id, fields))
 
-    async def rotate_secret(self, id: str) -> str:
-        """Returns the new signing secret."""
-        return await self._client._send(calls.rotate_secret(id))
+    async def rotate_secret(self, id: str, *, overlap_hours: float | None = None) -> str:
+        """Returns the new signing secret. The old one also signs for `overlap_hours`, by default up to 24."""
+        return await self._client._send(calls.rotate_secret(id, overlap_hours))
 
     async def delete(self, id: str) -> None:
         await self._client._send(calls.delete(Endpoint, id))

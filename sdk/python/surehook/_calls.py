@@ -131,9 +131,10 @@ def create_endpoint(tenant: ID | Platform, settings: Fields) -> Call[Endpoint]:
     return Call("POST", _COLLECTIONS[Endpoint], _reader(Endpoint), body, idempotency_key=str(uuid4()))
 
 
-def rotate_secret(id: str) -> Call[str]:
+def rotate_secret(id: str, overlap_hours: float | None) -> Call[str]:
     path = _path(Endpoint, id) + "/rotate-secret"
-    return Call("POST", path, itemgetter("secret"), b"{}", idempotency_key=str(uuid4()))
+    body = to_json("", {} if overlap_hours is None else {"overlap_hours": overlap_hours})
+    return Call("POST", path, itemgetter("secret"), body, idempotency_key=str(uuid4()))
 
 
 def forward_mcp(method: str, params: object, tenant: ID, user: ID, options: Fields) -> Call[MCPResponse]:

@@ -15,6 +15,13 @@ from ._values import ID, PLATFORM, Platform, identifier, plain, tenant_field, ti
 MAX_EVENT_BYTES = 1 << 20
 
 
+class _Omitted(tuple[()]):
+    """The default of `webhook_ids`. `None` is refused there, because a failed lookup must not reach every endpoint."""
+
+
+_OMITTED = _Omitted()
+
+
 @dataclass(frozen=True)
 class Event:
     """An event for `publish_batch`, or one that a test has read."""
@@ -30,7 +37,7 @@ class Event:
     occurred_at: datetime | None = None
     deliver_at: datetime | None = None
     headers: Mapping[str, str] | None = None
-    webhook_ids: Sequence[ID] | None = None
+    webhook_ids: Sequence[ID] = _OMITTED
     traceparent: str | None = None
 
 
@@ -43,7 +50,7 @@ class EventOptions(TypedDict, total=False):
     occurred_at: datetime | None
     deliver_at: datetime | None
     headers: Mapping[str, str] | None
-    webhook_ids: Sequence[ID] | None
+    webhook_ids: Sequence[ID]
     traceparent: str | None
 
 
@@ -121,7 +128,7 @@ def _options(event: Event) -> dict[str, object]:
             raise invalid("deliver_at", "must be at most 30 days ahead")
     if event.headers is not None:
         fields["headers"] = _headers(event.headers)
-    if event.webhook_ids is not None:
+    if not isinstance(event.webhook_ids, _Omitted):
         fields["webhook_ids"] = _webhook_ids(event.webhook_ids)
     if event.traceparent is not None:
         fields["traceparent"] = _traceparent(event.traceparent)
@@ -156,7 +163,7 @@ def _headers(headers: object) -> object:
 
 def _webhook_ids(names: object) -> list[str]:
     if not isinstance(names, list | tuple) or not 1 <= len(names) <= 20:
-        raise invalid("webhook_ids", "must be a list of 1 to 20 endpoint IDs or uids")
+        raise invalid("webhook_ids", "must be a list of 1 to 20 endpoint IDs or uids; omit it to reach every subscriber")
     return [_endpoint_name(f"webhook_ids[{i}]", name) for i, name in enumerate(names)]
 
 

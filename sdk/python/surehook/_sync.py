@@ -140,9 +140,9 @@ class Endpoints:
     def update(self, id: str, **fields: Unpack[EndpointChanges]) -> Endpoint:
         return self._client._send(calls.update(Endpoint, id, fields))
 
-    def rotate_secret(self, id: str) -> str:
-        """Returns the new signing secret."""
-        return self._client._send(calls.rotate_secret(id))
+    def rotate_secret(self, id: str, *, overlap_hours: float | None = None) -> str:
+        """Returns the new signing secret. The old one also signs for `overlap_hours`, by default up to 24."""
+        return self._client._send(calls.rotate_secret(id, overlap_hours))
 
     def delete(self, id: str) -> None:
         self._client._send(calls.delete(Endpoint, id))

@@ -68,6 +68,7 @@ class NewEndpoint(EndpointFields):
 
 class EndpointChanges(EndpointFields, total=False):
     url: str
+    clear: Sequence[str]
 
 
 class PortalOptions(TypedDict, total=False):

@@ -93,6 +93,9 @@ def test_endpoints(hooks):
     created = done(hooks.endpoints.create(tenant, url=URL, event_types=["never.sent"]))
     assert created.secret not in repr(created)
     assert done(hooks.endpoints.rotate_secret(created.id)).startswith("whsec_")
+    assert done(hooks.request("GET", f"/v1/webhooks/{created.id}"))["previous_secret_until"]
+    done(hooks.endpoints.rotate_secret(created.id, overlap_hours=0))
+    assert not done(hooks.request("GET", f"/v1/webhooks/{created.id}"))["previous_secret_until"]
     assert not done(hooks.endpoints.update(created.id, enabled=False)).enabled
     assert list(done(hooks.endpoints.list(tenant))) == [done(hooks.endpoints.get(created.id))]
     assert list(done(hooks.endpoints.list(PLATFORM))) == []

@@ -165,6 +165,11 @@ def test_a_portal_link_does_not_wait_out_an_outage():
         hooks.portal_url(1)
 
 
+def test_webhook_ids_of_none_does_not_reach_every_endpoint() -> None:
+    with pytest.raises(SurehookError, match="webhook_ids: must be a list"):
+        outbox_row("a.b", {}, tenant=1, webhook_ids=None)  # type: ignore[arg-type]
+
+
 def test_a_row_carries_a_traceparent():
     trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
     assert json.loads(outbox_row("a.b", {}, tenant=1, traceparent=trace))["traceparent"] == trace

@@ -119,7 +119,8 @@ function encodeOptions(options: object): Record<string, unknown> {
   for (const [name, value] of Object.entries(options)) {
     const encoder = optionEncoders.get(name);
     if (!encoder) throw invalid(name, `is unknown; the options are tenant, id, ${[...optionEncoders.keys()].join(", ")}`);
-    if (value != null) fields[name] = encoder(name, value);
+    const omitted = value === undefined || (value === null && name !== "webhook_ids"); // a failed lookup must not reach every endpoint
+    if (!omitted) fields[name] = encoder(name, value);
   }
   return fields;
 }
@@ -156,7 +157,7 @@ function traceparent(field: string, value: unknown): string {
 
 function webhookIds(field: string, value: unknown): string[] {
   const fits = Array.isArray(value) && value.length >= 1 && value.length <= 20;
-  if (!fits) throw invalid(field, "must be an array of 1 to 20 endpoint IDs or uids");
+  if (!fits) throw invalid(field, "must be an array of 1 to 20 endpoint IDs or uids; omit it to reach every subscriber");
   return Array.from(value, (name, i) => endpointName(`${field}[${i}]`, name));
 }
 

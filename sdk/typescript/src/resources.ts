@@ -56,12 +56,12 @@ export class Endpoints {
     return this.transport.send({ method: "PATCH", path: pathOf(ENDPOINTS, id), body: toJSON("", fields), expect: "id" });
   }
 
-  /** Returns the new signing secret. */
-  async rotateSecret(id: string): Promise<string> {
+  /** Returns the new signing secret. The old one also signs for `overlap_hours`, by default up to 24. */
+  async rotateSecret(id: string, options: { overlap_hours?: number } = {}): Promise<string> {
     const { secret } = await this.transport.send<{ secret: string }>({
       method: "POST",
       path: `${pathOf(ENDPOINTS, id)}/rotate-secret`,
-      body: "{}",
+      body: toJSON("", options),
       idempotencyKey: crypto.randomUUID(),
       expect: "secret",
     });

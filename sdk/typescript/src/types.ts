@@ -51,9 +51,11 @@ export interface EndpointChanges {
   ordering?: "none" | "sequence";
   headers?: Record<string, string>;
   metadata?: Record<string, string>;
+  /** The settings to remove, such as `subjects`. */
+  clear?: string[];
 }
 
-export interface NewEndpoint extends EndpointChanges {
+export interface NewEndpoint extends Omit<EndpointChanges, "clear"> {
   url: string;
   secret?: string;
 }

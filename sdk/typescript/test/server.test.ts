@@ -29,6 +29,10 @@ test("endpoints", async () => {
   const { id, secret } = await hooks.endpoints.create(7, { url, event_types: ["never.sent"] });
   assert.match(secret ?? "", /^whsec_/);
   assert.match(await hooks.endpoints.rotateSecret(id), /^whsec_/);
+  const overlapEnd = async () => (await hooks.request<{ previous_secret_until: unknown }>("GET", `/v1/webhooks/${id}`)).previous_secret_until;
+  assert.ok(await overlapEnd());
+  await hooks.endpoints.rotateSecret(id, { overlap_hours: 0 });
+  assert.equal(await overlapEnd(), null);
   await hooks.endpoints.update(id, { enabled: false });
   assert.equal((await hooks.endpoints.get(id)).enabled, false);
   assert.deepEqual(await ids(hooks.endpoints.list(7)), [id]);

@@ -103,3 +103,8 @@ test("a row carries a traceparent", () => {
   assert.deepEqual(Object.keys(JSON.parse(outboxRow("a.b", {}, { tenant: 1, traceparent: undefined }))), ["id", "type", "tenant_id", "data"]);
   assert.throws(() => outboxRow("a.b", {}, { tenant: 1, traceparent: 1 as never }), { field: "traceparent" });
 });
+
+test("webhook_ids of null does not reach every endpoint", () => {
+  // @ts-expect-error: a failed lookup in JavaScript
+  assert.throws(() => outboxRow("a.b", {}, { tenant: 1, webhook_ids: null }), { field: "webhook_ids" });
+});

@@ -63,7 +63,7 @@ func (t EventType) UsableBy(v *session.Visit) bool {
 // OperationalTypes returns the event types that the server itself publishes.
 func OperationalTypes() (types []EventType) {
 	for _, t := range surehook.OperationalEventTypes() {
-		types = append(types, EventType{Name: t.Name, EventTypeInput: eventtypes.EventTypeInput{Description: t.Description, Example: t.Example}})
+		types = append(types, EventType{Name: t.Name, EventTypeFields: eventtypes.EventTypeFields{Description: t.Description, Example: t.Example}})
 	}
 	return types
 }

@@ -80,7 +80,7 @@ func readEndpointForm(q url.Values) endpointForm {
 
 // input returns the settings that creating and editing share, and the form's problems.
 func (f endpointForm) input() (endpoints.WebhookPatch, map[string]string) {
-	in := endpoints.WebhookPatch{Description: forms.Set(f.Description), EventTypes: forms.Set([]string{"*"}), Subjects: forms.Null[[]string](), Envelope: forms.NonEmpty(f.Envelope)}
+	in := endpoints.WebhookPatch{Description: forms.Set(f.Description), EventTypes: forms.Set([]string{"*"}), Envelope: forms.NonEmpty(f.Envelope)}
 	problems := map[string]string{}
 	for field, list := range map[string]string{"event_types": f.Others, "subjects": f.Subjects} {
 		if list != "" && len(forms.Split(list)) == 0 {
@@ -92,6 +92,8 @@ func (f endpointForm) input() (endpoints.WebhookPatch, map[string]string) {
 	}
 	if subjects := forms.Split(f.Subjects); len(subjects) > 0 {
 		in.Subjects = forms.Set(subjects)
+	} else {
+		in.Clear = []string{"subjects"}
 	}
 	if f.Pull { // the remaining settings apply only to HTTP requests
 		return in, problems
@@ -132,7 +134,7 @@ func (f endpointForm) limits(problems map[string]string) endpoints.Limits {
 }
 
 // applySettings adds the settings that are sent only if the form changes them.
-func (f endpointForm) applySettings(headers map[string]string, in *endpoints.WebhookPatch) (err error) {
+func (f endpointForm) applySettings(headers map[string]string, moves bool, in *endpoints.WebhookPatch) (err error) {
 	if in.Metadata, err = forms.ParseChange(f.Metadata.Change(), forms.ParseMetadata); err != nil {
 		return err
 	}
@@ -140,7 +142,7 @@ func (f endpointForm) applySettings(headers map[string]string, in *endpoints.Web
 		return nil
 	}
 	if f.Destination.Type != "" { // the form hides the settings below
-		return f.applyHeaders(headers, in)
+		return f.applyHeaders(headers, moves, in)
 	}
 	if f.Preset != "" {
 		in.Transform = forms.Set(display.PresetTransform(f.Preset))
@@ -152,7 +154,7 @@ func (f endpointForm) applySettings(headers map[string]string, in *endpoints.Web
 	if in.Batch, err = f.Batch.change(); err != nil {
 		return err
 	}
-	return f.applyHeaders(headers, in)
+	return f.applyHeaders(headers, moves, in)
 }
 
 // creation combines the shared settings with those that only a new endpoint has.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	endpointpages "github.com/surehook/surehook/internal/server/console/endpoints"
@@ -106,7 +107,7 @@ func create(v *session.Visit) error {
 		return render(v, "", f, forms.Refused(problems))
 	}
 	f.Profile = cmp.Or(f.Profile, applicationProfile(v, f))
-	if err := f.applySettings(nil, &in); err != nil {
+	if err := f.applySettings(nil, false, &in); err != nil {
 		return render(v, "", f, err)
 	}
 	made, err := session.Call(v, v.Service.Endpoints.CreateWebhook, endpoints.CreateWebhookRequest{Idempotency: v.Once(), Body: f.creation(in)})
@@ -158,7 +159,8 @@ func save(v *session.Visit) error {
 		f.Destination = savedDestinationFields(e) // the form has no credentials
 	}
 	f.applyDestination(e, &in)
-	if err := f.applySettings(e.Headers, &in); err != nil {
+	moves := f.URL != format.Inert(e.URL) && !credential.SameOrigin(e.URL, f.URL)
+	if err := f.applySettings(e.Headers, moves, &in); err != nil {
 		return render(v, id, f, err)
 	}
 	shown := slices.DeleteFunc(slices.Clone(e.EventTypes), func(name string) bool { return hiddenType(v, name) })
@@ -178,7 +180,7 @@ func save(v *session.Visit) error {
 		in.URL = nil // the form may show it partly masked, and an unchanged URL needs no test
 	}
 	if f.Subjects == parse.Trim(format.Inert(format.Join(e.Subjects))) {
-		in.Subjects = apitypes.Optional[[]string]{} // a subject may contain the separators
+		in.Subjects, in.Clear = apitypes.Optional[[]string]{}, nil // a subject may contain the separators
 	}
 	if f.Envelope == e.Envelope {
 		in.Envelope = nil // a profile may replace the standard envelope with its own

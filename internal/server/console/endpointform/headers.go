@@ -45,8 +45,9 @@ func readHeaderRows(form url.Values) (out []headerRow) {
 }
 
 // applyHeaders adds the resulting headers to a patch if the form changes any.
-// Headers that the form does not mention are kept.
-func (f endpointForm) applyHeaders(current map[string]string, in *endpoints.WebhookPatch) error {
+// Headers that the form does not mention are kept. If the endpoint moves to another server,
+// each header must be entered again or removed, because the form never shows their values.
+func (f endpointForm) applyHeaders(current map[string]string, moves bool, in *endpoints.WebhookPatch) error {
 	headers := map[string]string{}
 	maps.Copy(headers, current)
 	for _, row := range f.Headers {
@@ -69,7 +70,13 @@ func (f endpointForm) applyHeaders(current map[string]string, in *endpoints.Webh
 			return forms.Refused(map[string]string{"headers": problem})
 		}
 	}
-	if !maps.Equal(headers, current) {
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		entered := func(row headerRow) bool { return row.Name == name && row.value != "" }
+		if moves && !slices.ContainsFunc(f.Headers, entered) {
+			return forms.Refused(map[string]string{"headers": "The URL has a new scheme, host or port. Enter the value of " + name + " again, or remove the header."})
+		}
+	}
+	if moves || !maps.Equal(headers, current) {
 		in.Headers = forms.Set(headers)
 	}
 	return nil

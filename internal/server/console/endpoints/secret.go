@@ -24,7 +24,7 @@ func rotate(v *session.Visit) error {
 		return err
 	}
 	in := endpoints.RotateSecretRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once()}
-	in.Body.OverlapHours = hours
+	in.Body.OverlapHours = &hours
 	in.Body.Secret = v.R.PostForm.Get("new_secret")
 	if !e.ResolvedProfile().TextSecret() { // white space cannot be a part of an encoded key
 		in.Body.Secret = strings.TrimSpace(in.Body.Secret)
@@ -55,9 +55,9 @@ func replaceSecondary(v *session.Visit) error {
 	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=secondary")
 }
 
-// DefaultOverlap is the rotation form's first value in hours: a day, if the profile allows that much.
+// DefaultOverlap is the rotation form's first value in hours.
 func (p Page) DefaultOverlap() string {
-	hours := min(24, math.Floor(p.Endpoint.MaxOverlapHours*100)/100)
+	hours := math.Floor(p.Endpoint.ResolvedProfile().OverlapDefault.Hours()*100) / 100
 	return strconv.FormatFloat(hours, 'f', -1, 64)
 }
 

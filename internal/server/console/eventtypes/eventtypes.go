@@ -1,6 +1,7 @@
 package eventtypes
 
 import (
+	"cmp"
 	"errors"
 	"html/template"
 	"net/http"
@@ -94,8 +95,10 @@ func showType(v *session.Visit, status int, p typePage) error {
 	}
 	p.Type = t
 	p.Formats = formats
-	p.Form = formOf(t)
-	if !query.Has("edit") {
+	if !p.Form.Existing {
+		p.Form = formOf(t)
+	}
+	if !query.Has("edit") && p.Problem == "" {
 		if p.Documentation, err = page.Render(); err != nil {
 			return err
 		}
@@ -103,19 +106,24 @@ func showType(v *session.Visit, status int, p typePage) error {
 	return v.ShowAs(status, "type.html", p)
 }
 
-// saveType creates or updates an event type.
+// saveType updates the event type in the path, or creates one if the path names none.
 func saveType(v *session.Visit) error {
 	q := v.R.PostForm
 	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),
 		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
-	in := eventtypes.EventTypeInput{Validate: f.Validate, Requires: f.Requires}
-	in.SetText(f.Description)
+	if name := v.R.PathValue("name"); name != "" {
+		if _, err := session.Call(v, v.Service.EventTypes.GetEventType, apitypes.ByName{Name: name}); err != nil {
+			return err
+		}
+		f.Name, f.Existing = name, true
+	}
+	in := eventtypes.EventTypeInput{Description: new(""), FullDescription: f.Description, Validate: &f.Validate, Requires: &f.Requires}
 	problems := map[string]string{}
 	var err error
-	if in.Example, err = forms.CompactJSON(f.Example); err != nil {
+	if in.Example, err = forms.CompactJSON(cmp.Or(f.Example, "null")); err != nil {
 		problems["example"] = "must be valid JSON"
 	}
-	if in.Schema, err = forms.CompactJSON(f.Schema); err != nil {
+	if in.Schema, err = forms.CompactJSON(cmp.Or(f.Schema, "null")); err != nil {
 		problems["schema"] = "must be valid JSON"
 	}
 	if f.Name == "" {
@@ -125,9 +133,12 @@ func saveType(v *session.Visit) error {
 	if len(problems) > 0 {
 		err = forms.Refused(problems)
 	} else {
-		saved, err = session.Call(v, v.Service.EventTypes.PutEventType, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in})
+		saved, err = session.Call(v, v.Service.EventTypes.PutEventType, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in, Create: !f.Existing})
 	}
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 {
+		if f.Existing {
+			return showType(v, refused.Status, typePage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
+		}
 		return showTypes(v, refused.Status, typesPage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
 	}
 	if err != nil {

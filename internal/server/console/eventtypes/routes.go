@@ -20,5 +20,6 @@ func Register(s *session.Site) {
 		return
 	}
 	s.Post("/event-types", operation.PutEventType, saveType)
+	s.Post("/event-types/{name}", operation.PutEventType, saveType)
 	s.Post("/event-types/{name}/delete", operation.PutEventType, deleteType)
 }

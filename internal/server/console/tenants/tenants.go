@@ -121,9 +121,13 @@ func blankIfZero(n int) string {
 	return strconv.Itoa(n)
 }
 
-// tenantNumber is tenantChange for a whole number of some unit.
+// tenantNumber is tenantChange for a whole number of some unit. An emptied field selects the default.
 func tenantNumber(form url.Values, name, unit string) (apitypes.Optional[int], error) {
-	return forms.ParseChange(tenantChange(form, name), func(text string) (apitypes.Optional[int], error) {
+	change := tenantChange(form, name)
+	if change.Null {
+		return forms.Set(0), nil
+	}
+	return forms.ParseChange(change, func(text string) (apitypes.Optional[int], error) {
 		n, err := strconv.Atoi(text)
 		if err != nil {
 			return apitypes.Optional[int]{}, forms.Refused(map[string]string{name: "must be a whole number of " + unit})
@@ -139,6 +143,7 @@ func readTenantForm(form url.Values) (in tenants.UpdateTenantRequest, err error)
 			return in, err
 		}
 	}
+	in.Create = form.Get("old_id") == ""
 	in.Body.Name = tenantChange(form, "name")
 	in.Body.PartnerID = tenantChange(form, "partner_id")
 	in.Body.Status = strings.TrimSpace(form.Get("status"))

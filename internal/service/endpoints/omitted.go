@@ -1,0 +1,112 @@
+package endpoints
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
+)
+
+// refuseWideningNull refuses a null that would send an endpoint more events, or more of their
+// data. A null often comes from an unset variable, so these settings are removed through Clear.
+func (b *WebhookPatch) refuseWideningNull(ep *surehook.Endpoint) error {
+	var errs accept.FieldErrors
+	for _, setting := range []struct {
+		name         string
+		null, stored bool
+	}{
+		{"event_types", b.EventTypes.Null, !slices.Contains(ep.EventTypes, "*")},
+		{"subjects", b.Subjects.Null, len(ep.Subjects) > 0},
+		{"identity_ids", b.IdentityIDs.Null, len(ep.Identities) > 0},
+		{"filter", b.Filter.Null, ep.Filter != ""},
+		{"transform", b.Transform.Null, ep.Transform != ""},
+	} {
+		if setting.null && setting.stored && !slices.Contains(b.Clear, setting.name) {
+			errs.Refuse(setting.name, fmt.Sprintf(`must not be null, because the endpoint would receive more; omit it to keep the setting, or send "clear":[%q] to remove it`, setting.name))
+		}
+	}
+	if b.EventTypes.Null && !slices.Contains(b.Clear, "event_types") {
+		b.EventTypes.Set, b.EventTypes.Null = false, false // operational types beside * stay too
+	}
+	return errs.Err()
+}
+
+// applyClear clears the fields that Clear names.
+func (b *WebhookPatch) applyClear() error {
+	fields := map[string]interface{ Clear() }{
+		"description": &b.Description, "event_types": &b.EventTypes, "subjects": &b.Subjects, "identity_ids": &b.IdentityIDs,
+		"headers": &b.Headers, "limits": &b.Limits, "filter": &b.Filter, "transform": &b.Transform, "request_transform": &b.RequestTransform,
+		"success_statuses": &b.SuccessStatuses, "method": &b.Method, "batch": &b.Batch, "metadata": &b.Metadata, "oauth2": &b.OAuth2,
+		"basic_auth": &b.BasicAuth, "tls": &b.TLS, "secondary_signature": &b.SecondarySignature, "destination": &b.Destination, "uid": &b.UID,
+	}
+	for i, name := range b.Clear {
+		field, ok := fields[name]
+		if !ok {
+			return surehook.Invalid(fmt.Sprintf("clear[%d]", i), "must be one of "+strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		}
+		field.Clear()
+	}
+	return nil
+}
+
+// keepOmittedMembers completes the objects of a patch from the endpoint. Secrets stay empty,
+// because the engine decides whether a stored secret may be used again.
+func (b *WebhookPatch) keepOmittedMembers(ep *surehook.Endpoint) {
+	if stored := viewBatch(ep.Batch); stored != nil {
+		b.Batch.Value = b.Batch.Over(*stored)
+	}
+	c := ep.Credentials
+	if c.OAuth2 != nil {
+		stored := OAuth2Input(*c.OAuth2)
+		stored.ClientSecret = ""
+		b.OAuth2.Value = b.OAuth2.Over(stored)
+	}
+	if c.TLS != nil {
+		stored := TLSInput(*c.TLS)
+		stored.PrivateKey = ""
+		b.TLS.Value = b.TLS.Over(stored)
+	}
+	// The members of one format or service mean nothing to another.
+	if s := c.SecondarySignature; s != nil && s.Format == b.SecondarySignature.Value.Format {
+		stored := SecondarySignatureInput(*s)
+		stored.Secret = ""
+		b.SecondarySignature.Value = b.SecondarySignature.Over(stored)
+	}
+	if d := c.Destination; d != nil && string(d.Type) == b.Destination.Value.Type {
+		b.Destination.Value = b.Destination.Over(keptDestination(ep, b))
+	}
+}
+
+// keptDestination returns the members of a stored destination that still apply after a patch.
+func keptDestination(ep *surehook.Endpoint, b *WebhookPatch) DestinationInput {
+	stored, given := ep.Credentials.Destination, b.Destination.Value
+	kept := DestinationInput{EventBus: stored.EventBus, Source: stored.Source}
+	if b.URL == nil || *b.URL == ep.URL { // a new URL may name another region
+		kept.Region = stored.Region
+	}
+	if given.AccessKeyID == "" && (given.Auth == "" || given.Auth == string(surehook.AuthRole)) {
+		kept.RoleARN = stored.RoleARN
+	}
+	return kept
+}
+
+// mergeLimits returns an endpoint's limits with the members that the patch names.
+func (b *WebhookPatch) mergeLimits(stored surehook.Limits) surehook.Limits {
+	kept := viewLimits(stored)
+	if stored.LegacyConcurrency {
+		kept.Concurrency = 0 // it must not become a chosen cap
+	}
+	limit := b.Limits.Value.Concurrency
+	if b.Concurrency != nil {
+		limit = *b.Concurrency
+	}
+	if limit > 0 { // an earlier choice must not prevent a lower cap
+		kept.InitialConcurrency = min(kept.InitialConcurrency, limit)
+	}
+	merged := new(b.Limits.Over(kept)).domain()
+	merged.MaxWait = stored.MaxWait // the API has no such member
+	return merged
+}
