@@ -21,6 +21,7 @@ var (
 	ExampleBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```\n(?:<!-- the (\\w+) \\w+: (.*?) -->)?")
 	shellCommand = regexp.MustCompile(`.*<<'EOF'\n(?s:.*?)\nEOF|.+`) // a line, or one with a here-document
 	placeholder  = regexp.MustCompile(`[a-z]+_…`)
+	adminKeyFile = regexp.MustCompile(`admin key is in (\S+\.key)`)
 )
 
 // Tutorial runs the manual's shell examples on free ports.
@@ -49,6 +50,15 @@ func NewTutorial(t *testing.T) *Tutorial {
 func (u *Tutorial) printed(stream string) string {
 	text, _ := os.ReadFile(filepath.Join(u.Dir, stream)) // missing until first used
 	return string(text)
+}
+
+// adminKey reads the file that the server names, because its output is not a terminal here.
+func (u *Tutorial) adminKey() string {
+	named := adminKeyFile.FindStringSubmatch(u.printed("server"))
+	if named == nil {
+		return ""
+	}
+	return u.printed(named[1])
 }
 
 func (u *Tutorial) await(what string, done func() bool) {
@@ -80,7 +90,7 @@ func (u *Tutorial) run(line string) {
 	line = placeholder.ReplaceAllStringFunc(line, func(name string) (value string) {
 		pattern := regexp.MustCompile(strings.TrimSuffix(name, "…") + `[\w+/=-]{20,}`)
 		u.await(name, func() bool {
-			value = cmp.Or(pattern.FindString(u.printed("server")), pattern.FindString(u.printed("output")))
+			value = cmp.Or(pattern.FindString(u.adminKey()+u.printed("server")), pattern.FindString(u.printed("output")))
 			return value != ""
 		})
 		return value
