@@ -82,7 +82,7 @@ type RecentEvents struct {
 	Refused int      `json:"refused"`
 	Reasons []string `json:"reasons,omitempty"`
 
-	Forbidden bool `json:"forbidden,omitempty"` // the key lacks the read permission
+	Forbidden bool `json:"forbidden,omitempty"` // the key may not read their data
 }
 
 // ImportEventTypes creates and updates many event types in one transaction.

@@ -53,7 +53,7 @@ type Event struct {
 	CloudEvent      json.RawMessage `json:"cloudevent,omitempty"`       // a CloudEvent's attributes; absent in listings
 	UID             string          `json:"uid,omitempty"`              // the eventId of a message from the Svix API
 	Tags            []string        `json:"tags,omitempty"`             // the tags of a message from the Svix API
-	DataUnavailable string          `json:"data_unavailable,omitempty"` // forbidden, if a portal session may not read Data
+	DataUnavailable string          `json:"data_unavailable,omitempty"` // forbidden, if the key lacks the permission that the type requires
 }
 
 // Fate is what became of an event: its deliveries by status, each counted up to 100.

@@ -14,6 +14,8 @@ func TestATestOfAHiddenTypeIsLikeThatOfAnUnknownType(t *testing.T) {
 	s.putType(client.EventType{Name: "with.schema", Schema: []byte(`{"properties":{"plan":{"enum":["secret"]}}}`), EventTypeLabels: labels})
 	s.putType(client.EventType{Name: "without.sample", Schema: []byte(`{"type":"string","not":{}}`), EventTypeLabels: labels})
 	s.putType(client.EventType{Name: "with.permission", Requires: "mail:read", Example: []byte(`{"plan":"secret"}`), EventTypeLabels: labels})
+	s.putType(client.EventType{Name: "archived", Example: []byte(`{"plan":"secret"}`),
+		EventTypeLabels: client.EventTypeLabels{Archived: new(true), ExampleHeaders: labels.ExampleHeaders}})
 	tenant, _ := s.key(client.KeyInput{TenantID: "acme"})
 	receiver := receivertest.New(t, nil)
 	endpoint, err := tenant.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL, EventTypes: []string{"other"}, Envelope: "payload"})
@@ -28,7 +30,7 @@ func TestATestOfAHiddenTypeIsLikeThatOfAnUnknownType(t *testing.T) {
 	for _, event := range []client.TestEvent{{}, {Data: []byte(`{"own":1}`)}, {Headers: map[string]string{"X-Plan": "own"}}} {
 		event.Type = "unknown"
 		want := send(tenant, event)
-		for _, event.Type = range []string{"with.example", "with.schema", "without.sample", "with.permission"} {
+		for _, event.Type = range []string{"with.example", "with.schema", "without.sample", "with.permission", "archived"} {
 			if got := send(tenant, event); got != want {
 				t.Errorf("a test of %s sent %s, want %s", event.Type, got, want)
 			}

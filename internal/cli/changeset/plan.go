@@ -115,7 +115,7 @@ func (p *plan) warnings() []string {
 		warnings = append(warnings, "customers cannot see "+kit.Plural(archived, "archived type", "archived types"))
 	}
 	if unchecked > 0 {
-		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission", kit.Plural(unchecked, "type", "types")))
+		warnings = append(warnings, fmt.Sprintf("the recent events of %s were not validated, because the key lacks the read permission or one that the type requires", kit.Plural(unchecked, "type", "types")))
 	}
 	for _, endpoint := range p.Endpoints {
 		warnings = append(warnings, DisablingWarnings(endpoint.UID, endpoint.ID, endpoint.WasDisabled, endpoint.DisabledReason)...)

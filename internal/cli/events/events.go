@@ -266,7 +266,15 @@ func printEventFields(c *kit.CLI, ev client.Event) error {
 		"identity", ev.IdentityID, "owner", ev.Owner, "sequence", kit.Ordinal(ev.Sequence),
 		"subjects", kit.Printable(strings.Join(ev.Subjects, ", ")), "occurred", kit.Moment(ev.OccurredAt), "accepted", kit.Moment(ev.CreatedAt),
 		"status", ev.Status, "deliver at", kit.Moment(ev.DeliverAt), "canceled", kit.Moment(ev.CanceledAt), "headers", kit.HeaderList(ev.Headers),
-		"only for", strings.Join(ev.WebhookIDs, ", "), "data", kit.PrintableJSON(ev.Data), "erased", erasedWord(ev.Erased))
+		"only for", strings.Join(ev.WebhookIDs, ", "), "data", dataText(ev), "erased", erasedWord(ev.Erased))
+}
+
+// dataText returns an event's data, or says why the server withheld it.
+func dataText(ev client.Event) string {
+	if ev.DataUnavailable != "" {
+		return "withheld: this key lacks the permission that the event's type requires"
+	}
+	return kit.PrintableJSON(ev.Data)
 }
 
 // erasedWord says that an event's data is gone.

@@ -38,6 +38,21 @@ func TestImportValidatesRecentEventsOnlyForReaders(t *testing.T) {
 	}
 }
 
+func TestImportValidatesEventsOfARestrictedTypeOnlyWithItsPermission(t *testing.T) {
+	s := open(t)
+	s.admin("PUT", "/v1/event-types/mail", `{"requires":"mail:read"}`)
+	s.publish(`{"type":"mail","tenant_id":"acme","data":1}`)
+	s.publish(`{"type":"open","tenant_id":"acme","data":1}`)
+	const schema = `"validate":true,"schema":{"const":2}`
+	const body = `{"dry_run":true,"event_types":[{"name":"mail","requires":"",` + schema + `},{"name":"open",` + schema + `}]}`
+	for permission, want := range map[string]string{"other:read": "[[0,true],[1]]", "mail:read": "[[1],[1]]"} {
+		a := s.do(s.key("", "catalog:write", "read", permission), "POST", "/v1/event-types/import", body)
+		if got := gjson.GetBytes(a.Raw, "items.#.recent_events.[refused,forbidden]").Raw; got != want {
+			t.Errorf("with %s: got %s, want %s: %s", permission, got, want, a.Raw)
+		}
+	}
+}
+
 func TestPutKeepsTheLabelsThatItOmits(t *testing.T) {
 	s := open(t)
 	s.admin("PUT", "/v1/event-types/a", `{"description":"d","group":"G","tags":["t"],"deprecated":true}`)

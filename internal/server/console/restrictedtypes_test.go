@@ -58,3 +58,17 @@ func TestRestrictedCatalogAsksForASelection(t *testing.T) {
 	b.sees(refused, http.StatusBadRequest, "Select at least one event type.")
 	b.lacks(refused, "mail.received")
 }
+
+func TestThePortalTreatsAnInternalTypeAsUnknown(t *testing.T) {
+	s := lite(t)
+	s.rest("PUT", "/v1/event-types/order.flagged", `{"archived":true,"description":"Fraud check","example":{"score":"private-score"}}`)
+	s.rest("PUT", "/v1/event-types/order.scored", `{"schema":{"type":"object","x-internal":true},"description":"Fraud check"}`)
+	b := s.portal("acme", "read", "webhooks:manage")
+	operator := s.signIn(adminKey)
+	for _, name := range []string{"order.flagged", "order.scored"} {
+		page := b.get("/portal/event-types/" + name)
+		b.sees(page, http.StatusNotFound)
+		b.lacks(page, "Fraud check", "private-score")
+		operator.sees(operator.get("/console/event-types/"+name), http.StatusOK, "Fraud check")
+	}
+}

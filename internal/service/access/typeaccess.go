@@ -13,7 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// VisibleTypes returns the types that the caller can read by name. Only the platform sees their private fields.
+// VisibleTypes returns the types that exist for the caller. Only the platform sees their private fields.
 func (p *Policy) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.EventType, error) {
 	all, err := p.types.All(ctx)
 	if err != nil {
@@ -26,7 +26,7 @@ func (p *Policy) VisibleTypes(ctx context.Context, c *Principal) ([]*surehook.Ev
 	if err != nil {
 		return nil, err
 	}
-	return apitypes.MapSlice(slices.DeleteFunc(all, func(t *surehook.EventType) bool { return !c.SeesType(t) }), current.Redacted), nil
+	return slices.DeleteFunc(apitypes.MapSlice(all, current.Redacted), func(t *surehook.EventType) bool { return !c.SeesType(t) }), nil
 }
 
 // EventType returns the named one of VisibleTypes.
@@ -49,18 +49,29 @@ func (p *Policy) HidesType(ctx context.Context, c *Principal, name string) (bool
 		return false, err
 	}
 	t := catalog.Find(all, name)
-	return t != nil && !c.SeesType(t), nil
+	if t == nil {
+		return false, nil
+	}
+	current, err := p.types.Current(ctx)
+	if err != nil {
+		return false, err
+	}
+	return !c.SeesType(current.Redacted(t)), nil
 }
 
-// SeesType reports whether a type exists for the caller. Tenants see a flagged type only with one of its flags.
+// SeesType reports whether a type exists for the caller. Tenants see no archived type, and a flagged
+// type only with one of its flags. Pass the redacted type, because a wholly private one counts as archived.
 func (c *Principal) SeesType(t *surehook.EventType) bool {
-	flags := catalog.AttributesOf(t).FeatureFlags
-	return c.Tenant() == "" || len(flags) == 0 || slices.ContainsFunc(flags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })
+	if c.Tenant() == "" {
+		return true
+	}
+	a := catalog.AttributesOf(t)
+	return !a.Archived && (len(a.FeatureFlags) == 0 || slices.ContainsFunc(a.FeatureFlags, func(flag string) bool { return c.May(featureFlagPrefix + flag) }))
 }
 
-// ListsType is SeesType for lists, in which tenants do not see archived types.
-func (c *Principal) ListsType(t *surehook.EventType) bool {
-	return c.SeesType(t) && (c.Tenant() == "" || !catalog.AttributesOf(t).Archived)
+// MayReadData reports whether the caller may read the data of a type's events in its scope.
+func (c *Principal) MayReadData(t *surehook.EventType) bool {
+	return c.May(surehook.PermRead) && c.MayReceive(t)
 }
 
 // MayReceive reports whether the caller has the permission that a type requires of its subscribers.

@@ -66,14 +66,10 @@ func (p *Policy) TypeForbidden(ctx context.Context, c *Principal, patterns ...st
 	return false, err
 }
 
-// DataForbidden reports whether the caller may not read an event's data. A type's
-// required permission applies to portal sessions and app tokens, but not to API keys.
+// DataForbidden reports whether the caller may not read an event's data.
 func (p *Policy) DataForbidden(ctx context.Context, c *Principal, eventType, eventPartner string) (bool, error) {
 	if !c.SeesPartner(eventPartner) {
 		return true, nil
-	}
-	if !c.endUser {
-		return false, nil
 	}
 	return p.TypeForbidden(ctx, c, eventType)
 }

@@ -84,7 +84,7 @@ func TestThePublicTypesExcludeHiddenOnes(t *testing.T) {
 		{Name: "mail.arrived", Requires: new("mail:read")},
 		{Name: "beta.started", EventTypeLabels: EventTypeLabels{FeatureFlags: []string{"beta"}}},
 		{Name: "old.stopped", EventTypeLabels: EventTypeLabels{Archived: new(true)}},
-	}}, true, audit)
+	}}, readsAll, audit)
 	must(t, err)
 	s, err := c.Current(t.Context())
 	must(t, err)
@@ -109,16 +109,18 @@ func TestABreakingImportChangesNothingUnlessAllowed(t *testing.T) {
 	}
 
 	in := &ImportEventTypesInput{EventTypes: []ImportedEventType{{Name: "order.paid", Schema: json.RawMessage(after)}}}
-	if _, err := c.Import(t.Context(), in, true, audit); surehook.CodeOf(err) != surehook.Conflict {
+	if _, err := c.Import(t.Context(), in, readsAll, audit); surehook.CodeOf(err) != surehook.Conflict {
 		t.Errorf("got %v, want a conflict", err)
 	}
 	expectSchema(before)
 
 	in.AllowBreaking = true
-	plan, err := c.Import(t.Context(), in, true, audit)
+	plan, err := c.Import(t.Context(), in, readsAll, audit)
 	must(t, err)
 	if !plan.Breaking || plan.Endpoints != 1 {
 		t.Errorf("got %+v, want a breaking change for one endpoint", plan)
 	}
 	expectSchema(after)
 }
+
+func readsAll(*surehook.EventType) bool { return true }

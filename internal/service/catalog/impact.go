@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,16 +40,16 @@ type RecentEvents struct {
 	Refused int      `json:"refused" doc:"How many of them the schema refuses."`
 	Reasons []string `json:"reasons,omitempty" doc:"The errors of up to three refused events, each with the event's ID."`
 
-	Forbidden bool `json:"forbidden,omitempty" doc:"Set if no event was validated because the key lacks the read permission."`
+	Forbidden bool `json:"forbidden,omitempty" doc:"Set if no event was validated because the key lacks the read permission, or the one that the type requires."`
 }
 
 // assessTypes finds the effect of the changes on receivers and publishers.
-func (c *Catalog) assessTypes(ctx context.Context, changes []*typeChange, mayReadEvents bool) (*EventTypePlan, error) {
+func (c *Catalog) assessTypes(ctx context.Context, changes []*typeChange, mayReadData func(*surehook.EventType) bool) (*EventTypePlan, error) {
 	affected, err := c.findBreaking(ctx, &c.memo, changes)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.validateRecent(ctx, changes, mayReadEvents); err != nil {
+	if err := c.validateRecent(ctx, changes, mayReadData); err != nil {
 		return nil, err
 	}
 	plan := &EventTypePlan{Items: make([]PlannedEventType, len(changes)), Endpoints: affected}
@@ -154,13 +155,13 @@ func (t *typeChange) archives() bool { return t.changes("archived") && Attribute
 func (t *typeChange) breaksSubscribers() bool { return t.Action == actionRemove || len(t.Breaking) > 0 }
 
 // validateRecent sets Recent for the types whose validation is tightened.
-func (c *Catalog) validateRecent(ctx context.Context, changes []*typeChange, mayReadEvents bool) error {
+func (c *Catalog) validateRecent(ctx context.Context, changes []*typeChange, mayReadData func(*surehook.EventType) bool) error {
 	samples := map[string][]*surehook.Event{}
 	for _, t := range changes {
 		if !t.tightened {
 			continue
 		}
-		if mayReadEvents {
+		if mayReadData(cmp.Or(t.before, t.after)) {
 			samples[t.Name] = nil
 		} else { // a schema can test any value in the data
 			t.Recent = &RecentEvents{Forbidden: true}
@@ -174,7 +175,7 @@ func (c *Catalog) validateRecent(ctx context.Context, changes []*typeChange, may
 		return err
 	}
 	for _, t := range changes {
-		if !t.tightened {
+		if _, sampled := samples[t.Name]; !sampled {
 			continue
 		}
 		t.Recent, err = c.validateEvents(ctx, t.after.Schema, samples[t.Name], recentBytes/max(withEvents, 1))

@@ -85,8 +85,8 @@ type typeChange struct {
 }
 
 // Import validates and plans all entries, and then applies them in one transaction unless it
-// is a dry run. It validates recent events against tightened schemas only if mayReadEvents is set.
-func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayReadEvents bool, audit Auditor) (*EventTypePlan, error) {
+// is a dry run. It validates recent events against tightened schemas only where mayReadData allows it.
+func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayReadData func(*surehook.EventType) bool, audit Auditor) (*EventTypePlan, error) {
 	unlock, err := c.Lock(ctx)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (c *Catalog) Import(ctx context.Context, in *ImportEventTypesInput, mayRead
 			change.Warnings = c.memo.exampleWarnings(ctx, change.after)
 		}
 	}
-	plan, err := c.assessTypes(ctx, changes, mayReadEvents)
+	plan, err := c.assessTypes(ctx, changes, mayReadData)
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	plan, err := s.types.Import(ctx, &in, c.May(surehook.PermRead), c.Auditor(s.now))
+	plan, err := s.types.Import(ctx, &in, c.MayReadData, c.Auditor(s.now))
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,6 @@ func (s *Service) listEventTypes(ctx context.Context, c *access.Principal) (*Eve
 	if err != nil {
 		return nil, err
 	}
-	rows = slices.DeleteFunc(rows, func(t *surehook.EventType) bool { return !c.ListsType(t) })
 	return &EventTypeList{Items: ViewEventTypes(rows)}, nil
 }
 

@@ -32,7 +32,7 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal,
 	if err != nil {
 		return nil
 	}
-	listed := slices.DeleteFunc(slices.Clone(current.Types), func(t *surehook.EventType) bool { return !c.ListsType(t) })
+	listed := slices.DeleteFunc(slices.Clone(current.Types), func(t *surehook.EventType) bool { return !c.SeesType(current.Redacted(t)) })
 	if len(listed) == 0 {
 		return nil
 	}

@@ -38,7 +38,7 @@ type EventView struct {
 
 	Headers map[string]string `json:"headers,omitempty" doc:"The headers that are forwarded to endpoints, if the event has any. Absent in lists, and whenever data is."`
 
-	DataUnavailable string   `json:"data_unavailable,omitempty" doc:"In the portal, forbidden if the event type requires a permission that the session lacks."`
+	DataUnavailable string   `json:"data_unavailable,omitempty" doc:"Set to forbidden, instead of data and headers, if the event type requires a permission that the API key lacks."`
 	OtherTenants    []string `json:"other_tenants,omitempty" doc:"Up to 20 other tenants that have an event with this ID. Select one with tenant_id. Absent in lists, and for tenant keys."`
 
 	Status     string              `json:"status,omitempty" enum:"scheduled,canceled" doc:"Present while the event waits for deliver_at, or if it was canceled."`

@@ -73,7 +73,7 @@ func (e seededEvent) matches(x searcher, in history.ListEventsRequest) bool {
 		return false
 	case has(e.owner), has(e.identity):
 		return true
-	case e.unsearchable, e.mail && x.endUser && !x.mayMail:
+	case e.unsearchable, e.mail && !x.mayMail:
 		return false
 	}
 	return has(e.word)
@@ -120,7 +120,7 @@ func seedEvents(t *testing.T, s *servicetest.Node, r *rand.Rand) (all []seededEv
 			attempt := must(s.Engine.SendTest(t.Context(), hook.ID, engine.TestEvent{Type: e.eventType, Data: ev.Data}, engine.Actor{}))
 			all = append(all, seededEvent{id: attempt.EventID, tenant: e.tenant, partner: e.partner, eventType: surehook.TypeTest, word: e.word, mail: e.mail})
 			continue
-		case kind == "expired":
+		case kind == "expired" && !e.queued: // retention may erase it at any time, which would end a delivery
 			ev.OccurredAt = time.Now().Add(-2 * time.Hour)
 			ev.Message = &surehook.Message{RetentionHours: 1}
 			e.unsearchable = true
@@ -160,6 +160,7 @@ func searchAll(t *testing.T, s *servicetest.Node, c *access.Principal, in histor
 
 func TestSearchMatchesOnlyVisibleData(t *testing.T) {
 	searchers := []searcher{{}, {partner: "north"}, {partner: "south"}, {tenant: "acme"}, {tenant: "globex", endUser: true},
+		{mayMail: true}, {partner: "north", mayMail: true}, {tenant: "acme", mayMail: true},
 		{tenant: "acme", endUser: true}, {tenant: "acme", endUser: true, mayMail: true}}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSearchService(t, dsn, 45)

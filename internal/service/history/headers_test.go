@@ -49,6 +49,9 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	expect("a permitted key", permitted, true)
 	portal := s.PortalUser(t, signin.PortalLinkInput{TenantID: "acme"})
 	expect("a session without the type's permission", portal, false)
+	for _, key := range []apikeys.KeyInput{{TenantID: "acme", Permissions: []string{"read"}}, servicetest.Keys[4]} {
+		expect("a key without the type's permission", s.Caller(t, key), false)
+	}
 	must(s.Store.Erase(ctx, surehook.Erasure{Keys: []int64{key}}, 1, nil))
 	expect("after the erasure, a permitted key", permitted, false)
 }

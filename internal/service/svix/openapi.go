@@ -73,7 +73,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 	if err := validation.Check(operation.ImportEventTypes, &request, ""); err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
-	plan, err := s.types.Import(ctx, &request, c.May(surehook.PermRead), c.Auditor(s.now))
+	plan, err := s.types.Import(ctx, &request, c.MayReadData, c.Auditor(s.now))
 	if err != nil {
 		return nil, locateInDocument(err, field, document.Types)
 	}
