@@ -58,7 +58,7 @@ type Message struct {
 	UID            string   `json:"uid,omitempty"` // a second ID, unique within the tenant
 	Tags           []string `json:"tags,omitempty"`
 	ContentType    string   `json:"content_type,omitempty"`
-	RetentionHours int      `json:"retention_hours,omitempty"` // how long the Svix API offers the payload; 0: as long as the event
+	RetentionHours int      `json:"retention_hours,omitempty"` // when the payload is erased; 0: as long as the event
 	Raw            bool     `json:"raw,omitempty"`             // Data is a JSON string that holds the payload
 	Padded         bool     `json:"padded,omitempty"`          // Data has a leading space, because the payload looks like a stored CloudEvent
 	Directed       bool     `json:"directed,omitempty"`        // queued for Endpoints instead of the subscribers

@@ -255,8 +255,8 @@ func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Te
 	return send[Tenant](ctx, c, http.MethodPatch, "/v1/tenants/"+seg(id), body)
 }
 
-// DeleteTenant removes a tenant's settings and ends its portal sessions. OffboardTenant also
-// ends its API keys and endpoints.
+// DeleteTenant removes a tenant and the records of its erased events. It is refused while the
+// tenant has API keys, endpoints or event data, so call OffboardTenant and Erase first.
 func (c *Client) DeleteTenant(ctx context.Context, id string) error {
 	_, err := send[struct{}](ctx, c, http.MethodDelete, "/v1/tenants/"+seg(id), nil)
 	return err

@@ -36,7 +36,7 @@ func (c *Client) PutPartner(ctx context.Context, id, name, status string) (Partn
 	return send[Partner](ctx, c, http.MethodPut, "/v1/partners/"+seg(id), in)
 }
 
-// DeletePartner forgets a partner's name and suspension.
+// DeletePartner removes a partner. It is refused while the partner has API keys, endpoints or tenants.
 func (c *Client) DeletePartner(ctx context.Context, id string) error {
 	_, err := send[struct{}](ctx, c, http.MethodDelete, "/v1/partners/"+seg(id), nil)
 	return err

@@ -9,7 +9,8 @@ const MaxEraseIDs = 100
 
 // EraseRequest selects the events that lose their data: those with some IDs, those of one
 // identity, or all of a tenant. Tenant is the owner of the IDs or the identity. If it is empty,
-// an identity means the events without a tenant, and an ID must be unique among all tenants.
+// an ID must be unique among all tenants, and an identity means the events without a tenant. The
+// request is refused if only tenants' events have that identity.
 type EraseRequest struct {
 	IDs              []string // refused if empty but not nil
 	Tenant, Identity string
@@ -31,7 +32,8 @@ type EraseReceipt struct {
 // Erase permanently removes events' data and the receivers' responses to them. This node's
 // lanes drop their copies at once, and other nodes within 5 seconds. Requests in flight are
 // not recalled. Pending deliveries become dead letters with event_unavailable, and cannot be
-// replayed. The records of the events and their attempts remain.
+// replayed. The records of the events and their attempts remain. Erasing a whole tenant also
+// removes the events' identities, owners and subjects.
 //
 // Events that are published meanwhile may be missed. An erasure of many events stops after
 // some seconds, and the next request continues from Next.

@@ -47,8 +47,8 @@ func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseR
 	if err != nil {
 		return EraseReceipt{Events: refused}, err
 	}
-	if req.wholeTenant() { // before the events, so that reprocessing cannot create one behind the erasure
-		if err := er.eraseRefusals(ctx, req.Tenant); err != nil {
+	if len(req.IDs) == 0 { // before the events, so that reprocessing cannot create one behind the erasure
+		if err := er.eraseRefusals(ctx, req.Tenant, req.Identity); err != nil {
 			return EraseReceipt{Events: refused}, err
 		}
 	}
@@ -100,20 +100,66 @@ func (er *eraser) eraseKeys(ctx context.Context, keys []int64) error {
 // finishTenant deletes the refused messages of a tenant's sources. Scrub comes last,
 // because it clears only what was deleted before it.
 func (er *eraser) finishTenant(ctx context.Context, tenant string) error {
-	if err := er.eraseRefusals(ctx, tenant); err != nil {
+	if err := er.eraseRefusals(ctx, tenant, ""); err != nil {
 		return err
 	}
 	return er.store.Scrub(ctx)
 }
 
-func (er *eraser) eraseRefusals(ctx context.Context, tenant string) error {
-	if er.sources == nil {
-		return nil
+// eraseRefusals keeps refused messages from bringing back the events of a tenant, or of one of its identities.
+func (er *eraser) eraseRefusals(ctx context.Context, tenant, identity string) (err error) {
+	switch {
+	case er.sources == nil:
+	case identity == "":
+		err = er.sources.EraseRefusals(ctx, tenant)
+	default:
+		err = er.sources.NoteErasedIdentity(ctx, tenant, identity)
 	}
-	if err := er.sources.EraseRefusals(ctx, tenant); err != nil {
+	if err != nil {
 		return fmt.Errorf("erasing refused messages: %w", err)
 	}
 	return nil
+}
+
+// hasData reports whether a tenant has events that are not erased. It is false for a custom store.
+func (er *eraser) hasData(ctx context.Context, tenant string) (bool, error) {
+	if er.deletion == nil {
+		return false, nil
+	}
+	return er.deletion.HasData(ctx, tenant)
+}
+
+// deleteHistory deletes all events of a tenant that is being deleted, however long that takes.
+// It does nothing for a custom store.
+func (er *eraser) deleteHistory(ctx context.Context, tenant string) error {
+	if er.deletion == nil {
+		return nil
+	}
+	ctx, leave, err := er.gate.EnterCancelable(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	er.lanes.Flush(ctx)
+	if err := er.eraseRefusals(ctx, tenant, ""); err != nil {
+		return err
+	}
+	for sel := (surehook.Erasure{Tenant: tenant}); ; {
+		deleted, err := er.eraseSelected(ctx, sel, true, nil)
+		if deleted.Events > 0 {
+			er.lanes.Recall()
+		}
+		if err != nil {
+			return fmt.Errorf("deleting the tenant's events: %w", err)
+		}
+		if sel.After = deleted.Next; sel.After == 0 {
+			break
+		}
+	}
+	if err := er.deletion.DeleteOwners(ctx, tenant); err != nil {
+		return fmt.Errorf("deleting the tenant's owners: %w", err)
+	}
+	return er.eraseRemains(ctx, tenant)
 }
 
 func (er *eraser) auditEntry(req EraseRequest, by Actor) *surehook.AuditEntry {
@@ -127,7 +173,7 @@ func (er *eraser) auditEntry(req EraseRequest, by Actor) *surehook.AuditEntry {
 		}
 		return er.audit(by, "event.erase", "", req.Tenant, string(ids))
 	case req.Identity != "":
-		return er.audit(by, "event.erase", req.Identity, req.Tenant, `{"by":"identity"}`)
+		return er.audit(by, "event.erase", req.Identity, req.Tenant, storage.ErasedByIdentity)
 	case req.Delete:
 		return er.audit(by, "event.erase", req.Tenant, req.Tenant, `{"by":"tenant","delete":true}`)
 	}
@@ -181,9 +227,25 @@ func (er *eraser) selectErasure(ctx context.Context, req EraseRequest, a *sureho
 		return sel, 0, surehook.Invalid("tenant_id", "is required unless ids or identity_id is set")
 	case req.Delete:
 		return sel, 0, nil // the deletion covers the outbox
+	case req.Tenant == "" && req.After == 0:
+		if err := er.refuseOmittedTenant(ctx, req.Identity); err != nil {
+			return sel, 0, err
+		}
 	}
 	gone, err := er.awaitFanOut(ctx, sel, nil, a)
 	return sel, len(gone), err
+}
+
+// refuseOmittedTenant fails if an identity has events, and all of them have a tenant.
+func (er *eraser) refuseOmittedTenant(ctx context.Context, identity string) error {
+	if er.deletion == nil {
+		return nil
+	}
+	tenant, err := er.deletion.TenantOfIdentity(ctx, identity)
+	if err != nil || tenant == "" {
+		return err
+	}
+	return surehook.Invalid("tenant_id", fmt.Sprintf("is required, because this identity's events belong to a tenant, such as %q; nothing was erased", tenant))
 }
 
 // selectIDs finds all events of a request before it erases any.

@@ -17,8 +17,8 @@ import (
 type jobs struct {
 	runner *background.Runner
 
-	config, outbox, sentinels, subscriptions, priority *background.Handle
-	checkpoint, events, tenants, usages, audit         *background.Handle
+	config, outbox, sentinels, subscriptions, priority   *background.Handle
+	checkpoint, events, tenants, payloads, usages, audit *background.Handle
 }
 
 func (j *jobs) wakeOutbox() { j.outbox.Wake() }
@@ -64,6 +64,7 @@ func (e *Engine) addJobs() {
 	ready := e.retention.Ready
 	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Events)})
 	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.TenantEvents)})
+	j.payloads = add(background.Job{Name: "payload retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Payloads)})
 	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Usage)})
 	j.audit = add(background.Job{Name: "audit retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Audit)})
 	add(background.Job{Name: "idempotency keys", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: e.eraser.expireResponses})
@@ -92,6 +93,7 @@ func (e *Engine) advanceCheckpoint(ctx context.Context) error {
 	if !wasReady && e.retention.Ready() {
 		e.jobs.events.Wake()
 		e.jobs.tenants.Wake()
+		e.jobs.payloads.Wake()
 		e.jobs.usages.Wake()
 		e.jobs.audit.Wake()
 	}

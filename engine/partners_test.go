@@ -187,9 +187,10 @@ func testTenantsOfASuspendedPartner(t *testing.T, dsn string) {
 	if n := len(h.other.Requests()); n != 0 {
 		t.Errorf("%d requests", n)
 	}
-	if err := b.DeletePartner(t.Context(), "hub", engine.Actor{}); err != nil {
-		t.Fatal(err)
+	if err := b.DeletePartner(t.Context(), "hub", engine.Actor{}); surehook.CodeOf(err) != surehook.Conflict {
+		t.Fatalf("deleting a partner that has tenants: %v, want a conflict", err)
 	}
+	h.suspend(false)
 	h.other.Wait(t, 1)
 	b.idle()
 }

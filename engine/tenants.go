@@ -32,8 +32,9 @@ func (e *Engine) UpdateTenant(ctx context.Context, id string, p TenantPatch, by 
 	return e.tenants.UpdateTenant(ctx, id, p, by)
 }
 
-// DeleteTenant removes a tenant's entry and ends its portal sessions; its events and endpoints
-// stay. It fails with Conflict for a suspended tenant that still has API keys or endpoints.
+// DeleteTenant removes a tenant's entry and the records of its erased events, and ends its portal
+// and pull sessions. It fails with Conflict while the tenant has API keys, endpoints or event
+// data, so call OffboardTenant and Erase first. After any other error, call it again.
 func (e *Engine) DeleteTenant(ctx context.Context, id string, by Actor) error {
 	return e.tenants.DeleteTenant(ctx, id, by)
 }
@@ -114,7 +115,8 @@ func (e *Engine) SaveApplication(ctx context.Context, id string, p ApplicationPa
 	return e.tenants.SaveApplication(ctx, id, p, by)
 }
 
-// DeleteApplication removes a tenant together with its endpoints and their pending deliveries.
+// DeleteApplication removes a tenant together with its endpoints and events, and ends its API keys
+// and sessions. After an error, call it again.
 func (e *Engine) DeleteApplication(ctx context.Context, id string, by Actor) error {
 	return e.tenants.DeleteApplication(ctx, id, by)
 }
@@ -130,7 +132,8 @@ func (e *Engine) NamePartner(ctx context.Context, p *surehook.Partner, by Actor)
 	return e.tenants.NamePartner(ctx, p, by)
 }
 
-// DeletePartner removes a partner's entry. Its endpoints and tenants remain, and are no longer held.
+// DeletePartner removes a partner's entry, and its events no longer belong to a partner. It fails
+// with Conflict while the partner has API keys, endpoints or tenants.
 func (e *Engine) DeletePartner(ctx context.Context, id string, by Actor) error {
 	return e.tenants.DeletePartner(ctx, id, by)
 }

@@ -26,6 +26,8 @@ type tenants struct {
 	audit         auditFunc
 	now           func() time.Time
 	closeSessions func(ctx context.Context, tenant string, by Actor) error
+	hasData       func(ctx context.Context, tenant string) (bool, error)
+	deleteHistory func(ctx context.Context, tenant string) error
 	wakeRetention func()
 	prepareEnd    func(tenant string) (announce func()) // of its MCP subscriptions
 }
@@ -85,16 +87,6 @@ func (tn *tenants) saved(t *surehook.Tenant) {
 		tn.wakeRetention()
 	}
 	tn.config.Refresh()
-}
-
-func (tn *tenants) DeleteTenant(ctx context.Context, id string, by Actor) error {
-	if err := tn.config.WriteTenant(id, func() (string, error) {
-		return "", tn.store.DeleteTenant(ctx, id, tn.audit(by, "tenant.delete", id, id, ""))
-	}); err != nil {
-		return err
-	}
-	tn.config.Refresh()
-	return nil
 }
 
 func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (OffboardReceipt, error) {
@@ -165,23 +157,6 @@ func (tn *tenants) SaveApplication(ctx context.Context, id string, p Application
 		tn.config.Refresh()
 	}
 	return t, err
-}
-
-func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := tn.applications()
-	if err != nil {
-		return err
-	}
-	announce := tn.prepareEnd(id)
-	err = tn.config.Change(func() error {
-		return tn.config.WriteTenant(id, func() (string, error) {
-			return "", apps.Delete(ctx, id, tn.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
-		})
-	})
-	if err == nil {
-		announce()
-	}
-	return err
 }
 
 func (tn *tenants) PutPartner(ctx context.Context, p *surehook.Partner, by Actor) error {

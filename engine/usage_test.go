@@ -216,7 +216,7 @@ func TestQuotaFollowsItsSettingsAndTheDay(t *testing.T) {
 		m.publish("acme", "c d", "duplicate tenant_quota")
 		m.setQuota("acme", surehook.Quota{EventsPerDay: new(int64(0))})
 		m.publish("acme", "d e", "ok ok")
-		m.check(m.DeleteTenant(t.Context(), "acme", engine.Actor{}))
+		m.setQuota("acme", surehook.Quota{})
 
 		ev := surehook.Event{ID: "f", Tenant: "acme", Type: "a", Data: []byte(`{}`)}
 		_, err = m.Publish(t.Context(), ev)

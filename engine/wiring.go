@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -89,7 +90,7 @@ func (e *Engine) wire() error {
 	e.wireReplay()
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
-		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd}
+		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd, hasData: e.eraser.hasData, deleteHistory: e.eraser.deleteHistory}
 	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
 		Decisions: e.decisions, DecidedElsewhere: e.member.DecidedElsewhere, Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
@@ -127,6 +128,8 @@ func (e *Engine) wireRetention() {
 	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
 	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, AuditLog: e.caps.AuditLog,
 		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
+		Payloads: e.caps.PayloadExpiry, Scrub: e.store.Scrub,
+		Erase:    func(ctx context.Context, events []int64) error { return e.eraser.eraseKeys(ctx, events) }, // the eraser is wired later
 		DiskFull: func() bool { return storage.IsDiskFull(e.watched.failure()) }})
 }
 

@@ -214,11 +214,11 @@ func (t *Tracker) Refusal(ctx context.Context, name, digest string) (*storage.So
 	return r, nil
 }
 
-// ErasedTenants returns the tenants that were erased after a source refused messages.
-func (t *Tracker) ErasedTenants(ctx context.Context, name string) (storage.ErasedTenants, error) {
-	erased, err := t.opt.Store.ErasedTenants(ctx, name)
+// Erasures returns the tenants and identities that were erased after a source refused messages.
+func (t *Tracker) Erasures(ctx context.Context, name string) (storage.Erasures, error) {
+	erased, err := t.opt.Store.Erasures(ctx, name)
 	if err != nil {
-		return nil, fmt.Errorf("reading the erased tenants: %w", err)
+		return nil, fmt.Errorf("reading the erasures: %w", err)
 	}
 	return erased, nil
 }

@@ -25,7 +25,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Backlog = admin.Backlog{DB: adminDB{s}, Held: heldSQL}
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
-	c.Deletion = admin.Deletion{Write: s.writeDeletion}
+	c.Deletion = admin.Deletion{DB: adminDB{s}, Write: s.writeDeletion}
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: fmt.Sprintf(`(x.key >> %d) + %d`, keyBits, keyEpoch)}
 	c.EventTenants = s.eventTenants
 	c.Schedule = guardedSchedule{c.Schedule, &formatGuard{store: s, format: formatScheduled, field: "deliver_at"}}
@@ -33,6 +33,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Cluster = clusterMember{s, s.flusher}
 	c.Nodes = nodeRegistry{s}
 	c.Jobs = s.jobs.runner
+	c.PayloadExpiry = admin.PayloadExpiry{DB: adminDB{s}, End: payloadEndSQL, Ends: payloadEndsSQL}
 	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}

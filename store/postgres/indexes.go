@@ -21,6 +21,7 @@ var onlineIndexes = []onlineIndex{
 	{name: "endpoints_broken", table: "endpoints", definition: "(key) WHERE enabled = false OR consecutive_failures > 0 OR expression_failures > 0"},
 	{name: "endpoints_deleted", table: "endpoints", definition: "(tenant) WHERE deleted = true"},
 	{name: "endpoints_deleted_uid", table: "endpoints", definition: "(tenant, uid, key) WHERE uid <> '' AND deleted = true"},
+	{name: "events_expiring", table: "events", definition: "((" + payloadEndSQL + "), key) WHERE " + payloadEndsSQL},
 	{name: "events_scheduled", table: "events", definition: "(deliver_at) WHERE deliver_at > 0"},
 	{name: "tenants_suspended", table: "tenants", definition: "(id) WHERE status = 'suspended'"},
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/internal/admin"
 )
@@ -230,6 +231,7 @@ func useEverything(t *testing.T, s *Store, event int64) {
 	use(s.Stats(ctx, surehook.StatsFilter{Endpoint: 50}, now.Add(-time.Hour), now, time.Minute))
 	use(s.LatestAttempts(ctx, []int64{1, 50, 101}))
 	use(s.Waiting(ctx, 1, 10))
+	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}, storage.Expiry{}))
 	use(s.Event(ctx, nil, "e7"))
 	use(s.Event(ctx, &tenant, "e10"))
 	use(s.EventByKey(ctx, event))

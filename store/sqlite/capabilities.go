@@ -23,7 +23,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Backlog = admin.Backlog{DB: adminDB{s}, Held: heldSQL}
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
-	c.Deletion = admin.Deletion{Write: s.writeDeletion}
+	c.Deletion = admin.Deletion{DB: adminDB{s}, Write: s.writeDeletion}
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: `x.created_at + x.duration_us / 1000`}
 	c.EventTenants = s.eventTenants
 	c.FreeDisk = func() (int64, bool) { return diskFree(filepath.Dir(s.path)) }
@@ -31,6 +31,7 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.MessageLog = s.MessageLog()
 	c.Monitor = s
 	c.Timestamps = timestamps{s}
+	c.PayloadExpiry = admin.PayloadExpiry{DB: adminDB{s}, End: payloadEndSQL, Ends: payloadEndsSQL}
 	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
 	return storage.BuiltIn{Store: s, Capabilities: c}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Listings must cost what they show, whatever the number of rows: no statement
@@ -44,6 +45,9 @@ func TestQueryPlans(t *testing.T) {
 	for sql, plan := range plans {
 		if strings.Contains(sql, "FROM pending x") && strings.Contains(sql, "w.tenant = ?") && !strings.Contains(plan, "LIST SUBQUERY") {
 			t.Errorf("a tenant's endpoints are looked up for each row that waits:\n%s\n%s", sql, plan)
+		}
+		if strings.Contains(sql, "retention_hours") && !strings.Contains(plan, "SEARCH events USING INDEX events_expiring") {
+			t.Errorf("expired payloads are not found by their index:\n%s\n%s", sql, plan)
 		}
 		sorts := strings.Contains(plan, "TEMP B-TREE FOR ORDER BY") && !strings.Contains(sql, "ORDER BY +") && !strings.Contains(sql, "WHERE e.id = ?")
 		if !scan.MatchString(plan) && !wholeLog.MatchString(plan) && !sorts {
@@ -137,6 +141,7 @@ func useEverything(t *testing.T, s *Store) {
 	use(activity.PendingCauses(ctx, viewer, []int64{d.EventKey}, 100))
 	use(s.LatestAttempts(ctx, []int64{d.EndpointKey}))
 	use(s.Waiting(ctx, d.EndpointKey, 10))
+	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}, storage.Expiry{}))
 	use(s.Due(ctx))
 	use(s.PendingCount(ctx))
 	use(s.Event(ctx, nil, "e1"))

@@ -34,8 +34,9 @@ const (
 type Options struct {
 	Store       storage.Guarded
 	Tenants     storage.ConfigFeed
-	Usage       storage.Usage    // nil for a custom store
-	AuditLog    storage.AuditLog // nil for a custom store
+	Usage       storage.Usage         // nil for a custom store
+	AuditLog    storage.AuditLog      // nil for a custom store
+	Payloads    storage.PayloadExpiry // nil for a custom store
 	Limits      func() membership.Limits
 	Clock       *clock.Guard
 	Checkpoints *Checkpoints
@@ -46,6 +47,9 @@ type Options struct {
 	// Wake is called when deliveries have expired, which can make an ordered endpoint's next one due.
 	Wake     func(endpoint int64)
 	DiskFull func() bool
+	// Erase erases the data of events, and Scrub is surehook.Erasing.Scrub.
+	Erase func(ctx context.Context, events []int64) error
+	Scrub func(ctx context.Context) error
 }
 
 // Pruner applies the retention periods. Its jobs may run concurrently.

@@ -17,14 +17,14 @@ func eraseCmd(c *kit.CLI) *cobra.Command {
 		Short: "Permanently erase event data by ID, identity or tenant",
 		Long: `Permanently erase event data and receivers' responses, by event ID, identity or tenant.
 Pending deliveries fail with event_unavailable and cannot be replayed. Event metadata
-and delivery results are kept, unless you add --delete. Existing backups still
-contain the data.`,
+and delivery results are kept, unless you add --delete. Erasing a whole tenant also
+removes its identities, owners and subjects. Existing backups still contain the data.`,
 		Example: "  surehook events erase evt_01JD… --yes\n  surehook events erase --tenant acme --identity mbx_7 --yes\n  surehook events erase --tenant acme --yes",
 		Args:    cobra.ArbitraryArgs,
 	}
 	f := cc.Flags()
 	f.StringVar(&e.TenantID, "tenant", "", "erase all of this tenant's events, or restrict IDs or --identity to this tenant")
-	f.StringVar(&e.IdentityID, "identity", "", "erase this identity's events; without --tenant, only events that have no tenant")
+	f.StringVar(&e.IdentityID, "identity", "", "erase this identity's events; needs --tenant unless they have no tenant")
 	f.BoolVar(&e.Delete, "delete", false, "also delete the tenant's events themselves and their delivery history, to free space")
 	f.BoolVar(&yes, "yes", false, "confirm the erasure, which cannot be undone")
 	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {

@@ -33,7 +33,7 @@ func PartnersCmd(c *kit.CLI) *cobra.Command {
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Delete a partner's name and suspension, keeping its endpoints and tenants", Args: kit.Exactly("ID"),
+		Use: "delete ID", Short: "Delete a partner that has no API keys, endpoints or tenants", Args: kit.Exactly("ID"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeletePartner(ctx, args[0]); err != nil {
 				return err

@@ -26,9 +26,10 @@ func Cmd(c *kit.CLI) *cobra.Command {
 		}),
 	}
 	remove := &cobra.Command{
-		Use: "delete ID", Short: "Delete a tenant's record, keeping its endpoints and events", Args: kit.Exactly("ID"),
-		Long: `Delete a tenant's record and end its portal sessions, keeping its API keys, endpoints and events. To end those too, use tenants offboard.
-An application of the Svix API keeps its record, without its partner, retention and quota.`,
+		Use: "delete ID", Short: "Delete a tenant that is offboarded and erased", Args: kit.Exactly("ID"),
+		Long: `Delete a tenant's record and the records of its erased events, so that its ID can be used again.
+The command is refused while the tenant has API keys, endpoints or event data. To clear single settings, use tenants put.`,
+		Example: "  surehook tenants offboard acme --yes\n  surehook events erase --tenant acme --yes\n  surehook tenants delete acme",
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteTenant(ctx, args[0]); err != nil {
 				return err

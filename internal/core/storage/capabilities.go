@@ -43,6 +43,8 @@ type Capabilities struct {
 	Credentials  *credential.Store
 	// EndpointBatches serves imports.
 	EndpointBatches EndpointBatches
+	// PayloadExpiry serves the retention periods of single messages.
+	PayloadExpiry PayloadExpiry
 	// Subscriptions serves MCP Events.
 	Subscriptions Subscriptions
 	// RecentTypes counts by type the newest n events of a viewer's tenant or partner, or of all.

@@ -2,6 +2,8 @@ package storage
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -28,10 +30,12 @@ type Sources interface {
 	// RemoveRefusals deletes the refusals of a source that have one of the digests.
 	RemoveRefusals(ctx context.Context, source string, digests []string) error
 	// EraseRefusals deletes the refusals that are known to be a tenant's, under its ID or its uid.
-	// Any other could be the tenant's too, so it records the erasure for ErasedTenants.
+	// Any other could be the tenant's too, so it records the erasure for Erasures.
 	EraseRefusals(ctx context.Context, tenant string) error
-	// ErasedTenants returns the erasures that came after a source's refusals.
-	ErasedTenants(ctx context.Context, source string) (ErasedTenants, error)
+	// NoteErasedIdentity records the erasure of one identity of a tenant, or of none, for Erasures.
+	NoteErasedIdentity(ctx context.Context, tenant, identity string) error
+	// Erasures returns the erasures that came after a source's refusals.
+	Erasures(ctx context.Context, source string) (Erasures, error)
 	// TakeLease gives a node the lease with a name for a duration, unless another node has it.
 	// It reports whether the node has it now. A duration of 0 releases it.
 	TakeLease(ctx context.Context, name, node string, duration time.Duration) (bool, error)
@@ -155,8 +159,20 @@ type RefusalUsage struct {
 	Age      time.Duration // of the oldest
 }
 
-// ErasedTenants maps each name of an erased tenant to the key of the last refusal before the erasure.
-type ErasedTenants map[string]int64
+// Erasures maps each name of an erased tenant, and each ErasedIdentity, to the key of the last
+// refusal before the erasure.
+type Erasures map[string]int64
+
+// ErasedIdentity returns the name under which Erasures has a tenant's identity. It does not
+// reveal the identity, and no tenant can have it, because it contains a space.
+func ErasedIdentity(tenant, identity string) string {
+	return fmt.Sprintf("%s %x", tenant, sha256.Sum256([]byte(identity)))
+}
+
+// Cover reports whether a tenant, or its identity, was erased after the refusal with a key was listed.
+func (e Erasures) Cover(refusal int64, tenant, identity string) bool {
+	return refusal <= e[tenant] || identity != "" && refusal <= e[ErasedIdentity(tenant, identity)]
+}
 
 // DeletedUIDSetting starts the name of the setting that maps a deleted application's uid to its ID.
 const DeletedUIDSetting = "deleted_uid:"

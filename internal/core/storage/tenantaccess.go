@@ -15,9 +15,9 @@ type TenantAccess interface {
 	// Suspended returns the suspended tenants. If they have not changed since known was
 	// read, it returns known after reading one row. Start with the zero value.
 	Suspended(ctx context.Context, known SuspendedTenants) (SuspendedTenants, error)
-	// CheckApplicationDeletion returns the Conflict with which Applications.Delete would refuse
-	// a suspended application that has API keys. It changes nothing.
-	CheckApplicationDeletion(ctx context.Context, app *surehook.Tenant) error
+	// CheckDeletion returns the Conflict with which DeleteTenant would refuse a tenant that has
+	// API keys or endpoints. It changes nothing.
+	CheckDeletion(ctx context.Context, tenant string) error
 	// EndSessions deletes a tenant's portal links, portal sessions and app tokens.
 	EndSessions(ctx context.Context, tenant string) error
 	// ExpirePortal makes a tenant's portal sessions expire no later than at. It deletes unused

@@ -224,9 +224,24 @@ func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
 		if err := store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
 			t.Fatal(err)
 		}
-		if erased, err := store.ErasedTenants(t.Context(), "shop"); err != nil || len(erased) > 0 {
+		if erased, err := store.Erasures(t.Context(), "shop"); err != nil || len(erased) > 0 {
 			t.Errorf("without refusals, these erasures remain: %v, %v", erased, err)
 		}
+	})
+}
+
+func TestReprocessingDoesNotUndoTheErasureOfAnIdentity(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
+		store := engineparts.Of(s.e).Capabilities.Sources
+		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
+		fixed := newTenantSourceNode(t, s, store, "", `body.map(x, {"type": "paid", "tenant_id": x[0], "identity_id": x[1], "data": 1})`)
+		broken.consume(t, []broker.Message{shopMessage(0, `[["acme","ann"],["acme","bob"],["globex","ann"]]`)})
+		s.admin("POST", "/v1/erasures", `{"tenant_id":"acme","identity_id":"ann"}`)
+		broken.consume(t, []broker.Message{shopMessage(1, `[["acme","ann"]]`)}) // it arrives after the erasure
+		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,erased]", "[2,1]")
+		fixed.expect(t, "GET", "/v1/events?tenant_id=acme", "", "items.#.identity_id", `["ann","bob"]`)
+		fixed.expect(t, "GET", "/v1/events?tenant_id=globex", "", "items.#.identity_id", `["ann"]`)
 	})
 }
 

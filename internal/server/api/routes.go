@@ -138,8 +138,8 @@ func (s *server) admin() {
 	route(s, op{method: "GET", path: "/v1/tenants", spec: operation.ListTenants, tag: tenants, summary: "List tenants", about: "Returns the tenants that have an entry. A partner key sees only its own tenants."}, s.svc.Tenants.ListTenants)
 	route(s, op{method: "GET", path: "/v1/tenants/{id}", spec: operation.GetTenant, tag: tenants, summary: "Get a tenant"}, s.svc.Tenants.GetTenant)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/tenants/{id}", spec: operation.DeleteTenant, tag: tenants,
-		summary: "Delete a tenant's entry", about: "Removes the tenant's settings, and ends its portal links, portal sessions and app tokens. Its API keys, endpoints " +
-			"and events are kept. A suspended tenant that has keys or endpoints gets 409."}, s.svc.Tenants.DeleteTenant)
+		summary: "Delete a tenant", about: "Removes the tenant's entry and the records of its erased events, and ends its portal and pull sessions. " +
+			"Offboard and erase the tenant first: while it has API keys, endpoints or event data, the request gets 409."}, s.svc.Tenants.DeleteTenant)
 	route(s, op{method: "POST", path: "/v1/tenants/{id}/offboard", spec: operation.OffboardTenant, tag: tenants, summary: "Offboard a tenant",
 		about: "Suspends the tenant, revokes its API keys, ends its portal links, sessions and app tokens, and deletes its endpoints with their pending deliveries. " +
 			"Its entry, events and usage are kept. This operation is safe to repeat."}, s.svc.Tenants.OffboardTenant)
@@ -162,14 +162,16 @@ func (s *server) partners() {
 		about: "Returns the newest first."}, s.svc.Tenants.ListPartners)
 	route(s, op{method: "GET", path: "/v1/partners/{id}", spec: operation.GetPartner, tag: tag, summary: "Get a partner"}, s.svc.Tenants.GetPartner)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/partners/{id}", spec: operation.DeletePartner, tag: tag,
-		summary: "Delete a partner's entry", about: "Removes the partner's name and ends any suspension. Its endpoints and tenants are kept."}, s.svc.Tenants.DeletePartner)
+		summary: "Delete a partner", about: "Removes the partner's entry. Its events then belong only to their tenants. " +
+			"While the partner has API keys, endpoints or tenants, the request gets 409."}, s.svc.Tenants.DeletePartner)
 }
 
 func (s *server) erasures() {
 	routeBody(s, op{method: "POST", path: "/v1/erasures", spec: operation.Erase, tag: "Events", summary: "Erase event data",
 		about: "Permanently erases event data and recorded responses, by event ID, identity or tenant. Pending deliveries become dead letters with " +
 			"`event_unavailable` and cannot be replayed. Event metadata and delivery results are kept. " +
-			"Erasing a whole tenant also ends its portal sessions and app tokens. Other nodes stop sending within seconds, but requests " +
+			"Erasing a whole tenant also removes its events' identities, owners and subjects, and ends its portal sessions and app tokens. " +
+			"Other nodes stop sending within seconds, but requests " +
 			"in flight are not canceled. This operation is safe to repeat. An empty or null selector is rejected.",
 		example: `{"tenant_id":"acme","identity_id":"user-17"}`}, s.svc.Tenants.Erase)
 }

@@ -34,8 +34,10 @@ func TestFinalActionsAsk(t *testing.T) {
 	w := s.world()
 	s.rest("POST", "/v1/webhooks/"+w.well+"/rotate-secret", `{"overlap_hours":2}`)
 	key := s.rest("POST", "/v1/keys", `{"permissions":["read"],"name":"the night shift"}`)["id"].(string)
+	s.rest("PUT", "/v1/partners/south", `{}`)
+	s.rest("PUT", "/v1/tenants/leaving", `{}`)
 	b := s.signIn(adminKey)
-	for page, actions := range map[string][]string{"/keys": {"/" + key + "/revoke"}, "/tenants/acme": {"/delete"}, "/partners": {"/north/delete"}, "/event-types/order.paid": {"/delete"},
+	for page, actions := range map[string][]string{"/keys": {"/" + key + "/revoke"}, "/tenants/leaving": {"/offboard", "/erase", "/delete"}, "/partners": {"/south/delete"}, "/event-types/order.paid": {"/delete"},
 		"/endpoints/" + w.well + "?tab=signing": {"/revoke-previous"}, "/endpoints/" + w.failing + "?tab=settings": {"/delete"}, "/sentinels/" + w.watch: {"/delete"}, "/sessions/agent": {"/close"}} {
 		tab := "/console" + page
 		page, _, _ = strings.Cut(tab, "?")

@@ -49,6 +49,34 @@ func TestATenantIsSuspendedAndOffboardedInTheConsole(t *testing.T) {
 	b.sees(b.get("/console/tenants/acme"), 200, "This tenant is suspended", "This tenant has no endpoints")
 }
 
+func TestATenantIsErasedAndDeletedInTheConsole(t *testing.T) {
+	s := lite(t)
+	b := s.signIn(adminKey)
+	const page = "/console/tenants/zeta"
+	s.rest("PUT", "/v1/tenants/zeta", `{"name":"Private name"}`)
+	s.hook(`{"tenant_id":"zeta","target":"pull"}`)
+	event := s.publish(`{"type":"a.b","tenant_id":"zeta","identity_id":"private-identity","owner":"private-owner","subjects":["private:1"],"data":"private-data"}`)
+	s.rest("POST", "/v1/erasures", `{"tenant_id":"zeta","identity_id":"private-other"}`)
+	b.sees(b.get("/console/events/"+event), 200, "private-identity", "private-owner", "private:1", "private-data")
+
+	b.sees(b.post(page+"/delete", "sure", "yes"), 409, "offboard it first")
+	b.get(page)
+	b.sees(b.post(page+"/offboard", "sure", "yes"), 200, "erase its events below")
+	b.sees(b.post(page+"/erase"), 400, "checkbox")
+	b.sees(b.post(page+"/erase", "sure", "yes"), 200, "events are erased")
+	for _, path := range []string{"/", "/events", "/events/" + event, "/dead-letters", "/audit", "/tenants/zeta", "/search?q=priv", "/events?search=priv"} {
+		shown := b.get("/console" + path)
+		b.sees(shown, 200)
+		b.lacks(shown, "private-", "private:1")
+	}
+
+	b.get(page)
+	b.sees(b.post(page+"/delete", "sure", "yes"), 200, "Deleted.")
+	for _, path := range []string{"/tenants", "/tenants/zeta", "/events", "/audit"} {
+		b.lacks(b.get("/console"+path), "Private name", event)
+	}
+}
+
 func TestATenantWithAnOddIDIsManagedInTheConsole(t *testing.T) {
 	s := lite(t)
 	b := s.signIn(adminKey)

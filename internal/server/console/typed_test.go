@@ -80,11 +80,12 @@ func TestAFormOfADeletedThing(t *testing.T) {
 		w := s.world()
 		b := s.signIn(adminKey)
 		b.get("/console/endpoints/" + w.well + "/edit")
-		for _, path := range []string{"/v1/webhooks/" + w.well, "/sentinels/" + w.watch, "/v1/event-types/order.paid", "/v1/tenants/acme"} {
+		s.rest("PUT", "/v1/tenants/leaving", `{}`)
+		for _, path := range []string{"/v1/webhooks/" + w.well, "/sentinels/" + w.watch, "/v1/event-types/order.paid", "/v1/tenants/leaving"} {
 			s.rest("DELETE", path, "")
 		}
 		for _, path := range []string{"/endpoints/" + w.well, "/endpoints/" + w.well + "/pause", "/endpoints/" + w.well + "/test", "/endpoints/" + w.well + "/delete", "/sentinels/" + w.watch + "/pause",
-			"/sentinels/" + w.watch + "/delete", "/event-types/order.paid/delete", "/tenants/acme/delete"} {
+			"/sentinels/" + w.watch + "/delete", "/event-types/order.paid/delete", "/tenants/leaving/delete"} {
 			b.sees(b.post("/console"+path, "sure", "yes"), 404, "No changes were made", "was deleted")
 			b.get("/console/endpoints")
 		}

@@ -70,6 +70,13 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 	})
 }
 
+func TestTheLongestRetentionPeriodIsStoredToo(t *testing.T) {
+	ev := newAgingApp(t, "").publish("", usecase.MessageInput{RetentionDays: new(90)})
+	if got := ev.Message.RetentionHours; got != 90*24 {
+		t.Errorf("the period is %d hours, want 90 days, because --retain can be longer", got)
+	}
+}
+
 func TestMessageSearchResumesAfterItsScanLimit(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		a := newAgingApp(t, dsn)

@@ -104,7 +104,7 @@ func TestASuspendedTenantIsRefusedAndItsDeliveriesAreHeld(t *testing.T) {
 		platform.Wait(s.T, 1)
 		s.has(s.call(200, "GET", "/v1/webhooks/"+s.endpointID+"/deliveries/held?tenant_id=shop", ""), "waiting_reason", `"held"`, "attempts", "0")
 		s.has(s.call(200, "GET", "/v1/system", ""), "pending.held", "1", "pending.due", "0")
-		s.call(409, "DELETE", "app/shop", "")
+		s.call(409, "DELETE", "/v1/tenants/shop", "")
 		if n := len(s.receiver.Requests()); n != 0 {
 			s.Fatalf("%d requests while suspended", n)
 		}
@@ -166,7 +166,6 @@ func TestPortalAccessEndsWithItsTenant(t *testing.T) {
 			method, path, body string
 		}{
 			{200, "POST", "/v1/erasures", `{"tenant_id":"shop"}`},
-			{204, "DELETE", "/v1/tenants/shop", ""},
 			{204, "POST", "auth/app/shop/expire-all", `{}`},
 		} {
 			c := s.issueCredentials()
@@ -174,6 +173,8 @@ func TestPortalAccessEndsWithItsTenant(t *testing.T) {
 			s.call(200, "POST", "/v1/erasures", `{"tenant_id":"shop","identity_id":"ann"}`)
 			s.call(204, "POST", "auth/app/shop/expire-all", `{"sessionIds":["another"]}`)
 			s.expect("after narrower requests", http.StatusOK, c.portal)
+			s.call(409, "DELETE", "/v1/tenants/shop", "")
+			s.expect("after a refused deletion", http.StatusOK, c.portal)
 			s.call(end.status, end.method, end.path, end.body)
 			s.expect("after "+end.path, http.StatusUnauthorized, c.portal)
 			s.expect("after "+end.path, http.StatusOK, c.keys)
@@ -225,22 +226,6 @@ func TestOffboardingEndsAllCredentialsAndEndpoints(t *testing.T) {
 		if n := len(s.receiver.Requests()); n != 0 {
 			s.Errorf("%d requests reached the deleted endpoint", n)
 		}
-	})
-}
-
-func TestDeletingASuspendedTenantGivesNothingBack(t *testing.T) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newSite(t, dsn)
-		key := s.asNewKey(`"tenant_id":"acme",` + allTenantPermissions)
-		s.call(201, "POST", "/v1/webhooks", `{"tenant_id":"keyless","target":"pull"}`)
-		for _, path := range []string{"/v1/tenants/acme", "/v1/tenants/keyless"} {
-			s.call(200, "PUT", path, `{"status":"suspended"}`)
-			s.call(409, "DELETE", path, "")
-			s.call(200, "POST", path+"/offboard", "")
-			s.call(204, "DELETE", path, "")
-		}
-		key.call(401, "GET", "/v1/webhooks", "")
-		s.asNewKey(`"tenant_id":"acme",`+allTenantPermissions).call(200, "GET", "/v1/webhooks", "")
 	})
 }
 

@@ -48,6 +48,10 @@ func TestEventsFromBeforeAUIDAreErasedWithItsApplication(t *testing.T) {
 		s.has(s.call(200, "GET", "/v1/events/after", ""), "tenant_id", app)
 		s.has(s.call(200, "GET", "/v1/events/early?tenant_id=late", ""), "tenant_id", `"late"`)
 		s.has(s.call(200, "POST", "/v1/erasures", `{"tenant_id":"late"}`), "events", "2")
+
+		s.call(202, "POST", "/v1/events", `{"type":"a.b","tenant_id":"later","data":{}}`)
+		app = s.call(201, "POST", "app", `{"name":"Later","uid":"later"}`).Get("id").Raw
+		s.has(s.call(200, "POST", "/v1/erasures", `{"tenant_id":`+app+`}`), "events", "1")
 	})
 }
 
@@ -64,22 +68,6 @@ func TestApplicationAdoptsATenantWithEndpoints(t *testing.T) {
 		s.call(202, "POST", "app/acme/msg", `{"eventType":"a.b","payload":{}}`)
 		s.call(202, "POST", "/v1/events", `{"type":"a.b","tenant_id":"acme","data":{}}`)
 		receiver.Wait(s.T, 2)
-	})
-}
-
-func TestRemovingSettingsKeepsAnApplication(t *testing.T) {
-	enginetest.OneStore(t, func(t *testing.T, dsn string) {
-		s := newShop(t, dsn)
-		for _, name := range []string{s.appID, "shop"} {
-			s.call(200, "PATCH", "/v1/tenants/"+name, `{"events_days":3,"partner_id":"hub"}`)
-			s.call(204, "DELETE", "/v1/tenants/"+name, "")
-			s.has(s.call(200, "GET", "/v1/tenants/"+name, ""), "events_days", "0", "partner_id", "null", "uid", `"shop"`)
-			s.call(200, "GET", mainEndpoint, "")
-		}
-		s.call(200, "PUT", "/v1/tenants/plain", `{}`)
-		s.call(204, "DELETE", "/v1/tenants/plain", "")
-		s.call(404, "GET", "/v1/tenants/plain", "")
-		s.call(404, "DELETE", "/v1/tenants/plain", "")
 	})
 }
 
@@ -118,6 +106,6 @@ func TestNamesThatNoLongerMeanATenantAreRefused(t *testing.T) {
 		if refusal := s.call(400, "POST", "/v1/erasures", `{"tenant_id":"shop"}`).Raw; !strings.Contains(refusal, app) {
 			s.Errorf("the refusal does not name the application: %s", refusal)
 		}
-		s.has(s.call(200, "POST", "/v1/erasures", `{"tenant_id":"`+app+`"}`), "events", "1")
+		s.has(s.call(200, "POST", "/v1/erasures", `{"tenant_id":"`+app+`"}`), "events", "0")
 	})
 }

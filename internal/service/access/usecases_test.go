@@ -224,9 +224,9 @@ func adminUseCases(f fixture) []useCase {
 		{"GetTenant", apitypes.ByID{ID: "acme"}, readPartner},
 		{"PutTenant", tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
 		{"UpdateTenant", tenants.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
-		{"DeleteTenant", apitypes.ByID{ID: "acme"}, admin},
 		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
-		{"PutPartner", tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "north"}}, admin},
+		{"DeleteTenant", apitypes.ByID{ID: "leaving"}, admin},
+		{"PutPartner", tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "south"}}, admin},
 		{"PutProfile", customprofiles.PutProfileRequest{ByProfile: customprofiles.ByProfile{Name: "legacy"}}, admin},
 		{"GetProfile", customprofiles.ByProfile{Name: "legacy"}, readPlatform},
 		{"ListProfiles", apitypes.NoInput{}, readPlatform},
@@ -241,7 +241,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", paging.Listing{}, readPlatform},
 		{"GetPartner", apitypes.ByID{ID: "north"}, readPlatform},
-		{"DeletePartner", apitypes.ByID{ID: "north"}, admin},
+		{"DeletePartner", apitypes.ByID{ID: "south"}, admin},
 	}
 }
 
@@ -341,6 +341,8 @@ var withoutRule = []string{
 	"OpenFromBrowser", "SealForBrowser",
 	// It returns settings of the server, which the console shows only to the operator.
 	"URLRules",
+	// They are checks within a deletion.
+	"RefuseRuleOfPartner", "RefuseRuleOfTenant",
 	// They make the node read its stored state again.
 	"AccessChanged", "ForgetDefault", "ForgetKeys",
 	// They are for the server itself, and for the sources that the operator declared.

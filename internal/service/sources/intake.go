@@ -386,8 +386,8 @@ func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, rec
 	return SourceResult{Refusal: receipt.Err}, nil
 }
 
-// splitErased separates the events whose tenants were erased after the refusal with a key was listed.
-func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key int64, erased storage.ErasedTenants) (kept, dropped SourceMessage, err error) {
+// splitErased separates the events whose tenants or identities were erased after the refusal with a key was listed.
+func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key int64, erased storage.Erasures) (kept, dropped SourceMessage, err error) {
 	if len(erased) == 0 {
 		return m, nil, nil
 	}
@@ -397,7 +397,7 @@ func (p sourcePublisher) splitErased(ctx context.Context, m SourceMessage, key i
 		if err != nil {
 			return nil, nil, err
 		}
-		if key <= max(erased[name], erased[id]) {
+		if erased.Cover(key, name, ev.Event.Identity) || erased.Cover(key, id, ev.Event.Identity) {
 			dropped = append(dropped, ev)
 		} else {
 			kept = append(kept, ev)

@@ -78,7 +78,7 @@ func (s *Service) PreviewSource(ctx context.Context, c *access.Principal, in Sou
 	}
 	p := sourcePublisher{s: s.intake, tenant: config.Tenant}
 	if in.RefusalID != "" && config.Outbox == nil {
-		erased, err := s.opt.Sources.ErasedTenants(ctx, in.Source)
+		erased, err := s.opt.Sources.Erasures(ctx, in.Source)
 		if err != nil {
 			return nil, err
 		}

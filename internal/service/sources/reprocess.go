@@ -30,8 +30,8 @@ type ReprocessInput struct {
 type ReprocessResult struct {
 	Accepted  int64              `json:"accepted" doc:"Messages that became events."`
 	Duplicate int64              `json:"duplicate" doc:"Messages whose events already existed."`
-	Skipped   int64              `json:"skipped" doc:"Messages for which the transform returned null, or whose events all belong to erased tenants."`
-	Erased    int64              `json:"erased" doc:"Events that were dropped, because their tenants were erased after the messages arrived."`
+	Skipped   int64              `json:"skipped" doc:"Messages for which the transform returned null, or whose events all belong to erased tenants or identities."`
+	Erased    int64              `json:"erased" doc:"Events that were dropped, because their tenants or identities were erased after the messages arrived."`
 	Retried   int64              `json:"retried" doc:"Rows of an outbox table whose error was cleared. The source reads them again shortly, so the other counts are 0."`
 	Remaining []RemainingRefusal `json:"remaining" doc:"The messages that stay in the list, oldest first."`
 }
@@ -117,7 +117,7 @@ type retriedRefusal struct {
 
 // step reprocesses the first refusals, and returns the IDs of the others.
 func (r *reprocessor) step(ctx context.Context, ids []string) ([]string, error) {
-	erased, err := r.s.opt.Sources.ErasedTenants(ctx, r.config.Name)
+	erased, err := r.s.opt.Sources.Erasures(ctx, r.config.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (r *reprocessor) step(ctx context.Context, ids []string) ([]string, error) 
 	return ids, r.s.opt.Sources.RemoveRefusals(ctx, r.config.Name, r.count(batch))
 }
 
-func (r *reprocessor) decode(ctx context.Context, row *storage.SourceRefusal, erased storage.ErasedTenants) (*retriedRefusal, error) {
+func (r *reprocessor) decode(ctx context.Context, row *storage.SourceRefusal, erased storage.Erasures) (*retriedRefusal, error) {
 	retried := &retriedRefusal{row: row}
 	var events SourceMessage
 	message, refusal := source.RefusedMessage(row)
@@ -181,9 +181,9 @@ func (r *reprocessor) publish(ctx context.Context, batch []*retriedRefusal) erro
 	return err
 }
 
-// eraseLate erases the events of tenants whose erasure began during the step, and may have missed them.
+// eraseLate erases the events of tenants and identities whose erasure began during the step, and may have missed them.
 func (r *reprocessor) eraseLate(ctx context.Context, batch []*retriedRefusal) error {
-	erased, err := r.s.opt.Sources.ErasedTenants(ctx, r.config.Name)
+	erased, err := r.s.opt.Sources.Erasures(ctx, r.config.Name)
 	if err != nil {
 		return err
 	}

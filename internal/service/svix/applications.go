@@ -177,7 +177,7 @@ func (s *Service) UpdateApplication(ctx context.Context, c *access.Principal, in
 	return app, created, err
 }
 
-// DeleteApplication deletes a tenant and its endpoints, and ends its tokens and portal sessions.
+// DeleteApplication deletes a tenant with its endpoints and messages, and ends its API keys, tokens and sessions.
 func (s *Service) DeleteApplication(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
 	if err := s.gate.Begin(c, operation.DeleteApplication, &apitypes.NoInput{}); err != nil {
 		return err
@@ -186,24 +186,12 @@ func (s *Service) DeleteApplication(ctx context.Context, c *access.Principal, in
 	if err != nil {
 		return err
 	}
-	if err := s.retireApplication(ctx, app); err != nil {
-		return err
-	}
-	return s.e.DeleteApplication(ctx, app.ID, c.Actor())
-}
-
-// retireApplication ends an application's JWTs before it is deleted, and keeps the ID for its uid,
-// because its events remain. It changes nothing if the deletion would be refused.
-func (s *Service) retireApplication(ctx context.Context, app *surehook.Tenant) error {
-	if err := s.caps.TenantAccess.CheckApplicationDeletion(ctx, app); err != nil {
+	if err := s.auth.RefuseRuleOfTenant(app); err != nil {
 		return err
 	}
 	if err := s.issuer.EndJWTs(ctx, app.ID); err != nil {
 		return err
 	}
-	if app.UID == "" || app.UID == app.ID {
-		return nil
-	}
-	_, err := s.store.PutSetting(ctx, storage.DeletedUIDSetting+app.UID, []byte(app.ID), true)
-	return err
+	defer s.auth.ForgetKeys()
+	return s.e.DeleteApplication(context.WithoutCancel(ctx), app.ID, c.Actor()) // a long history may outlast the client's timeout
 }

@@ -276,7 +276,7 @@ func (in *MessageInput) setRetention(m *surehook.Message) error {
 		return surehook.Invalid("payloadRetentionHours", "must be 1 to 2160")
 	case hours != nil:
 		m.RetentionHours = *hours
-	case days != nil && *days < maxRetentionHours/24:
+	case days != nil:
 		m.RetentionHours = *days * 24
 	}
 	return nil

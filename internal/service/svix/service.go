@@ -22,6 +22,7 @@ type Service struct {
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
+	auth      *access.Authenticator
 	issuer    *access.Issuer
 	saved     *idempotency.Results
 	types     *catalog.Catalog
@@ -31,9 +32,9 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, issuer *access.Issuer,
+func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, auth *access.Authenticator, issuer *access.Issuer,
 	saved *idempotency.Results, types *catalog.Catalog, now func() time.Time, scanLimit int) *Service {
 	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
-		policy: policy, issuer: issuer, saved: saved, types: types, now: now, scanLimit: scanLimit,
+		policy: policy, auth: auth, issuer: issuer, saved: saved, types: types, now: now, scanLimit: scanLimit,
 		reading: semaphore.NewWeighted(1)}
 }

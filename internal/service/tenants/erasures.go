@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/paging"
@@ -15,7 +16,7 @@ import (
 type EraseInput struct {
 	IDs        []string `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to erase. An ID that several tenants use needs tenant_id."`
 	TenantID   string   `json:"tenant_id,omitempty" maxLength:"200" doc:"By itself, erases all events of this tenant. With ids or identity_id, names the tenant that they belong to."`
-	IdentityID string   `json:"identity_id,omitempty" maxLength:"200" doc:"Erases all events of this identity. Without tenant_id, it matches only events that have no tenant."`
+	IdentityID string   `json:"identity_id,omitempty" maxLength:"200" doc:"Erases all events of this identity. Without tenant_id, it matches only events that have no tenant, and is refused if only tenants have the identity."`
 	Delete     bool     `json:"delete,omitempty" doc:"Whether to also delete the events themselves and their delivery history, to free space. Requires tenant_id by itself."`
 	Next       string   `json:"next,omitempty" maxLength:"64" doc:"The value of next from the previous response, to continue an erasure."`
 }
@@ -61,6 +62,14 @@ func (s *Service) eraseNamed(ctx context.Context, c *access.Principal, req engin
 	if id != req.Tenant {
 		return s.eraseByUID(ctx, c, req, id)
 	}
+	uid, err := s.ownUID(ctx, c, id)
+	if err != nil {
+		return engine.EraseReceipt{}, err
+	}
+	if uid != "" && len(req.IDs) == 0 {
+		req.Tenant = uid
+		return s.eraseByUID(ctx, c, req, id)
+	}
 	got, err := s.e.Erase(ctx, req, c.Actor())
 	if err != nil {
 		return got, err
@@ -69,6 +78,18 @@ func (s *Service) eraseNamed(ctx context.Context, c *access.Principal, req engin
 		return got, s.refuseDeletedUID(ctx, req.Tenant)
 	}
 	return got, nil
+}
+
+// ownUID returns the uid that is a tenant's second name, or "".
+func (s *Service) ownUID(ctx context.Context, c *access.Principal, id string) (string, error) {
+	t, err := s.store.Tenant(ctx, id)
+	if err != nil || t.UID == "" || t.UID == id {
+		return "", storage.IgnoreNotFound(err)
+	}
+	if holder, err := c.TenantID(t.UID); err != nil || holder != id {
+		return "", err
+	}
+	return t.UID, nil
 }
 
 // eraseByUID erases an application's events. Events that were stored under its uid,

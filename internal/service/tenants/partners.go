@@ -92,9 +92,12 @@ func (s *Service) GetPartner(ctx context.Context, c *access.Principal, in apityp
 	return new(viewPartner(p)), nil
 }
 
-// DeletePartner deletes a partner's entry.
+// DeletePartner deletes a partner that has no API keys, endpoints or tenants.
 func (s *Service) DeletePartner(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
 	if err := s.gate.Begin(c, operation.DeletePartner, &in); err != nil {
+		return err
+	}
+	if err := s.auth.RefuseRuleOfPartner(in.ID); err != nil {
 		return err
 	}
 	return s.e.DeletePartner(ctx, in.ID, c.Actor())

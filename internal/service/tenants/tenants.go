@@ -6,7 +6,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/access"
@@ -196,8 +195,7 @@ func (s *Service) tenant(ctx context.Context, c *access.Principal, id string) (*
 	return new(viewTenant(t)), nil
 }
 
-// DeleteTenant deletes a tenant's entry, and ends its portal sessions and tokens. An application
-// of the Svix API needs its entry, so only its partner, retention, text limit and quota are cleared.
+// DeleteTenant deletes a tenant that has been offboarded and erased.
 func (s *Service) DeleteTenant(ctx context.Context, c *access.Principal, in apitypes.ByID) error {
 	if err := s.gate.Begin(c, operation.DeleteTenant, &in); err != nil {
 		return err
@@ -210,15 +208,14 @@ func (s *Service) DeleteTenant(ctx context.Context, c *access.Principal, in apit
 	if err != nil {
 		return err
 	}
-	defer s.accessChanged(ctx, t.ID) // the tenant leaves its partner
-	if t.UID == "" && !svixid.Valid(svixid.App, t.ID) {
-		return s.e.DeleteTenant(ctx, t.ID, c.Actor())
-	}
-	if err := s.issuer.EndPortalAccess(ctx, c, t.ID); err != nil {
+	if err := s.auth.RefuseRuleOfTenant(t); err != nil {
 		return err
 	}
-	_, err = s.e.UpdateTenant(ctx, t.ID, engine.TenantPatch{Partner: new(""), EventsDays: new(0), TextBytes: new(0), Quota: &surehook.Quota{}}, c.Actor())
-	return err
+	ctx = context.WithoutCancel(ctx) // a long history may outlast the caller's patience
+	if err := s.e.DeleteTenant(ctx, t.ID, c.Actor()); err != nil {
+		return err
+	}
+	return s.issuer.EndPortalAccess(ctx, c, t.ID) // for its JWTs, which a refused deletion must not end
 }
 
 func (s *Service) tenantByUID(ctx context.Context, c *access.Principal, uid string) (*surehook.Tenant, error) {
@@ -245,7 +242,7 @@ func (s *Service) OffboardTenant(ctx context.Context, c *access.Principal, in ap
 	}
 	_, err = s.store.Tenant(ctx, id)
 	if surehook.CodeOf(err) == surehook.NotFound {
-		err = s.refuseDeletedUID(ctx, id) // the application's keys remain under its ID
+		err = s.refuseDeletedUID(ctx, id)
 	}
 	if err != nil {
 		return nil, err

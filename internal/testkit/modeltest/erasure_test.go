@@ -34,17 +34,17 @@ var fieldMarker = regexp.MustCompile(`(?i)marked-([a-z]+)`)
 // The fields that each table may keep, as docs/erasure.md lists them.
 var (
 	keptAfterDeletion = map[string]string{
-		"audit_log":     "appuid eventid identity session",
+		"audit_log":     "appuid eventid session",
 		"events":        "eventid type", // in the platform's operational events
 		"idempotency":   "idempotencykey",
-		"owners":        "identity owner",
 		"pull_sessions": "session",
 		"settings":      "appuid",
 		"source_totals": "appuid",
 	}
 	keptAfterErasure = map[string]string{
 		"tenants":      "appuid name metadata contact",
-		"events":       "identity owner subject channel tag messageuid",
+		"events":       "tag messageuid",
+		"owners":       "identity owner",
 		"event_keys":   "eventid",
 		"message_keys": "messageuid",
 	}
@@ -77,8 +77,7 @@ func TestErasureLeavesOnlyTheDocumentedFields(t *testing.T) {
 
 		w.checkHistory(s.app)
 
-		w.admin.call("POST", "/v1/erasures", `{"tenant_id":%q,"delete":true}`, s.app)
-		w.admin.call("DELETE", "/api/v1/app/"+s.app, "")
+		w.admin.call("DELETE", "/v1/tenants/"+s.app, "")
 		w.checkKept("deletion", keptAfterDeletion)
 
 		w.restart(nil) // which reads every endpoint again

@@ -53,7 +53,7 @@ func (w *world) checkHiddenEvents() {
 	for _, ev := range hidden {
 		w.checkUnknown(key, ep, ev)
 	}
-	publisher := w.addKey(principal{tenant: t, permissions: []string{"read", publishPermission}}, "tenant_id", t.id)
+	publisher := w.addKey(principal{tenant: t, permissions: []string{"read", publishPermission, mailPermission}}, "tenant_id", t.id)
 	if data := publisher.caller.call("GET", "/v1/events/"+hidden[0].id, "").Get("data"); !data.Exists() {
 		w.t.Errorf("%s cannot read a scheduled event", publisher.name)
 	}

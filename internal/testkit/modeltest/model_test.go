@@ -130,15 +130,9 @@ func (p *principal) tooEarlyFor(ev *event) bool {
 	return (ev.canceled || ev.isDistant()) && !platform && !p.may(publishPermission)
 }
 
-func (p *principal) seesResponses(ev *event) bool {
-	return p.seesEvent(ev) && (ev.eventType != restrictedType || p.may(mailPermission))
-}
-
+// seesData covers the responses to an event too, because they can repeat its data.
 func (p *principal) seesData(ev *event) bool {
-	if p.endUser {
-		return p.seesResponses(ev)
-	}
-	return p.seesEvent(ev)
+	return p.seesEvent(ev) && (ev.eventType != restrictedType || p.may(mailPermission))
 }
 
 func (p *principal) seesSecret(ep *endpoint) bool {

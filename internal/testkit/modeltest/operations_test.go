@@ -91,7 +91,10 @@ func (w *world) deleteTenant(t *tenant) {
 		ep.deleted = ep.deleted || ep.tenant == t
 	}
 	for _, p := range w.principals {
-		p.revoked = p.revoked || (p.tenant == t && p.endUser)
+		p.revoked = p.revoked || p.tenant == t
+	}
+	for _, ev := range w.events {
+		ev.erased = ev.erased || ev.tenant == t
 	}
 }
 
@@ -265,7 +268,7 @@ func (w *world) replay(ep *endpoint) {
 	w.settle()
 	w.awaitTasks()
 	for _, a := range w.receiver.arrivals()[before:] {
-		if !p.seesResponses(w.events[a.event]) {
+		if !p.seesData(w.events[a.event]) {
 			w.t.Errorf("%s replayed event %d, which it may not", p.name, a.event)
 		}
 	}

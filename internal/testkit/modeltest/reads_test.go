@@ -153,13 +153,7 @@ func findMarkers(text string) [][]string {
 
 func (w *world) checkText(p *principal, source, text string) {
 	for _, marker := range findMarkers(text) {
-		allowed := false
-		switch marker[1] {
-		case "DATA":
-			allowed = p.seesData(w.events[number(marker[2])])
-		case "RESPONSE":
-			allowed = p.seesResponses(w.events[number(marker[2])])
-		}
+		allowed := marker[1] != "PASSWORD" && p.seesData(w.events[number(marker[2])])
 		if !allowed {
 			w.t.Errorf("%s sees %s in %s", p.name, marker[0], source)
 		}

@@ -134,7 +134,7 @@ func requireApplication(tx Tx, e *surehook.Endpoint) error {
 	return err
 }
 
-// Delete removes a tenant with its endpoints, app tokens, portal links and portal sessions.
+// Delete removes a tenant with its endpoints, API keys, app tokens, portal links and portal sessions.
 func (s Applications) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	defer s.DB.RetentionChanged()
 	return s.DB.Write(ctx, func(tx Tx) error {

@@ -20,6 +20,7 @@ const deletionCandidates = 20 * deletionRows
 
 // Deletion implements storage.Deletion.
 type Deletion struct {
+	DB DB // for reads
 	// Write is DB.Write.
 	Write func(ctx context.Context, f func(Tx) error) error
 }
@@ -162,6 +163,9 @@ func (s *deletionStep) dropDeliveries(keys []int64) error {
 func (s *deletionStep) deleteEvents(keys, held []int64) error {
 	if len(held) > 0 {
 		if err := s.tx.EraseEvents(held, &surehook.Erased{}); err != nil {
+			return err
+		}
+		if err := eraseLabels(s.tx, held); err != nil {
 			return err
 		}
 	}

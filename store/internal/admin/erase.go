@@ -27,6 +27,9 @@ func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (sure
 		}
 	}
 	if wholeTenant := len(sel.Keys) == 0 && sel.Identity == ""; wholeTenant && len(keys) > 0 {
+		if err := eraseLabels(tx, keys); err != nil {
+			return out, err
+		}
 		if err := eraseDeletedTargets(tx, sel.Tenant, keys); err != nil {
 			return out, err
 		}

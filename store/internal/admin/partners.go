@@ -55,9 +55,56 @@ func (s Store) ListPartners(ctx context.Context, p surehook.Page) ([]*surehook.P
 	return partners.page(ctx, s.db, Query{}, `key`, p)
 }
 
-// DeletePartner deletes a partner's record, which ends its suspension.
+var errPartnerInUse = surehook.Errorf(surehook.Conflict,
+	"the partner still has API keys, endpoints or tenants; first revoke its keys, delete its endpoints, and clear or change the partner of its tenants")
+
+// checkPartnerDeletion fails unless a partner exists and nothing belongs to it.
+func checkPartnerDeletion(tx Tx, id string) error {
+	inUse, err := scalar[bool](tx, "partner", `SELECT EXISTS (SELECT 1 FROM surehook.tenants WHERE partner = $1 AND partner <> '')
+		OR EXISTS (SELECT 1 FROM surehook.endpoints WHERE tenant = '' AND partner = $1 AND deleted = false)
+		OR EXISTS (SELECT 1 FROM surehook.api_keys WHERE tenant = '' AND partner = $1 AND revoked_at = 0)
+		FROM surehook.partners WHERE id = $1`, id)
+	if err == nil && inUse {
+		return errPartnerInUse
+	}
+	return err
+}
+
+// detachEvents removes a partner from its events, so that no later partner with its ID can read them.
+func detachEvents(ctx context.Context, db DB, partner string) error {
+	for after := int64(0); ; {
+		keys, err := writeValue(ctx, db, func(tx Tx) ([]int64, error) {
+			if err := checkPartnerDeletion(tx, partner); err != nil {
+				return nil, err
+			}
+			keys, err := queryKeys(tx, `SELECT key FROM surehook.events WHERE partner = $1 AND partner <> '' AND key > $2 ORDER BY key LIMIT $3`,
+				partner, after, deletionEvents)
+			if err != nil || len(keys) == 0 {
+				return nil, err
+			}
+			_, err = tx.Exec(`UPDATE surehook.events SET partner = '' WHERE key = ANY($1::bigint[])`, keys)
+			return keys, err
+		})
+		if err != nil || len(keys) < deletionEvents {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		after = keys[len(keys)-1]
+	}
+}
+
+// DeletePartner deletes a partner's record, and removes the partner from its events. It refuses
+// a partner that still has API keys, endpoints or tenants.
 func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEntry) error {
+	if err := detachEvents(ctx, s.db, id); err != nil {
+		return err
+	}
 	return s.db.Write(ctx, func(tx Tx) error {
+		if err := checkPartnerDeletion(tx, id); err != nil {
+			return err
+		}
 		suspended, err := scalar[bool](tx, "partner", `DELETE FROM surehook.partners WHERE id = $1 RETURNING suspended`, id)
 		if err != nil {
 			return err

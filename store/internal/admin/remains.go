@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // remainsStep is the number of deleted endpoints that one transaction erases.
@@ -21,6 +22,10 @@ func (d Deletion) EraseRemains(ctx context.Context, tenant string) error {
 	var deleted []int64
 	err := d.Write(ctx, func(tx Tx) (err error) {
 		if err := eraseEndedAccess(tx, tenant); err != nil {
+			return err
+		}
+		if _, err := tx.Exec(`UPDATE surehook.audit_log SET target = '' WHERE tenant = $1 AND action = 'event.erase' AND details = $2 AND target <> ''`,
+			tenant, storage.ErasedByIdentity); err != nil {
 			return err
 		}
 		deleted, err = queryKeys(tx, `SELECT key FROM surehook.endpoints WHERE tenant = $1 AND deleted = true ORDER BY key`, tenant)
@@ -66,6 +71,29 @@ func eraseEndedAccess(tx Tx, tenant string) error {
 	}
 	_, err = tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind = $2`, tenant, string(surehook.SessionConsole))
 	return err
+}
+
+// eraseLabels removes the identities, owners and subjects of erased events. Deliveries keep
+// their order without them, because a pending row has its own order key.
+func eraseLabels(tx Tx, events []int64) error {
+	_, err := tx.Exec(`UPDATE surehook.events SET identity = '', owner = '', sequence = 0, subjects = '[]'
+		WHERE key = ANY($1::bigint[]) AND (identity <> '' OR owner <> '' OR subjects <> '[]')`, events)
+	return err
+}
+
+// DeleteOwners implements storage.Deletion.
+func (d Deletion) DeleteOwners(ctx context.Context, tenant string) error {
+	for deleted := int64(deletionRows); deleted == deletionRows; {
+		err := d.Write(ctx, func(tx Tx) (err error) {
+			deleted, err = tx.Exec(`DELETE FROM surehook.owners WHERE tenant = $1 AND owner IN (
+				SELECT owner FROM surehook.owners WHERE tenant = $1 ORDER BY owner LIMIT $2 FOR UPDATE)`, tenant, deletionRows)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eraseDeletedTargets removes the URLs and header names of a tenant's deleted endpoints from the

@@ -175,6 +175,24 @@ func (s eventSources) RefusalUsage(ctx context.Context) (map[string]storage.Refu
 }
 
 func (s eventSources) EraseRefusals(ctx context.Context, tenant string) error {
+	return s.erase(ctx, tenant, func(tx Tx, name string) error {
+		if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE tenant = $1 AND tenant <> ''`, name); err != nil {
+			return err
+		}
+		// The tenant's own entry covers those of its identities, which start with its name and a space.
+		if _, err := tx.Exec(`DELETE FROM surehook.source_erasures WHERE substr(tenant, 1, length(CAST($1 AS text))) = $1`, name+" "); err != nil {
+			return err
+		}
+		return noteErasure(tx, name)
+	})
+}
+
+func (s eventSources) NoteErasedIdentity(ctx context.Context, tenant, identity string) error {
+	return s.erase(ctx, tenant, func(tx Tx, name string) error { return noteErasure(tx, storage.ErasedIdentity(name, identity)) })
+}
+
+// erase calls f for each name of a tenant, while no source can list a refusal.
+func (s eventSources) erase(ctx context.Context, tenant string, f func(tx Tx, name string) error) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		names, err := namesOfTenant(tx, tenant)
 		if err != nil {
@@ -186,17 +204,20 @@ func (s eventSources) EraseRefusals(ctx context.Context, tenant string) error {
 			return err
 		}
 		for _, name := range names {
-			if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE tenant = $1 AND tenant <> ''`, name); err != nil {
-				return err
-			}
-			if _, err := tx.Exec(`INSERT INTO surehook.source_erasures (source, tenant, last_key)
-				SELECT source, CAST($1 AS text), max(key) FROM surehook.source_refusals WHERE true GROUP BY source
-				ON CONFLICT (source, tenant) DO UPDATE SET last_key = excluded.last_key`, name); err != nil {
+			if err := f(tx, name); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
+}
+
+// noteErasure stores an entry of storage.Erasures for each source that lists refusals.
+func noteErasure(tx Tx, name string) error {
+	_, err := tx.Exec(`INSERT INTO surehook.source_erasures (source, tenant, last_key)
+		SELECT source, CAST($1 AS text), max(key) FROM surehook.source_refusals WHERE true GROUP BY source
+		ON CONFLICT (source, tenant) DO UPDATE SET last_key = excluded.last_key`, name)
+	return err
 }
 
 // namesOfTenant returns a tenant's ID and its application's uid, even if the application is
@@ -213,9 +234,9 @@ func namesOfTenant(tx Tx, id string) ([]string, error) {
 	return names, err
 }
 
-func (s eventSources) ErasedTenants(ctx context.Context, name string) (storage.ErasedTenants, error) {
-	return readValue(ctx, s.db, func(tx Tx) (storage.ErasedTenants, error) {
-		erased := storage.ErasedTenants{}
+func (s eventSources) Erasures(ctx context.Context, name string) (storage.Erasures, error) {
+	return readValue(ctx, s.db, func(tx Tx) (storage.Erasures, error) {
+		erased := storage.Erasures{}
 		var tenant string
 		var lastKey int64
 		err := tx.Query(`SELECT tenant, last_key FROM surehook.source_erasures WHERE source = $1`, []any{name}, []any{&tenant, &lastKey}, func() {

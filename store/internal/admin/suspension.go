@@ -59,40 +59,6 @@ func recordSuspension(tx Tx, t *surehook.Tenant) error {
 	return err
 }
 
-var errWouldReactivate = surehook.Errorf(surehook.Conflict,
-	"the tenant is suspended, and deleting it would reactivate its API keys and endpoints; offboard it first, or set its status to active")
-
-// endSuspensionByDeletion is recordSuspension for a tenant whose record is being deleted.
-// It refuses if that would give access back to a key or an endpoint.
-func endSuspensionByDeletion(tx Tx, deleted *surehook.Tenant) error {
-	if !deleted.IsSuspended() {
-		return nil
-	}
-	if err := refuseLiveKeys(tx, deleted); err != nil {
-		return err
-	}
-	if err := refuseReactivation(tx, hasEndpoints(`$1`), deleted.ID); err != nil {
-		return err
-	}
-	return recordSuspension(tx, &surehook.Tenant{ID: deleted.ID})
-}
-
-func refuseLiveKeys(tx Tx, t *surehook.Tenant) error {
-	return refuseReactivation(tx, `EXISTS (SELECT 1 FROM surehook.api_keys WHERE tenant IN ($1, $2) AND tenant <> '' AND revoked_at = 0)`, t.ID, t.UID)
-}
-
-// refuseReactivation fails with errWouldReactivate if an SQL condition is true.
-func refuseReactivation(tx Tx, condition string, args ...any) error {
-	inUse, err := scalar[bool](tx, "result", `SELECT `+condition, args...)
-	if err != nil {
-		return err
-	}
-	if inUse {
-		return errWouldReactivate
-	}
-	return nil
-}
-
 // tenantAccess implements storage.TenantAccess.
 type tenantAccess struct{ db DB }
 
@@ -112,11 +78,4 @@ func (x tenantAccess) Suspended(ctx context.Context, known storage.SuspendedTena
 	current.Stamp = string(stamp)
 	current.IDs, err = values(ids.list(ctx, x.db, `WHERE status <> ''`)) // see tenantDamaged
 	return current, err
-}
-
-func (x tenantAccess) CheckApplicationDeletion(ctx context.Context, app *surehook.Tenant) error {
-	if !app.IsSuspended() {
-		return nil
-	}
-	return x.db.Read(ctx, func(tx Tx) error { return refuseLiveKeys(tx, app) })
 }

@@ -120,39 +120,3 @@ func (s Store) ListTenants(ctx context.Context, partner string, p surehook.Page)
 	q.filter(`partner = ? AND partner <> ''`, partner)
 	return tenants.page(ctx, s.db, q, `key`, p)
 }
-
-// DeleteTenant deletes a tenant's record, and ends its portal links, portal sessions and
-// app tokens. It refuses a suspended tenant that still has API keys or endpoints.
-func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEntry) error {
-	err := s.db.Write(ctx, func(tx Tx) error {
-		old, err := tenants.one(tx, `WHERE id = $1 FOR UPDATE`, id)
-		if err != nil {
-			return err
-		}
-		if err := deleteTenant(tx, old, a); err != nil {
-			return err
-		}
-		if old.Partner == "" && old.Quota == nil && !old.IsSuspended() {
-			return nil
-		}
-		return tx.PartnerChanged(id)
-	})
-	if err == nil {
-		s.db.RetentionChanged()
-	}
-	return err
-}
-
-// deleteTenant deletes a locked tenant's record and sessions.
-func deleteTenant(tx Tx, t *surehook.Tenant, a *surehook.AuditEntry) error {
-	if err := endSuspensionByDeletion(tx, t); err != nil {
-		return err
-	}
-	if _, err := endSessionsOf(tx, t.ID); err != nil {
-		return err
-	}
-	if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, t.ID); err != nil {
-		return err
-	}
-	return Audit(tx, a)
-}

@@ -40,6 +40,7 @@ type tenantPage struct {
 	Letters    paging.List[display.DeadLetter]
 	Usage      charts.Usage
 	Email      status.EmailFailures // for platform sessions only
+	EraseFrom  string               // where an unfinished erasure continues
 }
 
 // Title is the tenant's name, uid or ID.
@@ -69,7 +70,7 @@ func showPathTenant(v *session.Visit, status int, form forms.State) error {
 
 // showTenant shows the tenant with an ID or uid. Submitted fields replace the saved ones.
 func showTenant(v *session.Visit, name string, httpStatus int, form forms.State) error {
-	p := tenantPage{State: form}
+	p := tenantPage{State: form, EraseFrom: form.Form.Get("next")}
 	var err error
 	if p.Tenant, p.Registered, err = findTenant(v, name); err != nil {
 		return err

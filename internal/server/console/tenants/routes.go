@@ -22,5 +22,6 @@ func Register(s *session.Site) {
 		return tables.Remove(v, v.Service.Tenants.DeleteTenant, showPathTenant, "/tenants?done=deleted")
 	})
 	s.Post("/tenants/{id}/offboard", operation.PutTenant, offboardTenant)
+	s.Post("/tenants/{id}/erase", operation.Erase, eraseTenant)
 	s.Post("/tenants/{id}/portal", operation.CreatePortalLink, portalLink)
 }

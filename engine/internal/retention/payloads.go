@@ -1,0 +1,66 @@
+package retention
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// Payloads erases the payloads of messages whose own retention period has ended. Like the
+// deletion of an event, that ends its pending deliveries.
+func (p *Pruner) Payloads(ctx context.Context) error {
+	if p.opt.Payloads == nil {
+		return nil
+	}
+	var after storage.ExpiredPayload
+	erased := 0
+	err := p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
+		found, err := p.opt.Payloads.Expired(ctx, now, after, expiry)
+		if err != nil || len(found) == 0 {
+			return 0, false, err
+		}
+		after = found[len(found)-1]
+		n, err := p.erasePayloads(ctx, found, now, expiry)
+		erased += n
+		return 0, true, err
+	})
+	if erased == 0 {
+		return err
+	}
+	p.opt.Logger.Info("erased expired payloads", "events", erased)
+	if err := p.opt.Scrub(ctx); err != nil { // a backup is running, and the store's own checkpoint will follow it
+		p.opt.Logger.Debug("cannot clear expired payloads from the write-ahead log yet", "error", err)
+	}
+	return err
+}
+
+// erasePayloads leaves out the payloads that are spared, or only look old because the clock was behind.
+func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPayload, now time.Time, expiry storage.Expiry) (int, error) {
+	misdated, err := p.opt.Checkpoints.backdated(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var keys []int64
+	ended := map[int64]int{}
+	for _, payload := range found {
+		backdated := payload.OccurredAt.After(misdated.From) && payload.OccurredAt.Before(misdated.To)
+		if payload.Spared || backdated && misdated.kept(now.Add(-payload.End.Sub(payload.OccurredAt))) {
+			continue
+		}
+		keys = append(keys, payload.Event)
+		for _, endpoint := range payload.Pending {
+			ended[endpoint]++
+		}
+	}
+	if len(keys) == 0 || expiry.Outdated() {
+		return 0, nil
+	}
+	slices.Sort(keys)
+	if err := p.opt.Erase(ctx, keys); err != nil {
+		return 0, err
+	}
+	expiry.Report(ended)
+	return len(keys), nil
+}
