@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/surehook/surehook"
