@@ -7,8 +7,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/service/catalog"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/system/budget"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 const maxSnapshotAge = 5 * time.Second

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/sqlite"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/schema/outline"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 // CheckData returns an InvalidRequest error if the type validates its events and its schema

@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/service/catalog/schemadiff"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 )
 
 // Limits of the events that an import validates. Event types have no index, so one pass

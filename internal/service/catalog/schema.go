@@ -17,7 +17,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 )
 
 // CheckSchema returns an error unless schema is a JSON Schema that can validate events.

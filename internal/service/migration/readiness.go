@@ -7,11 +7,11 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/core/wire/recorded"
 	"github.com/surehook/surehook/internal/service/apitypes"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/publish"
 )
 

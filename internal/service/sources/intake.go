@@ -13,9 +13,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog"
-	"github.com/surehook/surehook/internal/service/catalog/validator"
 	"github.com/surehook/surehook/internal/service/publish"
 )
 

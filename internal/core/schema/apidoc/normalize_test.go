@@ -9,7 +9,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 )
 
 var draftURIs = []string{

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/surehook/surehook/internal/service/catalog/validator"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 )
 
 func TestObjectSchemaKeepsASchemaOfObjects(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/surehook/surehook/internal/service/catalog/validator/format"
+	"github.com/surehook/surehook/internal/core/schema/validator/format"
 )
 
 // Limits of a new schema. The compiler's cost grows faster than each of them.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dlclark/regexp2/v2"
 
-	"github.com/surehook/surehook/internal/service/catalog/validator/ecma"
+	"github.com/surehook/surehook/internal/core/schema/validator/ecma"
 )
 
 // Pattern sizes are estimates of the number of compiled instructions.
