@@ -38,6 +38,7 @@ const (
 	EventDamaged      Code = "event_damaged"      // the stored event cannot be decoded
 	EventIDConflict   Code = "event_id_conflict"  // another event took its ID while it waited in the outbox
 	LogForgeable      Code = "log_forgeable"      // the relay read it from a log to which a client can add lines
+	EventInvalid      Code = "event_invalid"      // the event was accepted before its type's schema rejected it
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -46,7 +47,7 @@ const (
 func (c Code) Final() bool {
 	switch c {
 	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict, LogForgeable:
+		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict, EventInvalid, LogForgeable:
 		return true
 	}
 	return false

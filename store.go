@@ -59,7 +59,8 @@ type Change struct {
 type Append struct {
 	Event   *Event // Key and CreatedAt are filled in
 	Targets []Target
-	Outbox  int64 // the outbox row that this fan-out takes away; 0: none
+	Failed  []int64 // endpoints that get a dead letter with Event.Failure instead of a pending row
+	Outbox  int64   // the outbox row that this fan-out takes away; 0: none
 	Check   VersionCheck
 	// Generation is the Lease.Generation in which Targets and Outbox were read. In any
 	// other, Append returns ErrConfigChanged. Zero is not checked.
@@ -107,6 +108,9 @@ type OutboxEvent struct {
 	Event   *Event
 	NotFor  []int64 // endpoints that were made after the event was accepted
 	Refused int     // how often the store has refused it
+
+	// Unchecked means that a caller's transaction wrote it, so the engine's rules have not been applied.
+	Unchecked bool
 }
 
 // PutOff is an event in the outbox that is to wait.

@@ -67,6 +67,14 @@ type Event struct {
 	// uids; a stored event has the sorted IDs.
 	WebhookIDs []string
 
+	// Platform confirms that the event has no tenant. Without it, such an event is refused if it
+	// would reach nobody while a tenant's endpoint subscribes to its type. It is not stored.
+	Platform bool
+
+	// Failure is set by the engine on a new event that must not be sent. Its deliveries are stored
+	// as failed with this code, and can be replayed. It is not read back.
+	Failure Code
+
 	// Damaged is set by the stores to the name of a column that cannot be decoded. The event
 	// is then incomplete, and is never sent.
 	Damaged string

@@ -267,6 +267,7 @@ type KeyInput struct {
 	Name        string   `json:"name,omitempty"`
 	TenantID    string   `json:"tenant_id,omitempty"`
 	PartnerID   string   `json:"partner_id,omitempty"`
+	Platform    bool     `json:"platform,omitempty"` // it acts for every tenant; required without TenantID and PartnerID
 	Permissions []string `json:"permissions"`
 }
 

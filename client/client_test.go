@@ -106,7 +106,7 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	s, c := start(t)
 	ctx := t.Context()
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
-	hook := must[client.Webhook](t)(c.CreateWebhook(ctx, client.WebhookInput{URL: r.URL + "/in", Subjects: []string{"a"}, Limits: &client.Limits{Attempts: 1}}))
+	hook := must[client.Webhook](t)(c.CreateWebhook(ctx, client.WebhookInput{Platform: true, URL: r.URL + "/in", Subjects: []string{"a"}, Limits: &client.Limits{Attempts: 1}}))
 	if hook.Secret == "" {
 		t.Fatal("no secret")
 	}
@@ -221,7 +221,7 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 func pulls(t *testing.T, c *client.Client) {
 	t.Helper()
 	ctx := t.Context()
-	hook := must[client.Webhook](t)(c.CreateWebhook(ctx, client.WebhookInput{Target: "pull", Subjects: []string{"pulled"}}))
+	hook := must[client.Webhook](t)(c.CreateWebhook(ctx, client.WebhookInput{Platform: true, Target: "pull", Subjects: []string{"pulled"}}))
 	must[client.Session](t)(c.OpenSession(ctx, "agent", false))
 	ev := must[client.Receipt](t)(c.Publish(ctx, client.Event{Type: "pulled", Subjects: []string{"pulled"}, Data: json.RawMessage(`1`)}))
 	p := must[client.PullPage](t)(c.Pull(ctx, client.WebhookInbox(hook.ID), client.PullInput{Wait: time.Minute}))
@@ -300,7 +300,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.EventType](t)(c.EventType(ctx, "a"))
 	must[client.EventTypePlan](t)(c.ImportEventTypes(ctx, client.EventTypeImport{EventTypes: []client.ImportedEventType{{Name: "b"}}, DryRun: true}))
 	must[[]client.WebhookImportResult](t)(c.ImportWebhooks(ctx, client.WebhookImport{Endpoints: []client.ImportedWebhook{{}}, DryRun: true}))
-	must[[]client.PlannedWebhook](t)(c.ApplyWebhooks(ctx, client.WebhookList{Endpoints: []client.WebhookInput{{UID: "inbox", Target: "pull"}}, DryRun: true}))
+	must[[]client.PlannedWebhook](t)(c.ApplyWebhooks(ctx, client.WebhookList{Endpoints: []client.WebhookInput{{Platform: true, UID: "inbox", Target: "pull"}}, DryRun: true}))
 	must[client.WebhookExport](t)(c.ExportWebhooks(ctx))
 	must[[]client.EventType](t)(c.EventTypes(ctx))
 	must[client.Tenant](t)(c.PutTenant(ctx, "acme", client.TenantInput{Name: "Acme", PartnerID: "p"}))
@@ -316,7 +316,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	if e := must[client.Erased](t)(c.Erase(ctx, client.Erasure{IDs: []string{ev}})); e.Events != 1 || e.Next != "" {
 		t.Errorf("%+v", e)
 	}
-	k := must[client.Key](t)(c.CreateKey(ctx, client.KeyInput{Permissions: []string{"read"}}))
+	k := must[client.Key](t)(c.CreateKey(ctx, client.KeyInput{Platform: true, Permissions: []string{"read"}}))
 	if _, err := c.DiscardDeadLetters(ctx, []string{"ded_1"}); err == nil {
 		t.Error("an unknown dead letter is discarded")
 	}
@@ -367,7 +367,7 @@ func TestPagesAreFollowed(t *testing.T) {
 
 func TestErrorsTellWhatIsWrong(t *testing.T) {
 	s, c := start(t)
-	_, err := c.CreateWebhook(t.Context(), client.WebhookInput{URL: "ftp://secret-token.example.com"})
+	_, err := c.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: "ftp://secret-token.example.com"})
 	p, ok := errors.AsType[*client.Problem](err)
 	if !ok || p.Status != 400 || p.Code != "invalid_request" || p.Errors[0].Path != "url" || p.RequestID == "" || strings.Contains(err.Error(), "secret-token") {
 		t.Errorf("%+v", err)
@@ -435,7 +435,7 @@ func TestPublishingIsRepeated(t *testing.T) {
 // Other changes aren't: the server may have made them.
 func TestChangesAreSentOnce(t *testing.T) {
 	c, bodies := busy(t, 100)
-	_, err := c.CreateWebhook(t.Context(), client.WebhookInput{URL: "https://h.example.com/"})
+	_, err := c.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: "https://h.example.com/"})
 	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != 503 || len(bodies()) != 1 {
 		t.Errorf("%v after %d requests", err, len(bodies()))
 	}

@@ -25,7 +25,7 @@ func TestStoredEventBeyondTheDepthLimitCanBeRead(t *testing.T) {
 	srv := httptest.NewServer(api.New(api.Options{Engine: e}))
 	defer srv.Close()
 	c := must[*client.Client](t)(client.New(srv.URL, key))
-	if _, err := c.CreateWebhook(ctx, client.WebhookInput{Target: "pull"}); err != nil {
+	if _, err := c.CreateWebhook(ctx, client.WebhookInput{Platform: true, Target: "pull"}); err != nil {
 		t.Fatal(err)
 	}
 	endpoints, version, err := store.Changes(ctx, 0)

@@ -45,6 +45,10 @@ type Event struct {
 	// WebhookIDs, unless nil, has the IDs or uids of the only endpoints that can get the event: 1 to 20 of its tenant's.
 	WebhookIDs []string `json:"webhook_ids,omitzero"`
 
+	// Platform confirms that the event has no tenant. Without it, such an event is refused if it would
+	// reach nobody while a tenant's endpoint subscribes to its type. The server never returns it.
+	Platform bool `json:"platform,omitempty"`
+
 	// Traceparent is the event's W3C trace context. The server ignores an invalid value, and never returns one.
 	Traceparent string `json:"traceparent,omitempty"`
 

@@ -57,7 +57,7 @@ func (o Outbox) Row(e Event) (string, error) {
 // validate applies the server's rules, because the server reads the row too late to tell the caller.
 func (o Outbox) validate(e Event) (err error) {
 	event := surehook.Event{
-		ID: e.ID, Type: e.Type, Tenant: e.TenantID, Identity: e.IdentityID, Owner: e.Owner,
+		ID: e.ID, Type: e.Type, Tenant: e.TenantID, Platform: e.Platform, Identity: e.IdentityID, Owner: e.Owner,
 		Subjects: e.Subjects, Headers: e.Headers, WebhookIDs: e.WebhookIDs, Data: e.Data,
 	}
 	if event.OccurredAt, err = optionalTime("occurred_at", e.OccurredAt); err != nil {

@@ -17,6 +17,7 @@ type terminalEvent struct {
 	Subjects    []string `json:"subjects,omitempty"`
 	Time        string   `json:"time,omitempty"`
 	TenantID    string   `json:"tenantid,omitempty"`
+	Platform    bool     `json:"platform,omitempty"`
 	IdentityID  string   `json:"identityid,omitempty"`
 	Owner       string   `json:"owner,omitempty"`
 	DeliverAt   string   `json:"deliverat,omitempty"`
@@ -38,7 +39,7 @@ func (c *Client) PublishTerminal(ctx context.Context, e Event) (Receipt, error) 
 	attributes := terminalEvent{
 		SpecVersion: "1.0", Source: "surehook", Terminal: true,
 		ID: e.ID, Type: e.Type, Time: e.OccurredAt, DeliverAt: e.DeliverAt,
-		TenantID: e.TenantID, IdentityID: e.IdentityID, Owner: e.Owner,
+		TenantID: e.TenantID, Platform: e.Platform, IdentityID: e.IdentityID, Owner: e.Owner,
 	}
 	if attributes.ID == "" {
 		attributes.ID = newID()

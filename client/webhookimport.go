@@ -11,8 +11,6 @@ type WebhookImport struct {
 	Update    bool              `json:"update,omitempty"` // changes existing endpoints
 	DryRun    bool              `json:"dry_run,omitempty"`
 
-	AllowPlatform bool `json:"allow_platform,omitempty"` // accepts endpoints without a tenant or partner
-
 	Sync                  bool   `json:"sync,omitempty"`                    // like Update, and resets the settings in each endpoint's Empty
 	EmptyEventTypes       string `json:"empty_event_types,omitempty"`       // "all" or "disable"; without it, Sync refuses empty event types
 	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty"`       // lets a replaced signing secret sign again

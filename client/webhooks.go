@@ -28,7 +28,8 @@ type Batch struct {
 	MaxWaitMS *int `json:"max_wait_ms,omitempty"` // 0 to 60000; nil selects the default of 500
 }
 
-// WebhookInput is an endpoint to create. URL is required, unless Target is "pull".
+// WebhookInput is an endpoint to create. URL is required, unless Target is "pull". So is one of
+// TenantID, PartnerID and Platform, unless the API key is a tenant's or SessionID is set.
 type WebhookInput struct {
 	Target      string            `json:"target,omitempty"` // "webhook" by default, or "pull"
 	URL         string            `json:"url,omitempty"`
@@ -40,6 +41,7 @@ type WebhookInput struct {
 	IdentityIDs []string          `json:"identity_ids,omitzero"`
 	TenantID    string            `json:"tenant_id,omitempty"`
 	PartnerID   string            `json:"partner_id,omitempty"`
+	Platform    bool              `json:"platform,omitempty"` // it receives every tenant's events
 	Profile     string            `json:"profile,omitempty"`
 	Envelope    string            `json:"envelope,omitempty"`
 	Signature   string            `json:"signature,omitempty"`

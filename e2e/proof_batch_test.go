@@ -62,7 +62,7 @@ func newBatchReceiver(t *testing.T, s *server, ordering string) *batchReceiver {
 	srv := httptest.NewServer(r)
 	t.Cleanup(srv.Close)
 	status, out, err := s.post(t.Context(), "/v1/webhooks", map[string]any{
-		"url": srv.URL, "secret": batchSecret, "ordering": ordering, "envelope": "payload", "event_types": []string{"proof.batch"},
+		"platform": true, "url": srv.URL, "secret": batchSecret, "ordering": ordering, "envelope": "payload", "event_types": []string{"proof.batch"},
 		"batch":  map[string]int{"max_events": batchMaxEvents, "max_wait_ms": 40},
 		"limits": map[string]any{"waits_ms": []int{20, 20}},
 	})

@@ -69,7 +69,7 @@ func newCloudAccount(s *server, moto *motoserver.Server, proxyURL string) *cloud
 		destination["access_key_id"] = keys.ID
 		destination["secret_access_key"] = keys.Secret
 		url = proxyURL + strings.TrimPrefix(url, moto.URL())
-		status, out, err := s.post(t.Context(), "/v1/webhooks", map[string]any{"url": url, "destination": destination})
+		status, out, err := s.post(t.Context(), "/v1/webhooks", map[string]any{"platform": true, "url": url, "destination": destination})
 		if err != nil {
 			t.Fatal(err)
 		}

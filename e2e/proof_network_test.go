@@ -195,7 +195,7 @@ func (p *pair) start(name, dsn string) *engine.Engine {
 func (p *pair) hook(url string, limits surehook.Limits) *surehook.Endpoint {
 	p.t.Helper()
 	limits.Timeout = time.Second
-	e, _, err := p.nodes[1].CreateWebhook(p.t.Context(), engine.Webhook{URL: url + "/hook/0", Limits: limits}, engine.Actor{})
+	e, _, err := p.nodes[1].CreateWebhook(p.t.Context(), engine.Webhook{Platform: true, URL: url + "/hook/0", Limits: limits}, engine.Actor{})
 	if err != nil {
 		p.t.Fatal(err)
 	}

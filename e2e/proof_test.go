@@ -227,7 +227,7 @@ const proofEndpoints, proofPublishers = 3, 8
 func (s *server) hooks(url string) {
 	s.t.Helper()
 	for e := range proofEndpoints {
-		status, out, err := s.post(s.t.Context(), "/v1/webhooks", map[string]any{"url": fmt.Sprintf("%s/hook/%d", url, e)})
+		status, out, err := s.post(s.t.Context(), "/v1/webhooks", map[string]any{"platform": true, "url": fmt.Sprintf("%s/hook/%d", url, e)})
 		if err != nil || status != http.StatusCreated {
 			s.t.Fatalf("creating a webhook: %d %v %v", status, out, err)
 		}

@@ -19,7 +19,7 @@ func addressed(tenant, id string, names ...string) surehook.Event {
 func (u *uidOutbox) inbox(w engine.Webhook) *surehook.Endpoint {
 	u.t.Helper()
 	w.Pull = true
-	ep, _, err := u.CreateWebhook(u.t.Context(), w, engine.Actor{})
+	ep, _, err := u.CreateWebhook(u.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	u.check(err)
 	return ep
 }

@@ -59,7 +59,7 @@ func TestAuditRetentionKeepsWhatAnEndpointNeeds(t *testing.T) {
 func TestAuditRetentionDoesNotExposeAnEarlierProfilesSecret(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
-		ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: receivertest.New(t, nil).URL, Profile: "pylota"}, engine.Actor{})
+		ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receivertest.New(t, nil).URL, Profile: "pylota"}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}

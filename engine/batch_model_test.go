@@ -82,7 +82,7 @@ func runBatchWorld(t *testing.T, dsn string, seed uint64) {
 	settings := engine.Webhook{URL: x.receiver.URL, Ordered: seed%3 > 0, Filter: "!event.data.skip", Limits: quickRetries(1 + random.IntN(5)),
 		Batch: batchOf(2+random.IntN(40), time.Duration(random.IntN(30))*time.Millisecond)}
 	var err error
-	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), settings, engine.Actor{})
+	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), enginetest.Scoped(settings), engine.Actor{})
 	x.check(err)
 	nodes := []*engine.Engine{x.engine}
 	if x.store.Lease().Length > 0 {

@@ -141,7 +141,7 @@ func (c *customer) change(ctx context.Context) error {
 		w.Tenant = ""
 		w.Partner = partner
 	}
-	ep, _, err := c.node().CreateWebhook(ctx, w, engine.Actor{})
+	ep, _, err := c.node().CreateWebhook(ctx, enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func newProfileTest(t *testing.T, dsn string, d surehook.ProfileDefinition) prof
 	x.engine = enginetest.Start(t, engine.Options{Store: x.store, AllowNetworks: enginetest.Loopback()})
 	x.check(x.put("acme", d, nil))
 	var err error
-	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), engine.Webhook{URL: x.receiver.URL, Profile: "acme", UID: "shop", Secret: acmeSecret}, engine.Actor{})
+	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: x.receiver.URL, Profile: "acme", UID: "shop", Secret: acmeSecret}, engine.Actor{})
 	x.check(err)
 	return x
 }
@@ -275,20 +275,20 @@ func TestTheDefaultProfileMovesNoEndpoint(t *testing.T) {
 		x := newProfileTest(t, dsn, acmeProfile())
 		expect := func(e *engine.Engine, want string) {
 			x.Helper()
-			ep, _, err := e.CreateWebhook(x.Context(), engine.Webhook{URL: x.receiver.URL}, engine.Actor{})
+			ep, _, err := e.CreateWebhook(x.Context(), engine.Webhook{Platform: true, URL: x.receiver.URL}, engine.Actor{})
 			x.check(err)
 			if ep.Profile != want || e.DefaultProfile() != want {
 				x.Errorf("a new endpoint has %s and the default is %s, want %s", ep.Profile, e.DefaultProfile(), want)
 			}
 		}
 		declared := engine.Webhook{URL: x.receiver.URL}
-		_, err := x.engine.Declare(x.Context(), "whk_declared", declared, engine.Actor{})
+		_, err := x.engine.Declare(x.Context(), "whk_declared", enginetest.Scoped(declared), engine.Actor{})
 		x.check(err)
 		expect(x.engine, "standard")
 		x.check(x.put("acme", acmeProfile(), new(true)))
 		x.check(x.put("acme", acmeProfile(), nil))
 		expect(x.engine, "acme")
-		ep, err := x.engine.Declare(x.Context(), "whk_declared", declared, engine.Actor{})
+		ep, err := x.engine.Declare(x.Context(), "whk_declared", enginetest.Scoped(declared), engine.Actor{})
 		x.check(err)
 		patch, err := x.engine.PatchTo(ep, declared)
 		x.check(err)
@@ -343,7 +343,7 @@ func TestNoEndpointIsLeftWithoutItsProfileByARace(t *testing.T) {
 			var deleteErr error
 			var wg sync.WaitGroup
 			wg.Go(func() {
-				created, _, _ = x.engine.CreateWebhook(x.Context(), engine.Webhook{URL: x.receiver.URL, Profile: name}, engine.Actor{})
+				created, _, _ = x.engine.CreateWebhook(x.Context(), engine.Webhook{Platform: true, URL: x.receiver.URL, Profile: name}, engine.Actor{})
 			})
 			wg.Go(func() { deleteErr = x.engine.DeleteProfile(x.Context(), name, engine.Actor{}) })
 			wg.Wait()
@@ -364,7 +364,7 @@ func TestAnotherNodeFollowsAProfilesPolicy(t *testing.T) {
 	x := profileTest{&expressionTest{T: t, engine: first}}
 	d := acmeProfile()
 	x.check(x.put("acme", d, nil))
-	ep, err := first.Declare(t.Context(), "whk_shared", engine.Webhook{URL: "https://hooks.example.com/", Profile: "acme"}, engine.Actor{})
+	ep, err := first.Declare(t.Context(), "whk_shared", engine.Webhook{Platform: true, URL: "https://hooks.example.com/", Profile: "acme"}, engine.Actor{})
 	x.check(err)
 	for _, attempts := range []int{5, 7} {
 		d.Limits.Attempts = attempts

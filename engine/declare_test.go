@@ -18,11 +18,11 @@ func TestDeclare(t *testing.T) {
 	up := receivertest.New(t, nil)
 	w := engine.Webhook{URL: down.URL, Profile: "purple-wolf", Secret: "one", Tenant: "relay", Subjects: []string{"siem"},
 		Limits: surehook.Limits{Waits: []time.Duration{time.Hour}}}
-	ep, err := b.Declare(t.Context(), "siem", w, engine.Actor{})
+	ep, err := b.Declare(t.Context(), "siem", enginetest.Scoped(w), engine.Actor{})
 	if err != nil || ep.ID != "siem" || !ep.Enabled {
 		t.Fatal(ep, err)
 	}
-	again, err := b.Declare(t.Context(), "siem", w, engine.Actor{})
+	again, err := b.Declare(t.Context(), "siem", enginetest.Scoped(w), engine.Actor{})
 	if err != nil || again.Version != ep.Version || again.Key != ep.Key {
 		t.Fatalf("the same again made version %d of %d: %v", again.Version, ep.Version, err)
 	}
@@ -37,14 +37,14 @@ func TestDeclare(t *testing.T) {
 	b.restart()
 
 	w.URL, w.Secret, w.Limits.Waits = up.URL, "two", []time.Duration{10 * time.Millisecond}
-	if ep, err = b.Declare(t.Context(), "siem", w, engine.Actor{}); err != nil || !ep.Enabled || ep.Key != again.Key {
+	if ep, err = b.Declare(t.Context(), "siem", enginetest.Scoped(w), engine.Actor{}); err != nil || !ep.Enabled || ep.Key != again.Key {
 		t.Fatalf("another URL: %+v, %v", ep, err)
 	}
 	publish()
 	if got := up.Wait(t, 1)[0]; !signedBy(got, "two") {
 		t.Error("the new secret doesn't sign")
 	}
-	if _, err := b.Declare(t.Context(), "siem", engine.Webhook{URL: "ftp://x", Profile: "purple-wolf", Secret: "two"}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
+	if _, err := b.Declare(t.Context(), "siem", engine.Webhook{Platform: true, URL: "ftp://x", Profile: "purple-wolf", Secret: "two"}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
 		t.Errorf("a bad URL: %v", err)
 	}
 }
@@ -63,7 +63,7 @@ func testPaused(t *testing.T, dsn string) {
 	paused.Limits.Paused = true
 	declare := func(w engine.Webhook) {
 		t.Helper()
-		if _, err := b.Declare(t.Context(), "siem", w, engine.Actor{}); err != nil {
+		if _, err := b.Declare(t.Context(), "siem", enginetest.Scoped(w), engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
 	}

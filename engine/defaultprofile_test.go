@@ -16,11 +16,11 @@ func TestEveryProfileCanBeTheDefault(t *testing.T) {
 			b := start(t, func(o *engine.Options) { o.DefaultProfile = name })
 			r := receivertest.New(t, nil)
 			created, _ := b.hook(r)
-			declared, err := b.Declare(t.Context(), "whk_1", engine.Webhook{URL: r.URL, Secret: sentinelSecret}, engine.Actor{})
+			declared, err := b.Declare(t.Context(), "whk_1", engine.Webhook{Platform: true, URL: r.URL, Secret: sentinelSecret}, engine.Actor{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			pulled, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true}, engine.Actor{})
+			pulled, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true}, engine.Actor{})
 			if err != nil {
 				t.Fatal(err)
 			}

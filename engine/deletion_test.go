@@ -70,7 +70,7 @@ func TestDeleteRemovesOnlyOneTenantsEvents(t *testing.T) {
 		var platform *surehook.Endpoint
 		for range inboxes {
 			var err error
-			platform, _, err = b.CreateWebhook(t.Context(), engine.Webhook{Pull: true}, engine.Actor{})
+			platform, _, err = b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true}, engine.Actor{})
 			must(err)
 		}
 		batch := []surehook.Event{{ID: "kept", Type: "a", Tenant: "globex", Data: []byte(`1`)}}

@@ -126,8 +126,8 @@ func TestEveryWayToSaveAnEndpointChecksItsDeliveryOptions(t *testing.T) {
 				p.MergeHeaders = &map[string]*string{"content-type": &value}
 			}
 			_, updateErr := x.engine.UpdateWebhook(x.Context(), x.endpoint.ID, p, engine.Actor{})
-			_, declareErr := x.engine.Declare(x.Context(), "whk_declared", next, engine.Actor{})
-			created, _, createErr := x.engine.CreateWebhook(x.Context(), next, engine.Actor{})
+			_, declareErr := x.engine.Declare(x.Context(), "whk_declared", enginetest.Scoped(next), engine.Actor{})
+			created, _, createErr := x.engine.CreateWebhook(x.Context(), enginetest.Scoped(next), engine.Actor{})
 			allowed := allowedOptions(next)
 			for _, err := range []error{updateErr, declareErr, createErr} {
 				if allowed {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 const (
@@ -93,7 +94,7 @@ func (s *scriptedService) webhook(d *surehook.Destination) engine.Webhook {
 
 func (b *bed) createDestination(w engine.Webhook) *surehook.Endpoint {
 	b.t.Helper()
-	ep, _, err := b.CreateWebhook(b.t.Context(), w, engine.Actor{})
+	ep, _, err := b.CreateWebhook(b.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		b.t.Fatal(err)
 	}

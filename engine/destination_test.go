@@ -217,7 +217,7 @@ func TestConflictingSettingsAreRefusedWithADestination(t *testing.T) {
 	}
 	w := service.webhook(withKeys(surehook.DestinationSQS))
 	w.Profile = "purple-wolf"
-	if _, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{}); invalidPath(err) != "destination" {
+	if _, _, err := b.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); invalidPath(err) != "destination" {
 		t.Error(err)
 	}
 }
@@ -269,7 +269,7 @@ func TestDeclaringADestinationAgainChangesNothing(t *testing.T) {
 	b := start(t)
 	w := newScriptedService(t, acceptMessages).webhook(withKeys(surehook.DestinationSQS))
 	for range 2 {
-		ep, err := b.Declare(t.Context(), "queue", w, engine.Actor{})
+		ep, err := b.Declare(t.Context(), "queue", enginetest.Scoped(w), engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -286,7 +286,7 @@ func TestTheOperatorChoosesTenantsTypes(t *testing.T) {
 	existing := b.createDestination(queue)
 	b.opt.TenantDestinations = []surehook.DestinationType{surehook.DestinationS3}
 	b.restart()
-	if _, _, err := b.CreateWebhook(t.Context(), queue, engine.Actor{}); invalidPath(err) != "destination.type" {
+	if _, _, err := b.CreateWebhook(t.Context(), enginetest.Scoped(queue), engine.Actor{}); invalidPath(err) != "destination.type" {
 		t.Error(err)
 	}
 	if _, err := b.UpdateWebhook(t.Context(), existing.ID, engine.Patch{Destination: withKeys(surehook.DestinationSQS)}, engine.Actor{}); err != nil {
@@ -409,7 +409,7 @@ func TestDeclareChecksAndHoldsADestination(t *testing.T) {
 	b := start(t, func(o *engine.Options) { o.AWS = roles })
 	service := newScriptedService(t, acceptMessages)
 	declare := func(w engine.Webhook) (*surehook.Endpoint, error) {
-		return b.Declare(t.Context(), "declared", w, engine.Actor{})
+		return b.Declare(t.Context(), "declared", enginetest.Scoped(w), engine.Actor{})
 	}
 	if _, err := declare(service.webhook(withRole())); invalidPath(err) != "destination.role_arn" {
 		t.Errorf("an unprotected role: %v", err)

@@ -5,7 +5,7 @@
 //	e, _ := engine.New(engine.Options{Store: store, MasterKeys: keys})
 //	_ = e.Start(ctx)
 //	defer e.Stop(ctx)
-//	receipt, err := e.Publish(ctx, surehook.Event{Type: "order.paid", Data: body})
+//	receipt, err := e.Publish(ctx, surehook.Event{Tenant: "acme", Type: "order.paid", Data: body})
 //
 // An accepted event is delivered at least once to every endpoint that matched when it was
 // accepted, or becomes a dead letter that can be replayed, unless the endpoint is deleted or the
@@ -61,6 +61,7 @@
 // Surehook's server needs these methods, and a program that embeds the engine does not.
 // They can change in any release.
 //
+//   - Other ways in: [Engine.EnqueueValidated], [Engine.EnqueueObserved]
 //   - Dry runs: [Engine.CheckEvent], [Engine.CheckWebhook], [Engine.CheckUpdate], [Engine.CheckURL], [Engine.CheckReplay],
 //     [Engine.CheckSentinel], [Engine.PatchTo], [Engine.IsCurrentSecret], [Engine.Matching], [Engine.Subscribed]
 //   - The Svix API: [Engine.Application], [Engine.SaveApplication], [Engine.DeleteApplication], [Engine.CreateSvixWebhook],

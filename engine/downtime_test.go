@@ -90,7 +90,7 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	r := receivertest.New(t, nil)
 	slow, _ := b.hook(r, onlyType("slow"), func(w *engine.Webhook) { w.Ordered = true })
 	paused, _ := b.hook(r, onlyType("unsent"), func(w *engine.Webhook) { w.Limits.Paused = true })
-	inbox, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true, EventTypes: []string{"unsent"}}, engine.Actor{})
+	inbox, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, EventTypes: []string{"unsent"}}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

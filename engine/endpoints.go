@@ -30,9 +30,11 @@ const (
 // MaxOverlap is the longest time for which a rotated secret keeps signing, with any profile.
 const MaxOverlap = 168 * time.Hour
 
-// Webhook describes an endpoint to create. URL is required, unless Pull is set.
+// Webhook describes an endpoint to create. URL is required, unless Pull is set. So is one of
+// Tenant, Partner and Platform, unless Session is set.
 type Webhook struct {
 	Tenant, Partner string
+	Platform        bool // it receives every tenant's events, and those without a tenant
 	URL             string
 	Description     string
 	EventTypes      []string // nil: all types
@@ -77,7 +79,8 @@ func (e *Engine) CheckWebhook(ctx context.Context, w Webhook) (limit int, err er
 
 // Declare creates the endpoint with an ID, or makes it match w, including its secret. It is
 // for programs that keep their endpoints in a file, and is idempotent. The endpoint is enabled
-// unless w says otherwise, and its pending deliveries use the new settings.
+// unless w says otherwise, and its pending deliveries use the new settings. An existing
+// platform endpoint needs no Platform.
 //
 // Unlike CreateWebhook and UpdateWebhook, it trusts the URL: a new one needs no test, and its
 // name is not resolved before the first attempt. A destination that moves is still held until

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/endpoint"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/wire/destination"
@@ -185,6 +186,9 @@ func (ed *editor) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook)
 	} else if err := ed.checkURL(ctx, ep); err != nil {
 		return cmp.Or(destination.CheckScheme(w.Credentials.Destination, w.URL), err)
 	}
+	if err := w.checkScope(); err != nil {
+		return err
+	}
 	var err error
 	w.Credentials.Destination, err = ed.destinations.Resolve(ctx, ep, w.Credentials.Destination)
 	if err != nil {
@@ -197,6 +201,14 @@ func (ed *editor) prepare(ctx context.Context, ep *surehook.Endpoint, w Webhook)
 		return err
 	}
 	return ed.destinations.CheckAccess(ctx, ep, ep.Credentials.Destination)
+}
+
+// checkScope refuses a new endpoint whose scope is omitted. A session states the scope of its endpoints.
+func (w *Webhook) checkScope() error {
+	if w.Pull && w.Session != "" && !w.Platform {
+		return nil
+	}
+	return accept.EndpointScope(w.Tenant, w.Partner, w.Platform)
 }
 
 // checkPulled validates a new pull endpoint, and gives it the inbox of its session, if it has one.
@@ -260,6 +272,12 @@ func (ed *editor) Declare(ctx context.Context, id string, w Webhook, by Actor) (
 		return nil, err
 	default:
 		w.Profile = cmp.Or(w.Profile, was.Profile)
+		if w.Tenant == "" && w.Partner == "" && was.Scope() == surehook.ScopePlatform {
+			w.Platform = true
+		}
+	}
+	if err := accept.EndpointScope(w.Tenant, w.Partner, w.Platform); err != nil {
+		return nil, err
 	}
 	want, err := ed.draft(ctx, id, w)
 	if err != nil {

@@ -153,7 +153,7 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	defer release()
 	r := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
 	w := engine.Webhook{URL: r.URL + "/in", Limits: surehook.Limits{Concurrency: 1, Timeout: time.Minute}}
-	if _, _, err := holder.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
+	if _, _, err := holder.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	var ids []string

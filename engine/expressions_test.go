@@ -35,7 +35,7 @@ func newExpressionTest(t *testing.T, dsn string, w engine.Webhook) *expressionTe
 		w.URL = x.receiver.URL
 	}
 	var err error
-	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), w, engine.Actor{})
+	x.endpoint, x.secret, err = x.engine.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{})
 	x.check(err)
 	return x
 }
@@ -206,8 +206,8 @@ func TestInvalidExpressionsAreNotSaved(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		x := newExpressionTest(t, dsn, engine.Webhook{Transform: `{}`})
 		ctx, by, invalid := x.Context(), engine.Actor{}, engine.Webhook{URL: x.receiver.URL, Filter: `1 +`}
-		_, _, create := x.engine.CreateWebhook(ctx, invalid, by)
-		_, declare := x.engine.Declare(ctx, x.endpoint.ID, invalid, by)
+		_, _, create := x.engine.CreateWebhook(ctx, enginetest.Scoped(invalid), by)
+		_, declare := x.engine.Declare(ctx, x.endpoint.ID, enginetest.Scoped(invalid), by)
 		_, update := x.engine.UpdateWebhook(ctx, x.endpoint.ID, engine.Patch{Transform: &invalid.Filter}, by)
 		_, envelope := x.engine.UpdateWebhook(ctx, x.endpoint.ID, engine.Patch{Envelope: new(surehook.EnvelopeCloudEvents)}, by)
 		for i, err := range []error{create, declare, update, envelope} {

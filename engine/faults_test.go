@@ -212,7 +212,7 @@ func TestAChangeOutlivesItsCaller(t *testing.T) {
 		return nil
 	})
 	r := receivertest.New(t, nil)
-	_, secret, err := b.CreateWebhook(ctx, engine.Webhook{URL: r.URL}, engine.Actor{})
+	_, secret, err := b.CreateWebhook(ctx, engine.Webhook{Platform: true, URL: r.URL}, engine.Actor{})
 	if err != nil || secret == "" || ctx.Err() == nil {
 		t.Fatal(err, ctx.Err())
 	}

@@ -231,7 +231,7 @@ func (b *bed) hook(r *receivertest.Receiver, change ...func(*engine.Webhook)) (*
 	for _, f := range change {
 		f(&w)
 	}
-	ep, secret, err := b.CreateWebhook(b.t.Context(), w, engine.Actor{})
+	ep, secret, err := b.CreateWebhook(b.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func TestProfileDecidesWhetherAnIdleCloseIsResent(t *testing.T) {
 			}))
 			defer s.Close()
 			e := enginetest.Start(t, engine.Options{AllowNetworks: enginetest.Loopback()})
-			endpoint, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: s.URL, Profile: name}, engine.Actor{})
+			endpoint, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: s.URL, Profile: name}, engine.Actor{})
 			if err != nil {
 				t.Fatal(err)
 			}

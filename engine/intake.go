@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -22,7 +23,8 @@ type Receipt struct {
 
 // Publish stores one event and delivers it. Type and Data are required, and an empty ID is
 // generated. If it returns no error, the event is committed. With a future DeliverAt, it is
-// delivered at that time, unless CancelEvent is called first.
+// delivered at that time, unless CancelEvent is called first. If its type validates events,
+// Data must match the type's schema.
 func (e *Engine) Publish(ctx context.Context, ev surehook.Event) (Receipt, error) {
 	rs, err := e.publisher.Enqueue(ctx, ev)
 	if err != nil {
@@ -39,6 +41,22 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 	return e.publisher.Enqueue(ctx, events...)
 }
 
+// EnqueueValidated is Enqueue for a caller that has applied the types' schemas itself.
+func (e *Engine) EnqueueValidated(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
+	return e.publisher.enqueue(ctx, alreadyValidated, events)
+}
+
+// EnqueueObserved is Enqueue for events that Surehook has built itself, and that a refusal would
+// lose. No quota applies, an event without a tenant is the platform's, and one that its type's
+// schema rejects is stored with failed deliveries.
+func (e *Engine) EnqueueObserved(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
+	events = slices.Clone(events)
+	for i := range events {
+		events[i].Platform = events[i].Tenant == ""
+	}
+	return e.publisher.enqueue(WithoutQuota(ctx), failInvalid, events)
+}
+
 // WithoutQuota returns a context with which Publish and Enqueue accept events whatever their
 // tenants' quotas. They still count as usage. Use it for events that a refusal would lose.
 func WithoutQuota(ctx context.Context) context.Context {
@@ -46,7 +64,7 @@ func WithoutQuota(ctx context.Context) context.Context {
 }
 
 // CheckEvent returns the error with which Enqueue would refuse an event's content. It stores
-// nothing, and checks neither quotas nor whether the ID is in use.
+// nothing, and checks neither the schema, quotas nor whether the ID is in use.
 func (e *Engine) CheckEvent(ctx context.Context, ev surehook.Event) error {
 	return e.publisher.CheckEvent(ctx, ev)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -27,13 +28,26 @@ type publisher struct {
 	storeNow, now func() time.Time
 }
 
+// validation says how a call applies the schemas of its events' types.
+type validation int
+
+const (
+	refuseInvalid validation = iota
+	failInvalid              // see intake.Rules.FailInvalid
+	alreadyValidated
+)
+
 func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
+	return pb.enqueue(ctx, refuseInvalid, events)
+}
+
+func (pb *publisher) enqueue(ctx context.Context, mode validation, events []surehook.Event) ([]Receipt, error) {
 	if err := pb.gate.Enter(); err != nil {
 		return nil, err
 	}
 	defer pb.gate.Leave()
 	receipts := make([]Receipt, len(events))
-	good, where, err := pb.accept(ctx, events, receipts)
+	good, where, err := pb.accept(ctx, mode, events, receipts)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +105,7 @@ func dropOvertakers(good []*surehook.Event, where []int, done int, receipts []Re
 
 // accept returns copies of the valid events, ready to be stored, and their indexes. It fills in
 // each receipt's ID or refusal.
-func (pb *publisher) accept(ctx context.Context, events []surehook.Event, receipts []Receipt) (good []*surehook.Event, where []int, err error) {
+func (pb *publisher) accept(ctx context.Context, mode validation, events []surehook.Event, receipts []Receipt) (good []*surehook.Event, where []int, err error) {
 	good = make([]*surehook.Event, 0, len(events))
 	where = make([]int, 0, len(events))
 	now := pb.now()
@@ -107,19 +121,52 @@ func (pb *publisher) accept(ctx context.Context, events []surehook.Event, receip
 		where = append(where, i)
 	}
 	refusals, err := pb.rules.Address(ctx, good)
-	for j, refusal := range slices.Backward(refusals) {
-		if refusal != nil {
+	if err != nil {
+		return nil, nil, err
+	}
+	tenants := pb.appender.NewTenantCheck()
+	var budget validator.Budget
+	kept := 0
+	for j, ev := range good {
+		var refusal error
+		if refusals != nil {
+			refusal = refusals[j]
+		}
+		if refusal == nil {
+			refusal = pb.check(ctx, mode, ev, &tenants, &budget)
+		}
+		switch {
+		case refusal == nil:
+			good[kept] = ev
+			where[kept] = where[j]
+			kept++
+		case surehook.CodeOf(refusal) == surehook.Unavailable: // clients retry a failed call, but not one of its receipts
+			return nil, nil, refusal
+		default:
 			receipts[where[j]] = Receipt{Err: refusal}
-			good = slices.Delete(good, j, j+1)
-			where = slices.Delete(where, j, j+1)
 		}
 	}
-	return good, where, err
+	return good[:kept], where[:kept], nil
+}
+
+// check applies the rules that depend on the endpoints and the event types.
+func (pb *publisher) check(ctx context.Context, mode validation, ev *surehook.Event, tenants *intake.TenantCheck, budget *validator.Budget) error {
+	if err := tenants.Check(ctx, ev); err != nil {
+		return err
+	}
+	switch mode {
+	case refuseInvalid:
+		return pb.rules.Types.CheckData(ctx, ev.Type, ev.Content(), budget)
+	case failInvalid:
+		return pb.rules.FailInvalid(ctx, ev)
+	default:
+		return nil
+	}
 }
 
 func (pb *publisher) CheckEvent(ctx context.Context, ev surehook.Event) error {
 	var receipts [1]Receipt
-	if _, _, err := pb.accept(ctx, []surehook.Event{ev}, receipts[:]); err != nil {
+	if _, _, err := pb.accept(ctx, alreadyValidated, []surehook.Event{ev}, receipts[:]); err != nil {
 		return err
 	}
 	return receipts[0].Err

@@ -20,7 +20,7 @@ func TestAnInterruptedAttemptIsRecordedAndCostsNothing(t *testing.T) {
 				store := enginetest.Open(t, dsn)
 				m := startMetered(t, engine.Options{Store: store})
 				receiver := receivertest.New(t, always(receivertest.Answer{Hang: true}))
-				ep, _, err := m.CreateWebhook(t.Context(), engine.Webhook{URL: receiver.URL, Batch: batch, Limits: surehook.Limits{Attempts: 1}}, engine.Actor{})
+				ep, _, err := m.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receiver.URL, Batch: batch, Limits: surehook.Limits{Attempts: 1}}, engine.Actor{})
 				m.check(err)
 				m.publish("", "a", "ok")
 				receiver.Wait(t, 1)

@@ -179,7 +179,7 @@ func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
 			s.ok(example.Decode(new(surehook.OperationalData)))
 		}
 		for _, pattern := range []string{"surehook:*", "surehook:endpoint.faling"} {
-			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: watcher.URL, EventTypes: []string{pattern}}, engine.Actor{})
+			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: watcher.URL, EventTypes: []string{pattern}}, engine.Actor{})
 			s.equal(surehook.CodeOf(err), surehook.InvalidRequest)
 		}
 		if b.dsn != "" {
@@ -207,7 +207,7 @@ func TestNewSettingsAreRefusedWhileAnOldNodeIsRegistered(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	_, _, err := s.CreateWebhook(t.Context(), engine.Webhook{URL: ep.URL,
+	_, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: ep.URL,
 		Credentials: surehook.Credentials{BasicAuth: &surehook.BasicAuth{Username: "u", Password: "p"}}}, engine.Actor{})
 	s.equal(surehook.CodeOf(err), surehook.Conflict)
 	s.equal(s.endpoint(ep.ID).Version, ep.Version)

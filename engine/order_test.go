@@ -106,7 +106,7 @@ func testOrder(t *testing.T, stores ...surehook.Store) {
 	for range orderTries {
 		limits.Waits = append(limits.Waits, 5*time.Millisecond)
 	}
-	ep, _, err := engines[0].CreateWebhook(t.Context(), engine.Webhook{URL: server.URL, Ordered: true, Limits: limits}, engine.Actor{})
+	ep, _, err := engines[0].CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: server.URL, Ordered: true, Limits: limits}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func (b *outboxBed) hook(r *receivertest.Receiver, change ...func(*engine.Webhoo
 	for _, f := range change {
 		f(&w)
 	}
-	ep, _, err := b.CreateWebhook(b.t.Context(), w, engine.Actor{})
+	ep, _, err := b.CreateWebhook(b.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -15,14 +15,14 @@ func TestAUIDIsUniqueInItsScope(t *testing.T) {
 		b := startOn(t, dsn)
 		for _, scope := range []engine.Webhook{{}, {Tenant: "a"}, {Tenant: "b"}, {Partner: "a"}, {Partner: "b"}} {
 			w := engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Pull: true, UID: "inbox", Managed: true}
-			created, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{})
+			created, _, err := b.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{})
 			b.require(err)
 			stored, err := b.store.Endpoint(t.Context(), created.ID)
 			b.require(err)
 			if stored.UID != "inbox" || !stored.Managed {
 				t.Errorf("stored uid %q, managed %t", stored.UID, stored.Managed)
 			}
-			if _, _, err := b.CreateWebhook(t.Context(), w, engine.Actor{}); surehook.CodeOf(err) != surehook.Conflict {
+			if _, _, err := b.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); surehook.CodeOf(err) != surehook.Conflict {
 				t.Errorf("a second endpoint in %+v: %v", scope, err)
 			}
 		}

@@ -41,7 +41,7 @@ func TestASecretMustDecodeForItsProfile(t *testing.T) {
 		d.SecretPrefix = "whsec_"
 		x.check(x.put("keys", d, nil))
 		create := func(secret string) error {
-			_, _, err := x.engine.CreateWebhook(t.Context(), engine.Webhook{URL: x.receiver.URL, Profile: "keys", Secret: secret}, engine.Actor{})
+			_, _, err := x.engine.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: x.receiver.URL, Profile: "keys", Secret: secret}, engine.Actor{})
 			return err
 		}
 		x.check(create(""))

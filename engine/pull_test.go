@@ -23,7 +23,7 @@ func (b *bed) inbox(change ...func(*engine.Webhook)) *surehook.Endpoint {
 	for _, f := range change {
 		f(&w)
 	}
-	ep, secret, err := b.CreateWebhook(b.t.Context(), w, engine.Actor{})
+	ep, secret, err := b.CreateWebhook(b.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil || secret != "" {
 		b.t.Fatal(err, secret)
 	}
@@ -284,15 +284,15 @@ func TestPullRefuses(t *testing.T) {
 	url := "https://example.com/"
 	for what, f := range map[string]func() error{
 		"url": func() error {
-			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true, URL: url}, engine.Actor{})
+			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, URL: url}, engine.Actor{})
 			return err
 		},
 		"secret": func() error {
-			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true, Secret: "whsec_x"}, engine.Actor{})
+			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, Secret: "whsec_x"}, engine.Actor{})
 			return err
 		},
 		"headers": func() error {
-			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Pull: true, Headers: map[string]string{"X-A": "b"}}, engine.Actor{})
+			_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, Headers: map[string]string{"X-A": "b"}}, engine.Actor{})
 			return err
 		},
 		"url of a patch": func() error {

@@ -184,9 +184,9 @@ func TestPurpleWolfSettings(t *testing.T) {
 		"from standard": second(b.UpdateWebhook(t.Context(), other.ID, engine.Patch{Profile: &wolf}, engine.Actor{})),
 		"to standard":   second(b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Profile: &standard}, engine.Actor{})),
 		"envelope":      second(b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Envelope: &payload}, engine.Actor{})),
-		"v1a":           third(b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Profile: wolf, Signature: "v1a"}, engine.Actor{})),
-		"other's":       third(b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Envelope: surehook.EnvelopePurpleWolf}, engine.Actor{})),
-		"long secret":   third(b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Profile: wolf, Secret: strings.Repeat("x", 16<<10+1)}, engine.Actor{})),
+		"v1a":           third(b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Profile: wolf, Signature: "v1a"}, engine.Actor{})),
+		"other's":       third(b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Envelope: surehook.EnvelopePurpleWolf}, engine.Actor{})),
+		"long secret":   third(b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Profile: wolf, Secret: strings.Repeat("x", 16<<10+1)}, engine.Actor{})),
 	} {
 		if surehook.CodeOf(err) != surehook.InvalidRequest {
 			t.Errorf("%s: %v", name, err)

@@ -188,7 +188,7 @@ func TestV1aEndToEnd(t *testing.T) {
 	}
 	checkV1a(t, r.Wait(t, 3)[2], second)
 	b.idle()
-	if _, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Signature: "v1a", Secret: public}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
+	if _, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Signature: "v1a", Secret: public}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
 		t.Errorf("a given v1a secret: %v", err)
 	}
 }
@@ -221,7 +221,7 @@ func testProfilesAndTheirBounds(t *testing.T, dsn string) {
 	b := startOn(t, dsn)
 	r := receivertest.New(t, nil)
 	for _, name := range []string{"Sentinel", "Standard", "x"} {
-		_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Profile: name}, engine.Actor{})
+		_, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Profile: name}, engine.Actor{})
 		if surehook.CodeOf(err) != surehook.InvalidRequest || !strings.Contains(err.Error(), "profile") {
 			t.Errorf("%s: %v", name, err)
 		}

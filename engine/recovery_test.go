@@ -70,7 +70,7 @@ func TestSendUndeliveredIncludesEventsSkippedWhileItStarts(t *testing.T) {
 			nodes = append(nodes, member(t, enginetest.Open(t, dsn)))
 		}
 		receiver := receivertest.New(t, nil)
-		ep, _, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{URL: receiver.URL}, engine.Actor{})
+		ep, _, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receiver.URL}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ var jobKinds = map[string]func(context.Context, *engine.Engine, *surehook.Endpoi
 func skipForTenant(t *testing.T, e *engine.Engine, n int) *surehook.Endpoint {
 	t.Helper()
 	hook := engine.Webhook{URL: receivertest.New(t, nil).URL, Tenant: "acme", Disabled: true, Limits: surehook.Limits{Paused: true}}
-	ep, _, err := e.CreateWebhook(t.Context(), hook, engine.Actor{})
+	ep, _, err := e.CreateWebhook(t.Context(), enginetest.Scoped(hook), engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,7 +119,7 @@ func TestSendUndeliveredWaitsForASkippedEventToCommit(t *testing.T) {
 	store := enginetest.Postgres(t, dsn)
 	e := member(t, store)
 	receiver := receivertest.New(t, nil)
-	ep, _, err := e.CreateWebhook(ctx, engine.Webhook{URL: receiver.URL, Disabled: true}, engine.Actor{})
+	ep, _, err := e.CreateWebhook(ctx, engine.Webhook{Platform: true, URL: receiver.URL, Disabled: true}, engine.Actor{})
 	succeed(t, err)
 	blocker, err := pgx.Connect(ctx, dsn)
 	succeed(t, err)
@@ -149,7 +149,7 @@ func TestEventRoutedBeforeAnEnablingIsRoutedAgain(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		store := enginetest.Open(t, dsn)
 		e := member(t, store)
-		ep, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Pull: true, Disabled: true}, engine.Actor{})
+		ep, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, Disabled: true}, engine.Actor{})
 		succeed(t, err)
 		_, version, err := store.Changes(t.Context(), 0)
 		succeed(t, err)

@@ -47,7 +47,7 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 	b := prepare(t)
 	b.wrap = func(s surehook.Store) surehook.Store { v.Store = s; return v }
 	b.open()
-	ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: "http://127.0.0.1:9/in", EventTypes: []string{"a.b"}}, engine.Actor{})
+	ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: "http://127.0.0.1:9/in", EventTypes: []string{"a.b"}}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -126,7 +126,7 @@ func TestC02_AnotherNodeTakesOver(t *testing.T) {
 	first, stop := node(t, dsn)
 	gate := make(chan struct{})
 	r := receivertest.New(t, always(receivertest.Answer{Gate: gate}))
-	ep, _, err := first.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Concurrency: 10, Timeout: time.Minute}}, engine.Actor{})
+	ep, _, err := first.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Limits: surehook.Limits{Concurrency: 10, Timeout: time.Minute}}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func TestRotationSealsForTheColumn(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		store := enginetest.Open(t, dsn)
 		e := member(t, store)
-		before, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: "http://127.0.0.1:9/in"}, engine.Actor{})
+		before, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: "http://127.0.0.1:9/in"}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +96,7 @@ func TestRotationHoldsOnEveryNode(t *testing.T) {
 		return receivertest.Answer{}
 	})
 	waits := []time.Duration{time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond}
-	ep, secret, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: surehook.Limits{Waits: waits, Attempts: 50, Concurrency: 16}}, engine.Actor{})
+	ep, secret, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Limits: surehook.Limits{Waits: waits, Attempts: 50, Concurrency: 16}}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +158,7 @@ func TestRotationReachesADeafNode(t *testing.T) {
 	defer release()
 	r := receivertest.New(t, always(receivertest.Answer{Status: 500, Gate: rotated}))
 	limits := surehook.Limits{Waits: []time.Duration{700 * time.Millisecond}, Timeout: time.Minute}
-	ep, old, err := front.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL, Limits: limits}, engine.Actor{})
+	ep, old, err := front.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL, Limits: limits}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func (s scheduling) endpoint(w engine.Webhook) *surehook.Endpoint {
 	if !w.Pull {
 		w.URL = s.receiver.URL
 	}
-	ep, _, err := s.e.CreateWebhook(s.Context(), w, engine.Actor{})
+	ep, _, err := s.e.CreateWebhook(s.Context(), enginetest.Scoped(w), engine.Actor{})
 	s.check(err)
 	return ep
 }

@@ -54,7 +54,7 @@ func newTown(t *testing.T, b *bed) *town {
 func (x *town) add(name string, w engine.Webhook) {
 	x.t.Helper()
 	w.URL, w.Profile = x.r.URL+"/"+name, "pylota"
-	ep, _, err := x.CreateWebhook(x.t.Context(), w, engine.Actor{})
+	ep, _, err := x.CreateWebhook(x.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		x.t.Fatal(err)
 	}

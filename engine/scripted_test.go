@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -35,7 +36,7 @@ func (s scriptedBed) equal(got, want any) {
 func (s scriptedBed) create(w engine.Webhook) *surehook.Endpoint {
 	s.t.Helper()
 	w.URL = receivertest.New(s.t, nil).URL
-	ep, _, err := s.CreateWebhook(s.t.Context(), w, engine.Actor{})
+	ep, _, err := s.CreateWebhook(s.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	s.ok(err)
 	return ep
 }

@@ -32,7 +32,7 @@ func TestSkipRemovesAnOwnedRowAndUnblocksItsSequence(t *testing.T) {
 func TestSkipRemovesAnInboxRow(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newScriptedBed(t, dsn)
-		ep, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Pull: true}, engine.Actor{})
+		ep, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true}, engine.Actor{})
 		s.ok(err)
 		s.publish("a", "1")
 		s.publish("a", "2")

@@ -113,7 +113,7 @@ func startCustomers(t *testing.T, customers []tenantCase, change ...func(*engine
 	for i, c := range customers {
 		tenant := fmt.Sprint("tenant", i)
 		w := engine.Webhook{URL: fmt.Sprintf("http://10.0.1.%d/in", i), Tenant: tenant, Profile: c.profile, Filter: c.filter, Ordered: c.ordered, Limits: c.limits, Batch: c.batch}
-		if _, _, err := e.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
+		if _, _, err := e.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); err != nil {
 			t.Fatalf("the endpoint of %+v is refused, want it to be valid: %v", c, err)
 		}
 		events := make([]surehook.Event, c.events)

@@ -40,7 +40,7 @@ func TestOneNodeServesAReceiverAtItsLimit(t *testing.T) {
 	nodes := []*engine.Engine{member(t, stores[0]), member(t, stores[1])}
 	testkit.WaitFor(t, time.Minute, "the first node to learn of the second", func() bool { return len(stores[0].Lease().Nodes) == 2 })
 	var accepted atomic.Int64
-	ep, _, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{URL: limitedReceiver(t, &accepted)}, engine.Actor{})
+	ep, _, err := nodes[0].CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: limitedReceiver(t, &accepted)}, engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func (m metered) setQuota(tenant string, quota surehook.Quota) {
 
 func (m metered) subscribe(tenant, url string, types ...string) {
 	m.t.Helper()
-	_, _, err := m.CreateWebhook(m.t.Context(), engine.Webhook{Tenant: tenant, URL: url, EventTypes: types}, engine.Actor{})
+	_, _, err := m.CreateWebhook(m.t.Context(), enginetest.Scoped(engine.Webhook{Tenant: tenant, URL: url, EventTypes: types}), engine.Actor{})
 	m.check(err)
 }
 

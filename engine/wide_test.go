@@ -18,7 +18,7 @@ func crowd(t *testing.T, b *bed, r *receivertest.Receiver, n int) {
 	for range 16 {
 		makers.Go(func() {
 			for i := range next {
-				if _, _, err := b.CreateWebhook(t.Context(), engine.Webhook{URL: fmt.Sprintf("%s/%d", r.URL, i), EventTypes: []string{"wide"}}, engine.Actor{}); err != nil {
+				if _, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: fmt.Sprintf("%s/%d", r.URL, i), EventTypes: []string{"wide"}}, engine.Actor{}); err != nil {
 					t.Error(err)
 				}
 			}

@@ -26,6 +26,7 @@ import (
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/secret/seal"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
@@ -160,15 +161,16 @@ func (e *Engine) wireInboxes() {
 
 func (e *Engine) wireIntake(texts accept.Texts) {
 	rules := &intake.Rules{Store: e.store, Capabilities: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion, CarryTrace: e.opt.CarryTrace,
-		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, StoreNow: e.storeNow, NewULID: e.ids.newULID}
+		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, StoreNow: e.storeNow, NewULID: e.ids.newULID, Log: e.log}
 	if len(e.opt.TextFields) > 0 {
 		rules.Texts = &texts
 	}
+	rules.Types = typecheck.NewCache(typecheck.Options{Load: e.caps.Types.All, Lease: e.store.Lease, Now: e.now, Logger: e.log})
 	e.handoff = intake.NewHandoff(e.opt.Handoff, e.log)
 	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: e.wide, Handoff: e.handoff,
 		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire,
-		Ended: e.opt.Ended}
+		Ended: e.opt.Ended, Refused: &intake.Refused{Store: e.caps.RefusedEvents, Monotonic: e.opt.monotonic}}
 	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
 		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
 	}
@@ -203,6 +205,8 @@ func (e *Engine) wireServerParts() {
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
+	common.EventTypes = e.appender.Rules.Types
+	common.RefusedEnqueued = e.appender.Refused.Current
 	common.ShareProblems = e.member.ShareProblems
 	common.EndpointCount = e.index.Len
 	common.RevealSecret = e.rotator.reveal

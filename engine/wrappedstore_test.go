@@ -106,7 +106,7 @@ func TestOverriddenStoreMethodsAreCalled(t *testing.T) {
 			counter := &callCounter{Store: enginetest.SQLite(t)}
 			options := engine.Options{Store: wrap(counter), AllowNetworks: enginetest.Loopback(), APIOnly: true}
 			publisher := enginetest.Start(t, options)
-			if _, _, err := publisher.CreateWebhook(t.Context(), engine.Webhook{URL: receivertest.New(t, nil).URL, EventTypes: []string{"*"}}, engine.Actor{}); err != nil {
+			if _, _, err := publisher.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receivertest.New(t, nil).URL, EventTypes: []string{"*"}}, engine.Actor{}); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := publisher.Publish(t.Context(), surehook.Event{Type: "a", Data: []byte(`{}`)}); err != nil {

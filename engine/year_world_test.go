@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -250,7 +251,7 @@ func (y *year) hook(name string, w engine.Webhook, takes func(string) bool) {
 	w.URL, w.Profile = "http://"+h.addr.String()+"/in", "pylota"
 	var secret string
 	var err error
-	if h.ep, secret, err = y.CreateWebhook(y.t.Context(), w, engine.Actor{}); err != nil {
+	if h.ep, secret, err = y.CreateWebhook(y.t.Context(), enginetest.Scoped(w), engine.Actor{}); err != nil {
 		y.t.Fatal(err)
 	}
 	h.secrets = []secretTime{{text: secret, from: y.now()}}

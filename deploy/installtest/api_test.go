@@ -71,7 +71,7 @@ func (a api) awaitOK(path string) {
 // subscribe creates an endpoint for the receiver, and returns its path in the API.
 func (a api) subscribe() string {
 	a.t.Helper()
-	return "/v1/webhooks/" + a.call(http.MethodPost, "/v1/webhooks", map[string]any{"url": receiverURL, "secret": receiverSecret}).text("id")
+	return "/v1/webhooks/" + a.call(http.MethodPost, "/v1/webhooks", map[string]any{"platform": true, "url": receiverURL, "secret": receiverSecret}).text("id")
 }
 
 func (a api) publish() (marker string) {

@@ -115,7 +115,7 @@ func deliverBacklog(t *testing.T, payloads [][]byte, endpoints int, responseTime
 	r.responseTime.Store(int64(responseTime))
 	var paths []string
 	for i := range endpoints {
-		endpoint := map[string]any{"url": fmt.Sprint(receiverURL, i), "secret": receiverSecret, "event_types": []string{payloadType(i)}}
+		endpoint := map[string]any{"platform": true, "url": fmt.Sprint(receiverURL, i), "secret": receiverSecret, "event_types": []string{payloadType(i)}}
 		paths = append(paths, "/v1/webhooks/"+server.call(http.MethodPost, "/v1/webhooks", endpoint).text("id"))
 		server.call(http.MethodPatch, paths[i], map[string]bool{"paused": true})
 	}

@@ -85,7 +85,7 @@ func TestTwoNodesDeliverOnPostgres18WithTLSAndNoSuperuser(t *testing.T) {
 	r := &receiver{t: t, verify: standardSignature}
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
-	_, err := first.api.CreateWebhook(t.Context(), client.WebhookInput{URL: server.URL, Secret: receiverSecret})
+	_, err := first.api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: server.URL, Secret: receiverSecret})
 	must(t, err)
 	for _, node := range []*rollingNode{first, second} {
 		r.await(api{t, http.DefaultClient, "http://" + node.address, rollingAdminKey}.publish())

@@ -220,7 +220,7 @@ func putProfile(t *testing.T, n *rollingNode) error {
 func checkProfile(t *testing.T, c *rollingCluster, n *rollingNode) {
 	t.Helper()
 	receiver := receivertest.New(t, nil)
-	hook, err := n.api.CreateWebhook(t.Context(), client.WebhookInput{URL: receiver.URL, Profile: "acme", EventTypes: []string{payloadType(0)}})
+	hook, err := n.api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: receiver.URL, Profile: "acme", EventTypes: []string{payloadType(0)}})
 	must(t, err)
 	publishOne(t, c, n)
 	request := receiver.Wait(t, 1)[0]

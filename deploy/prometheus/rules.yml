@@ -270,6 +270,15 @@ groups:
           description: "Their events are not delivered. surehook sources refusals gives the reasons. Delete the rows, or correct them and run surehook sources reprocess."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#outbox_rows_refused
 
+      - alert: SurehookEnqueuedEventsRefused
+        expr: max(surehook_problem{code="enqueued_events_refused"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Events that were enqueued in a transaction have failed"
+          description: "They are kept, but not delivered. Usually their tenant is missing. The log has each event's ID and the reason."
+          runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#enqueued_events_refused
+
       - alert: SurehookSourceStalled
         expr: |
           (

@@ -534,6 +534,22 @@ tests:
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#outbox_rows_refused
       - {eval_time: 11m, alertname: SurehookOutboxRowsRefused}
 
+  - name: enqueued events are refused until they are corrected
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="enqueued_events_refused"}', values: '0x4 1x4 0x4'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SurehookEnqueuedEventsRefused}
+      - eval_time: 7m
+        alertname: SurehookEnqueuedEventsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "Events that were enqueued in a transaction have failed"
+              description: "They are kept, but not delivered. Usually their tenant is missing. The log has each event's ID and the reason."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#enqueued_events_refused
+      - {eval_time: 11m, alertname: SurehookEnqueuedEventsRefused}
+
   - name: a source has the wrong password
     interval: 1m
     input_series:

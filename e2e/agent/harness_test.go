@@ -56,7 +56,7 @@ func installHost(t *testing.T) string {
 
 // connect starts an agent whose key has the permissions that the manual names.
 func connect(t *testing.T, node *nodetest.Node, transport string) *agent {
-	key := node.Call("POST", "/v1/keys", `{"name":"agent","permissions":["webhooks:manage","events:pull","read"]}`).Get("key").Str
+	key := node.Call("POST", "/v1/keys", `{"platform":true,"name":"agent","permissions":["webhooks:manage","events:pull","read"]}`).Get("key").Str
 	serverURL := "SUREHOOK_URL=http://" + node.Addr
 	target := []string{testkit.Binary(t), "mcp", "--session", "s1"}
 	if transport == "http" {

@@ -112,7 +112,7 @@ func (n *node) subscribe() *receiver {
 	r := &receiver{seen: map[string]bool{}}
 	s := httptest.NewServer(r)
 	n.t.Cleanup(s.Close)
-	n.Call(http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"url":%q,"ordering":"sequence","batch":{"max_wait_ms":10}}`, s.URL))
+	n.Call(http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"ordering":"sequence","batch":{"max_wait_ms":10}}`, s.URL))
 	return r
 }
 

@@ -273,9 +273,17 @@ type endpoint struct {
 	secret string
 }
 
+// scoped makes an admin's new endpoint a platform one, unless it names its owner.
+func (a *api) scoped(input object) object {
+	if a.key != nodetest.AdminKey || input["tenant_id"] != nil || input["partner_id"] != nil {
+		return input
+	}
+	return input.with(object{"platform": true})
+}
+
 func (a *api) create(input object) *endpoint {
 	a.t.Helper()
-	out := a.call(http.MethodPost, "/v1/webhooks", input)
+	out := a.call(http.MethodPost, "/v1/webhooks", a.scoped(input))
 	id := out.Get("id").Str
 	return &endpoint{api: a, id: id, path: "/v1/webhooks/" + id, secret: out.Get("secret").Str}
 }

@@ -129,8 +129,8 @@ func testNoServerIdentity(t *testing.T, moto *motoserver.Server) {
 
 	const noIdentity = "needs an access key, because this server has no usable AWS identity"
 	acme.refused(http.MethodPost, "/v1/webhooks", to.input(role(moto.MissingRole())), noIdentity)
-	platform.refused(http.MethodPost, "/v1/webhooks", to.input(role(moto.MissingRole())), noIdentity)
-	platform.refused(http.MethodPost, "/v1/webhooks", to.input(nil), noIdentity)
+	platform.refused(http.MethodPost, "/v1/webhooks", platform.scoped(to.input(role(moto.MissingRole()))), noIdentity)
+	platform.refused(http.MethodPost, "/v1/webhooks", platform.scoped(to.input(nil)), noIdentity)
 	acme.create(to.input(fullAccess(t, moto))).testSucceeds()
 }
 

@@ -88,15 +88,12 @@ func checkDrivers(t *testing.T, dir, program string, drivers []string, interpret
 
 func TestTheManualsCastsInSQL(t *testing.T) {
 	dsn := enginetest.Database(t)
-	must(t, execute(t, dsn, manual(t, "CREATE DOMAIN")))
 	for arguments, want := range map[string]string{
 		`'{}'::jsonb`:                   "42883",
 		`'{}'::jsonb::text::json`:       "",
 		`'{}', tenant => 42`:            "42883",
+		`'{}', 'the platform'`:          "",
 		`'{}', NULL`:                    "",
-		`'{}', 42::required_tenant`:     "",
-		`'{}', NULL::required_tenant`:   "23502",
-		`'{}', ''::required_tenant`:     "23514",
 		`'{}', gen_random_uuid()::text`: "",
 	} {
 		if err := execute(t, dsn, `SELECT surehook.enqueue('a.b', `+arguments+`)`); sqlState(err) != want {

@@ -101,7 +101,7 @@ func serveForwarder(t *testing.T, node *nodetest.Node, accounts object) string {
 	addr := testkit.FreeAddr(t)
 	_, port, err := net.SplitHostPort(addr)
 	check(t, err)
-	key := node.Call("POST", "/v1/keys", `{"name":"forwarder","permissions":["webhooks:manage"]}`).Get("key").Str
+	key := node.Call("POST", "/v1/keys", `{"platform":true,"name":"forwarder","permissions":["webhooks:manage"]}`).Get("key").Str
 	server := exec.CommandContext(t.Context(), testkit.Program(t, "node"), "--import", "tsx", "server.ts")
 	server.Dir = installForwarder(t)
 	server.Env = []string{

@@ -105,7 +105,7 @@ func newCarryOver(t *testing.T, dsn string) *carryOver {
 	c.node.Start()
 	c.endpoint = c.node.Call("POST", "/v1/webhooks",
 		fmt.Sprintf(`{"url":%q,"tenant_id":"acme","event_types":["row.*"],"ordering":"sequence"}`, c.receiver.URL)).Get("id").String()
-	c.node.Call("POST", "/v1/webhooks", `{"target":"pull","event_types":["surehook:endpoint.created"]}`)
+	c.node.Call("POST", "/v1/webhooks", `{"platform":true,"target":"pull","event_types":["surehook:endpoint.created"]}`)
 	return c
 }
 
@@ -181,7 +181,7 @@ func (c *carryOver) withdrawEvents() {
 	}
 	c.node.Call("POST", "/v1/erasures", `{"ids":["new-erased"]}`)
 	c.node.Call("POST", "/v1/webhooks/"+c.endpoint+"/test", "{}")
-	c.node.Call("POST", "/v1/webhooks", `{"target":"pull","event_types":["other"]}`)
+	c.node.Call("POST", "/v1/webhooks", `{"platform":true,"target":"pull","event_types":["other"]}`)
 	testkit.WaitFor(c.t, patience, "an operational event", func() bool {
 		return c.node.Call("GET", "/v1/events?type=surehook:*", "").Get("items.#").Int() > 0
 	})

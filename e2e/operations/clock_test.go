@@ -20,7 +20,7 @@ const day = 24 * time.Hour
 // holdEvent publishes an event for a new paused endpoint, and returns the endpoint's path.
 func holdEvent(t *testing.T, node *nodetest.Node, receiver *receivertest.Receiver, id string) string {
 	t.Helper()
-	path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"event_types":[%q]}`, receiver.URL, id)).Get("id").String()
+	path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"event_types":[%q]}`, receiver.URL, id)).Get("id").String()
 	node.Call("PATCH", path, `{"paused":true}`)
 	publish(t, node, fmt.Sprintf(`{"id":%[1]q,"type":%[1]q,"data":{}}`, id))
 	return path

@@ -33,7 +33,7 @@ func TestCursorFromLostHistoryAcknowledgesNoNewEvents(t *testing.T) {
 func runLostCursor(t *testing.T, node *nodetest.Node, db rewinder) {
 	t.Helper()
 	node.Start()
-	inbox := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", `{"target":"pull"}`).Get("id").String() + "/events"
+	inbox := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", `{"platform":true,"target":"pull"}`).Get("id").String() + "/events"
 	add := func(ids ...string) (cursor string) {
 		for _, id := range ids {
 			publish(t, node, fmt.Sprintf(`{"id":%q,"type":"a.created","data":{}}`, id))

@@ -18,7 +18,7 @@ func TestAnUnreachableEgressProxyIsReportedAndUsesNoAttempts(t *testing.T) {
 	node.Args = append(node.Args, "--egress-proxy", "http://"+testkit.FreeAddr(t))
 	node.Start()
 	receiver := receivertest.New(t, nil)
-	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"limits":{"attempts":1}}`, receiver.URL))
+	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"limits":{"attempts":1}}`, receiver.URL))
 	publish(t, node, anyEvent)
 	expectProblem(t, node, "connecting to the egress proxy", "SurehookCannotSend")
 
@@ -38,7 +38,7 @@ func TestStatusHasTheProblemsOfOtherNodes(t *testing.T) {
 	api := nodetest.New(t, dsn)
 	api.Args = append(append(api.Args, "--deliver=false"), proxy...)
 	api.Start()
-	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receivertest.New(t, nil).URL))
+	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q}`, receivertest.New(t, nil).URL))
 	publish(t, api, anyEvent)
 
 	const problem = `problems.#(code=="proxy_unreachable")`

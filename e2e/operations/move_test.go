@@ -74,7 +74,7 @@ func (m *clusterMove) enqueue(c cluster) {
 
 func (m *clusterMove) createEndpoint(path string) {
 	m.t.Helper()
-	m.node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"ordering":"sequence"}`, m.receiver.URL+path))
+	m.node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"ordering":"sequence"}`, m.receiver.URL+path))
 }
 
 // expect waits for the last of the events, and compares all that an endpoint has received.

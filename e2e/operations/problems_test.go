@@ -124,7 +124,7 @@ func TestFullDiskThatStopsOnlyDeliveriesIsReported(t *testing.T) {
 	dsn := enginetest.Database(t)
 	node := nodetest.New(t, dsn)
 	node.Start()
-	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receivertest.New(t, nil).URL))
+	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q}`, receivertest.New(t, nil).URL))
 	refuseInserts(t, dsn, "attempts", "disk_full")
 	publish(t, node, anyEvent)
 	expectProblem(t, node, "the database's disk is full", "SurehookDiskFull")
@@ -142,7 +142,7 @@ func TestMissingDeliveryNodeIsReported(t *testing.T) {
 	api.Args = append(api.Args, "--deliver=false")
 	api.Start()
 	receiver := receivertest.New(t, nil)
-	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receiver.URL))
+	api.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q}`, receiver.URL))
 	expectNoProblem(t, api)
 
 	sender.Stop()
@@ -162,7 +162,7 @@ func TestSMTPOutageIsReported(t *testing.T) {
 	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: http.StatusGone}
 	})
-	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, gone.URL))
+	node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q}`, gone.URL))
 	publish(t, node, anyEvent)
 	expectProblem(t, node, "connection refused", "SurehookEmailFailing", "SurehookDeadLettersGrowing")
 }
@@ -242,7 +242,7 @@ func TestHealthyServerFiresNoAlert(t *testing.T) {
 		node := nodetest.New(t, dsn)
 		node.Start()
 		receiver := receivertest.New(t, nil)
-		node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q}`, receiver.URL))
+		node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q}`, receiver.URL))
 		// A backdated event is not a slow delivery.
 		event := fmt.Sprintf(`{"type":"a.created","occurred_at":%q,"data":{}}`, time.Now().Add(-time.Hour).Format(time.RFC3339))
 		for range batches {

@@ -133,7 +133,7 @@ func runRewind(t *testing.T, db rewinder, seed uint64) {
 	w.receiver.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Gate: gate} })
 	w.create()
 	w.run(5 + w.random.IntN(30))
-	lostKey := w.node().Call("POST", "/v1/keys", `{"name":"lost","permissions":["events:write"]}`).Get("key").String()
+	lostKey := w.node().Call("POST", "/v1/keys", `{"platform":true,"name":"lost","permissions":["events:write"]}`).Get("key").String()
 	w.node().Call("PUT", "/v1/event-types/c.created", `{"validate":true,"schema":{"required":["lost"]}}`)
 	w.probe(lostKey, http.StatusBadRequest)
 	db.rewind()
@@ -206,7 +206,7 @@ func (w *workload) run(operations int) {
 func (w *workload) create() {
 	ep := endpoint{path: w.name("/endpoint"), tenant: w.pick("acme", "globex"), eventType: w.pick("a.created", "b.created")}
 	body := fmt.Sprintf(`{"url":%q,"tenant_id":%q,"event_types":[%q]}`, w.receiver.URL+ep.path, ep.tenant, ep.eventType)
-	w.endpoints[w.node().Call("POST", "/v1/webhooks", body).Get("id").String()] = ep
+	w.endpoints[w.node().Call("POST", "/v1/webhooks", testkit.Scoped(body)).Get("id").String()] = ep
 }
 
 func (w *workload) change() {

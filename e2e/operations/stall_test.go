@@ -23,7 +23,7 @@ func TestAStallPagesAndASlowCustomerDoesNot(t *testing.T) {
 		node = nodetest.New(t, dsn)
 		node.Start()
 		receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Delay: delay} })
-		path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"url":%q,"ordering":"sequence"}`, receiver.URL)).Get("id").String()
+		path := "/v1/webhooks/" + node.Call("POST", "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"ordering":"sequence"}`, receiver.URL)).Get("id").String()
 		node.Call("PATCH", path, `{"paused":true}`)
 		for range 100 {
 			publish(t, node, `{"type":"a.created","owner":"order","data":{}}`)

@@ -31,7 +31,7 @@ func killStartNode(t *testing.T, url, storeDSN string) (*nodetest.Node, *killRec
 	n := nodetest.New(t, storeDSN)
 	n.Env = append(n.Env, "SUREHOOK_OUTBOX="+url)
 	n.Start()
-	n.Call(http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"url":%q,"ordering":"sequence","batch":{"max_wait_ms":10}}`, server.URL))
+	n.Call(http.MethodPost, "/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"ordering":"sequence","batch":{"max_wait_ms":10}}`, server.URL))
 	return n, r
 }
 

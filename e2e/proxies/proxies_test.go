@@ -92,7 +92,7 @@ func startSender(t *testing.T, environ ...string) *sender {
 
 // attempt sends a test event, and returns the attempt as the API shows it.
 func (s *sender) attempt(to *receivertest.Receiver) string {
-	endpoint, err := s.api.CreateWebhook(s.t.Context(), client.WebhookInput{URL: to.URL})
+	endpoint, err := s.api.CreateWebhook(s.t.Context(), client.WebhookInput{Platform: true, URL: to.URL})
 	check(s.t, err)
 	attempt, err := s.api.TestWebhook(s.t.Context(), endpoint.ID)
 	check(s.t, err)
@@ -170,7 +170,7 @@ func TestSquidsDemandForALoginUsesNoAttempt(t *testing.T) {
 			startSender(t, "SUREHOOK_EGRESS_PROXY=http://user:password@"+addr).delivers(receivertest.New(t, nil))
 
 			s := startSender(t, "SUREHOOK_EGRESS_PROXY=http://"+addr)
-			endpoint, err := s.api.CreateWebhook(t.Context(), client.WebhookInput{URL: receivertest.New(t, nil).URL})
+			endpoint, err := s.api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: receivertest.New(t, nil).URL})
 			check(t, err)
 			_, err = s.api.Publish(t.Context(), client.Event{Type: "a.b", Data: json.RawMessage(`{}`)})
 			check(t, err)

@@ -78,7 +78,7 @@ func start(t *testing.T, opt engine.Options) harness {
 
 func (h harness) create(url string, c surehook.Credentials) string {
 	h.t.Helper()
-	ep, _, err := h.CreateWebhook(h.t.Context(), engine.Webhook{URL: url, Credentials: c}, engine.Actor{})
+	ep, _, err := h.CreateWebhook(h.t.Context(), engine.Webhook{Platform: true, URL: url, Credentials: c}, engine.Actor{})
 	check(h.t, err)
 	return ep.ID
 }

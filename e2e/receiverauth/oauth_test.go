@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -85,10 +86,10 @@ func TestTokenFailuresAreRetriedAndExplained(t *testing.T) {
 func TestTokenURLIsGuarded(t *testing.T) {
 	h, server := start(t, engine.Options{}), receivertest.New(t, nil)
 	w := engine.Webhook{URL: server.URL, Credentials: oauth(strings.Replace(server.URL, "http://127.0.0.1", "https://blocked.example.com", 1))}
-	_, _, err := h.CreateWebhook(t.Context(), w, engine.Actor{})
+	_, _, err := h.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{})
 	refused(t, err, "oauth2.token_url")
 	refused(t, h.update(h.create(server.URL, surehook.Credentials{}), engine.Patch{OAuth2: w.Credentials.OAuth2}), "oauth2.token_url")
-	_, err = h.Declare(t.Context(), "whk_declared", w, engine.Actor{}) // does not resolve names
+	_, err = h.Declare(t.Context(), "whk_declared", enginetest.Scoped(w), engine.Actor{}) // does not resolve names
 	check(t, err)
 	if message := h.test("whk_declared", surehook.TokenFailed).Attempt.Error; !strings.Contains(message, "loopback") {
 		t.Error(message)

@@ -22,7 +22,7 @@ func TestSecretsAreEncryptedKeptAndDeleted(t *testing.T) {
 		c := oauth(url)
 		c.TLS, c.SecondarySignature = certificate(t, "a", time.Hour, ""), &surehook.SecondarySignature{Format: "github", Secret: "planted"}
 		declare := func() *surehook.Endpoint {
-			ep, err := h.Declare(t.Context(), "whk_1", engine.Webhook{URL: url, Credentials: c}, engine.Actor{})
+			ep, err := h.Declare(t.Context(), "whk_1", engine.Webhook{Platform: true, URL: url, Credentials: c}, engine.Actor{})
 			check(t, err)
 			if text, _ := json.Marshal(ep); regexp.MustCompile("planted|PRIVATE").Match(text) {
 				t.Fatalf("clear text in %s", text)
@@ -95,7 +95,7 @@ func TestInvalidSettingsNameTheirField(t *testing.T) {
 			refused(t, h.update(id, p), path)
 		}
 	}
-	_, _, err := h.CreateWebhook(t.Context(), engine.Webhook{Pull: true, Credentials: oauth(url)}, engine.Actor{})
+	_, _, err := h.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, Credentials: oauth(url)}, engine.Actor{})
 	refused(t, err, "oauth2")
 }
 

@@ -64,7 +64,7 @@ func deliver(ctx context.Context, e *engine.Engine) error {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 
-	_, secret, err := e.CreateWebhook(ctx, engine.Webhook{URL: server.URL}, engine.Actor{})
+	_, secret, err := e.CreateWebhook(ctx, engine.Webhook{Tenant: "acme", URL: server.URL}, engine.Actor{})
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func deliver(ctx context.Context, e *engine.Engine) error {
 		return nil
 	}))
 
-	if _, err := e.Publish(ctx, surehook.Event{Type: "order.paid", Data: []byte(`{"order":"A-17"}`)}); err != nil {
+	if _, err := e.Publish(ctx, surehook.Event{Tenant: "acme", Type: "order.paid", Data: []byte(`{"order":"A-17"}`)}); err != nil {
 		return err
 	}
 	select {

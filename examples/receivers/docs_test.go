@@ -208,7 +208,7 @@ func served(t *testing.T) (*strings.Replacer, []string) {
 		t.Fatal(err)
 	}
 	one, two := port(t), port(t)
-	hook, err := api.CreateWebhook(t.Context(), client.WebhookInput{URL: "http://127.0.0.1:" + one + "/webhook"})
+	hook, err := api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: "http://127.0.0.1:" + one + "/webhook"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -154,7 +154,7 @@ func newDrill(t *testing.T, s *sender, x example) *drill {
 	d.run(secrets[x.profile][0], "")
 	w := engine.Webhook{Tenant: tenant(x), URL: d.wire.URL + "/webhook", Secret: secrets[x.profile][0], Profile: x.profile,
 		Limits: surehook.Limits{Waits: slices.Repeat([]time.Duration{50 * time.Millisecond}, 9), Attempts: 10, Timeout: 10 * time.Second}}
-	ep, _, err := s.CreateWebhook(t.Context(), w, engine.Actor{})
+	ep, _, err := s.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{})
 	if err != nil {
 		t.Fatal(err)
 	}

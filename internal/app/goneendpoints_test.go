@@ -70,7 +70,7 @@ func (s goneSite) check(err error) {
 func (s goneSite) create(w engine.Webhook) string {
 	s.t.Helper()
 	w.URL = s.url
-	ep, _, err := s.Engine.CreateWebhook(s.t.Context(), w, engine.Actor{})
+	ep, _, err := s.Engine.CreateWebhook(s.t.Context(), enginetest.Scoped(w), engine.Actor{})
 	s.check(err)
 	return ep.ID
 }
@@ -111,7 +111,7 @@ func TestOnlyGoneEndpointsFreeTheirPlace(t *testing.T) {
 				if got := storage.CountsTowardLimit(ep); got != counts {
 					t.Errorf("%s: CountsTowardLimit is %t, want %t", w.Tenant, got, counts)
 				}
-				_, _, err = s.Engine.CreateWebhook(t.Context(), w, engine.Actor{})
+				_, _, err = s.Engine.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{})
 				if refused := surehook.CodeOf(err) == surehook.LimitReached; refused != counts {
 					t.Errorf("%s: a second endpoint got %v, want refused=%t", w.Tenant, err, counts)
 				}
@@ -178,7 +178,7 @@ func TestOneOfConcurrentChangesTakesTheLastPlace(t *testing.T) {
 					_, errs[i] = store.UpdateEndpoint(t.Context(), id, enable, nil, func(*surehook.Endpoint) int { return 1 })
 				})
 			}
-			_, _, errs[rivals] = e.CreateWebhook(t.Context(), engine.Webhook{Tenant: tenant, URL: s.url}, engine.Actor{})
+			_, _, errs[rivals] = e.CreateWebhook(t.Context(), enginetest.Scoped(engine.Webhook{Tenant: tenant, URL: s.url}), engine.Actor{})
 			group.Wait()
 			admitted := 0
 			for _, err := range errs {
@@ -198,7 +198,7 @@ func TestNewEndpointsReplaceTheOldestGoneOnes(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newGoneSite(t, dsn)
 		notices := receivertest.New(t, nil)
-		s.expect("whk_", "POST", "/v1/webhooks", `{"url":"`+notices.URL+`","event_types":["`+surehook.TypeEndpointDeleted+`"]}`)
+		s.expect("whk_", "POST", "/v1/webhooks", `{"platform":true,"url":"`+notices.URL+`","event_types":["`+surehook.TypeEndpointDeleted+`"]}`)
 		managed := s.gone(engine.Webhook{Tenant: "acme", UID: "managed", Managed: true})
 		foreign := s.gone(engine.Webhook{Tenant: "globex"})
 		var ids []string

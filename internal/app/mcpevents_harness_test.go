@@ -72,6 +72,7 @@ func (s *mcpSite) connect(key string) *client.Client {
 func (s *mcpSite) key(in client.KeyInput) (*client.Client, string) {
 	s.t.Helper()
 	in.Permissions = append(in.Permissions, "webhooks:manage")
+	in.Platform = in.TenantID == "" && in.PartnerID == ""
 	key, err := s.CreateKey(s.t.Context(), in)
 	s.check(key, err)
 	return s.connect(key.Key), key.ID

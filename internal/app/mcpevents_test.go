@@ -178,7 +178,7 @@ func TestMCPRefusesBadCalls(t *testing.T) {
 			t.Errorf("forwarding %+v returned %v, want an error about %s", call, err, field)
 		}
 	}
-	if _, err := s.CreateWebhook(t.Context(), client.WebhookInput{URL: a.url, Profile: "mcp:sketch"}); err == nil {
+	if _, err := s.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: a.url, Profile: "mcp:sketch"}); err == nil {
 		t.Error("an endpoint could choose the profile of subscriptions")
 	}
 }

@@ -82,7 +82,7 @@ func newMetrics(l *lines, classes config.EventClasses) *metrics {
 func (m *metrics) begin() {
 	m.attempts.WithLabelValues("succeeded")
 	for _, code := range []surehook.Code{surehook.EndpointDisabled, surehook.EventUnavailable, surehook.InboxFull, surehook.SessionEnded,
-		surehook.ExpiredSentinel, surehook.RemovedSentinel, surehook.SentinelFull, surehook.EventIDConflict} {
+		surehook.ExpiredSentinel, surehook.RemovedSentinel, surehook.SentinelFull, surehook.EventIDConflict, surehook.EventInvalid} {
 		m.ended.WithLabelValues(string(code))
 	}
 	for _, reason := range []string{surehook.ReasonFailing, surehook.ReasonGone} {

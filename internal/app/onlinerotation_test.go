@@ -70,7 +70,7 @@ func (c *rotatingCluster) tryRestart(node int, keyNames string) error {
 func (c *rotatingCluster) deliverEverywhere(step string) {
 	for _, e := range c.nodes {
 		w := engine.Webhook{URL: c.receiver.URL, Headers: map[string]string{"Authorization": "Bearer token"}}
-		ep, _, err := e.CreateWebhook(c.t.Context(), w, engine.Actor{})
+		ep, _, err := e.CreateWebhook(c.t.Context(), enginetest.Scoped(w), engine.Actor{})
 		must(c.t, err)
 		c.endpoints = append(c.endpoints, ep.ID)
 	}

@@ -29,7 +29,7 @@ func TestReceiverCredentialsSurviveKeyRotationAndMove(t *testing.T) {
 	}
 	withEngine(func(e *engine.Engine) (any, error) {
 		c := surehook.Credentials{BasicAuth: &surehook.BasicAuth{Username: "user", Password: "pass"}}
-		return e.Declare(t.Context(), "whk_1", engine.Webhook{URL: receiver.URL, Credentials: c}, engine.Actor{})
+		return e.Declare(t.Context(), "whk_1", engine.Webhook{Platform: true, URL: receiver.URL, Credentials: c}, engine.Actor{})
 	})
 	rotate()
 	cfg.Database = pgserver.Database(t)

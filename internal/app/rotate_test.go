@@ -52,7 +52,7 @@ func filled(t *testing.T, database string, n int) (config.Config, map[string]str
 	secrets := map[string]string{}
 	for i := range n {
 		profile := []string{"standard", "svix"}[i/2%2]
-		ep, secret, err := e.CreateWebhook(t.Context(), engine.Webhook{Profile: profile, URL: fmt.Sprintf("http://127.0.0.1/%d", i)}, engine.Actor{})
+		ep, secret, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Profile: profile, URL: fmt.Sprintf("http://127.0.0.1/%d", i)}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 	}
 	host := localgh.Host(environ())
 	var svc *sentinel.Service // it is there before the first look
-	local := localgh.New(localgh.Options{Command: cfg.GHCommand, Every: cfg.GHEvery, Polls: e.Store(), Publish: e.Enqueue, Logger: a.log,
+	local := localgh.New(localgh.Options{Command: cfg.GHCommand, Every: cfg.GHEvery, Polls: e.Store(), Publish: e.EnqueueObserved, Logger: a.log,
 		Repositories: github.NewRepositories(e, ""),
 		Environ:      func() []string { return slices.DeleteFunc(slices.Clone(environ()), secretEnv) },
 		Report: func(ctx context.Context, id string, broken bool, message string) error {
@@ -49,7 +49,11 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 		return nil, err
 	}
 	publish := func(ctx context.Context, ev surehook.Event) (engine.Receipt, error) {
-		return e.Publish(engine.WithoutQuota(ctx), ev) // GitHub does not retry a refused request
+		receipts, err := e.EnqueueObserved(ctx, ev) // GitHub does not retry a refused request
+		if err != nil {
+			return engine.Receipt{}, err
+		}
+		return receipts[0], receipts[0].Err
 	}
 	h, err := github.New(github.Options{Publish: publish, Store: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
 		Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)})

@@ -133,7 +133,7 @@ func TestRenameMovesOnlySentinelsThatReceiveTheEvents(t *testing.T) {
 		key  client.KeyInput
 		want string
 	}{
-		{client.KeyInput{}, "github:acme/store#1"},
+		{client.KeyInput{Platform: true}, "github:acme/store#1"},
 		{client.KeyInput{TenantID: "ours"}, "github:acme/store#1"},
 		{client.KeyInput{PartnerID: "ours-partner"}, "github:acme/store#1"},
 		{client.KeyInput{TenantID: "theirs"}, "github:acme/shop#1"},

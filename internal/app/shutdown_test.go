@@ -60,7 +60,7 @@ func TestStoppingServerAcceptsEventsUntilItsAttemptsEnd(t *testing.T) {
 		gate := make(chan struct{})
 		receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Gate: gate} })
 		server := start()
-		if _, _, err := server.Engine.CreateWebhook(t.Context(), engine.Webhook{URL: receiver.URL, EventTypes: []string{"a.b"}}, engine.Actor{}); err != nil {
+		if _, _, err := server.Engine.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receiver.URL, EventTypes: []string{"a.b"}}, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
 		publish(server, "in-flight")
@@ -124,7 +124,7 @@ func TestStoppingNodeHandsItsEndpointsOver(t *testing.T) {
 	node, stop := start()
 	subscribe := func(url, eventType string) {
 		w := engine.Webhook{URL: url, EventTypes: []string{eventType}, Limits: surehook.Limits{Concurrency: 1, Timeout: time.Minute}}
-		if _, _, err := node.Engine.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
+		if _, _, err := node.Engine.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
 	}

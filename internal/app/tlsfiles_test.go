@@ -90,7 +90,7 @@ func TestReplacedTLSFilesAreUsedAndUnusableOnesIgnored(t *testing.T) {
 		out.Server = resp.TLS.PeerCertificates[0].Subject.CommonName
 		return out
 	}
-	test := "/v1/webhooks/" + post("/v1/webhooks", `{"url":"`+receiver.URL+`"}`).ID + "/test"
+	test := "/v1/webhooks/" + post("/v1/webhooks", `{"platform":true,"url":"`+receiver.URL+`"}`).ID + "/test"
 	presents := func(name string) func() bool {
 		return func() bool { got := post(test, ""); return got.Server == name && got.Response == name }
 	}

@@ -38,7 +38,7 @@ func startTraced(t *testing.T, dsn string, carry bool, endpointHeaders string) *
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 	s.App = apptest.Start(t, cfg, app.Options{Log: io.Discard, Engine: func(o *engine.Options) { s.store = o.Store }})
 	s.post("/api/v1/app", `{"name":"Acme","uid":"acme"}`, nil)
-	s.post("/v1/webhooks", fmt.Sprintf(`{"url":%q,"headers":%s}`, s.receiver.URL, endpointHeaders), nil)
+	s.post("/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"headers":%s}`, s.receiver.URL, endpointHeaders), nil)
 	return s
 }
 

@@ -143,7 +143,7 @@ func (f *filled) looks(t *testing.T, e *engine.Engine) {
 	if err != nil || len(evs) != 1 || evs[0].ID != "evt_new" {
 		t.Errorf("%+v, %v", evs, err)
 	}
-	if _, _, err := e.CreateWebhook(ctx, engine.Webhook{URL: f.receiver.URL + "/new", EventTypes: []string{"never"}}, engine.Actor{}); err != nil {
+	if _, _, err := e.CreateWebhook(ctx, engine.Webhook{Platform: true, URL: f.receiver.URL + "/new", EventTypes: []string{"never"}}, engine.Actor{}); err != nil {
 		t.Error(err)
 	}
 	eps, err := s.ListEndpoints(ctx, surehook.EndpointFilter{}, one)

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -139,7 +140,7 @@ func fill(t *testing.T, events int) *filled {
 		"deleted":  {URL: "/broken/deleted", EventTypes: []string{"one.*"}, Limits: surehook.Limits{Attempts: 1}},
 	} {
 		w.URL = f.receiver.URL + w.URL
-		ep, secret, err := e.CreateWebhook(t.Context(), w, by)
+		ep, secret, err := e.CreateWebhook(t.Context(), enginetest.Scoped(w), by)
 		f.must(t, err)
 		f.ids[name], f.secret[name] = ep.ID, secret
 	}
@@ -149,7 +150,7 @@ func fill(t *testing.T, events int) *filled {
 	} else {
 		f.secret["old"], f.secret["waiting"] = f.secret["waiting"], s
 	}
-	younger, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: f.receiver.URL + "/younger", EventTypes: []string{"one.*"}}, by)
+	younger, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: f.receiver.URL + "/younger", EventTypes: []string{"one.*"}}, by)
 	f.must(t, err)
 	f.ids["younger"] = younger.ID
 	_, err = e.TestWebhook(t.Context(), f.ids["ok"], by)

@@ -38,7 +38,7 @@ func TestDisabledPeriodsSurviveABackupAndAMove(t *testing.T) {
 			}
 			publish(0) // before the endpoint
 			offset.Add(int64(time.Second))
-			ep, _, err := e.CreateWebhook(ctx, engine.Webhook{URL: receivertest.New(t, nil).URL, Disabled: true}, engine.Actor{})
+			ep, _, err := e.CreateWebhook(ctx, engine.Webhook{Platform: true, URL: receivertest.New(t, nil).URL, Disabled: true}, engine.Actor{})
 			check(nil, err)
 			publish(0)
 			publish(step)

@@ -26,7 +26,7 @@ func TestScheduledEventsSurviveABackupAndAMove(t *testing.T) {
 	check(nil, err)
 	t.Cleanup(func() { check(nil, source.Close()) })
 	e := enginetest.Start(t, engine.Options{Store: source})
-	ep, _, err := e.CreateWebhook(ctx, engine.Webhook{Pull: true}, engine.Actor{})
+	ep, _, err := e.CreateWebhook(ctx, engine.Webhook{Platform: true, Pull: true}, engine.Actor{})
 	check(nil, err)
 	at := time.Now().Add(time.Hour).Truncate(time.Second)
 	for _, id := range []string{"scheduled", "canceled"} {

@@ -64,7 +64,7 @@ func table(name string, groups ...[]Column) Table {
 var Tables = []Table{
 	table("settings", of(Text, "name"), of(Bytes, "value")),
 	table("outbox", of(Int, "created_at"), of(Text, "tenant", "event_id", "type", "identity", "owner"), of(List, "subjects"), of(Int, "occurred_at", "deliver_at"),
-		of(Text, "trace", "about", "partner", "headers", "webhook_ids"), of(Bytes, "hash", "data")),
+		of(Text, "trace", "about", "partner", "headers", "webhook_ids"), of(Bool, "unchecked", "platform"), of(Bytes, "hash", "data")),
 	table("tenants", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Text, "partner"), of(Int32, "events_days"), of(Int, "created_at"), of(Text, "metadata", "uid"),
 		of(Int, "throttle_rate", "updated_at"), of(Text, "contact_emails", "text_bytes", "status", "quota")),
 	table("partners", of(Int, "key"), of(Text, "id"), of(Said, "name"), of(Bool, "suspended"), of(Int, "created_at", "updated_at")),

@@ -125,7 +125,7 @@ func (r *Relay) store(f *feed, src source.Source, batches <-chan ready) {
 // that was there already is the same line, read once more.
 func (r *Relay) enqueue(f *feed, events []surehook.Event) error {
 	for wait := keepFirst; len(events) > 0; wait = min(2*wait, keepMost) {
-		receipts, err := r.opt.Engine.Enqueue(engine.WithoutQuota(r.keep), events...)
+		receipts, err := r.opt.Engine.EnqueueObserved(r.keep, events...)
 		if surehook.CodeOf(err) == surehook.Stopping && err != nil {
 			return err
 		}

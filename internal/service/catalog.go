@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -14,9 +13,10 @@ import (
 )
 
 // newCatalog returns the event types that all parts share.
-func newCatalog(e *engine.Engine, now func() time.Time, log *slog.Logger, changed access.Changed) *catalog.Catalog {
+func newCatalog(e *engine.Engine, now func() time.Time, changed access.Changed) *catalog.Catalog {
 	caps := engineparts.Of(e).Capabilities
 	return catalog.New(catalog.Options{
+		Cache:    engineparts.Of(e).EventTypes,
 		Store:    e.Store(),
 		Types:    caps.Types,
 		Payloads: caps.Payloads,
@@ -24,8 +24,6 @@ func newCatalog(e *engine.Engine, now func() time.Time, log *slog.Logger, change
 			return eachSubscriber(ctx, e.Store(), caps.Now(now), visit)
 		},
 		CheckPermission: access.CheckPermission,
-		Now:             now,
-		Logger:          log,
 		Changed:         func(ctx context.Context) { changed(ctx, "") },
 	})
 }

@@ -114,7 +114,7 @@ func New(opt Options) *Parts {
 
 	p := new(Parts)
 	accessChanged := func(ctx context.Context, tenant string) { p.Agents.AccessChanged(ctx, tenant) }
-	types := newCatalog(e, now, log, accessChanged)
+	types := newCatalog(e, now, accessChanged)
 	policy := access.NewPolicy(e, types, now)
 	gate := access.NewGate(policy, opt.Limits, now)
 	issuer := access.NewIssuer(e, portal, now)
@@ -122,7 +122,7 @@ func New(opt Options) *Parts {
 	p.Admission = gate
 	p.Saved = idempotency.New(e, log)
 
-	p.Publish = publish.New(e, gate, types)
+	p.Publish = publish.New(e, gate)
 	p.EventTypes = eventtypes.New(e, gate, policy, types, now)
 	p.Profiles = customprofiles.New(e, gate, types, now)
 	p.Endpoints = endpoints.New(e, gate, policy, p.Saved, types, p.EventTypes, p.Profiles, log)

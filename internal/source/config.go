@@ -23,6 +23,7 @@ type Config struct {
 	Name      string
 	Type      string
 	Tenant    string        // of every event; empty: each message names its own
+	Platform  bool          // events without a tenant are platform events, as those of a webhook always are
 	Transform *expr.Mapping // nil: a broker's messages are events already, and a provider's rules apply to a webhook
 
 	ForwardHeaders HeaderPatterns // webhooks only

@@ -124,6 +124,9 @@ func (r *reader) source(v yamlfile.Value) Config {
 	if c.Tenant != "" && !accept.Printable(c.Tenant) {
 		get("tenant").Fault("must be at most 200 printable ASCII characters without spaces")
 	}
+	if c.Platform = get("platform").Flag(false); c.Platform && c.Tenant != "" {
+		get("platform").Fault("cannot be combined with tenant")
+	}
 	c.Transform = transform(get("transform"))
 	return c
 }
@@ -153,7 +156,7 @@ func uncheckedFields(v yamlfile.Value) fields {
 
 // entryFields is strictFields for a source, which also has the common fields.
 func entryFields(v yamlfile.Value, own ...string) fields {
-	return strictFields(v, append([]string{"name", "type", "tenant", "transform"}, own...)...)
+	return strictFields(v, append([]string{"name", "type", "tenant", "platform", "transform"}, own...)...)
 }
 
 // strictFields is Value.Fields that also reports inline secrets and fields without a

@@ -313,11 +313,35 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		}
 		rest = &pgx.Batch{}
 	}
+	if rest, err = s.storeFailed(ctx, tx, b, rest); err != nil {
+		return err
+	}
 	if err := tx.last(ctx, rest); err != nil {
 		return err
 	}
 	s.append.floor.Store(floor)
 	return nil
+}
+
+// storeFailed writes the dead letters of Append.Failed, which need their events. If there are any,
+// it first sends the statements in rest. It returns the statements that are still to be sent.
+func (s *Store) storeFailed(ctx context.Context, tx *terseTx, b *appendBatch, rest *pgx.Batch) (*pgx.Batch, error) {
+	for i := range b.refs {
+		r := &b.refs[i]
+		if r.state != stored || len(r.item.Failed) == 0 {
+			continue
+		}
+		if rest.Len() > 0 {
+			if err := tx.SendBatch(ctx, rest).Close(); err != nil {
+				return nil, err
+			}
+			rest = &pgx.Batch{}
+		}
+		if err := s.adminTx(ctx, tx).EndDeliveries(row.FailedDeliveries(r.item, r.key), r.item.Event.Failure, true); err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
 }
 
 // takeOut sends a batch, and with it takes the events' rows out of the outbox.
@@ -431,7 +455,7 @@ func (b *appendBatch) reset() {
 func (b *appendBatch) joining(waiting map[[2]string]bool) (out []*ref) {
 	for i := range b.refs {
 		r := &b.refs[i]
-		if e := r.item.Event; r.item.Outbox == 0 && row.SequenceOwner(e) != "" && waiting[[2]string{e.Tenant, row.SequenceOwner(e)}] {
+		if e := r.item.Event; r.item.Outbox == 0 && e.Failure == "" && row.SequenceOwner(e) != "" && waiting[[2]string{e.Tenant, row.SequenceOwner(e)}] {
 			r.state = queued
 			out = append(out, r)
 		}

@@ -100,7 +100,7 @@ func (b *appendBatch) direct(version int64) bool {
 		switch {
 		case r.job.version != version, r.job.changed:
 			return false
-		case r.item.Outbox != 0, len(messagelog.Keys(r.item.Event)) > 0:
+		case r.item.Outbox != 0, r.item.Event.Failure != "", len(messagelog.Keys(r.item.Event)) > 0:
 			return false
 		case slices.ContainsFunc(r.item.Targets, isSentinel):
 			return false

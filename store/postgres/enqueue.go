@@ -137,12 +137,36 @@ func (s Schema) enqueue(events []surehook.Event, query func(query, arg string) (
 	if err != nil || len(events) == 0 {
 		return nil, err
 	}
+	var ids []string
+	for len(accepted) > 0 { // enqueue_to takes only events that name their endpoints
+		n := 1
+		for n < len(accepted) && (accepted[n].WebhookIDs == nil) == (accepted[0].WebhookIDs == nil) {
+			n++
+		}
+		added, err := s.add(accepted[:n], query)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, added...)
+		accepted = accepted[n:]
+	}
+	return ids, nil
+}
+
+// platformTenant is the tenant argument that sets Event.Platform.
+const platformTenant = "the platform"
+
+// add inserts valid events with one statement.
+func (s Schema) add(accepted []*surehook.Event, query func(query, arg string) ([]string, error)) ([]string, error) {
 	list := make([]outboxEvent, len(accepted))
 	function, statement := enqueueFunction(accepted)
 	for i, e := range accepted {
 		list[i] = outboxEvent{Type: e.Type, Data: string(e.Data), Tenant: e.Tenant, ID: e.ID, Owner: e.Owner, Identity: e.Identity,
 			Subjects: append([]string{}, e.Subjects...), OccurredAt: e.OccurredAt.Format("2006-01-02T15:04:05.000Z07:00"), Trace: e.Trace, DeliverAt: e.DeliverAt,
 			Headers: e.Headers, WebhookIDs: e.WebhookIDs}
+		if e.Platform {
+			list[i].Tenant = platformTenant
+		}
 	}
 	var arg strings.Builder
 	enc := json.NewEncoder(&arg)

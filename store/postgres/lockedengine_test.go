@@ -32,7 +32,7 @@ func startLockedNode(t *testing.T) *lockedNode {
 	n := &lockedNode{dsn: enginetest.Database(t), locked: receivertest.New(t, nil), free: receivertest.New(t, nil)}
 	n.Engine = enginetest.Start(t, engine.Options{Store: enginetest.Open(t, n.dsn), AllowNetworks: enginetest.Loopback()})
 	for eventType, receiver := range map[string]*receivertest.Receiver{"a.locked": n.locked, "a.free": n.free} {
-		_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{URL: receiver.URL, EventTypes: []string{eventType}}, engine.Actor{})
+		_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receiver.URL, EventTypes: []string{eventType}}, engine.Actor{})
 		check(t, err)
 	}
 	conn := session(t, n.dsn)
@@ -167,7 +167,7 @@ func TestEditsOfALockedTenantHoldUpNoOtherTenant(t *testing.T) {
 	n.whileWaiting(t, edits, func(ctx context.Context) error { return edit(ctx, "locked") }, func() {
 		request, _ := budget.NewRequest(t.Context())
 		check(t, edit(request, "free"))
-		_, _, err := n.CreateWebhook(request, engine.Webhook{URL: n.free.URL, EventTypes: []string{"a.new"}}, engine.Actor{})
+		_, _, err := n.CreateWebhook(request, engine.Webhook{Platform: true, URL: n.free.URL, EventTypes: []string{"a.new"}}, engine.Actor{})
 		check(t, err)
 		n.publish(t, "a.new")
 		n.free.Wait(t, 1)
@@ -180,7 +180,7 @@ func TestErasingALockedEventHoldsUpNoResults(t *testing.T) {
 	echo := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Body: "a response to record"}
 	})
-	_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{URL: echo.URL, EventTypes: []string{"a.echoed"}}, engine.Actor{})
+	_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: echo.URL, EventTypes: []string{"a.echoed"}}, engine.Actor{})
 	check(t, err)
 	_, err = n.Publish(t.Context(), surehook.Event{Tenant: "locked", Type: "a.other", Data: []byte(`{}`)})
 	check(t, err)

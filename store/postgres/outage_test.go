@@ -74,7 +74,7 @@ func startBusyNode(t *testing.T, dsn string) *busyNode {
 	check(t, err)
 	t.Cleanup(func() { check(t, store.Close()) })
 	e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: enginetest.Loopback()})
-	_, _, err = e.CreateWebhook(t.Context(), engine.Webhook{URL: n.receiver.URL}, engine.Actor{})
+	_, _, err = e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: n.receiver.URL}, engine.Actor{})
 	check(t, err)
 	running, cancel := context.WithCancel(t.Context())
 	var publishers sync.WaitGroup

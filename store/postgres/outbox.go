@@ -22,7 +22,7 @@ var outboxTenant = `CASE WHEN b.about = '' THEN ` + admin.TenantIDSQL(`b.tenant`
 // those of filter, which is usually empty, so that PostgreSQL plans it only once.
 func outboxSQL(limit int, filter string) string {
 	return fmt.Sprintf(`SELECT b.id, b.tenant, b.event_id, b.type, b.identity, b.owner, b.subjects, b.occurred_at, b.trace, b.about, b.partner, b.data, b.refused, b.hash, b.deliver_at, b.headers, b.webhook_ids,
-	%s,
+	b.platform, b.unchecked, %s,
 	ARRAY(SELECT e.key FROM surehook.endpoints e WHERE e.made_at >= b.created_at AND pg_visible_in_snapshot(b.xid, e.made_in)),
 	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
 	FROM (SELECT *, sum(length(data) + octet_length(headers)) OVER (ORDER BY id) - length(data) - octet_length(headers) AS before
@@ -86,7 +86,7 @@ func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error)
 	var hash []byte
 	var tenantID string
 	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, intoSubjects{e}, intoTime{&e.OccurredAt}, &e.Trace, &e.About, &e.Partner, &e.Data,
-		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, intoWebhookIDs{e}, &tenantID, &o.NotFor, &read.poller)
+		&o.Refused, &hash, intoTime{&e.DeliverAt}, intoHeaders{e}, intoWebhookIDs{e}, &e.Platform, &o.Unchecked, &tenantID, &o.NotFor, &read.poller)
 	if err == nil {
 		restoreHash(e, hash) // the stored hash covers the name that the caller gave
 		e.Tenant = tenantID

@@ -173,9 +173,11 @@ func (t *adminTx) Lock(...string) error            { return nil }
 func (t *adminTx) RequireFormat(int, string) error { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
-func (t *adminTx) Enqueue(e *surehook.Event) error { return t.s.putOutbox(t.c, e) }
-func (t *adminTx) LockClaims(int64) error          { return nil }
-func (t *adminTx) Unseal(e *surehook.Endpoint)     { t.s.vault.Open(e) }
+func (t *adminTx) Enqueue(e *surehook.Event) error {
+	return t.s.putOutbox(t.c, surehook.OutboxEvent{Event: e})
+}
+func (t *adminTx) LockClaims(int64) error      { return nil }
+func (t *adminTx) Unseal(e *surehook.Endpoint) { t.s.vault.Open(e) }
 
 func (t *adminTx) NoteDamage(d admin.Damage) { t.s.damage.Note(t.s.log, d) }
 

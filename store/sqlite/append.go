@@ -117,12 +117,12 @@ func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.
 			return err
 		}
 	}
-	if row.SequenceOwner(e) != "" && a.Outbox == 0 {
+	if row.SequenceOwner(e) != "" && a.Outbox == 0 && e.Failure == "" {
 		switch waits, err := ownerWaits(c, e); {
 		case err != nil:
 			return err
 		case waits:
-			return s.enqueue(c, e, enc.hash[:], out)
+			return s.enqueue(c, surehook.OutboxEvent{Event: e}, enc.hash[:], out)
 		}
 	}
 	inserted, err := s.insert(c, e, enc, now)
@@ -136,6 +136,9 @@ func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.
 		return s.keepRefused(c, a, enc, now, out)
 	}
 	out.EventKey = e.Key
+	if len(a.Failed) > 0 {
+		return s.end(c, row.FailedDeliveries(a, e.Key), e.Failure, now, true, 0)
+	}
 	return s.stageTargets(c, e, a.Targets, now, out)
 }
 

@@ -13,19 +13,20 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers, webhook_ids FROM outbox`
+const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers, webhook_ids,
+	platform, unchecked FROM outbox`
 
 func scanOutbox(st *sqlite3.Stmt) surehook.OutboxEvent {
 	e := &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
 		Owner: st.ColumnText(5), OccurredAt: at(st.ColumnInt64(7)),
 		Trace: st.ColumnText(8), About: st.ColumnText(9), Partner: st.ColumnText(10), Data: st.ColumnBlob(11, nil),
-		DeliverAt: at(st.ColumnInt64(14)), WebhookIDs: row.ParseWebhookIDs(st.ColumnText(16)),
+		DeliverAt: at(st.ColumnInt64(14)), WebhookIDs: row.ParseWebhookIDs(st.ColumnText(16)), Platform: st.ColumnBool(17),
 	}
 	copy(e.Given[:], st.ColumnRawBlob(13))
 	row.DecodeSubjects(e, st.ColumnRawText(6))
 	row.DecodeHeaders(e, st.ColumnRawText(15))
-	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12)}
+	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12), Unchecked: st.ColumnBool(18)}
 }
 
 // Outbox implements surehook.Appender. One writer gives out all keys, so that an
@@ -74,15 +75,16 @@ func (s *Store) PutOff(_ context.Context, events []surehook.PutOff) error {
 }
 
 // putOutbox leaves an event for the fan-out. A repeat changes nothing.
-func (s *Store) putOutbox(c *conn, e *surehook.Event) error {
+func (s *Store) putOutbox(c *conn, o surehook.OutboxEvent) error {
+	e := o.Event
 	data := e.Data
 	if data == nil {
 		data = []byte{}
 	}
-	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, hash, deliver_at, headers, webhook_ids)
-		VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
+	_, err := c.exec(`INSERT INTO outbox (id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, hash, deliver_at, headers, webhook_ids,
+		platform, unchecked) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
 		s.keys.take(1), e.Tenant, e.ID, e.Type, e.Identity, e.Owner, e.Subjects, e.OccurredAt, e.Trace, e.About, e.Partner, data, e.Given[:], e.DeliverAt, row.EventHeaders(e),
-		row.WebhookIDs(e))
+		row.WebhookIDs(e), e.Platform, o.Unchecked)
 	return err
 }
 
@@ -99,7 +101,8 @@ func (s *Store) resolveTenant(c *conn, e *surehook.Event) error {
 
 // enqueue leaves an event for the fan-out, unless its id is there or waits: then
 // the answer is as that of an append.
-func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.Appended) error {
+func (s *Store) enqueue(c *conn, o surehook.OutboxEvent, hash []byte, out *surehook.Appended) error {
+	e := o.Event
 	if found, err := duplicate(c, e, hash, out); found || err != nil {
 		return err
 	}
@@ -114,7 +117,7 @@ func (s *Store) enqueue(c *conn, e *surehook.Event, hash []byte, out *surehook.A
 		return err
 	}
 	out.Queued = true
-	return s.putOutbox(c, e)
+	return s.putOutbox(c, o)
 }
 
 // ownerWaits tells whether events of this one's owner wait for their fan-out.

@@ -25,7 +25,7 @@ func TestHotStatementsAreCompiledOnce(t *testing.T) {
 	check(err)
 	defer func() { check(s.Close()) }()
 	check(s.write(1, func(c *conn) error {
-		return s.putOutbox(c, &surehook.Event{ID: "first", Type: "a", Owner: "queued", Data: []byte(`1`)})
+		return s.putOutbox(c, surehook.OutboxEvent{Event: &surehook.Event{ID: "first", Type: "a", Owner: "queued", Data: []byte(`1`)}})
 	}))
 	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
 	check(s.CreateEndpoint(t.Context(), ep, 0, nil))

@@ -192,7 +192,7 @@ func (tx *Tx) Enqueue(events ...surehook.Event) ([]string, error) {
 				}
 				h := e.ContentHash()
 				var out surehook.Appended
-				if err := tx.s.enqueue(c, e, h[:], &out); err != nil {
+				if err := tx.s.enqueue(c, surehook.OutboxEvent{Event: e, Unchecked: true}, h[:], &out); err != nil {
 					return err
 				}
 				if out.Err != nil {

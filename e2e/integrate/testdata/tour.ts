@@ -29,7 +29,7 @@ async function administration(): Promise<void> {
   await ok(c.PUT("/v1/partners/{id}", { ...byId("resale"), body: { name: null } }));
   await ok(c.PUT("/v1/tenants/{id}", { ...byId("acme"), body: { events_days: 7, quota: { events_per_day: 1000 } } }));
   assert(!(await ok(c.PATCH("/v1/tenants/{id}", { ...byId("acme"), body: { events_days: 0, quota: null } }))).events_days);
-  const key = await ok(c.POST("/v1/keys", { body: { permissions: ["read"] } }));
+  const key = await ok(c.POST("/v1/keys", { body: { platform: true, permissions: ["read"] } }));
   assert.equal(key.tenant_id, null);
   assert.equal((await c.DELETE("/v1/keys/{id}", byId(key.id))).response.status, 204);
   const link = await ok(c.POST("/v1/portal-links", { body: { tenant_id: "acme" } }));

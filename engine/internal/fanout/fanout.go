@@ -28,6 +28,7 @@ type Index struct {
 	damaged   map[int64]*surehook.Endpoint
 
 	subscriptions map[int64]*surehook.Endpoint // see Subscriptions
+	scoped        scoped
 }
 
 type scope struct{ tenant, partner string }
@@ -48,6 +49,7 @@ func New() *Index {
 		damaged: make(map[int64]*surehook.Endpoint),
 		watches: make(map[scope]int), sentinels: make(map[surehook.SentinelStatus]int),
 		subscriptions: make(map[int64]*surehook.Endpoint),
+		scoped:        newScoped(),
 	}
 }
 
@@ -93,6 +95,7 @@ func (x *Index) Replace(next *Index) {
 	x.sentinels = next.sentinels
 	x.damaged = next.damaged
 	x.subscriptions = next.subscriptions
+	x.scoped = next.scoped
 	x.moves++
 }
 
@@ -157,6 +160,7 @@ func (x *Index) PartnerOf(e *surehook.Endpoint) string {
 func (x *Index) add(e *surehook.Endpoint) {
 	x.byKey[e.Key] = e
 	x.count(e, 1)
+	x.scoped.count(e, 1)
 	if mcpevents.Is(e) && e.Sentinel.Status != surehook.SentinelExpired {
 		x.subscriptions[e.Key] = e
 	}
@@ -179,6 +183,7 @@ func (x *Index) remove(e *surehook.Endpoint) {
 	delete(x.damaged, e.Key)
 	delete(x.subscriptions, e.Key)
 	x.count(e, -1)
+	x.scoped.count(e, -1)
 	b := x.scopes[scopeOf(e)]
 	if b == nil {
 		return

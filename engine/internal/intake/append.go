@@ -44,6 +44,7 @@ type Appender struct {
 	Config      Config
 	Lanes       Lanes
 	Rules       *Rules
+	Refused     *Refused
 	Wide        *Wide
 	Handoff     *Handoff
 	Meter       *meter.Meter
@@ -157,7 +158,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 			jobs[len(items)] = newWideJob(r.event, matched[most:])
 			matched = matched[:most]
 		}
-		item := surehook.Append{Event: r.event, Targets: ap.reserve(r.event, matched), Check: versionCheck(try), Generation: generation}
+		item := surehook.Append{Event: r.event, Targets: ap.reserve(r.event, matched), Failed: r.failed, Check: versionCheck(try), Generation: generation}
 		ap.sight(r.event, matched, item.Targets)
 		if outbox != nil {
 			item.Outbox = outbox.rows[i].ID
@@ -226,6 +227,7 @@ func (ap *Appender) announce(items []surehook.Append, appended []surehook.Append
 		if appended[i].Queued {
 			ap.WakeOutbox()
 		}
+		ap.countFailed(&items[i], &appended[i])
 		if len(appended[i].Deliveries) == 0 {
 			ap.Lanes.Cancel(items[i].Targets) // a duplicate, queued, or refused
 			continue
@@ -249,6 +251,16 @@ func (ap *Appender) announce(items []surehook.Append, appended []surehook.Append
 	}
 }
 
+// countFailed counts the dead letters with which an event was stored.
+func (ap *Appender) countFailed(item *surehook.Append, result *surehook.Appended) {
+	if len(item.Failed) == 0 || ap.Ended == nil {
+		return
+	}
+	if result.Err == nil && !result.Duplicate {
+		ap.Ended(item.Event.Failure, len(item.Failed))
+	}
+}
+
 // queueHandoffs passes the events to Handoff. An event with a wide fan-out follows when that ends.
 func (ap *Appender) queueHandoffs(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
 	if ap.Handoff == nil {
@@ -256,7 +268,7 @@ func (ap *Appender) queueHandoffs(items []surehook.Append, appended []surehook.A
 	}
 	for i, result := range appended {
 		switch job := jobs[i]; {
-		case result.Err != nil || result.Duplicate || result.Queued:
+		case result.Err != nil || result.Duplicate || result.Queued, items[i].Event.Failure != "":
 		case job != nil:
 			job.event = items[i].Event
 		default:

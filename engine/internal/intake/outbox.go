@@ -34,7 +34,7 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	more = len(rows) >= fanOutRows
-	if rows, err = ap.putOffDamaged(ctx, rows); err != nil {
+	if rows, err = ap.admit(ctx, rows); err != nil {
 		return false, err
 	}
 	events := make([]*surehook.Event, len(rows))
@@ -52,23 +52,36 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 		}
 		done += len(result.Appended)
 	}
-	return more, nil
+	return more, ap.Refused.recount(ctx)
 }
 
-// putOffDamaged treats damaged rows as refused, because they cannot be routed. It returns the others.
-func (ap *Appender) putOffDamaged(ctx context.Context, rows []surehook.OutboxEvent) ([]surehook.OutboxEvent, error) {
-	intact := rows[:0]
-	var damaged []surehook.OutboxEvent
+// admit puts off the rows that cannot be routed, and returns the others.
+func (ap *Appender) admit(ctx context.Context, rows []surehook.OutboxEvent) ([]surehook.OutboxEvent, error) {
+	admitted := rows[:0]
+	var refused []surehook.OutboxEvent
 	var refusals []surehook.Appended
+	tenants := ap.NewTenantCheck()
 	for _, r := range rows {
-		if r.Event.Damaged == "" {
-			intact = append(intact, r)
+		var err error
+		switch {
+		case r.Event.Damaged != "":
+			err = errors.New(storage.DamageReason(r.Event))
+		case r.Unchecked:
+			if err = tenants.Check(ctx, r.Event); err == nil {
+				err = ap.Rules.FailInvalid(ctx, r.Event)
+			}
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if err == nil {
+			admitted = append(admitted, r)
 			continue
 		}
-		damaged = append(damaged, r)
-		refusals = append(refusals, surehook.Appended{Err: errors.New(storage.DamageReason(r.Event))})
+		refused = append(refused, r)
+		refusals = append(refusals, surehook.Appended{Err: err})
 	}
-	return intact, ap.putOff(ctx, damaged, refusals)
+	return admitted, ap.putOff(ctx, refused, refusals)
 }
 
 // reportConflict logs an outbox event whose ID was taken, and counts its dead letters.
@@ -98,6 +111,7 @@ func (ap *Appender) putOff(ctx context.Context, rows []surehook.OutboxEvent, out
 		}
 	}
 	if len(put) > 0 {
+		ap.Refused.invalidate()
 		if err := ap.Store.PutOff(ctx, put); err != nil {
 			return err
 		}

@@ -14,6 +14,18 @@ type routed struct {
 	event     *surehook.Event
 	endpoints []*surehook.Endpoint
 	undecided []*surehook.Endpoint // those of endpoints whose filter may still reject the event
+	failed    []int64              // replaces endpoints if the event has a Failure
+}
+
+// asFailed turns the deliveries into failed ones, except those that would only end a sentinel.
+func (r routed) asFailed() routed {
+	out := routed{event: r.event}
+	for _, ep := range r.endpoints {
+		if ep.Sentinel == nil || fanout.Wants(ep, r.event) {
+			out.failed = append(out.failed, ep.Key)
+		}
+	}
+	return out
 }
 
 // without leaves out the endpoints whose keys are listed.
@@ -38,6 +50,9 @@ func (ap *Appender) route(routes []routed, events []*surehook.Event, outbox *out
 		}
 		version = min(version, v)
 		rows += min(len(r.endpoints), ap.Store.MaxTargets())
+		if ev.Failure != "" {
+			r = r.asFailed()
+		}
 		routes = append(routes, r)
 	}
 	return routes, version

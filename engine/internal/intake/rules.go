@@ -5,12 +5,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -19,12 +22,14 @@ type Rules struct {
 	Store         surehook.Store
 	Capabilities  *storage.Capabilities
 	Index         *fanout.Index
+	Types         *typecheck.Cache
 	Bounds        accept.Bounds
 	Texts         *accept.Texts // nil if no field is truncated
 	MaxTextBytes  int           // for tenants without a limit of their own
 	APIVersion    string
 	CarryTrace    bool // keep events' tracestate
 	Now, StoreNow func() time.Time
+	Log           *slog.Logger
 	NewULID       func(time.Time) string
 }
 
@@ -62,6 +67,18 @@ func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, g
 		}
 	}
 	return r.checkSchedule(ctx, guard, ev)
+}
+
+// FailInvalid validates an event whose publisher cannot be told of a refusal. If the type's schema
+// rejects it, it sets Failure, so that the event is kept with failed deliveries.
+func (r *Rules) FailInvalid(ctx context.Context, ev *surehook.Event) error {
+	err := r.Types.CheckData(ctx, ev.Type, ev.Content(), &validator.Budget{})
+	if surehook.CodeOf(err) != surehook.InvalidRequest {
+		return err
+	}
+	r.Log.Error("an event does not match its type's schema, and is kept with failed deliveries", "event_id", ev.ID, "error", err)
+	ev.Failure = surehook.EventInvalid
+	return nil
 }
 
 func (r *Rules) checkSchedule(ctx context.Context, g *FieldGuard, ev *surehook.Event) error {

@@ -32,8 +32,9 @@ func KeysCmd(c *kit.CLI) *cobra.Command {
 		}),
 	}
 	create.Flags().StringVar(&in.Name, "name", "", "name of the key")
-	create.Flags().StringVar(&in.TenantID, "tenant", "", "restrict the key to this tenant (default: a platform key)")
+	create.Flags().StringVar(&in.TenantID, "tenant", "", "restrict the key to this tenant")
 	create.Flags().StringVar(&in.PartnerID, "partner", "", "restrict the key to this partner and its tenants")
+	create.Flags().BoolVar(&in.Platform, "platform", false, "let the key act for every tenant; required without --tenant or --partner")
 	create.Flags().StringSliceVar(&in.Permissions, "permission", nil, "events:write, events:pull, webhooks:manage, webhooks:reveal, read, admin, portal:create, catalog:write, or a permission that an event type requires (required)")
 	_ = create.MarkFlagRequired("permission") // fails only for an undeclared flag
 	kit.Offer(create, "permission", "events:write", "events:pull", "webhooks:manage", "webhooks:reveal", "read", "admin", "portal:create", "catalog:write")

@@ -28,7 +28,7 @@ func numberedSecret(n int) string {
 }
 
 func hookFile(uid, settings string) string {
-	return fmt.Sprintf("endpoints: [{uid: %s, url: 'http://127.0.0.1:9/in', %s}]", uid, settings)
+	return fmt.Sprintf("endpoints: [{uid: %s, platform: true, url: 'http://127.0.0.1:9/in', %s}]", uid, settings)
 }
 
 func TestApplyDoesNotUndoARotation(t *testing.T) {
@@ -53,7 +53,7 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 				f.Check(err)
 			}},
 			"imported": {"standard", func(string) {
-				f.Run(fmt.Sprintf(`{"uid":"imported","url":"http://127.0.0.1:9/in","secret":%q}`, numberedSecret(9)), "--allow-platform --update", 0)
+				f.Run(fmt.Sprintf(`{"uid":"imported","platform":true,"url":"http://127.0.0.1:9/in","secret":%q}`, numberedSecret(9)), "--update", 0)
 			}},
 			"other-profile": {"standard", func(id string) {
 				_, err := f.API.UpdateWebhook(ctx, id, client.WebhookPatch{Profile: new("old")})
@@ -62,7 +62,7 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 			}},
 		} {
 			f.Secret = numberedSecret(1)
-			created, err := f.API.CreateWebhook(ctx, client.WebhookInput{UID: uid, URL: "http://127.0.0.1:9/in", Profile: c.profile, Secret: f.Secret})
+			created, err := f.API.CreateWebhook(ctx, client.WebhookInput{Platform: true, UID: uid, URL: "http://127.0.0.1:9/in", Profile: c.profile, Secret: f.Secret})
 			f.Check(err)
 			c.replace(created.ID)
 			file := hookFile(uid, "secret_env: SECRET")
@@ -84,7 +84,7 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
 	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
-		list := client.WebhookList{Endpoints: []client.WebhookInput{{UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
+		list := client.WebhookList{Endpoints: []client.WebhookInput{{Platform: true, UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
 		planned, err := f.API.ApplyWebhooks(t.Context(), list)
 		f.Check(err)
 		_, err = f.API.RotateSecret(t.Context(), planned[0].ID, 0)
@@ -180,7 +180,7 @@ func TestUnlistedEndpointsAndProfilesAreReported(t *testing.T) {
 	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
 		f.Apply(hookFile("managed", ""), "", 0)
-		byHand, err := f.API.CreateWebhook(t.Context(), client.WebhookInput{UID: "by-hand", URL: "http://127.0.0.1:9/in"})
+		byHand, err := f.API.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, UID: "by-hand", URL: "http://127.0.0.1:9/in"})
 		f.Check(err)
 		_, err = f.API.CreateWebhook(t.Context(), client.WebhookInput{UID: "theirs", TenantID: "acme", URL: "http://127.0.0.1:9/in"})
 		f.Check(err)

@@ -86,7 +86,8 @@ func createRandomEndpoint(f *clitest.ApplyFixture, r *rand.Rand, members []strin
 	}
 	var id string
 	var err error
-	if in.TenantID+in.PartnerID == "" && r.IntN(2) == 0 {
+	in.Platform = in.TenantID+in.PartnerID == ""
+	if in.Platform && r.IntN(2) == 0 {
 		var created client.Webhook
 		created, err = f.API.CreateWebhook(f.T.Context(), in)
 		id = created.ID
@@ -119,7 +120,7 @@ func changeState(f *clitest.ApplyFixture, r *rand.Rand, id string) {
 func TestApplyingAnExportChangesNothing(t *testing.T) {
 	for field := range reflect.TypeFor[client.WebhookInput]().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if _, ok := endpointSettings[name]; !ok {
+		if _, ok := endpointSettings[name]; !ok && name != "platform" { // it follows from the owner
 			t.Errorf("add %s to endpointSettings", name)
 		}
 	}

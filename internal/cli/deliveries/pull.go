@@ -41,7 +41,7 @@ set. After an interruption, the next run repeats at most one page.
 
 Each line shows the event's ID, type and body. --json prints the whole item.
 --follow waits for new events and reconnects if the server is unavailable.`,
-		Example: "  surehook endpoints create --pull --type 'order.*'\n  surehook pull whk_01… --follow --json",
+		Example: "  surehook endpoints create --pull --tenant acme --type 'order.*'\n  surehook pull whk_01… --follow --json",
 		Args:    kit.Exactly("ENDPOINT"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if f.tenant != "" && !f.session {

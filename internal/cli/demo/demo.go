@@ -179,7 +179,7 @@ func (d *demo) stop() error {
 
 // register creates an endpoint through the API.
 func (d *demo) register(ctx context.Context, r *demoReceiver) (*demoHook, error) {
-	w := client.WebhookInput{URL: d.rs.url(r), Description: "demo: " + r.name,
+	w := client.WebhookInput{Platform: true, URL: d.rs.url(r), Description: "demo: " + r.name,
 		Limits: &client.Limits{WaitsMS: demoWaits, Attempts: len(demoWaits) + 1, TimeoutMS: 2000}}
 	if r.bare {
 		w.Envelope = "payload"

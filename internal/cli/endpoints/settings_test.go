@@ -116,13 +116,13 @@ var settingRoutes = map[string]func(*settingTrial) string{
 	"declare-create": func(x *settingTrial) string { return x.declare(x.engine.NewID("whk")) },
 	"declare-update": func(x *settingTrial) string { return x.declare(x.plain()) },
 	"rest-create": func(x *settingTrial) string {
-		return x.request(http.MethodPost, "", x.input(`"url":"`+x.url+`"`))["id"].(string)
+		return x.request(http.MethodPost, "", x.input(`"platform":true`, `"url":"`+x.url+`"`))["id"].(string)
 	},
 	"rest-patch-update": func(x *settingTrial) string {
 		return x.request(http.MethodPatch, "/"+x.plain(), x.input())["id"].(string)
 	},
 	"client-create": func(x *settingTrial) string {
-		in := client.WebhookInput{URL: x.url}
+		in := client.WebhookInput{Platform: true, URL: x.url}
 		x.check(json.Unmarshal(x.input(), &in))
 		created, err := x.client.CreateWebhook(x.Context(), in)
 		x.check(err)
@@ -140,7 +140,7 @@ var settingRoutes = map[string]func(*settingTrial) string{
 		if !isURL {
 			args += " " + x.url
 		}
-		x.run("webhooks create " + args)
+		x.run("webhooks create --platform " + args)
 		return x.only()
 	},
 	"flags-patch-update": func(x *settingTrial) string {
@@ -260,7 +260,7 @@ func (x *settingTrial) input(members ...string) []byte {
 }
 
 func (x *settingTrial) create(w engine.Webhook) string {
-	ep, _, err := x.engine.CreateWebhook(x.Context(), w, engine.Actor{})
+	ep, _, err := x.engine.CreateWebhook(x.Context(), enginetest.Scoped(w), engine.Actor{})
 	x.check(err)
 	return ep.ID
 }
@@ -268,7 +268,7 @@ func (x *settingTrial) create(w engine.Webhook) string {
 func (x *settingTrial) plain() string { return x.create(engine.Webhook{URL: x.url}) }
 
 func (x *settingTrial) declare(id string) string {
-	_, err := x.engine.Declare(x.Context(), id, x.webhook, engine.Actor{})
+	_, err := x.engine.Declare(x.Context(), id, enginetest.Scoped(x.webhook), engine.Actor{})
 	x.check(err)
 	return id
 }
@@ -341,6 +341,6 @@ func (x *settingTrial) apply(file []byte) string {
 var secretMember = regexp.MustCompile(`"(secret|client_secret|password|access_key_id|secret_access_key)":"[^"]*"`)
 
 func (x *settingTrial) applySetting() string {
-	endpoint := secretMember.ReplaceAll(x.input(`"uid":"listed"`, `"url":"`+x.url+`"`), []byte(`"${1}_env":"SECRET"`))
+	endpoint := secretMember.ReplaceAll(x.input(`"uid":"listed"`, `"platform":true`, `"url":"`+x.url+`"`), []byte(`"${1}_env":"SECRET"`))
 	return x.apply(fmt.Appendf(nil, `{"endpoints":[%s]}`, endpoint))
 }

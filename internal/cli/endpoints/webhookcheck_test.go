@@ -28,7 +28,7 @@ func TestWebhooksCheck(t *testing.T) {
 		{Tenant: "acme", Pull: true},
 		{Tenant: "globex", UID: "untrusted", URL: receiver.URL + "/private?token=private"},
 	} {
-		if _, _, err := e.CreateWebhook(t.Context(), w, engine.Actor{}); err != nil {
+		if _, _, err := e.CreateWebhook(t.Context(), enginetest.Scoped(w), engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
 	}

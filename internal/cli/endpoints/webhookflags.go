@@ -28,7 +28,7 @@ type hookFlags struct {
 
 // flagGroups are the sections of the help of endpoints create and update.
 var flagGroups = []kit.FlagGroup{
-	kit.Flags("Owner and labels", "partner uid metadata"),
+	kit.Flags("Owner and labels", "partner platform uid metadata"),
 	kit.Flags("Selecting events", "subject identity filter"),
 	kit.Flags("Request format", "profile envelope signature method preset transform request-transform"),
 	kit.Flags("Retries and limits", "waits attempts timeout success-status rate concurrency initial-concurrency ordering"),

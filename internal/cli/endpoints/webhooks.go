@@ -49,8 +49,8 @@ func hookCreateCmd(c *kit.CLI) *cobra.Command {
 reuse an existing secret, pass --secret-file. With --signature v1a, the public
 key is printed instead.
 
-Use --tenant for a customer's endpoint. Without --tenant or --partner, the endpoint
-belongs to the platform and receives every tenant's events.
+Use --tenant for a customer's endpoint, --partner for a partner's, or --platform for your
+own, which receives every tenant's events. A tenant's key implies its tenant.
 
 With --destination, the URL is an SQS queue, an S3 bucket or EventBridge's service endpoint.
 With --pull, the endpoint has no URL or secret. Read its events with surehook pull.`,
@@ -63,6 +63,7 @@ With --pull, the endpoint has no URL or secret. Read its events with surehook pu
 	f.StringVar(&h.in.SessionID, "session", "", "with --pull: use this session's inbox")
 	f.StringVar(&h.in.TenantID, "tenant", "", "tenant that owns the endpoint and whose events it receives")
 	f.StringVar(&h.in.PartnerID, "partner", "", "partner that owns the endpoint and whose tenants' events it receives")
+	f.BoolVar(&h.in.Platform, "platform", false, "receive every tenant's events, and those without a tenant")
 	f.StringVar(&h.in.Signature, "signature", "", "signature version: v1 (HMAC) or v1a (Ed25519)")
 	f.StringVar(&existing, "secret-file", "", "file with an existing secret; - for standard input")
 	kit.Offer(cc, "signature", "v1", "v1a")

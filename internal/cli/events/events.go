@@ -58,7 +58,8 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringVar(&ev.Type, "type", "", "event type, such as order.paid")
 	f.StringVar(&data, "data", "-", "event data: JSON, @FILE, or - for standard input")
 	f.StringVar(&ev.ID, "id", "", "event ID, used for deduplication (default: generated)")
-	f.StringVar(&ev.TenantID, "tenant", "", "the customer whose endpoints receive the event; without it, only platform endpoints do")
+	f.StringVar(&ev.TenantID, "tenant", "", "the customer whose endpoints receive the event")
+	f.BoolVar(&ev.Platform, "platform", false, "the event belongs to no customer, and only platform endpoints receive it")
 	f.StringVar(&ev.IdentityID, "identity", "", "identity that the event belongs to, such as a user or mailbox")
 	f.StringVar(&ev.Owner, "owner", "", "ordering key; events with the same owner form a sequence")
 	f.StringArrayVar(&ev.Subjects, "subject", nil, "resource that the event is about; may be repeated")
@@ -68,7 +69,7 @@ positions then count events, and an event that spans lines loses its indentation
 	f.StringArrayVar(&headers, "header", nil, "header to send with the event, as 'Name: value'; may be repeated")
 	f.BoolVar(&terminal, "terminal", false, "mark the event as the last about its first subject, which ends the sentinels that watch it")
 	f.StringVar(&lines, "lines", "", "publish a file of JSON lines, or a JSON array; - for standard input")
-	for _, one := range []string{"type", "data", "id", "tenant", "identity", "owner", "subject", "endpoint", "occurred-at", "deliver-at", "header", "terminal"} {
+	for _, one := range []string{"type", "data", "id", "tenant", "platform", "identity", "owner", "subject", "endpoint", "occurred-at", "deliver-at", "header", "terminal"} {
 		publish.MarkFlagsMutuallyExclusive("lines", one) // a line says it all itself
 	}
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
@@ -76,7 +77,7 @@ positions then count events, and an event that spans lines loses its indentation
 	publish.MarkFlagsMutuallyExclusive("terminal", "header") // a terminal event is a CloudEvent
 	kit.EndpointAlias(publish)
 	c.GroupFlags(publish, "tenant type data id lines",
-		kit.Flags("Routing and order", "endpoint webhook subject identity owner terminal"),
+		kit.Flags("Routing and order", "platform endpoint webhook subject identity owner terminal"),
 		kit.Flags("Times and headers", "deliver-at occurred-at header"))
 	return publish
 }

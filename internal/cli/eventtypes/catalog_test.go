@@ -157,7 +157,7 @@ func (s *catalogServer) subscribe(api *client.Client, name string) (client.Webho
 		bodies <- body
 	}))
 	s.Cleanup(receiver.Close)
-	endpoint, err := api.CreateWebhook(s.Context(), client.WebhookInput{URL: receiver.URL, EventTypes: []string{name}})
+	endpoint, err := api.CreateWebhook(s.Context(), client.WebhookInput{Platform: true, URL: receiver.URL, EventTypes: []string{name}})
 	s.check(err)
 	return endpoint, bodies
 }

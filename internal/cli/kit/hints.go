@@ -115,9 +115,9 @@ func keyHint(d client.Details) string {
 	const from = "; an admin can create one with "
 	switch {
 	case d.Scope == "platform":
-		return "a platform key can do this" + from + "surehook keys create, without --tenant or --partner"
+		return "a platform key can do this" + from + "surehook keys create --platform"
 	case d.Required != "":
-		return "this requires a key with the " + d.Required + " permission" + from + "surehook keys create --permission " + d.Required
+		return "this requires a key with the " + d.Required + " permission" + from + "surehook keys create --permission " + d.Required + " and --tenant or --platform"
 	}
 	return "use another API key; surehook keys list shows each key's permissions"
 }

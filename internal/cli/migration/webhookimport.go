@@ -73,7 +73,6 @@ A refused row does not stop the others, and makes the exit code 1.`,
 	f.BoolVar(&im.request.AllowMovedCredentials, "allow-moved-credentials", false, "let stored headers and credentials follow a URL to another host")
 	f.StringVar(&im.profile, "profile", "", "profile for rows that name none")
 	f.StringSliceVar(&im.tenants, "tenant", nil, "import only the rows of these tenants")
-	f.BoolVar(&im.request.AllowPlatform, "allow-platform", false, "accept rows without a tenant or partner, whose endpoints receive every tenant's events")
 	f.StringSliceVar(&im.file.Ignore, "ignore-columns", nil, "columns to leave out, by name or position")
 	f.StringVar((*string)(&im.file.Dialect), "dialect", "", `sql: NULL and \N are empty, and backslashes escape in a tab-separated file; text: every character is kept`)
 	kit.Offer(cc, "dialect", string(endpointfile.SQL), string(endpointfile.Text))
@@ -97,7 +96,7 @@ A refused row does not stop the others, and makes the exit code 1.`,
 	})
 	c.GroupFlags(cc, "dry-run update sync tenant profile",
 		kit.Flags("Reading the file", "dialect ignore-columns empty-event-types"),
-		kit.Flags("Risky changes", "allow-platform allow-old-secrets allow-moved-credentials"))
+		kit.Flags("Risky changes", "allow-old-secrets allow-moved-credentials"))
 	return cc
 }
 

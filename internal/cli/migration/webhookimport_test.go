@@ -124,7 +124,7 @@ good,acme,https://example.com/,HUSH6,,old`
 				t.Errorf("%s: created is %v", flags, created)
 			}
 		}
-		f.Run("uid,url\nall,https://example.com/", "--allow-platform", 0, "1 created")
+		f.Run("uid,platform,url\nall,true,https://example.com/", "", 0, "1 created")
 		f.Run("uid,tenant_id,url\nfirst,acme,https://example.com/\nsecond,acme,\"", "", kit.ExitUsage, "line 3", kit.NothingChanged)
 		f.Run("uid,tenant_id\n1,acme", "--profile typo", kit.ExitUsage, "no profile typo")
 		f.Run("uid,tenant_id\n1,acme", "--tenant typo", kit.ExitUsage, "no row for the tenant typo")
@@ -222,7 +222,7 @@ func TestImportEmitsOperationalEvents(t *testing.T) {
 			types <- event.Type
 		}))
 		defer receiver.Close()
-		f.Run("uid,url,event_types\nwatcher,"+receiver.URL+","+surehook.TypeEndpointCreated+" "+surehook.TypeEndpointUpdated, "--allow-platform", 0)
+		f.Run("uid,platform,url,event_types\nwatcher,true,"+receiver.URL+","+surehook.TypeEndpointCreated+" "+surehook.TypeEndpointUpdated, "", 0)
 		for i, want := range []string{surehook.TypeEndpointCreated, surehook.TypeEndpointUpdated} {
 			f.Run(fmt.Sprint("uid,tenant_id,url\n1,acme,https://example.com/", i), "--update", 0)
 			if got := <-types; got != want {

@@ -48,7 +48,7 @@ func (im *webhookImport) isAbsent(w *client.Webhook, tenant string) bool {
 		return false
 	case w.Managed, w.SessionID != nil: // no import describes these
 		return false
-	case w.Scope == "platform" && !im.request.AllowPlatform:
+	case w.Scope == "platform" && !im.survey.HasPlatform():
 		return false
 	}
 	// A refused row has no ID, but its endpoint has not left the file.

@@ -29,7 +29,7 @@ func TestSIGTERMDrains(t *testing.T) {
 	defer receiver.Close()
 	data := t.TempDir()
 	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--shutdown-grace", "10m")
-	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"platform":true,"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"type":"a.b","data":1}`); code != http.StatusAccepted {
@@ -64,7 +64,7 @@ func TestASecondSignalCutsTheDrainAndLosesNothing(t *testing.T) {
 	defer receiver.Close()
 	data := t.TempDir()
 	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey}, "--shutdown-grace", "10m")
-	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"platform":true,"url":"`+receiver.URL+`/in","limits":{"timeout_ms":60000}}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	_, v := s.Post(clitest.AdminKey, "/v1/events", `{"type":"a.b","data":1}`)
@@ -119,7 +119,7 @@ func TestNoSecretLeaks(t *testing.T) {
 	var hooks []string
 	for _, path := range []string{"/planted-path?token=planted-query", "/broken/planted-path?token=planted-query"} {
 		var made struct{ ID, Secret string }
-		if err := json.Unmarshal([]byte(cli("webhooks", "create", receiver.URL+path, "--json")), &made); err != nil || made.Secret == "" {
+		if err := json.Unmarshal([]byte(cli("webhooks", "create", "--platform", receiver.URL+path, "--json")), &made); err != nil || made.Secret == "" {
 			t.Fatal(err)
 		}
 		hooks = append(hooks, made.Secret)

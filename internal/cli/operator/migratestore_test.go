@@ -36,7 +36,7 @@ func TestMigrateStore(t *testing.T) {
 	}
 	migrate(kit.ExitNotFound, "there is no store in")
 	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey})
-	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"platform":true,"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{"id":"evt_held","type":"a.b","data":1}`); code != http.StatusAccepted {

@@ -52,7 +52,7 @@ func killedInbox(t *testing.T, args ...string) {
 			t.Fatal(err)
 		}
 		if round == 0 {
-			w, err := api.CreateWebhook(t.Context(), client.WebhookInput{Target: "pull"})
+			w, err := api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, Target: "pull"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -118,7 +118,7 @@ func TestAStopEndsWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := api.CreateWebhook(t.Context(), client.WebhookInput{Target: "pull"})
+	w, err := api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, Target: "pull"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ func TestRestore(t *testing.T) {
 		return out
 	}
 	s := clitest.Serve(t, data, []string{"SUREHOOK_ADMIN_KEY=" + clitest.AdminKey})
-	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
+	if code, v := s.Post(clitest.AdminKey, "/v1/webhooks", `{"platform":true,"url":"`+receiver.URL+`/in"}`); code != http.StatusCreated {
 		t.Fatal(code, v)
 	}
 	publish(s, "evt_before")

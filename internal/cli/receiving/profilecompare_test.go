@@ -92,6 +92,7 @@ func startMigration(t *testing.T, database string) *migration {
 
 func (m *migration) endpoint(in client.WebhookInput) string {
 	m.Helper()
+	in.Platform = in.TenantID == "" && in.PartnerID == ""
 	created, err := m.api.CreateWebhook(m.Context(), in)
 	if err != nil {
 		m.Fatal(err)
@@ -158,6 +159,7 @@ func TestCompareReportsEveryLine(t *testing.T) {
 	}
 
 	for _, in := range []client.KeyInput{{TenantID: "a", Permissions: []string{"webhooks:manage", "read"}}, {Permissions: []string{"read"}}} {
+		in.Platform = in.TenantID == "" && in.PartnerID == ""
 		key, err := m.api.CreateKey(t.Context(), in)
 		if err != nil {
 			t.Fatal(err)

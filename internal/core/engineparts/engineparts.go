@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
@@ -27,6 +28,10 @@ type Parts[Importer any] struct {
 type Common struct {
 	// Capabilities are those of the engine's store, resolved once by engine.New.
 	Capabilities *storage.Capabilities
+	// EventTypes has the schemas that the engine applies. Invalidate it after changing a type.
+	EventTypes *typecheck.Cache
+	// RefusedEnqueued returns the events that stay in the store's outbox because they are refused.
+	RefusedEnqueued func() storage.RefusedEvents
 	// Background is the state of the engine's periodic jobs and its clock.
 	Background background.Status
 	// WaitRecorded lets a test wait until the outcomes of the attempts made so far are in the store.

@@ -20,27 +20,28 @@ import (
 type Capabilities struct {
 	Shortcuts
 
-	Activity     Activity
-	Addressing   Addressing
-	Applications Applications
-	MessageLog   messagelog.Store
-	Attempts     attemptlog.Searcher
-	AuditLog     AuditLog
-	Backlog      Backlog
-	DeadLetters  DeadLetterScanner
-	Deletion     Deletion
-	DueTimes     DueTimes
-	Mail         MailQueue
-	Priority     PriorityRetries
-	Profiles     Profiles
-	Recovery     Recovery
-	Routing      Routing
-	Schedule     Schedule
-	Sources      Sources
-	TenantAccess TenantAccess
-	TenantIndex  TenantIndex
-	Usage        Usage
-	Credentials  *credential.Store
+	Activity      Activity
+	Addressing    Addressing
+	Applications  Applications
+	MessageLog    messagelog.Store
+	Attempts      attemptlog.Searcher
+	AuditLog      AuditLog
+	Backlog       Backlog
+	DeadLetters   DeadLetterScanner
+	RefusedEvents RefusedEventCounter
+	Deletion      Deletion
+	DueTimes      DueTimes
+	Mail          MailQueue
+	Priority      PriorityRetries
+	Profiles      Profiles
+	Recovery      Recovery
+	Routing       Routing
+	Schedule      Schedule
+	Sources       Sources
+	TenantAccess  TenantAccess
+	TenantIndex   TenantIndex
+	Usage         Usage
+	Credentials   *credential.Store
 	// EndpointBatches serves imports.
 	EndpointBatches EndpointBatches
 	// PayloadExpiry serves the retention periods of single messages.

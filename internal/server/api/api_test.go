@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -18,7 +19,7 @@ import (
 func TestContract(t *testing.T) {
 	s := open(t)
 	r := receivertest.New(t, nil)
-	a := s.admin("POST", "/v1/webhooks", `{"url":"`+r.URL+`/in","event_types":["order.*"]}`)
+	a := s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"`+r.URL+`/in","event_types":["order.*"]}`)
 	if a.Status != http.StatusCreated || !strings.HasPrefix(a.field("id").(string), "whk_") || !strings.HasPrefix(a.field("secret").(string), "whsec_") {
 		t.Fatalf("%d %s", a.Status, a.Raw)
 	}
@@ -133,8 +134,8 @@ func TestBadInput(t *testing.T) {
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","event_types":["a","*.b"]}`, 400, "event_types[1]"},
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","headers":{"Webhook-Signature":"x"}}`, 400, "headers.Webhook-Signature"}, // K-01
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","headers":{"X-A":"1","x-a":"2"}}`, 400, "headers.x-a"},
-		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","headers":{"Host":"x"}}`, 400, "headers.Host"}, // K-07, I-14
-		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","secret":"whsec_short"}`, 400, "secret"},       // L-04
+		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","headers":{"Host":"x"}}`, 400, "headers.Host"},           // K-07, I-14
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/","secret":"whsec_short"}`, 400, "secret"}, // L-04
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","profile":"nope"}`, 400, "profile"},
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","envelope":"nope"}`, 400, "envelope"},
 		{"POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","limits":{"concurrency":1000}}`, 400, "limits.concurrency"},
@@ -240,15 +241,15 @@ func TestO05_FiftyAtOnce(t *testing.T) {
 func TestIdempotentCreate(t *testing.T) {
 	s := open(t)
 	body := `{"url":"http://127.0.0.1:9/in"}`
-	first := s.admin("POST", "/v1/webhooks", body, "Idempotency-Key", "k1")
-	again := s.admin("POST", "/v1/webhooks", body, "Idempotency-Key", "k1")
+	first := s.admin("POST", "/v1/webhooks", testkit.Scoped(body), "Idempotency-Key", "k1")
+	again := s.admin("POST", "/v1/webhooks", testkit.Scoped(body), "Idempotency-Key", "k1")
 	if first.Status != 201 || string(first.Raw) != string(again.Raw) {
 		t.Errorf("%s\n%s", first.Raw, again.Raw)
 	}
 	if first.Header.Get("Idempotency-Replayed") != "" || again.Header.Get("Idempotency-Replayed") != "true" {
 		t.Errorf("%v\n%v", first.Header, again.Header)
 	}
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/other"}`, "Idempotency-Key", "k1").refused(409, surehook.Conflict, "")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/other"}`, "Idempotency-Key", "k1").refused(409, surehook.Conflict, "")
 	if a := s.admin("GET", "/v1/webhooks", ""); len(a.field("items").([]any)) != 1 {
 		t.Errorf("%s", a.Raw)
 	}
@@ -263,7 +264,7 @@ func testL10SecretsAreShownOnce(t *testing.T, dsn string) {
 	r := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: 500, Body: "\x00\xffno"}
 	})
-	a := s.admin("POST", "/v1/webhooks", `{"url":"`+r.URL+`/in?token=t0ken","headers":{"X-Auth":"h3ader"},"limits":{"attempts":1}}`)
+	a := s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"`+r.URL+`/in?token=t0ken","headers":{"X-Auth":"h3ader"},"limits":{"attempts":1}}`)
 	secret, hook := a.field("secret").(string), a.field("id").(string)
 	if a.Status != 201 || a.Header.Get("Cache-Control") != "no-store" || strings.Contains(fmt.Sprint(a.Header), secret) {
 		t.Errorf("the answer that holds it: %d %v", a.Status, a.Header)

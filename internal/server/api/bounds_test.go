@@ -14,7 +14,7 @@ import (
 func TestTimesPastAllYears(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		hook := s.admin("POST", "/v1/webhooks", `{"url":"`+receivertest.New(t, nil).URL+`/in"}`).field("id").(string)
+		hook := s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"`+receivertest.New(t, nil).URL+`/in"}`).field("id").(string)
 		for given, want := range map[string]string{"9999-12-31T23:59:59-14:00": "9999-12-31T23:59:59.999Z", "0000-01-01T00:00:00+14:00": "0000-01-01T00:00:00.000Z"} {
 			job := s.admin("POST", "/v1/webhooks/"+hook+"/replay", `{"since":"`+given+`","background":true}`).field("replay").(map[string]any)
 			if job["since"] != want {

@@ -68,13 +68,13 @@ func TestL03_SecretsThatAreImported(t *testing.T) {
 		"200 bytes": "whsec_" + base64.StdEncoding.EncodeToString(bytes.Repeat(key, 7)[:200]), "not base64": "whsec_xyz!", "empty": "whsec_", "words": "correct horse battery staple correct horse",
 	}
 	for name, secret := range refused {
-		a := s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in","secret":"`+secret+`"}`)
+		a := s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in","secret":"`+secret+`"}`)
 		a.refused(400, surehook.InvalidRequest, "secret")
 		if len(secret) > 8 && strings.Contains(string(a.Raw), strings.TrimSuffix(strings.TrimSpace(secret), `\n`)) {
 			t.Errorf("%s: the answer echoes it: %s", name, a.Raw)
 		}
 	}
-	if a := s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in","secret":"whsec_`+std+`"}`); a.Status != 201 || a.field("secret") != "whsec_"+std {
+	if a := s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in","secret":"whsec_`+std+`"}`); a.Status != 201 || a.field("secret") != "whsec_"+std {
 		t.Errorf("%d %s", a.Status, a.Raw)
 	}
 }
@@ -189,7 +189,7 @@ func TestO05_FiftyCreates(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range answers {
 		wg.Go(func() {
-			answers[i] = s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in"}`, "Idempotency-Key", "k")
+			answers[i] = s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in"}`, "Idempotency-Key", "k")
 		})
 	}
 	wg.Wait()
@@ -331,9 +331,9 @@ func TestSchemaPathsAndNumbers(t *testing.T) {
 	if a := s.admin("PUT", "/v1/event-types/big", `{"example":{"n":1e400,"m":12345678901234567890.10}}`); !strings.Contains(string(a.Raw), `"example":{"n":1e400,"m":12345678901234567890.10}`) {
 		t.Errorf("%d %s", a.Status, a.Raw)
 	}
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in","limits":{"attempts":1e400}}`).refused(400, surehook.InvalidRequest, "limits.attempts")
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in","limits":{"attempts":1.0e0}}`).refused(400, surehook.InvalidRequest, "limits.attempts")
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in","limits":{"waits_ms":[1,1e300]}}`).refused(400, surehook.InvalidRequest, "limits.waits_ms")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in","limits":{"attempts":1e400}}`).refused(400, surehook.InvalidRequest, "limits.attempts")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in","limits":{"attempts":1.0e0}}`).refused(400, surehook.InvalidRequest, "limits.attempts")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in","limits":{"waits_ms":[1,1e300]}}`).refused(400, surehook.InvalidRequest, "limits.waits_ms")
 	s.admin("DELETE", "/v1/event-types/a", "")
 	if a := s.admin("POST", "/v1/events", `{"type":"a","data":{}}`); a.Status != 202 {
 		t.Errorf("%d %s", a.Status, fmt.Sprint(a))
@@ -385,7 +385,7 @@ func TestOrderingIsKept(t *testing.T) {
 	if got := s.admin("GET", "/v1/webhooks/"+s.hook(`{"url":"http://127.0.0.1:9/"}`), "").field("ordering"); got != "none" {
 		t.Errorf("by default: %v", got)
 	}
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/","ordering":"owner"}`).refused(400, surehook.InvalidRequest, "ordering")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/","ordering":"owner"}`).refused(400, surehook.InvalidRequest, "ordering")
 	s.admin("PATCH", "/v1/webhooks/"+hook, `{"ordering":"fifo"}`).refused(400, surehook.InvalidRequest, "ordering")
 }
 
@@ -396,7 +396,7 @@ func TestKeysTellWhenTheyWereUsed(t *testing.T) {
 
 func testKeysTellWhenTheyWereUsed(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
-	unused := s.admin("POST", "/v1/keys", `{"permissions":["read"]}`).field("id").(string)
+	unused := s.admin("POST", "/v1/keys", `{"platform":true,"permissions":["read"]}`).field("id").(string)
 	var keys struct {
 		Items []struct {
 			ID         string

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -105,11 +106,11 @@ func TestE15_AnEmptyFilterIsRefused(t *testing.T) {
 	s := open(t)
 	const base = `{"url":"http://127.0.0.1:9/in"`
 	for _, all := range []string{``, `,"event_types":null`, `,"event_types":["*"]`} {
-		if a := s.admin("POST", "/v1/webhooks", base+all+`}`); a.Status != 201 || fmt.Sprint(a.field("event_types")) != "[*]" {
+		if a := s.admin("POST", "/v1/webhooks", testkit.Scoped(base+all+`}`)); a.Status != 201 || fmt.Sprint(a.field("event_types")) != "[*]" {
 			t.Errorf("%s: %d %s", all, a.Status, a.Raw)
 		}
 	}
-	if a := s.admin("POST", "/v1/webhooks", base+`,"subjects":null,"identity_ids":null}`); a.Status != 201 || a.field("subjects") != nil {
+	if a := s.admin("POST", "/v1/webhooks", testkit.Scoped(base+`,"subjects":null,"identity_ids":null}`)); a.Status != 201 || a.field("subjects") != nil {
 		t.Errorf("%d %s", a.Status, a.Raw)
 	}
 	hook := s.hook(base + `,"event_types":["order.*"],"subjects":["a"],"identity_ids":["i"]}`)

@@ -78,6 +78,7 @@ type CloudEventInput struct {
 	Terminal        bool            `json:"terminal,omitempty" doc:"Whether this is the last event for its subject."`
 	Seq             int32           `json:"seq,omitempty" minimum:"0" doc:"The producer's sequence number."`
 	TenantID        string          `json:"tenantid,omitempty" doc:"The event's tenant_id."`
+	Platform        json.RawMessage `json:"platform,omitempty" doc:"The value true confirms that the event has no tenant, as in a plain event. Any other value is an ordinary extension."`
 	IdentityID      string          `json:"identityid,omitempty" doc:"The event's identity_id."`
 	Owner           string          `json:"owner,omitempty" doc:"The event's owner."`
 	DeliverAt       *time.Time      `json:"deliverat,omitempty" doc:"The event's deliver_at."`

@@ -29,7 +29,7 @@ func (s *server) declarations() {
 		eventtypes.ImportEventTypesInput{}, eventtypes.EventTypePlan{}, s.importEventTypes)
 	routeBody(s, op{method: "POST", path: "/v1/webhooks/apply", spec: operation.ApplyWebhooks, tag: "Webhooks", summary: "Make endpoints match a list",
 		about:   "Validates the whole list, and then creates and updates the endpoints by uid. It is safe to repeat. It never changes a tenant's or partner's endpoint that it did not create, and returns no secrets.",
-		example: `{"endpoints":[{"uid":"billing","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.Migration.ApplyWebhooks)
+		example: `{"endpoints":[{"uid":"billing","tenant_id":"acme","url":"https://hooks.example.com/in","event_types":["order.*"]}],"dry_run":true}`, largeBody: true}, s.svc.Migration.ApplyWebhooks)
 	raw(s, op{method: "POST", path: "/v1/webhooks/import", spec: operation.ImportWebhooks, tag: "Webhooks", status: http.StatusOK, summary: "Import endpoints",
 		about:   "Creates up to 500 endpoints with their existing secrets, and reports each one's result. It finds endpoints by owner and uid, so it is safe to repeat. It does not resolve host names, and returns no secrets. The body may have 4 MiB.",
 		example: `{"endpoints":[{"uid":"1042","tenant_id":"acme","url":"https://hooks.example.com/in"}],"dry_run":true}`},

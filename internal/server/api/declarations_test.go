@@ -30,7 +30,7 @@ func TestImportValidatesRecentEventsOnlyForReaders(t *testing.T) {
 	s.publish(`{"type":"a","data":1}`)
 	const body = `{"dry_run":true,"event_types":[{"name":"a","validate":true,"schema":{"const":2}}]}`
 	for permissions, want := range map[string]string{`"catalog:write"`: "[0,true]", `"catalog:write","read"`: "[1]"} {
-		key := s.admin("POST", "/v1/keys", `{"permissions":[`+permissions+`]}`).field("key").(string)
+		key := s.admin("POST", "/v1/keys", `{"platform":true,"permissions":[`+permissions+`]}`).field("key").(string)
 		a := s.do(key, "POST", "/v1/event-types/import", body)
 		if got := gjson.GetBytes(a.Raw, "items.0.recent_events.[refused,forbidden]").Raw; a.Status != 200 || got != want {
 			t.Errorf("%s: %d %s", permissions, a.Status, a.Raw)

@@ -53,8 +53,8 @@ func TestInvalidDeliveryOptionsNameTheirField(t *testing.T) {
 		s.admin("PATCH", hook, "{"+settings+"}").refused(400, surehook.InvalidRequest, path)
 	}
 	for _, kind := range []string{`"target":"pull"`, `"url":"` + receivertest.New(t, nil).URL + `","profile":"purple-wolf"`} {
-		s.admin("POST", "/v1/webhooks", `{`+kind+`,"method":"PUT"}`).refused(400, surehook.InvalidRequest, "method")
-		s.admin("POST", "/v1/webhooks", `{`+kind+`,"batch":{}}`).refused(400, surehook.InvalidRequest, "batch")
+		s.admin("POST", "/v1/webhooks", `{"platform":true,`+kind+`,"method":"PUT"}`).refused(400, surehook.InvalidRequest, "method")
+		s.admin("POST", "/v1/webhooks", `{"platform":true,`+kind+`,"batch":{}}`).refused(400, surehook.InvalidRequest, "batch")
 	}
 }
 

@@ -48,6 +48,8 @@ var deliveryCodes = []reference.Code{
 		"Publish a new event if the receiver still needs it."),
 	deliveryCode(surehook.EventDamaged, "The stored event is damaged and cannot be decoded, so it was not sent.",
 		"Check the database's storage. Restore the row from a backup and replay, or publish a new event."),
+	deliveryCode(surehook.EventInvalid, "The event was enqueued in a transaction, or came from GitHub or the relay, and does not match its type's schema.",
+		"The log names the invalid fields. Publish corrected data under a new ID, or replay the failed delivery to send the event as it is."),
 	deliveryCode(surehook.EventIDConflict, "Another event took this event's ID while it was enqueued. It is kept under a new ID.",
 		"Replay the failed delivery if the receiver needs both events. Give different events different IDs."),
 	deliveryCode(surehook.EndpointDisabled, "The endpoint was disabled while the delivery was pending.",

@@ -17,7 +17,8 @@ type EventInput struct {
 	ID         string          `json:"id,omitempty" maxLength:"200" doc:"The event ID, sent as webhook-id. Up to 200 letters, digits, underscores, colons and hyphens. Generated if omitted. A JSON integer is accepted as its decimal text. Publishing the same ID again within a tenant creates no new event."`
 	Type       string          `json:"type" maxLength:"128" doc:"The event type: dot-separated names made of letters, digits and the characters - _ / and :. It does not have to be in the catalog." example:"order.paid"`
 	Data       json.RawMessage `json:"data" doc:"The payload: any JSON value up to 9990 levels deep. It is delivered byte for byte."`
-	TenantID   string          `json:"tenant_id,omitempty" doc:"The event's tenant. Defaults to the API key's tenant. With a platform key, omit it to publish a platform event. A JSON integer is accepted as its decimal text."`
+	TenantID   string          `json:"tenant_id,omitempty" doc:"The event's tenant. Defaults to the API key's tenant. A JSON integer is accepted as its decimal text."`
+	Platform   bool            `json:"platform,omitempty" doc:"Confirms that the event has no tenant. Without it, such an event is refused if it would reach nobody while a tenant's endpoint subscribes to its type. It needs a platform key."`
 	IdentityID string          `json:"identity_id,omitempty" doc:"The user or account that the event is about, for filtering and erasure. A JSON integer is accepted as its decimal text."`
 	Owner      string          `json:"owner,omitempty" doc:"The ordered sequence that the event belongs to. Defaults to identity_id. A JSON integer is accepted as its decimal text."`
 	Subjects   []string        `json:"subjects,omitempty" maxItems:"16" doc:"The resources that the event is about, for filtering."`

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service/apikeys"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -214,7 +215,7 @@ func (s *site) key(tenant string, perms ...string) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	a := s.admin("POST", "/v1/keys", string(b))
+	a := s.admin("POST", "/v1/keys", testkit.Scoped(string(b)))
 	if a.Status != http.StatusCreated {
 		s.t.Fatalf("%d %s", a.Status, a.Raw)
 	}
@@ -224,7 +225,7 @@ func (s *site) key(tenant string, perms ...string) string {
 // hook registers an endpoint and gives its id.
 func (s *site) hook(body string) string {
 	s.t.Helper()
-	a := s.admin("POST", "/v1/webhooks", body)
+	a := s.admin("POST", "/v1/webhooks", testkit.Scoped(body))
 	if a.Status != http.StatusCreated {
 		s.t.Fatalf("%d %s", a.Status, a.Raw)
 	}

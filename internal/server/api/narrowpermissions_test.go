@@ -30,7 +30,7 @@ func TestAStoredCustomPermissionWithABuiltInNameGainsNothing(t *testing.T) {
 
 		// The custom permission keeps its meaning, and the built-in one does not acquire it.
 		s.admin("PUT", "/v1/event-types/price.changed", `{"requires":"catalog:write"}`)
-		const subscribe = `{"target":"pull","event_types":["price.changed"]}`
+		const subscribe = `{"platform":true,"target":"pull","event_types":["price.changed"]}`
 		if a := s.do(old, "POST", "/v1/webhooks", subscribe); a.Status != 201 {
 			t.Errorf("the old key cannot subscribe: %s", a.Raw)
 		}

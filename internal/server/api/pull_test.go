@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/httperror"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -45,7 +46,7 @@ func TestPullRoutes(t *testing.T) { enginetest.EachStore(t, testPullRoutes) }
 
 func testPullRoutes(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
-	a := s.admin("POST", "/v1/webhooks", `{"target":"pull","event_types":["order.*"]}`)
+	a := s.admin("POST", "/v1/webhooks", `{"platform":true,"target":"pull","event_types":["order.*"]}`)
 	if a.Status != 201 || a.field("target") != "pull" || a.field("secret") != nil || a.field("url") != "" {
 		t.Fatalf("%d %s", a.Status, a.Raw)
 	}
@@ -128,7 +129,7 @@ func TestPullIsRefused(t *testing.T) {
 		`{"url":"https://example.com/","session_id":"a"}`: "session_id",
 		`{"url":"https://example.com/","urgency":"fyi"}`:  "urgency",
 	} {
-		s.admin("POST", "/v1/webhooks", body).refused(400, surehook.InvalidRequest, field)
+		s.admin("POST", "/v1/webhooks", testkit.Scoped(body)).refused(400, surehook.InvalidRequest, field)
 	}
 	s.admin("POST", "/v1/webhooks", `{"target":"pull","session_id":"nobody"}`).refused(409, surehook.NotAlive, "")
 	s.admin("POST", "/v1/webhooks/"+mine+"/rotate-secret", `{}`).refused(409, surehook.Conflict, "")

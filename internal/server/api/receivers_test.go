@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/service/endpoints"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -61,7 +62,7 @@ func TestRotationAcceptsASuppliedSecret(t *testing.T) {
 func TestDecodingErrorsNameTheSettingAsTheAPIDoes(t *testing.T) {
 	s := open(t)
 	const body = `{"url":"https://example.com/in","success_statuses":[409.0]}`
-	s.admin("POST", "/v1/webhooks", body).refused(400, surehook.InvalidRequest, "success_statuses")
+	s.admin("POST", "/v1/webhooks", testkit.Scoped(body)).refused(400, surehook.InvalidRequest, "success_statuses")
 	endpoint := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`"}`)
 	s.admin("PATCH", endpoint, `{"success_statuses":[409.0]}`).refused(400, surehook.InvalidRequest, "success_statuses")
 	s.admin("PATCH", endpoint, `{"limits":{"attempts":1.0}}`).refused(400, surehook.InvalidRequest, "limits.attempts")

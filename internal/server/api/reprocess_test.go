@@ -177,7 +177,7 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 		old.expect(t, "POST", previewPath, `{"source":"shop","message":{"body":"{}"}}`, "reason", listed.Get("items.@reverse.0.reason").Raw)
 		old.expect(t, "POST", previewPath, `{"tenant_id":"acme","message":{"body":"{\"type\":\"a\",\"data\":1,\"tenant_id\":\"b\"}"}}`, "result", `"refused"`)
 		old.expect(t, "GET", "/v1/events", "", "items.#", "0")
-		reader := gjson.GetBytes(s.admin("POST", "/v1/keys", `{"name":"reader","permissions":["read","webhooks:manage"]}`).Raw, "key").Str
+		reader := gjson.GetBytes(s.admin("POST", "/v1/keys", `{"platform":true,"name":"reader","permissions":["read","webhooks:manage"]}`).Raw, "key").Str
 		for _, c := range []struct {
 			key, path, body string
 			status          int

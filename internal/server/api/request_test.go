@@ -123,7 +123,7 @@ func TestEmptySelectorErasesNothing(t *testing.T) {
 
 func TestBodyEncodings(t *testing.T) {
 	s := open(t)
-	for path, body := range map[string]string{"/v1/events": `{"type":"a","data":1}`, "/v1/events/batch": `{"events":[{"type":"a","data":1}]}`, "/v1/keys": `{"permissions":["read"]}`} {
+	for path, body := range map[string]string{"/v1/events": `{"type":"a","data":1}`, "/v1/events/batch": `{"events":[{"type":"a","data":1}]}`, "/v1/keys": `{"platform":true,"permissions":["read"]}`} {
 		if a := s.admin("POST", path, "\xef\xbb\xbf"+body); a.Status >= 300 {
 			t.Errorf("%s with a byte order mark: %s", path, a.Raw)
 		}

@@ -78,7 +78,7 @@ func TestARequestTransformNeedsOneFreeRequestPerEvent(t *testing.T) {
 	url := `"url":"` + receivertest.New(t, nil).URL + `"`
 	for _, settings := range []string{`"target":"pull"`, url + `,"batch":{}`, url + `,"profile":"pylota"`, url + `,"profile":"sentinel"`, url + `,"profile":"purple-wolf"`,
 		strings.TrimSuffix(url, `"`) + `/bucket","destination":{"type":"s3","region":"us-east-1","access_key_id":"AKIAIOSFODNN7EXAMPLE","secret_access_key":"not-a-real-secret"}`} {
-		s.admin("POST", "/v1/webhooks", `{`+settings+`,`+orderRequest+`}`).refused(400, surehook.InvalidRequest, "request_transform")
+		s.admin("POST", "/v1/webhooks", `{"platform":true,`+settings+`,`+orderRequest+`}`).refused(400, surehook.InvalidRequest, "request_transform")
 	}
 	hook := "/v1/webhooks/" + s.hook(`{`+url+`,`+orderRequest+`}`)
 	for _, patch := range []string{`"batch":{}`, `"profile":"pylota"`, `"request_transform":"1"`, `"request_transform":"{'host': 'a'}"`} {

@@ -57,7 +57,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"POST", h + "/replay", `{"since":"2020-01-01T00:00:00Z"}`}, {"GET", "/v1/replays?webhook_id=" + hook, ""},
 		{"PUT", "/v1/event-types/order.paid", `{"description":"paid","example":{"n":1},"schema":{"type":"object"},"validate":true}`},
 		{"POST", "/v1/event-types/import", `{"event_types":[{"name":"order.lost","tags":["orders"]}]}`},
-		{"POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"inbox","target":"pull"}]}`}, {"GET", "/v1/webhooks/export", ""},
+		{"POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"inbox","platform":true,"target":"pull"}]}`}, {"GET", "/v1/webhooks/export", ""},
 		{"POST", "/v1/webhooks/import", `{"endpoints":[{"uid":"imported","tenant_id":"imported","target":"pull"}]}`},
 		{"GET", "/v1/event-types", ""}, {"GET", "/v1/event-types/order.paid", ""}, {"DELETE", "/v1/event-types/order.paid", ""},
 		{"PUT", "/v1/tenants/acme", `{"name":"Acme","partner_id":"p1"}`}, {"PATCH", "/v1/tenants/acme", `{"name":"A"}`}, {"GET", "/v1/tenants", ""}, {"GET", "/v1/tenants/acme", ""}, {"DELETE", "/v1/tenants/acme", ""},
@@ -96,7 +96,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 	if a := s.admin("POST", "/v1/dead-letters/discard", `{"ids":["`+letter+`"]}`); a.field("discarded") != 1.0 {
 		t.Errorf("%s", a.Raw)
 	}
-	s.admin("DELETE", "/v1/keys/"+s.admin("POST", "/v1/keys", `{"permissions":["read"]}`).field("id").(string), "")
+	s.admin("DELETE", "/v1/keys/"+s.admin("POST", "/v1/keys", `{"platform":true,"permissions":["read"]}`).field("id").(string), "")
 	s.admin("DELETE", h, "")
 	for path, ops := range s.doc.Paths {
 		for method := range ops {
@@ -199,7 +199,7 @@ func TestTheSameIDInTwoTenants(t *testing.T) {
 func TestLimitOfWebhooks(t *testing.T) {
 	s := open(t, func(o *engine.Options) { o.MaxWebhooks = 1 })
 	s.hook(`{"url":"http://127.0.0.1:9/in"}`)
-	s.admin("POST", "/v1/webhooks", `{"url":"http://127.0.0.1:9/in"}`).refused(422, surehook.LimitReached, "")
+	s.admin("POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:9/in"}`).refused(422, surehook.LimitReached, "")
 	s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme"}`) // a scope of its own
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -32,7 +33,7 @@ func TestPartnerKey(t *testing.T) { enginetest.EachStore(t, testPartnerKey) }
 func testPartnerKey(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
 	for _, body := range []string{`{"partner_id":"p","permissions":["admin"]}`, `{"partner_id":"p","tenant_id":"t1","permissions":["read"]}`, `{"partner_id":"a b","permissions":["read"]}`} {
-		if a := s.admin("POST", "/v1/keys", body); a.Status != http.StatusBadRequest {
+		if a := s.admin("POST", "/v1/keys", testkit.Scoped(body)); a.Status != http.StatusBadRequest {
 			t.Errorf("%s: %s", body, a.Raw)
 		}
 	}
@@ -84,7 +85,7 @@ type asks func(method, path, body string) answer
 
 func partnerMakes(t *testing.T, p asks, url string) {
 	t.Helper()
-	made := p("POST", "/v1/webhooks", `{"url":"`+url+`"}`) // its own, unless it says a tenant of its
+	made := p("POST", "/v1/webhooks", `{"partner_id":"p","url":"`+url+`"}`)
 	if made.Status != http.StatusCreated || made.field("partner_id") != "p" || made.field("scope") != "partner" {
 		t.Errorf("%s", made.Raw)
 	}
@@ -135,10 +136,10 @@ func testRequiredPermission(t *testing.T, dsn string) {
 	s.publish(`{"type":"order.paid","data":1}`)
 	lacks, has := s.key("", "webhooks:manage", "read"), s.key("", "webhooks:manage", "read", "mail:read")
 	for _, c := range []struct{ method, path, body string }{
-		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `"}`},
-		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["*"]}`},
-		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["order.paid","mail.received"]}`},
-		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["mail.*"]}`},
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"` + r.URL + `"}`},
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"` + r.URL + `","event_types":["*"]}`},
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"` + r.URL + `","event_types":["order.paid","mail.received"]}`},
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"` + r.URL + `","event_types":["mail.*"]}`},
 		{"PATCH", "/v1/webhooks/" + plain, `{"event_types":["mail.*"]}`},
 		{"PATCH", "/v1/webhooks/" + plain, `{"clear":["event_types"]}`},
 		{"POST", "/v1/webhooks/" + all + "/replay", `{"ids":["` + id + `"]}`},
@@ -165,7 +166,7 @@ func testRequiredPermission(t *testing.T, dsn string) {
 	}
 	s.admin("PATCH", "/v1/webhooks/"+plain, `{"event_types":["order.*"]}`)
 	for _, c := range []struct{ method, path, body string }{
-		{"POST", "/v1/webhooks", `{"url":"` + r.URL + `","event_types":["order.*","mailbox.made"]}`},
+		{"POST", "/v1/webhooks", `{"platform":true,"url":"` + r.URL + `","event_types":["order.*","mailbox.made"]}`},
 		{"POST", "/v1/webhooks/" + plain + "/replay", `{"since":"2020-01-01T00:00:00Z"}`},
 		{"PATCH", "/v1/webhooks/" + all, `{"description":"x"}`},
 		{"POST", "/v1/webhooks/" + all + "/test", ""},
@@ -179,7 +180,7 @@ func testRequiredPermission(t *testing.T, dsn string) {
 	}
 	for _, name := range []string{"mail", "events:red", "webhooks:x", "Mail:read", "mail:", ":read", "mail read", strings.Repeat("x", 60) + ":read"} {
 		s.admin("PUT", "/v1/event-types/x", `{"requires":"`+name+`"}`).refused(http.StatusBadRequest, surehook.InvalidRequest, "")
-		s.admin("POST", "/v1/keys", `{"permissions":["read","`+name+`"]}`).refused(http.StatusBadRequest, surehook.InvalidRequest, "permissions[1]")
+		s.admin("POST", "/v1/keys", `{"platform":true,"permissions":["read","`+name+`"]}`).refused(http.StatusBadRequest, surehook.InvalidRequest, "permissions[1]")
 	}
 }
 
@@ -194,7 +195,7 @@ func testLimitOfAScope(t *testing.T, dsn string) {
 		for range 20 {
 			last = s.hook(body)
 		}
-		s.admin("POST", "/v1/webhooks", body).refused(http.StatusUnprocessableEntity, surehook.LimitReached, "")
+		s.admin("POST", "/v1/webhooks", testkit.Scoped(body)).refused(http.StatusUnprocessableEntity, surehook.LimitReached, "")
 		if a := s.admin("DELETE", "/v1/webhooks/"+last, ""); a.Status != http.StatusNoContent {
 			t.Error(a.Status)
 		}
@@ -234,7 +235,7 @@ func TestPullingNeedsTheRequiredPermission(t *testing.T) { enginetest.OneStore(t
 func testPullRequired(t *testing.T, dsn string) {
 	s := newSite(t, dsn)
 	s.admin("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
-	hook := s.admin("POST", "/v1/webhooks", `{"target":"pull"}`).field("id").(string)
+	hook := s.admin("POST", "/v1/webhooks", `{"platform":true,"target":"pull"}`).field("id").(string)
 	s.admin("PUT", "/v1/sessions/one", `{}`)
 	if a := s.admin("POST", "/v1/webhooks", `{"target":"pull","session_id":"one"}`); a.Status != http.StatusCreated {
 		t.Fatalf("%s", a.Raw)

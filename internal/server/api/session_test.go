@@ -45,7 +45,7 @@ func (s *site) as(n *surehook.Session, method, path, body string) (int, map[stri
 // end with the key.
 func TestSessionsAskInTheNameOfTheirKey(t *testing.T) {
 	s := open(t)
-	a := s.admin("POST", "/v1/keys", `{"permissions":["admin","read","webhooks:manage"]}`)
+	a := s.admin("POST", "/v1/keys", `{"platform":true,"permissions":["admin","read","webhooks:manage"]}`)
 	key, id := a.field("key").(string), a.field("id").(string)
 	s.hook(`{"url":"https://example.com/in"}`)
 	s.hook(`{"url":"https://example.com/in","tenant_id":"acme"}`)

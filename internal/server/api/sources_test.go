@@ -27,7 +27,7 @@ func TestSourceRefusals(t *testing.T) {
 		if rest := get(adminKey, path+"?cursor="+first.Get("next").Str).Get("items.#.[body,base64]").Raw; rest != `[["/wA=",true],["",false]]` {
 			t.Errorf("a binary and an empty message: %s", rest)
 		}
-		reader := gjson.GetBytes(s.admin("POST", "/v1/keys", `{"name":"reader","permissions":["read"]}`).Raw, "key").Str
+		reader := gjson.GetBytes(s.admin("POST", "/v1/keys", `{"platform":true,"name":"reader","permissions":["read"]}`).Raw, "key").Str
 		if bodies := get(reader, path).Get("items.#.body").Raw; bodies != "[null,null,null]" {
 			t.Errorf("without the admin permission: %.200s", bodies)
 		}

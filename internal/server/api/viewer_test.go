@@ -144,7 +144,7 @@ func testReplayByIDsCantTell(t *testing.T, dsn string) {
 	hook := s.hook(`{"url":"http://127.0.0.1:9/x","partner_id":"p"}`)
 	key := s.admin("POST", "/v1/keys", `{"partner_id":"p","permissions":["webhooks:manage"]}`).field("key").(string)
 	own := s.publish(`{"type":"a","tenant_id":"t","data":1}`)
-	others := []string{"evt_none", s.publish(`{"type":"a","tenant_id":"u","data":1}`), s.publish(`{"type":"a","data":1}`)}
+	others := []string{"evt_none", s.publish(`{"type":"a","tenant_id":"u","data":1}`), s.publish(`{"type":"a","platform":true,"data":1}`)}
 	for _, erase := range []bool{false, true} {
 		for _, id := range others {
 			a := s.do(key, "POST", "/v1/webhooks/"+hook+"/replay", `{"ids":["`+id+`"]}`)

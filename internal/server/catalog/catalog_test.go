@@ -166,6 +166,7 @@ func TestAPrivateCatalogHasOnlyTheDocument(t *testing.T) {
 		}
 	}
 	key := func(in apikeys.KeyInput) string {
+		in.Platform = in.TenantID == "" && in.PartnerID == ""
 		created, err := s.svc.Keys.CreateKey(t.Context(), s.admin, apikeys.CreateKeyRequest{Body: in})
 		s.check(err)
 		return created.Key

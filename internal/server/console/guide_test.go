@@ -160,7 +160,7 @@ func TestTheGuideStaysUntilAnEventIsDelivered(t *testing.T) {
 		t.Errorf("polling an unchanged guide has status %d, want 204", got)
 	}
 
-	lost := s.publish(`{"type":"order.paid","data":{}}`)
+	lost := s.publish(`{"type":"order.paid","platform":true,"data":{}}`)
 	if got := b.get(poll).Body; !strings.Contains(got, "has not been delivered") || !strings.Contains(got, "/console/events/"+lost) {
 		t.Errorf("after an event without a tenant, the guide is %s, want a link to the reason", got)
 	}

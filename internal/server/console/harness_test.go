@@ -154,7 +154,7 @@ func (s *site) ask(method, path, body string) *httptest.ResponseRecorder {
 
 func (s *site) hook(body string) string {
 	s.t.Helper()
-	return s.rest("POST", "/v1/webhooks", body)["id"].(string)
+	return s.rest("POST", "/v1/webhooks", testkit.Scoped(body))["id"].(string)
 }
 
 func (s *site) publish(body string) string {
@@ -168,7 +168,7 @@ func (s *site) key(tenant string, perms ...string) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return s.rest("POST", "/v1/keys", string(b))["key"].(string)
+	return s.rest("POST", "/v1/keys", testkit.Scoped(string(b)))["key"].(string)
 }
 
 func (s *site) until(what string, right func() bool) {

@@ -74,7 +74,7 @@ func TestColumnsThatAreEmptyInEveryRowAreHidden(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/tenants/acme", `{}`)
 	s.hookOf("globex", responding(t, http.StatusOK))
-	s.publish(`{"type":"order.paid","data":1}`)
+	s.publish(`{"type":"order.paid","platform":true,"data":1}`)
 	b := s.signIn(adminKey)
 	b.lacks(b.get("/console/tenants"), "<th>UID", "<th>Partner")
 	b.lacks(b.get("/console/events"), "<th>Tenant", "<th>About")

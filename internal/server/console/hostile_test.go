@@ -40,7 +40,7 @@ func TestHostileTextIsInert(t *testing.T) {
 		s.rest("PUT", "/v1/event-types/evil.one", `{"description":`+q+`,"example":{"a":`+q+`},"schema":{"description":`+q+`}}`)
 		s.rest("PUT", "/v1/tenants/%3Cb%3E", `{"name":`+q+`}`)
 		s.rest("PUT", "/v1/partners/%3Cb%3E", `{"name":`+q+`}`)
-		s.rest("POST", "/v1/keys", `{"name":`+q+`,"permissions":["read"]}`)
+		s.rest("POST", "/v1/keys", `{"platform":true,"name":`+q+`,"permissions":["read"]}`)
 		at := receivertest.New(t, callback)
 		s.rest("PUT", "/v1/sessions/"+url.PathEscape("<b>'$(x)`y`"), "")
 		said := strings.NewReplacer(`\u001b`, "", `\u0085`, "", "\u0085", "", `\u2028`, "").Replace(q) // control characters are refused there
@@ -100,7 +100,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 			t.Fatalf("%d %q %.800s", p.Status, second, p.Body)
 		}
 		b.get("/console/keys")
-		p = b.post("/console/keys", "name", "ci", "permissions", "read", "once", "third")
+		p = b.post("/console/keys", "name", "ci", "scope", "platform", "permissions", "read", "once", "third")
 		key := regexp.MustCompile(`shk_[a-z0-9]{40,}`).FindString(p.Body)
 		if p.Status != 200 || key == "" {
 			t.Fatalf("%d %.800s", p.Status, p.Body)
@@ -108,7 +108,7 @@ func TestSecretsAreShownOnce(t *testing.T) {
 		// The same forms again, later: nothing is created, and nothing shown.
 		s.leap(11 * time.Minute)
 		for _, f := range [][]string{{"/console/endpoints", "scope", "platform", "url", r.URL + "/in?token=receivers-own", "other_types", "order.*", "once", "a-form"}, {"/console/endpoints/" + id + "/rotate", "overlap_hours", "1", "once", "another"},
-			{"/console/keys", "name", "ci", "permissions", "read", "once", "third"}} {
+			{"/console/keys", "name", "ci", "scope", "platform", "permissions", "read", "once", "third"}} {
 			b.get("/console/keys")
 			p := b.post(f[0], f[1:]...)
 			for _, s := range []string{secret, second, key, "whsec_"} {

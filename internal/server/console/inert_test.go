@@ -32,7 +32,7 @@ func TestHiddenCharactersAreVisibleInEveryField(t *testing.T) {
 	s.rest("PUT", "/v1/partners/north", `{"name":`+plant("partner", bidi+control)+`}`)
 	s.rest("PUT", "/v1/tenants/acme", `{"name":`+plant("tenant", bidi+control)+`}`)
 	s.rest("PUT", "/v1/event-types/a", `{"description":`+plant("type", bidi+control)+`,"example":[`+plant("example", bidi)+`],"schema":{"title":`+plant("schema", bidi)+`}}`)
-	key := s.rest("POST", "/v1/keys", `{"name":`+plant("key", bidi+control)+`,"permissions":["admin","read","webhooks:manage"]}`)["key"].(string)
+	key := s.rest("POST", "/v1/keys", `{"platform":true,"name":`+plant("key", bidi+control)+`,"permissions":["admin","read","webhooks:manage"]}`)["key"].(string)
 	subject := plant("subject", bidi+control)
 	hook := s.hook(`{"tenant_id":"acme","url":"` + failing.URL + `","limits":{"attempts":1},"description":` + plant("description", bidi+control) +
 		`,"subjects":[` + subject + `],"metadata":{` + plant("name", bidi) + `:` + plant("value", bidi+control) + `},"filter":"event.id != 'filter` + bidi + `'"}`)

@@ -72,7 +72,7 @@ func TestLiveNumbers(t *testing.T) {
 	} else {
 		next(t, news, "")
 	}
-	made := s.rest("POST", "/v1/keys", `{"permissions":["read"]}`)
+	made := s.rest("POST", "/v1/keys", `{"platform":true,"permissions":["read"]}`)
 	b, byKey := s.signIn(adminKey), s.signIn(made["key"].(string))
 	gone, leave := context.WithCancel(t.Context())
 	status, news := b.live(t.Context())

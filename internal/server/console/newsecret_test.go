@@ -29,7 +29,7 @@ func TestAFormRedirectsToItsSecretWhichAnyNodeShowsForTenMinutes(t *testing.T) {
 		"a portal endpoint": {s.portal("acme", "read", "webhooks:manage"), "/portal/endpoints", []string{"url", unusedURL}},
 		"a rotation":        {s.portal("acme", "read", "webhooks:manage"), "/portal" + hook + "/rotate", []string{"overlap_hours", "1"}},
 		"a revealed secret": {s.portal("acme", "read", "webhooks:reveal"), "/portal" + hook + "/secret", nil},
-		"an API key":        {s.signIn(adminKey), "/console/keys", []string{"permissions", "read"}},
+		"an API key":        {s.signIn(adminKey), "/console/keys", []string{"scope", "platform", "permissions", "read"}},
 	} {
 		b := c.b
 		page := b.post(c.path, c.form...)

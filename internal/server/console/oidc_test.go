@@ -50,7 +50,7 @@ func TestOIDC(t *testing.T) {
 			t.Fatalf("%d %s %.900s", page.Status, page.URL, page.Body)
 		}
 		ann.get("/console/keys")
-		if page := ann.post("/console/keys", "name", "x", "permissions", "read", "once", "o"); page.Status != http.StatusOK {
+		if page := ann.post("/console/keys", "name", "x", "scope", "platform", "permissions", "read", "once", "o"); page.Status != http.StatusOK {
 			t.Errorf("who is an admin makes a key: %d", page.Status)
 		}
 		p.play(script{claims: map[string]any{"groups": "everybody", "email": "bob@example.com"}})

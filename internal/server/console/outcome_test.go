@@ -72,7 +72,7 @@ func TestAnEventsPageStartsWithItsOutcome(t *testing.T) {
 	} {
 		b.seesOutcome("/console/events/"+s.order(tenant), want)
 	}
-	b.seesOutcome("/console/events/"+s.publish(`{"type":"order.paid","data":1}`), "Not delivered: no tenant was given", "tenant_id")
+	b.seesOutcome("/console/events/"+s.publish(`{"type":"order.paid","platform":true,"data":1}`), "Not delivered: no tenant was given", "tenant_id")
 
 	later := s.now().Add(time.Hour).Format(time.RFC3339)
 	scheduled := s.publish(`{"type":"order.paid","tenant_id":"delivered","data":1,"deliver_at":"` + later + `"}`)

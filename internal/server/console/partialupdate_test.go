@@ -26,5 +26,6 @@ func TestFormsRefuseBlankScopes(t *testing.T) {
 	b := lite(t).signIn(adminKey)
 	b.get("/console/keys")
 	b.sees(b.post("/console/keys", "tenant_id", " ", "permissions", "read"), 400, "must not be empty")
+	b.sees(b.post("/console/keys", "permissions", "read"), 400, "is required, unless you enter a partner or select All tenants")
 	b.sees(b.post("/console/dead-letters?tenant_id=", "action", "discard", "all", "yes", "sure", "yes"), 400, "must not be empty")
 }

@@ -33,7 +33,7 @@ func TestFinalActionsAsk(t *testing.T) {
 	s := lite(t)
 	w := s.world()
 	s.rest("POST", "/v1/webhooks/"+w.well+"/rotate-secret", `{"overlap_hours":2}`)
-	key := s.rest("POST", "/v1/keys", `{"permissions":["read"],"name":"the night shift"}`)["id"].(string)
+	key := s.rest("POST", "/v1/keys", `{"platform":true,"permissions":["read"],"name":"the night shift"}`)["id"].(string)
 	s.rest("PUT", "/v1/partners/south", `{}`)
 	s.rest("PUT", "/v1/tenants/leaving", `{}`)
 	b := s.signIn(adminKey)
@@ -83,7 +83,7 @@ func TestFormsSpeakPlainly(t *testing.T) {
 		fields           []string
 	}{
 		{"/keys", "/keys", `</div><span class="wrong" role="alert">Select at least one permission.</span>`, []string{"name", "x"}},
-		{"/keys", "/keys", "must be at most 200 characters", []string{"name", strings.Repeat("x", 201), "permissions", "read"}},
+		{"/keys", "/keys", "must be at most 200 characters", []string{"name", strings.Repeat("x", 201), "scope", "platform", "permissions", "read"}},
 		{"/endpoints/new", "/endpoints", "must be at most 60<", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "timeout", "61"}},
 		{"/endpoints/new", "/endpoints", "must be at most 256<", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "concurrency", "1000"}},
 		{"/endpoints/new", "/endpoints", "must be a whole number", []string{"scope", "platform", "url", "http://127.0.0.1:9/x", "attempts", "2.5"}},

@@ -69,7 +69,7 @@ func TestPortalLink(t *testing.T) {
 // Revoking the key that made a link ends its sessions.
 func TestPortalEndsWithItsKey(t *testing.T) {
 	s := lite(t)
-	made := s.rest("POST", "/v1/keys", `{"permissions":["admin","read"]}`)
+	made := s.rest("POST", "/v1/keys", `{"platform":true,"permissions":["admin","read"]}`)
 	platform := s.signIn(made["key"].(string))
 	s.rest("PUT", "/v1/tenants/acme", `{}`)
 	platform.get("/console/tenants")

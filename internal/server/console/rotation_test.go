@@ -55,7 +55,7 @@ func TestRotationWarnsOnlyOfASharedSecret(t *testing.T) {
 func TestApplyWarnsOfASharedSecretThatItRotates(t *testing.T) {
 	s := lite(t)
 	apply := func(secret, secondary string) string {
-		return fmt.Sprint(s.rest("POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"shop","url":"`+unusedURL+`","secret":"`+repeatedSecret(secret)+`",
+		return fmt.Sprint(s.rest("POST", "/v1/webhooks/apply", `{"endpoints":[{"uid":"shop","platform":true,"url":"`+unusedURL+`","secret":"`+repeatedSecret(secret)+`",
 			"secondary_signature":{"format":"github","secret":"`+repeatedSecret(secondary)+`"}}]}`))
 	}
 	for i, c := range []struct {

@@ -91,9 +91,9 @@ func TestSearchPageLimits(t *testing.T) {
 	s.hook(`{"url":"` + receiver.URL + `","tenant_id":"drop-in","limits":{"attempts":1}}`)
 	failed := s.publish(`{"type":"a.b","tenant_id":"drop-in","data":1}`)
 	s.until("the delivery has failed", func() bool { return s.rest("GET", "/v1/overview", "")["dead_letters"] == 1.0 })
-	oldest := s.publish(`{"type":"a.b","data":"needle"}`)
+	oldest := s.publish(`{"type":"a.b","platform":true,"data":"needle"}`)
 	for range 4 {
-		s.publish(`{"type":"a.b","data":1}`)
+		s.publish(`{"type":"a.b","platform":true,"data":1}`)
 	}
 	s.serveAPI(api.Options{LookThrough: 3})
 	b := s.signIn(adminKey)

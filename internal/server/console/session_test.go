@@ -55,7 +55,7 @@ func TestSessions(t *testing.T) {
 		out(b, "signed out")
 		out(other, "signed out elsewhere")
 
-		made := s.rest("POST", "/v1/keys", `{"name":"mine","permissions":["read"]}`)
+		made := s.rest("POST", "/v1/keys", `{"platform":true,"name":"mine","permissions":["read"]}`)
 		b = s.signIn(made["key"].(string))
 		in(b, "with a key of its own")
 		s.rest("DELETE", "/v1/keys/"+made["id"].(string), "")

@@ -41,7 +41,7 @@ func TestSourcesPages(t *testing.T) {
 	b.sees(b.get("/console/sources/orders"), http.StatusOK, "orders/0/7", "&lt;script&gt;alert(", "in base64", "/wA=", "truncated", ">this node<")
 	b.sees(b.get("/console/sources/absent"), http.StatusNotFound)
 
-	reader := s.signIn(s.rest("POST", "/v1/keys", `{"name":"reader","permissions":["read"]}`)["key"].(string))
+	reader := s.signIn(s.rest("POST", "/v1/keys", `{"platform":true,"name":"reader","permissions":["read"]}`)["key"].(string))
 	page := reader.get("/console/sources/orders")
 	reader.sees(page, http.StatusOK, "is not valid JSON", "requires the admin permission")
 	if strings.Contains(page.Body, "alert(") {

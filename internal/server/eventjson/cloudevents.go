@@ -274,6 +274,8 @@ func (c *cloud) extension(name string, v any) {
 		}
 	case "tenantid":
 		c.filled(name, v, &c.ev.Tenant)
+	case "platform": // any other value is the producer's own, such as the name of an operating system
+		c.ev.Platform = v == true || v == "true"
 	case "identityid":
 		c.filled(name, v, &c.ev.Identity)
 	case "owner":

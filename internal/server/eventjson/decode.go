@@ -244,7 +244,7 @@ func (d *decoder) event(body []byte, ev *surehook.Event) error {
 }
 
 var eventFields = map[string]int{"type": 1, "data": 2, "id": 4, "tenant_id": 8, "identity_id": 16, "owner": 32, "subjects": 64, "occurred_at": 128, "deliver_at": 256, "headers": 512,
-	"webhook_ids": 1024, "traceparent": 2048}
+	"webhook_ids": 1024, "traceparent": 2048, "platform": 4096}
 
 var eventFieldNames = slices.Sorted(maps.Keys(eventFields))
 
@@ -278,6 +278,10 @@ func (d *decoder) field(name string, v []byte, ev *surehook.Event) {
 		d.identifier(name, v, &ev.ID)
 	case "tenant_id":
 		d.identifier(name, v, &ev.Tenant)
+	case "platform":
+		if ev.Platform = string(v) == "true"; !ev.Platform && string(v) != "false" {
+			d.Refuse(name, "must be true or false")
+		}
 	case "identity_id":
 		d.identifier(name, v, &ev.Identity)
 	case "owner":

@@ -38,6 +38,9 @@ func FromSource(c *source.Config, m *source.Message, maxBytes int) (sources.Sour
 	for i := range out {
 		ev := &out[i]
 		ev.Event.Data = bytes.Clone(ev.Event.Data) // a queued event must not hold the broker's buffer
+		if c.Platform && ev.Event.Tenant == "" {
+			ev.Event.Platform = true
+		}
 		if ev.Event.OccurredAt.IsZero() {
 			ev.Event.OccurredAt = m.OccurredAt
 		}

@@ -94,6 +94,9 @@ func newEvents(c *source.Config, m *message, envelope *source.Envelope, maxBytes
 	for i := range events {
 		ev := &events[i]
 		ev.Event.Type = cmp.Or(ev.Event.Type, eventType(c.Name, m.kind))
+		if c.Tenant == "" && ev.Event.Tenant == "" { // the provider cannot correct a refused event
+			ev.Event.Platform = true
+		}
 		if ev.Event.Subjects == nil {
 			ev.Event.Subjects = m.subjects
 		}

@@ -246,7 +246,7 @@ func TestDialectOptionYieldsToAClientThatNamesTheExtension(t *testing.T) {
 
 func TestEventMethodsForbidAKeyWithoutPermission(t *testing.T) {
 	s := newEventSite(t)
-	key, err := s.api.CreateKey(t.Context(), client.KeyInput{Permissions: []string{"events:write"}})
+	key, err := s.api.CreateKey(t.Context(), client.KeyInput{Platform: true, Permissions: []string{"events:write"}})
 	if err != nil {
 		t.Fatal(err)
 	}

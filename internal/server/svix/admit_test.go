@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/server/svix"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // writeRoutes lists the routes of /api/v1, /v1, the console and the portal that take a body.
@@ -62,7 +63,7 @@ func (s site) announce(route, cookies string) int {
 func (s site) signIn(key, appToken string) (site, string) {
 	s.call(201, "POST", "app", `{"name":"n","uid":"shop"}`)
 	portal := s.asAppToken("shop", appToken).openPortal()
-	user := s.as(s.call(201, "POST", "/v1/keys", key).Get("key").Str)
+	user := s.as(s.call(201, "POST", "/v1/keys", testkit.Scoped(key)).Get("key").Str)
 	_, h, _ := s.send("POST", "/console/login", "key="+user.token, "Content-Type", "application/x-www-form-urlencoded")
 	operator, _, _ := strings.Cut(h.Get("Set-Cookie"), ";")
 	return user, operator + "; " + portal

@@ -31,7 +31,7 @@ func TestAppTokensSendOnlyTheCatalogsExamples(t *testing.T) {
 	const send = "app/a/endpoint/e/send-example"
 	m := newMailer(newSite(t, ""))
 	m.addEndpoint(`"uid":"other"`)
-	m.call(201, "POST", "/v1/webhooks", `{"url":"`+m.receiver.URL+`"}`)
+	m.call(201, "POST", "/v1/webhooks", `{"platform":true,"url":"`+m.receiver.URL+`"}`)
 	m.call(200, "PUT", "/v1/event-types/open", `{"example":{"n":1}}`)
 	m.call(200, "PUT", "/v1/event-types/restricted", `{"example":{"n":2},"requires":"mail:read"}`)
 	m.call(200, "PUT", "/v1/event-types/flagged", `{"example":{"n":3},"feature_flags":["beta"]}`)

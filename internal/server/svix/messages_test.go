@@ -221,7 +221,7 @@ func TestOnlyAResendIgnoresTheFilterExpression(t *testing.T) {
 func TestMessagesAreScopedAndExpunged(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		m := newMailer(newSite(t, dsn))
-		m.call(201, "POST", "/v1/webhooks", `{"url":"`+m.receiver.URL+`"}`)
+		m.call(201, "POST", "/v1/webhooks", `{"platform":true,"url":"`+m.receiver.URL+`"}`)
 		id := m.publish(`"eventId":"m"`).Get("id").Str
 		m.await("/v1/events/"+id+"/attempts", "items.#", "2")
 		m.await("app/a/msg/m/endpoint", "data.#", "1")

@@ -8,11 +8,11 @@ import (
 func TestNarrowPermissionsAreForPlatformKeys(t *testing.T) {
 	s := newSite(t, "")
 	for _, name := range []string{"portal:create", "catalog:write"} {
-		s.has(s.call(201, "POST", "/v1/keys", `{"permissions":["`+name+`"]}`), "permissions", `["`+name+`"]`)
+		s.has(s.call(201, "POST", "/v1/keys", `{"platform":true,"permissions":["`+name+`"]}`), "permissions", `["`+name+`"]`)
 		s.has(s.call(200, "GET", "/v1/keys?limit=1", ""), "items.0.permissions", `["`+name+`"]`)
 		s.call(400, "POST", "/v1/keys", `{"tenant_id":"acme","permissions":["`+name+`"]}`)
 		s.call(400, "POST", "/v1/keys", `{"partner_id":"hub","permissions":["`+name+`"]}`)
-		s.call(400, "POST", "/v1/keys", `{"permissions":["platform `+name+`"]}`)
+		s.call(400, "POST", "/v1/keys", `{"platform":true,"permissions":["platform `+name+`"]}`)
 		s.call(400, "POST", "/v1/portal-links", `{"tenant_id":"acme","permissions":["read","`+name+`"]}`)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func (s site) asKeyWith(permissions string) site {
-	return s.as(s.call(201, "POST", "/v1/keys", `{"permissions":[`+permissions+`]}`).Get("key").Str)
+	return s.as(s.call(201, "POST", "/v1/keys", `{"platform":true,"permissions":[`+permissions+`]}`).Get("key").Str)
 }
 
 func TestRevealingNeedsItsPermissionAndIsAudited(t *testing.T) {

@@ -19,7 +19,7 @@ const (
 )
 
 func (s site) asNewKey(fields string) site {
-	return s.as(s.call(201, "POST", "/v1/keys", `{`+fields+`}`).Get("key").Str)
+	return s.as(s.call(201, "POST", "/v1/keys", testkit.Scoped(`{`+fields+`}`)).Get("key").Str)
 }
 
 func (s site) asPortalLink(tenant string) site {
@@ -99,7 +99,7 @@ func TestASuspendedTenantIsRefusedAndItsDeliveriesAreHeld(t *testing.T) {
 		s.call(400, "PATCH", "/v1/tenants/shop", `{"status":"gone"}`)
 
 		platform := receivertest.New(s.T, nil)
-		s.call(201, "POST", "/v1/webhooks", `{"url":"`+platform.URL+`"}`)
+		s.call(201, "POST", "/v1/webhooks", `{"platform":true,"url":"`+platform.URL+`"}`)
 		s.call(202, "POST", "/v1/events", `{"id":"held","type":"order.paid","tenant_id":"shop","data":{}}`)
 		platform.Wait(s.T, 1)
 		s.has(s.call(200, "GET", "/v1/webhooks/"+s.endpointID+"/deliveries/held?tenant_id=shop", ""), "waiting_reason", `"held"`, "attempts", "0")

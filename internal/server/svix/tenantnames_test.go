@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -36,7 +37,7 @@ func TestUIDSelectsItsApplicationInV1(t *testing.T) {
 }
 
 func (s site) asKey(fields string) site {
-	return s.as(s.call(201, "POST", "/v1/keys", `{"name":"test",`+fields+`}`).Get("key").Str)
+	return s.as(s.call(201, "POST", "/v1/keys", testkit.Scoped(`{"name":"test",`+fields+`}`)).Get("key").Str)
 }
 
 func TestEventsFromBeforeAUIDAreErasedWithItsApplication(t *testing.T) {

@@ -15,7 +15,7 @@ func TestBreakingChangesSucceedWithAWarning(t *testing.T) {
 		document = `{"openapi":"3.1.0","webhooks":{"pet.old":{"post":{"requestBody":{"content":{"application/json":{"schema":` + changed + `}}}}}}}`
 	)
 	s := newSite(t, "")
-	s.call(201, "POST", "/v1/webhooks", `{"url":"http://127.0.0.1:1/","event_types":["pet.old"]}`)
+	s.call(201, "POST", "/v1/webhooks", `{"platform":true,"url":"http://127.0.0.1:1/","event_types":["pet.old"]}`)
 	for _, c := range []struct {
 		status                   int
 		method, path, body, want string

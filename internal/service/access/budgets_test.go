@@ -49,7 +49,7 @@ func TestPageOfDeadLettersEndsAtItsDataLimit(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
 	for range letters {
-		failing := endpoints.WebhookInput{URL: servicetest.FailingReceiver(t), Limits: &endpoints.Limits{Attempts: 1}}
+		failing := endpoints.WebhookInput{Platform: true, URL: servicetest.FailingReceiver(t), Limits: &endpoints.Limits{Attempts: 1}}
 		must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: failing}))
 	}
 	data := `"` + strings.Repeat("x", eventBytes-2) + `"`

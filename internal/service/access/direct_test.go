@@ -83,13 +83,13 @@ func TestDirectCallsAreRateLimited(t *testing.T) {
 func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, c := t.Context(), s.Caller(t, servicetest.Keys[0])
-	scope, hash := c.Key.ID+" createKey", sha256.Sum256([]byte(`{"permissions":["read"]}`))
+	scope, hash := c.Key.ID+" createKey", sha256.Sum256([]byte(`{"tenant_id":"acme","permissions":["read"]}`))
 	name := sha256.Sum256([]byte(scope + "\x00k"))
 	sealed := must(s.Engine.SealAnswer(hex.EncodeToString(name[:]), []byte(`{"Body":{"id":"key_1"}}`)))
 	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
 		t.Fatal(err)
 	}
-	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{IdempotencyKey: "k"}, Body: apikeys.KeyInput{Permissions: []string{"read"}}}))
+	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{IdempotencyKey: "k"}, Body: apikeys.KeyInput{TenantID: "acme", Permissions: []string{"read"}}}))
 	if got.ID != "key_1" || !c.Replayed {
 		t.Errorf("got %s, replayed: %v", got.ID, c.Replayed)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -23,16 +22,15 @@ type Principal struct {
 	// AllFieldErrors makes validation report every invalid field, not only the first.
 	AllFieldErrors bool
 
-	token      string            // empty for a session
-	appToken   *surehook.Session // nil for other credentials
-	endUser    bool              // a portal session or an app token, which the operator gives to a customer
-	disabled   []Feature         // turned off by a portal session's link
-	tenants    tenantDirectory
-	admitted   *operation.Spec // the operation that Admit last allowed
-	prepaid    *operation.Spec // the operation that ReserveOutbound has counted
-	counted    *atomic.Bool    // shared by the calls behind one console page, which count as one request
-	validation validator.Budget
-	spending   *spending // see Attach
+	token    string            // empty for a session
+	appToken *surehook.Session // nil for other credentials
+	endUser  bool              // a portal session or an app token, which the operator gives to a customer
+	disabled []Feature         // turned off by a portal session's link
+	tenants  tenantDirectory
+	admitted *operation.Spec // the operation that Admit last allowed
+	prepaid  *operation.Spec // the operation that ReserveOutbound has counted
+	counted  *atomic.Bool    // shared by the calls behind one console page, which count as one request
+	spending *spending       // see Attach
 }
 
 // May reports whether the caller has a permission.
@@ -91,6 +89,3 @@ func (c *Principal) Audit(at time.Time, action, target, details string) *surehoo
 func (c *Principal) Auditor(now func() time.Time) catalog.Auditor {
 	return func(action, name string) *surehook.AuditEntry { return c.Audit(now(), action, name, "") }
 }
-
-// ValidationBudget returns the time for schema validation that all events of the request share.
-func (c *Principal) ValidationBudget() *validator.Budget { return &c.validation }

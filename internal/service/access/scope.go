@@ -88,6 +88,14 @@ func (c *Principal) EndpointScope(tenantName, partner string) (*surehook.Endpoin
 	return &surehook.Endpoint{Tenant: tenant, Partner: partner}, nil
 }
 
+// PermitPlatform refuses a request that asks for the platform's scope, unless the caller has it.
+func (c *Principal) PermitPlatform(asked bool) error {
+	if asked && !c.IsPlatform() {
+		return &PermissionError{Scope: "platform"}
+	}
+	return nil
+}
+
 func (c *Principal) actsForPartner(partner string) bool {
 	return c.IsPlatform() || partner == c.Partner()
 }

@@ -207,7 +207,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ImportOpenAPI", svix.OpenAPIImport{SpecRaw: new(`{"openapi":"3.1.0","webhooks":{"a":{"post":{"requestBody":{"content":{"application/json":{"schema":{}}}}}}}}`)}, admin},
 		{"GetEventType", apitypes.ByName{Name: "order.paid"}, everyone},
 		{"DeleteEventType", apitypes.ByName{Name: "order.paid"}, admin},
-		{"CreateKey", apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Permissions: []string{"read"}}}, admin},
+		{"CreateKey", apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Platform: true, Permissions: []string{"read"}}}, admin},
 		{"ListKeys", paging.Listing{}, admin},
 		{"RevokeKey", apitypes.ByID{ID: f.key}, admin},
 		{"ListAudit", history.ListAuditRequest{}, admin},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -16,8 +17,9 @@ import (
 // KeyInput is a key to create.
 type KeyInput struct {
 	Name        string   `json:"name,omitempty" maxLength:"200" doc:"The display name."`
-	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant."`
-	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants. Omit both tenant_id and partner_id to create a platform key."`
+	TenantID    string   `json:"tenant_id,omitempty" maxLength:"200" doc:"Restricts the key to this tenant. One of tenant_id, partner_id and platform is required."`
+	PartnerID   string   `json:"partner_id,omitempty" maxLength:"200" doc:"Restricts the key to this partner and its tenants."`
+	Platform    bool     `json:"platform,omitempty" doc:"Whether the key acts for every tenant."`
 	Permissions []string `json:"permissions" minItems:"1" maxItems:"50" doc:"Any of events:write, events:pull, webhooks:manage, webhooks:reveal, read and the custom permissions that event types require. A platform key can also have admin, portal:create and catalog:write."`
 }
 
@@ -84,7 +86,7 @@ func checkKey(b *KeyInput) error {
 			return err
 		}
 	}
-	return nil
+	return accept.Scope(b.TenantID, b.PartnerID, b.Platform, "let the key act for every tenant")
 }
 
 func (s *Service) makeKey(ctx context.Context, c *access.Principal, b *KeyInput) (*KeyCreated, error) {

@@ -1,5 +1,5 @@
-// Package catalog holds the event types. It caches them, validates events against their
-// schemas, and plans and applies imports.
+// Package catalog holds the event types. It indexes the engine's cache of them, changes them,
+// and plans and applies imports.
 //
 // It knows nothing about callers. The use cases authorize each call and hide the types
 // that a caller may not see, so only they may import this package.
@@ -7,25 +7,23 @@ package catalog
 
 import (
 	"context"
-	"log/slog"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Store is the part of surehook.Store that a Catalog reads.
 type Store interface {
-	Lease() surehook.Lease
 	ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error)
 }
 
 // Options configures a Catalog. All fields are required.
 type Options struct {
+	Cache    *typecheck.Cache
 	Store    Store
 	Types    storage.EventTypeCatalog
 	Payloads storage.PayloadReader
@@ -33,26 +31,27 @@ type Options struct {
 	EachEndpoint func(ctx context.Context, visit func(*surehook.Endpoint)) error
 	// CheckPermission returns an error for the field at path unless name is a valid permission.
 	CheckPermission func(path, name string) error
-	Now             func() time.Time
-	Logger          *slog.Logger
 	// Changed, if set, is called after each write.
 	Changed func(context.Context)
 }
 
 // Catalog is a node's access to the event types. It is safe for concurrent use.
 type Catalog struct {
+	*typecheck.Cache
 	opt Options
 
-	cached    atomic.Pointer[Snapshot] // nil if the next caller must wait for a reload
-	reloading sync.Mutex               // held while the store is read; guards last
-	last      Snapshot                 // the latest reload, whose compiled schemas the next one keeps
+	indexed atomic.Pointer[Snapshot]
 
 	changing *semaphore.Weighted // see Lock; guards memo
 	memo     importMemo
 }
 
 // New returns a Catalog. It does not read the store.
-func New(opt Options) *Catalog { return &Catalog{opt: opt, changing: semaphore.NewWeighted(1)} }
+func New(opt Options) *Catalog {
+	c := &Catalog{Cache: opt.Cache, opt: opt, changing: semaphore.NewWeighted(1)}
+	c.indexed.Store(&Snapshot{})
+	return c
+}
 
 // All reads the event types from the store, sorted by name. The caller owns the slice, but
 // must not change the types.
@@ -84,9 +83,7 @@ func (c *Catalog) write(ctx context.Context, audit Auditor, writes ...storage.Ev
 	if err := c.opt.Types.Write(ctx, writes); err != nil {
 		return err
 	}
-	c.reloading.Lock() // a reload that began before the change must not be cached after it
-	c.cached.Store(nil)
-	c.reloading.Unlock()
+	c.Invalidate()
 	if c.opt.Changed != nil {
 		c.opt.Changed(ctx)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -36,9 +37,13 @@ func newOptions(t *testing.T) Options {
 			return nil
 		},
 		CheckPermission: func(string, string) error { return nil },
-		Now:             time.Now,
-		Logger:          slog.New(slog.DiscardHandler),
 	}
+}
+
+// newNode returns a Catalog with a cache of its own.
+func newNode(opt Options, now func() time.Time) *Catalog {
+	opt.Cache = typecheck.NewCache(typecheck.Options{Load: opt.Types.All, Lease: opt.Store.(surehook.Store).Lease, Now: now, Logger: slog.New(slog.DiscardHandler)})
+	return New(opt)
 }
 
 func audit(action, name string) *surehook.AuditEntry {
@@ -48,8 +53,8 @@ func audit(action, name string) *surehook.AuditEntry {
 func TestAChangeAppliesAtOnceOnItsNodeAndAfterAReloadOnOthers(t *testing.T) {
 	now := time.Now()
 	opt := newOptions(t)
-	opt.Now = func() time.Time { return now }
-	here, there := New(opt), New(opt)
+	clock := func() time.Time { return now }
+	here, there := newNode(opt, clock), newNode(opt, clock)
 	expect := func(c *Catalog, rejected bool) {
 		t.Helper()
 		err := c.CheckData(t.Context(), "order.paid", []byte(`{}`), &validator.Budget{})
@@ -68,7 +73,7 @@ func TestAChangeAppliesAtOnceOnItsNodeAndAfterAReloadOnOthers(t *testing.T) {
 	expect(here, true)
 	expect(there, false)
 
-	now = now.Add(maxSnapshotAge)
+	now = now.Add(typecheck.MaxAge)
 	expect(there, true)
 
 	if _, err := here.Delete(t.Context(), "order.paid", audit); err != nil {
@@ -78,7 +83,7 @@ func TestAChangeAppliesAtOnceOnItsNodeAndAfterAReloadOnOthers(t *testing.T) {
 }
 
 func TestThePublicTypesExcludeHiddenOnes(t *testing.T) {
-	c := New(newOptions(t))
+	c := newNode(newOptions(t), time.Now)
 	_, err := c.Import(t.Context(), &ImportEventTypesInput{EventTypes: []ImportedEventType{
 		{Name: "order.paid"},
 		{Name: "mail.arrived", Requires: new("mail:read")},
@@ -94,7 +99,7 @@ func TestThePublicTypesExcludeHiddenOnes(t *testing.T) {
 }
 
 func TestABreakingImportChangesNothingUnlessAllowed(t *testing.T) {
-	c := New(newOptions(t))
+	c := newNode(newOptions(t), time.Now)
 	const before, after = `{"properties":{"id":{"type":"string"}}}`, `{"properties":{"id":{"type":"integer"}}}`
 	if _, err := c.Save(t.Context(), &surehook.EventType{Name: "order.paid", Schema: []byte(before)}, audit); err != nil {
 		t.Fatal(err)

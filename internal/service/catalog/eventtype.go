@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
@@ -159,7 +160,7 @@ func checkTypeSchema(ctx context.Context, schema []byte) error {
 	if len(schema) == 0 {
 		return nil
 	}
-	if err := CheckSchema(ctx, schema); err != nil {
+	if err := typecheck.CheckSchema(ctx, schema); err != nil {
 		return surehook.Invalid("schema", "is not a valid JSON Schema: "+err.Error())
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/service/catalog/schemadiff"
 )
@@ -222,7 +223,7 @@ func (c *Catalog) validateEvents(ctx context.Context, schemaText []byte, events 
 	if len(events) == 0 {
 		return recent, nil
 	}
-	schema, err := compileSchema(schemaText, validator.Compile)
+	schema, err := typecheck.Compile(schemaText)
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +237,7 @@ func (c *Catalog) validateEvents(ctx context.Context, schemaText []byte, events 
 	}
 	for _, ev := range slices.DeleteFunc(events, func(ev *surehook.Event) bool { return len(data[ev.Key]) == 0 }) {
 		recent.Checked++
-		err := checkData(ctx, schema, data[ev.Key], &validator.Budget{})
+		err := typecheck.Data(ctx, schema, data[ev.Key], &validator.Budget{})
 		if err == nil {
 			continue
 		}

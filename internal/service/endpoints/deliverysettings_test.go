@@ -41,8 +41,8 @@ func expectSettingsSurvive(t *testing.T, want endpoints.DeliverySettings) {
 	ctx := t.Context()
 	c := s.Caller(t, servicetest.Keys[0])
 	url := servicetest.FailingReceiver(t)
-	created := must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url, DeliverySettings: want}}))
-	updated := must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{URL: url}}))
+	created := must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Platform: true, URL: url, DeliverySettings: want}}))
+	updated := must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Platform: true, URL: url}}))
 	must(s.Endpoints.UpdateWebhook(ctx, c, endpoints.UpdateWebhookRequest{ByWebhook: apitypes.ByWebhook{ID: updated.ID}, Body: patch}))
 
 	for how, id := range map[string]string{"created": created.ID, "updated": updated.ID} {

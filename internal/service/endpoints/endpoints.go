@@ -66,7 +66,7 @@ func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in Cre
 		if err != nil {
 			return nil, err
 		}
-		v[0].Warnings = slices.Concat(s.eventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), ScopeWarnings(&in.Body, ep), envelopeWarnings(in.Body.Envelope, ep))
+		v[0].Warnings = slices.Concat(s.eventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), envelopeWarnings(in.Body.Envelope, ep))
 		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
 	})
 }
@@ -77,7 +77,13 @@ func NewWebhook(ctx context.Context, policy *access.Policy, c *access.Principal,
 	if err != nil {
 		return nil, err
 	}
-	w := &engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
+	if err := c.PermitPlatform(b.Platform); err != nil {
+		return nil, err
+	}
+	if scope.Partner != b.PartnerID && b.SessionID == "" {
+		return nil, surehook.Invalid("tenant_id", "is required: name the customer (--tenant), or give partner_id (--partner) to receive the events of all of the partner's tenants")
+	}
+	w := &engine.Webhook{Tenant: scope.Tenant, Partner: scope.Partner, Platform: b.Platform, Identities: b.IdentityIDs, Limits: b.Limits.domain(), Batch: b.Batch.domain(),
 		Ordered: b.Ordering == inSequence, Secret: b.Secret, Disabled: b.Enabled != nil && !*b.Enabled,
 		Pull: b.Target == TargetPull, Session: b.SessionID, Urgency: b.Urgency, Credentials: b.Credentials()}
 	endpointsettings.Copy(w, b, "event_types")

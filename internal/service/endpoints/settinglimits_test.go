@@ -44,7 +44,7 @@ func schemaLimits(t reflect.Type) map[schemaLimit]int {
 // inputOfSize returns an endpoint in which the limited field has a size or value of n. Texts
 // have characters of two bytes, unless the limit is documented in bytes or allows only ASCII.
 func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *endpoints.WebhookInput {
-	in := &endpoints.WebhookInput{URL: url}
+	in := &endpoints.WebhookInput{Platform: true, URL: url}
 	switch limit.path {
 	case "url":
 		in.URL = (url + "/" + strings.Repeat("x", n))[:n]
@@ -54,7 +54,7 @@ func inputOfSize(t *testing.T, limit schemaLimit, n int, url string) *endpoints.
 		in.Profile = "purple-wolf"
 		in.Secret = strings.Repeat("x", n)
 	case "urgency":
-		in = &endpoints.WebhookInput{Target: "pull", Urgency: strings.Repeat("é", n)}
+		in = &endpoints.WebhookInput{Platform: true, Target: "pull", Urgency: strings.Repeat("é", n)}
 	default:
 		value := strconv.Itoa(n)
 		switch limit.keyword {

@@ -58,8 +58,9 @@ type WebhookInput struct {
 	EventTypes  apitypes.Optional[[]string] `json:"event_types,omitempty" required:"false" doc:"The event types to receive: exact names, prefixes such as order.* or a single asterisk. Omit it to receive all types. An empty list is rejected."`
 	Subjects    []string                    `json:"subjects,omitempty" nullable:"true" doc:"Receive only events with one of these subjects. A trailing * matches a prefix. An empty list is rejected."`
 	IdentityIDs []string                    `json:"identity_ids,omitempty" nullable:"true" doc:"Receive only events with one of these identities. An empty list is rejected."`
-	TenantID    string                      `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives."`
-	PartnerID   string                      `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives. Without tenant_id or partner_id, the endpoint has the API key's scope."`
+	TenantID    string                      `json:"tenant_id,omitempty" doc:"The tenant whose events the endpoint receives. One of tenant_id, partner_id and platform is required, unless the API key is a tenant's or session_id is given."`
+	PartnerID   string                      `json:"partner_id,omitempty" doc:"The partner whose tenants' events the endpoint receives."`
+	Platform    bool                        `json:"platform,omitempty" doc:"Whether the endpoint receives every tenant's events, and those without a tenant. It needs a platform key."`
 	Profile     string                      `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or, for a platform key, a custom profile. The default is the server's, which is standard unless it is configured."`
 	Envelope    string                      `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
 	Signature   string                      `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
@@ -220,6 +221,7 @@ func InputOf(c *access.Principal, ep *surehook.Endpoint) WebhookInput {
 	w := WebhookInput{
 		TenantID:    ep.Tenant,
 		PartnerID:   ep.Partner,
+		Platform:    ep.Scope() == surehook.ScopePlatform,
 		Target:      unlessDefault(target(ep), "webhook"),
 		Urgency:     ep.Urgency,
 		IdentityIDs: ep.Identities,

@@ -63,7 +63,7 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 func TestPermissionWarningsAcceptRequiredPermissions(t *testing.T) {
 	s, admin := newCatalog(t)
 	warnings := func(names ...string) []string {
-		return must(s.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Permissions: names}})).Warnings
+		return must(s.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: apikeys.KeyInput{Platform: true, Permissions: names}})).Warnings
 	}
 	if got := warnings("read", "mail:read", "portal:create"); got != nil {
 		t.Errorf("valid permissions: %q", got)

@@ -79,7 +79,6 @@ type endpointName struct {
 type endpointChange struct {
 	PlannedWebhook
 	create  *engine.Webhook
-	created *surehook.Endpoint
 	patches []engine.Patch
 	secret  string // empty if it does not change
 }
@@ -115,9 +114,6 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 		if !in.DryRun {
 			if err := s.applyEndpoint(ctx, c, change); err != nil {
 				return nil, err
-			}
-			if change.Action == actionCreate {
-				change.Warnings = append(change.Warnings, endpoints.ScopeWarnings(&in.Endpoints[i], change.created)...)
 			}
 			if change.Action == actionCreate || change.Action == actionUpdate {
 				change.Warnings = append(change.Warnings, s.eventTypes.SubscriptionWarnings(ctx, c, in.Endpoints[i].EventTypes.Value)...)
@@ -209,6 +205,11 @@ func (p *endpointPlanner) plan(ctx context.Context, in *endpoints.WebhookInput) 
 	scope, err := p.caller.EndpointScope(in.TenantID, in.PartnerID)
 	if err != nil {
 		return nil, err
+	}
+	if in.Platform {
+		if err := accept.EndpointScope(in.TenantID, in.PartnerID, true); err != nil {
+			return nil, err
+		}
 	}
 	name := endpointName{endpointScope{scope.Tenant, scope.Partner}, in.UID}
 	if p.listed[name] {
@@ -361,7 +362,6 @@ func (s *Service) applyEndpoint(ctx context.Context, c *access.Principal, change
 			return err
 		}
 		change.ID = ep.ID
-		change.created = ep
 	case actionRemove:
 		return s.e.DeleteWebhook(ctx, change.ID, c.Actor())
 	}

@@ -35,8 +35,6 @@ type ImportWebhooksInput struct {
 	Update    bool              `json:"update,omitempty" doc:"Changes existing endpoints. A new URL or secret applies at once."`
 	DryRun    bool              `json:"dry_run,omitempty" doc:"Returns the results, and changes nothing."`
 
-	AllowPlatform bool `json:"allow_platform,omitempty" doc:"Accepts endpoints without a tenant or partner, which receive every tenant's events."`
-
 	Sync                  bool   `json:"sync,omitempty" doc:"Like update, and resets the settings that an endpoint lists in empty, except url, secret, profile, enabled and paused. It deletes no endpoint."`
 	EmptyEventTypes       string `json:"empty_event_types,omitempty" enum:"all,disable" doc:"Whether an endpoint with empty event types gets all types, or is disabled. Without it, such an endpoint is refused if it is new, or with sync."`
 	AllowOldSecrets       bool   `json:"allow_old_secrets,omitempty" doc:"Lets an endpoint sign with a secret that was replaced earlier. Without it, such an endpoint is refused."`
@@ -184,8 +182,9 @@ func (b *ImportedWebhook) identify(c *access.Principal, in *ImportWebhooksInput)
 	if b.SessionID != "" {
 		return storage.EndpointName{}, surehook.Invalid("session_id", "cannot be imported, because the endpoint would end with its session")
 	}
-	if b.TenantID == "" && b.PartnerID == "" && !in.AllowPlatform {
-		return storage.EndpointName{}, surehook.Invalid("tenant_id", "is missing, so the endpoint would receive every tenant's events; if that is intended, add --allow-platform (allow_platform in the API)")
+	// An update needs its scope too. Otherwise a customer's row could change a platform endpoint with the same uid.
+	if err := accept.EndpointScope(b.TenantID, b.PartnerID, b.Platform); err != nil {
+		return storage.EndpointName{}, err
 	}
 	scope, err := c.EndpointScope(b.TenantID, b.PartnerID)
 	if err != nil {

@@ -24,7 +24,7 @@ const ambiguousTypes = "must not be empty, which can mean every event or none; a
 
 // importColumns are the names that ImportedWebhook.Empty may have.
 var importColumns = append(endpointsettings.Names(),
-	"tenant_id", "partner_id", "target", "session_id", "urgency", "previous_secret", "previous_secret_expires_at")
+	"tenant_id", "partner_id", "platform", "target", "session_id", "urgency", "previous_secret", "previous_secret_expires_at")
 
 func (b *ImportedWebhook) checkEmpty(emptyEventTypes string) error {
 	emptyList := b.EventTypes.Set && !b.EventTypes.Null && len(b.EventTypes.Value) == 0

@@ -92,6 +92,7 @@ func hasProfile(e *surehook.Endpoint, p *profiles.Profile) bool {
 func (c *comparer) eventObstacles(ctx context.Context, e *surehook.Endpoint, ev surehook.Event) ([]Obstacle, error) {
 	s := c.service
 	ev.Partner = e.Partner
+	ev.Platform = ev.Tenant == "" // the subscription is checked below
 	data := ev.Data
 	if len(data) == 0 {
 		ev.Data = []byte("{}")

@@ -27,18 +27,21 @@ func Identify(e *engine.Engine, ev *surehook.Event, key string, index int) {
 	}
 }
 
+// Store is Engine.Enqueue or one of its variants.
+type Store func(context.Context, ...surehook.Event) ([]engine.Receipt, error)
+
 // Enqueue stores events.
 //
 // A CloudEvent is identified by source and id, and an event by tenant and id. The first source
 // to use an id keeps it, and other sources get an alias. Those are stored in a second step, so that
 // the usual case needs no lookup. Their IDs may change in events.
-func Enqueue(ctx context.Context, e *engine.Engine, cloudEvents bool, events ...surehook.Event) ([]engine.Receipt, error) {
+func Enqueue(ctx context.Context, e *engine.Engine, store Store, cloudEvents bool, events ...surehook.Event) ([]engine.Receipt, error) {
 	if cloudEvents && len(events) > 1 {
 		if err := aliasSequenced(ctx, e, events); err != nil {
 			return nil, err
 		}
 	}
-	receipts, err := e.Enqueue(ctx, events...)
+	receipts, err := store(ctx, events...)
 	if err != nil || !cloudEvents {
 		return receipts, err
 	}
@@ -58,7 +61,7 @@ func Enqueue(ctx context.Context, e *engine.Engine, cloudEvents bool, events ...
 	if len(aliased) == 0 {
 		return receipts, nil
 	}
-	second, err := e.Enqueue(ctx, aliased...)
+	second, err := store(ctx, aliased...)
 	for j, i := range positions {
 		if receipts[i].Err = err; err == nil {
 			receipts[i] = second[j]

@@ -3,12 +3,10 @@ package publish
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 	"github.com/surehook/surehook/internal/service/validation"
@@ -30,10 +28,10 @@ func (s *Service) Publish(ctx context.Context, c *access.Principal, in Request) 
 	if err := cmp.Or(s.gate.Admit(c, operation.PublishEvent), validation.CheckIdempotencyKey(in.IdempotencyKey)); err != nil {
 		return engine.Receipt{}, err
 	}
-	if err := s.prepare(ctx, c, &in.Event, in.IdempotencyKey, -1); err != nil {
+	if err := s.prepare(c, &in.Event, in.IdempotencyKey, -1); err != nil {
 		return engine.Receipt{}, err
 	}
-	receipts, err := Enqueue(ctx, s.e, in.CloudEvent, in.Event)
+	receipts, err := Enqueue(ctx, s.e, s.e.Enqueue, in.CloudEvent, in.Event)
 	if err == nil {
 		err = receipts[0].Err
 	}
@@ -65,16 +63,14 @@ func (s *Service) PublishBatch(ctx context.Context, c *access.Principal, in Batc
 		if receipts[i].Err = in.Malformed[i]; receipts[i].Err != nil {
 			continue
 		}
-		if receipts[i].Err = s.prepare(ctx, c, &ev, in.IdempotencyKey, i); receipts[i].Err == nil {
+		if receipts[i].Err = s.prepare(c, &ev, in.IdempotencyKey, i); receipts[i].Err == nil {
 			good, where, ids = append(good, ev), append(where, i), append(ids, ev.ID)
-		} else if errors.Is(receipts[i].Err, validator.ErrBusy) { // clients retry a 503, but not an entry of a 202
-			return nil, receipts[i].Err
 		}
 	}
 	if len(good) == 0 {
 		return receipts, nil
 	}
-	stored, err := Enqueue(ctx, s.e, in.CloudEvents, good...)
+	stored, err := Enqueue(ctx, s.e, s.e.Enqueue, in.CloudEvents, good...)
 	if err != nil {
 		return nil, unknownOutcome(err, ids...)
 	}
@@ -93,9 +89,11 @@ func CheckBatchSize(path string, n int) error {
 	return nil
 }
 
-// prepare sets an event's tenant and ID, and checks its data against the catalog.
-// index is its position in a batch, or -1.
-func (s *Service) prepare(ctx context.Context, c *access.Principal, ev *surehook.Event, key string, index int) (err error) {
+// prepare sets an event's tenant and ID. index is its position in a batch, or -1.
+func (s *Service) prepare(c *access.Principal, ev *surehook.Event, key string, index int) (err error) {
+	if err := c.PermitPlatform(ev.Platform); err != nil {
+		return err
+	}
 	if ev.Tenant, err = c.PublishScope(ev.Tenant); err != nil {
 		return err
 	}
@@ -107,7 +105,7 @@ func (s *Service) prepare(ctx context.Context, c *access.Principal, ev *surehook
 		return surehook.Invalid(path, "is required when publishing with a partner key")
 	}
 	Identify(s.e, ev, key, index)
-	return s.types.CheckData(ctx, ev.Type, ev.Content(), c.ValidationBudget())
+	return nil
 }
 
 // unknownOutcome adds the IDs for a retry to an error after which the events may have been stored.

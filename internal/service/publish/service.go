@@ -3,17 +3,15 @@ package publish
 import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/access"
-	"github.com/surehook/surehook/internal/service/catalog"
 )
 
 // Service has the use cases of publishing.
 type Service struct {
-	e     *engine.Engine
-	gate  *access.Gate
-	types *catalog.Catalog
+	e    *engine.Engine
+	gate *access.Gate
 }
 
 // New returns a Service.
-func New(e *engine.Engine, gate *access.Gate, types *catalog.Catalog) *Service {
-	return &Service{e: e, gate: gate, types: types}
+func New(e *engine.Engine, gate *access.Gate) *Service {
+	return &Service{e: e, gate: gate}
 }

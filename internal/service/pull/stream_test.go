@@ -13,7 +13,7 @@ import (
 func TestRevokingAKeyEndsABusyStream(t *testing.T) {
 	s := servicetest.New(t)
 	ctx, owner, reader := t.Context(), s.Caller(t, servicetest.Keys[0]), s.Caller(t, servicetest.Keys[0])
-	hook := must(s.Endpoints.CreateWebhook(ctx, owner, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Target: "pull"}}))
+	hook := must(s.Endpoints.CreateWebhook(ctx, owner, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{Platform: true, Target: "pull"}}))
 	stream := must(s.Pull.PullWebhook(ctx, reader, pull.WebhookRequest{apitypes.ByWebhook{ID: hook.ID}, pull.Options{Stream: true}})).Stream
 	defer stream.Close()
 	must(s.Publish.Publish(ctx, owner, publish.Request{Event: servicetest.AcmeEvent}))

@@ -21,7 +21,7 @@ func (duringUpgrade) Allow(context.Context) error {
 
 func TestASourceWaitsAtAnAddressedEventDuringAnUpgrade(t *testing.T) {
 	s := servicetest.New(t)
-	if _, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
+	if _, _, err := s.Engine.CreateWebhook(t.Context(), engine.Webhook{Platform: true, UID: "jobs", Pull: true}, engine.Actor{}); err != nil {
 		t.Fatal(err)
 	}
 	message := func(id string, names ...string) sources.SourceMessage {

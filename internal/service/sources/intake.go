@@ -300,7 +300,7 @@ func (p sourcePublisher) postpone(ctx context.Context, cause error) (SourceResul
 	return SourceResult{}, cause
 }
 
-// invalidResult interprets an error from validate. A redelivery of a stored event is a
+// invalidResult interprets an error from validate or the engine. A redelivery of a stored event is a
 // duplicate, even if a newer schema would refuse it.
 func (p sourcePublisher) invalidResult(ctx context.Context, ev *SourceEvent, cause error) (SourceResult, error) {
 	if !publish.RefusesContent(cause) {
@@ -338,7 +338,7 @@ func (p sourcePublisher) store(ctx context.Context, events []*SourceEvent) ([]So
 	for i, ev := range events {
 		batch[i] = ev.Event
 	}
-	receipts, err := publish.Enqueue(engine.WithoutQuota(ctx), p.s.e, events[0].CloudEvent, batch...)
+	receipts, err := publish.Enqueue(engine.WithoutQuota(ctx), p.s.e, p.s.e.EnqueueValidated, events[0].CloudEvent, batch...)
 	if p.bypass != nil && storage.IsLocked(err) { // the store has left out only the locked events
 		receipts = slices.Repeat([]engine.Receipt{{Err: err}}, len(events))
 	} else if err != nil {
@@ -367,7 +367,7 @@ func (p sourcePublisher) receiptResult(ctx context.Context, ev *SourceEvent, rec
 	case receipt.Err == nil:
 		return SourceResult{Duplicate: receipt.Duplicate}, nil
 	case publish.RefusesContent(receipt.Err):
-		return SourceResult{Refusal: receipt.Err}, nil
+		return p.invalidResult(ctx, ev, receipt.Err)
 	case surehook.CodeOf(receipt.Err) != surehook.Conflict:
 		return p.postpone(ctx, receipt.Err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -101,9 +102,8 @@ func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 	if err := s.Store.PutEventType(t.Context(), strict, nil); err != nil {
 		t.Fatal(err)
 	}
-	restarted := service.New(service.Options{Engine: s.Engine})
-	defer restarted.Close(t.Context())
-	results := must(restarted.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event("stored"), event("new")}))
+	engineparts.Of(s.Engine).EventTypes.Invalidate()
+	results := must(s.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event("stored"), event("new")}))
 	if !results[0].Duplicate || results[1].Refusal == nil {
 		t.Errorf("results: %+v", results)
 	}

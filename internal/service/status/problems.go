@@ -25,6 +25,7 @@ const (
 	ProblemSourceFailing     = "source_failing"
 	ProblemRefusalsAtRisk    = "refusals_at_risk"
 	ProblemOutboxRowsRefused = "outbox_rows_refused"
+	ProblemEnqueuedRefused   = "enqueued_events_refused"
 	ProblemJobFailing        = "job_failing"
 	ProblemClockUntrusted    = "clock_untrusted"
 	ProblemSettingsDiffer    = "settings_differ"
@@ -36,12 +37,12 @@ const storeFailing = "Events or their deliveries cannot be stored: "
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
 var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
-	ProblemEndpointDamaged, ProblemSettingsDiffer, ProblemDeliveriesStalled,
+	ProblemEnqueuedRefused, ProblemEndpointDamaged, ProblemSettingsDiffer, ProblemDeliveriesStalled,
 	ProblemSecretUnavailable, ProblemResolverUnreachable, ProblemProxyUnreachable, ProblemDestinationUnknown, ProblemProfileMissing}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string              `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
+	Code    string              `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, enqueued_events_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string              `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  apitypes.NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
 
@@ -88,6 +89,9 @@ func (s *Service) NodeProblems() []StatusProblem {
 		problems = append(problems, storeProblem(err))
 	}
 	problems = append(problems, damageProblems(s.parts.DamagedEndpoints())...)
+	if refused := s.parts.RefusedEnqueued(); refused.Count > 0 {
+		problems = append(problems, enqueuedProblem(refused))
+	}
 	if s.nobodyDelivers() {
 		problems = append(problems, newProblem(ProblemNoDeliveringNode, "No delivering node is running: events are accepted, but not sent"))
 	} else if endpoints := s.parts.Background.Stalls(); endpoints != "" {
@@ -102,6 +106,14 @@ func (s *Service) NodeProblems() []StatusProblem {
 		problems = append(problems, newProblem(ProblemEmailFailing, "Email cannot be sent: "+cause))
 	}
 	return problems
+}
+
+func enqueuedProblem(refused storage.RefusedEvents) StatusProblem {
+	cause := fmt.Sprintf("Events that were enqueued in a transaction have failed, and are kept in surehook.outbox: %d", refused.Count)
+	if refused.WithoutTenant > 0 {
+		cause += fmt.Sprintf(", of which %d without a tenant", refused.WithoutTenant)
+	}
+	return newProblem(ProblemEnqueuedRefused, cause)
 }
 
 func storeProblem(err error) StatusProblem {

@@ -24,6 +24,8 @@ var remedies = map[string]string{
 	ProblemSourceFailing:     "Correct what the error names. If you have removed the source on purpose, retire it.",
 	ProblemRefusalsAtRisk:    `Correct the source, restart the nodes if you changed the sources file, and run "surehook sources reprocess NAME".`,
 	ProblemOutboxRowsRefused: `Correct or delete the rows, which the source's page and "surehook sources refusals NAME" list. Then select Retry there, or run "surehook sources reprocess NAME".`,
+	ProblemEnqueuedRefused: `The log has each event's ID and the reason. If the tenant is missing, run "UPDATE surehook.outbox SET tenant = 'TENANT', retry_at = 0 WHERE refused > 0 AND event_id = 'ID'", ` +
+		`or set platform = true instead if the event belongs to no customer.`,
 	ProblemJobFailing:        "Correct the cause, which the node's log has in full. Surehook keeps retrying the jobs.",
 	ProblemClockUntrusted:    fmt.Sprintf("Check the time now. If it is right, as after downtime, do nothing: a steady clock is trusted within %.0f minutes, unless it differs from the database's.", clock.Settle.Minutes()),
 	ProblemSettingsDiffer:    "Restart the nodes with the same settings. For a stopped node or a damaged registry, see the runbook.",

@@ -34,7 +34,7 @@ func TestEachCallerSeesOnlyItsOwnDeliveries(t *testing.T) {
 			return receivertest.Answer{Status: http.StatusOK, Delay: slow}
 		})
 		for tenant, url := range map[string]string{"acme": working.URL, "globex": servicetest.FailingReceiver(t), "": receivertest.New(t, nil).URL} {
-			if _, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: url, Tenant: tenant}, engine.Actor{}); err != nil {
+			if _, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: url, Tenant: tenant, Platform: tenant == ""}, engine.Actor{}); err != nil {
 				t.Fatal(err)
 			}
 		}

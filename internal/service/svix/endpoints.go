@@ -167,6 +167,7 @@ func (s *Service) newSvixWebhook(ctx context.Context, c *access.Principal, app *
 		Headers: in.Headers, Secret: in.Secret.Value, Disabled: in.Disabled.Value, Metadata: *p.Metadata, Envelope: surehook.EnvelopePayload,
 		Limits: surehook.Limits{Rate: *p.Rate, Paused: identity.Paused}, Credentials: surehook.Credentials{BasicAuth: p.BasicAuth}}
 	if app.ID == "" {
+		w.Platform = true
 		w.Envelope = surehook.EnvelopeSvixOperational
 	}
 	return &engine.SvixWebhook{Webhook: w, ID: identity.ID, UID: *p.UID, CreatedAt: identity.CreatedAt}, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/schema/typecheck"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
@@ -151,7 +152,7 @@ func setSchemas(ctx context.Context, t *surehook.EventType, versions map[string]
 	if !t.Validate {
 		return nil
 	}
-	if err := catalog.CheckSchema(ctx, t.Schema); err != nil {
+	if err := typecheck.CheckSchema(ctx, t.Schema); err != nil {
 		return surehook.Invalid("schemas", "must have a valid version 1, because this type validates its events: "+err.Error())
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/schema/validator"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -108,7 +109,7 @@ func (s *Service) CreateMessage(ctx context.Context, c *access.Principal, in Cre
 	ev, err := s.newMessage(ctx, c, &in, key)
 	for range 3 {
 		if ev != nil {
-			if _, err = s.e.Publish(ctx, *ev); err == nil {
+			if err = s.storeMessage(ctx, ev); err == nil {
 				return ev, nil
 			}
 		}
@@ -137,6 +138,16 @@ func (s *Service) CreateMessage(ctx context.Context, c *access.Principal, in Cre
 		}
 	}
 	return nil, surehook.Errorf(surehook.Unavailable, "concurrent requests use the same idempotency key or eventId; try again")
+}
+
+// storeMessage publishes a message whose payload has been validated. That happens earlier, so that
+// an invalid message creates no application.
+func (s *Service) storeMessage(ctx context.Context, ev *surehook.Event) error {
+	receipts, err := s.e.EnqueueValidated(ctx, *ev)
+	if err != nil {
+		return err
+	}
+	return receipts[0].Err
 }
 
 // overQuota returns the error for a message that its quota refused. A repeated eventId
@@ -193,7 +204,7 @@ func (s *Service) newMessage(ctx context.Context, c *access.Principal, req *Crea
 			content = raw
 		}
 	}
-	if err := s.types.CheckData(ctx, ev.Type, content, c.ValidationBudget()); err != nil {
+	if err := s.types.CheckData(ctx, ev.Type, content, &validator.Budget{}); err != nil {
 		return nil, err
 	}
 	app, err := s.ensureApplication(ctx, c, req.App, in.Application)
@@ -351,7 +362,7 @@ func (s *Service) publishExample(ctx context.Context, c *access.Principal, at me
 		ev.Data, err = s.exampleOf(ctx, c, in.EventType, in.Index)
 	} else {
 		ev.Data = *in.Payload
-		err = cmp.Or(checkObject(ev.Data), s.types.CheckData(ctx, ev.Type, ev.Data, c.ValidationBudget()))
+		err = cmp.Or(checkObject(ev.Data), s.types.CheckData(ctx, ev.Type, ev.Data, &validator.Budget{}))
 	}
 	if err != nil {
 		return nil, err
@@ -364,8 +375,7 @@ func (s *Service) publishExample(ctx context.Context, c *access.Principal, at me
 			return nil, err
 		}
 	}
-	_, err = s.e.Publish(ctx, *ev)
-	return ev, err
+	return ev, s.storeMessage(ctx, ev)
 }
 
 // permitExample limits a caller who cannot publish to the catalog's examples of the types that it may receive.

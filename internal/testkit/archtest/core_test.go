@@ -21,7 +21,7 @@ var coreGroups = []struct {
 	{"wire", []string{"text", "system", "secret", "egress", "event"}},
 	{"endpoint", []string{"text", "system", "secret", "event", "wire"}},
 	{"storage", []string{"text", "system", "secret"}},
-	{"engineparts", []string{"text", "system", "secret", "egress", "wire", "storage"}},
+	{"engineparts", []string{"text", "system", "secret", "egress", "schema", "wire", "storage"}},
 }
 
 // pinnedStorage lists the packages of the storage group that cannot move into its
@@ -97,6 +97,9 @@ func TestCorePackagesAreShared(t *testing.T) {
 	}
 	for _, p := range packages(t) {
 		if layer(p.name()) != "core" {
+			continue
+		}
+		if strings.Count(p.name(), "/") > 3 { // a part of the package above it
 			continue
 		}
 		if len(users[p.ImportPath]) < 2 {

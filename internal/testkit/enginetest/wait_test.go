@@ -23,7 +23,7 @@ func TestWaitRecordedCoversEveryRequestThatAReceiverHasSeen(t *testing.T) {
 		store := enginetest.Open(t, dsn)
 		e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: enginetest.Loopback(), RecordDelay: time.Hour})
 		r := receivertest.New(t, nil)
-		ep, _, err := e.CreateWebhook(t.Context(), engine.Webhook{URL: r.URL}, engine.Actor{})
+		ep, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: r.URL}, engine.Actor{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,7 +112,7 @@ func newTimeWorld(t *testing.T, dsn string, seed uint64) *timeWorld {
 			}
 		}
 		body := fmt.Sprintf(`{"event_types":[%s],%s}`, strings.Join(types, ","), fields)
-		w.endpoints[kind] = w.call("POST", "/v1/webhooks", body).Get("id").String()
+		w.endpoints[kind] = w.call("POST", "/v1/webhooks", testkit.Scoped(body)).Get("id").String()
 	}
 	w.call("PATCH", "/v1/webhooks/"+w.endpoints[paused], `{"paused":true}`)
 	return w

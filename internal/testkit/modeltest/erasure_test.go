@@ -163,7 +163,7 @@ func newSeeder(w *world) *seeder {
 func (s *seeder) create(status int, fields string) string {
 	body := fmt.Sprintf(`{"tenant_id":%q,"url":"%s/%d/marked-url?k=marked-query","description":"marked-description","limits":{"attempts":1},
 		"headers":{"X-Marked-Headername":"marked-header"}%s}`, s.app, s.target, status, fields)
-	status, text := s.admin.send("POST", "/v1/webhooks", body, "Idempotency-Key", fmt.Sprint("marked-idempotencykey-", s.random.Int()))
+	status, text := s.admin.send("POST", "/v1/webhooks", testkit.Scoped(body), "Idempotency-Key", fmt.Sprint("marked-idempotencykey-", s.random.Int()))
 	if status != http.StatusCreated {
 		s.t.Fatalf("%s: status %d: %s", body, status, text)
 	}
@@ -192,9 +192,9 @@ func (s *seeder) seedEndpoints() {
 
 	// The platform's endpoints stay, and their attempts must lose what came from the events.
 	for _, fields := range []string{``, fmt.Sprintf(`,"transform":%q`, failingExpression), `,"filter":"timestamp(event.data.text) > timestamp(0)"`} {
-		s.admin.call("POST", "/v1/webhooks", `{"url":"%s/302/platform","limits":{"attempts":1}%s}`, s.target, fields)
+		s.admin.call("POST", "/v1/webhooks", `{"platform":true,"url":"%s/302/platform","limits":{"attempts":1}%s}`, s.target, fields)
 	}
-	s.admin.call("POST", "/v1/webhooks", `{"url":"%s/0","event_types":["surehook:endpoint.deleted","surehook:delivery.exhausted"]}`, s.receiver.url)
+	s.admin.call("POST", "/v1/webhooks", `{"platform":true,"url":"%s/0","event_types":["surehook:endpoint.deleted","surehook:delivery.exhausted"]}`, s.receiver.url)
 }
 
 // seedDestinations uses the test's own server in place of AWS.

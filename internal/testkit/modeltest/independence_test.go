@@ -114,7 +114,11 @@ func (w *world) readProbes(p *principal, t *tenant) (probes []probe) {
 
 // replayProbes replay to a new endpoint of a tenant, or of p's partner, which subscribes to nothing that exists.
 func (w *world) replayProbes(p *principal, t *tenant) []probe {
-	id := p.caller.call("POST", "/v1/webhooks", `{"url":"%s/-1/unused","event_types":["never.published"]}`, w.receiver.url).Get("id").Str
+	owner := ""
+	if p.partner != "" {
+		owner = fmt.Sprintf(`"partner_id":%q,`, p.partner)
+	}
+	id := p.caller.call("POST", "/v1/webhooks", `{%s"url":"%s/-1/unused","event_types":["never.published"]}`, owner, w.receiver.url).Get("id").Str
 	since := time.Now().Add(-time.Hour).Format(time.RFC3339)
 	job := func(path, body, idField string) func() string {
 		return func() string {

@@ -36,14 +36,13 @@ func TestEveryTenantThatCanBeCreatedCanBeManaged(t *testing.T) {
 	}
 }
 
-func TestCreatingAnEndpointWarnsOfItsScopeAndEnvelope(t *testing.T) {
+func TestCreatingAnEndpointWarnsOfItsEnvelope(t *testing.T) {
 	w := newWorld(t, "", *firstSeed)
 	for flags, want := range map[string]string{
-		"":                                 "receives the events of all tenants",
-		"--tenant acme":                    "",
-		"--partner partner-a":              "",
-		"--type surehook:endpoint.failing": "",
-		"--tenant acme --profile svix":     "",
+		"--platform":                   "",
+		"--tenant acme":                "",
+		"--partner partner-a":          "",
+		"--tenant acme --profile svix": "",
 
 		"--tenant acme --profile svix --envelope standard": "receives the payload envelope",
 	} {

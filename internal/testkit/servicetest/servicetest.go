@@ -83,6 +83,7 @@ func startEngine(t *testing.T) *engine.Engine {
 // Token stores an API key, and returns its bearer token.
 func (n *Node) Token(t *testing.T, in apikeys.KeyInput) string {
 	admin := &access.Principal{Key: &surehook.APIKey{ID: "test", Permissions: []string{"admin"}}}
+	in.Platform = in.TenantID == "" && in.PartnerID == ""
 	return Must(n.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: in})).Key
 }
 

@@ -123,7 +123,7 @@ def page[Model: (Receipt, Tenant, Endpoint)](model: type[Model], query: Fields, 
 
 
 def endpoint_scope(tenant: ID | Platform) -> Fields:
-    return tenant_field(tenant) or {"scope": "platform"}
+    return {"scope": "platform"} if tenant is Platform.PLATFORM else tenant_field(tenant)
 
 
 def create_endpoint(tenant: ID | Platform, settings: Fields) -> Call[Endpoint]:

@@ -91,6 +91,7 @@ def encode(event: Event, max_bytes: int) -> Encoded:
 
 def decode(text: str | bytes) -> Event:
     fields = json.loads(text)
+    fields.pop("platform", None)
     fields["tenant"] = fields.pop("tenant_id", PLATFORM)
     for name in fields.keys() & {"occurred_at", "deliver_at"}:
         fields[name] = datetime.fromisoformat(fields[name])

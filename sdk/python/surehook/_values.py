@@ -38,9 +38,9 @@ def identifier(field: str, value: object) -> str:
     return text
 
 
-def tenant_field(tenant: object) -> dict[str, str]:
+def tenant_field(tenant: object) -> dict[str, str | bool]:
     if tenant is PLATFORM:
-        return {}
+        return {"platform": True}
     if tenant is None:
         raise invalid("tenant_id", "is None; pass a customer's ID, or PLATFORM if no customer is meant")
     return {"tenant_id": identifier("tenant_id", tenant)}

@@ -74,7 +74,8 @@ def test_a_platform_event_is_explicit():
     with pytest.raises(TypeError, match="tenant"):
         outbox_row("a.b", {})
     row = json.loads(outbox_row("a.b", {}, tenant=PLATFORM))
-    assert row.keys() == {"id", "type", "data"}
+    assert row.keys() == {"id", "type", "platform", "data"}
+    assert row["platform"] is True
     assert re.fullmatch(r"evt_0[0-9A-Z]{25}", row["id"])
 
 

@@ -1,7 +1,7 @@
 // Validates and encodes events. The server reads an outbox row too late to report a mistake to the caller.
 import type { EventData, EventType } from "./catalog.js";
 import { forEvent, invalid, SurehookError } from "./errors.js";
-import { byteLength, identifier, kindOf, PLATFORM, tenantId, timestamp, toJSON, type ID } from "./values.js";
+import { byteLength, identifier, kindOf, PLATFORM, scopeFields, timestamp, toJSON, type ID } from "./values.js";
 
 const MAX_EVENT_BYTES = 1 << 20;
 const MAX_BATCH_EVENTS = 1000;
@@ -66,7 +66,7 @@ export function encode(type: unknown, data: unknown, options?: Partial<EventOpti
   const id = identifier("id", given ?? newId());
   try {
     if (!/^[\w:-]+$/.test(id)) throw invalid("id", "must have only the characters A-Z a-z 0-9 _ : -");
-    const head = toJSON("", { id, type: typeName(type), tenant_id: tenantId(tenant), ...encodeOptions(others) });
+    const head = toJSON("", { id, type: typeName(type), ...scopeFields(tenant), ...encodeOptions(others) });
     const json = toJSON("data", data);
     const size = byteLength(json);
     if (size > maxBytes) throw invalid("data", `has ${size} bytes, and maxEventBytes is ${maxBytes}`, "payload_too_large");
@@ -93,6 +93,7 @@ export function encodeBatch(batch: readonly Event[], maxBytes?: number): { event
 
 export function decode(text: string): RecordedEvent {
   const { tenant_id: tenant = PLATFORM, ...fields } = JSON.parse(text);
+  delete fields.platform;
   for (const name of ["occurred_at", "deliver_at"]) {
     if (name in fields) fields[name] = new Date(fields[name]);
   }

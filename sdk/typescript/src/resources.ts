@@ -1,7 +1,7 @@
 import { invalid } from "./errors.js";
 import type { Transport } from "./transport.js";
 import type { Endpoint, EndpointChanges, MCPOptions, MCPResponse, NewEndpoint, Tenant, TenantFields } from "./types.js";
-import { identifier, kindOf, tenantId, timestamp, toJSON, type ID, type PLATFORM } from "./values.js";
+import { identifier, kindOf, scopeFields, timestamp, toJSON, type ID, type PLATFORM } from "./values.js";
 
 const TENANTS = "/v1/tenants";
 const ENDPOINTS = "/v1/webhooks";
@@ -39,7 +39,7 @@ export class Endpoints {
   constructor(private readonly transport: Transport) {}
 
   async create(tenant: ID | typeof PLATFORM, fields: NewEndpoint): Promise<Endpoint> {
-    const body = toJSON("", { ...fields, tenant_id: tenantId(tenant) });
+    const body = toJSON("", { ...fields, ...scopeFields(tenant) });
     return this.transport.send({ method: "POST", path: ENDPOINTS, body, idempotencyKey: crypto.randomUUID(), expect: "id" });
   }
 
@@ -48,7 +48,7 @@ export class Endpoints {
   }
 
   list(tenant: ID | typeof PLATFORM): AsyncIterable<Endpoint> {
-    const id = tenantId(tenant);
+    const id = scopeFields(tenant).tenant_id;
     return list(this.transport, ENDPOINTS, id === undefined ? { scope: "platform" } : { tenant_id: id });
   }
 

@@ -34,10 +34,11 @@ export function identifier(field: string, value: unknown): string {
   return text;
 }
 
-export function tenantId(tenant: unknown): string | undefined {
-  if (tenant === PLATFORM) return undefined;
+/** Returns both fields, so that spreading the result overrides a caller's own. */
+export function scopeFields(tenant: unknown): { tenant_id: string | undefined; platform: true | undefined } {
+  if (tenant === PLATFORM) return { tenant_id: undefined, platform: true };
   if (tenant == null) throw invalid("tenant_id", `is ${tenant}; pass a customer's ID as tenant, or PLATFORM if no customer is meant`);
-  return identifier("tenant_id", tenant);
+  return { tenant_id: identifier("tenant_id", tenant), platform: undefined };
 }
 
 export function timestamp(field: string, value: unknown): string {

@@ -52,7 +52,7 @@ test("a platform event is explicit, and no option is ignored", () => {
   assert.throws(() => outboxRow("a.b", {}, undefined as never), { field: "tenant_id" });
   assert.throws(() => outboxRow("a.b", {}, { tenant: 1, deliverAt: new Date() } as never), { field: "deliverAt" });
   assert.throws(() => new Surehook({ apiKey: "k" } as never), { field: "apiKey" });
-  assert.match(outboxRow("a.b", {}, { tenant: PLATFORM }), /^{"id":"evt_0[0-9A-Z]{25}","type":"a.b","data":{}}$/);
+  assert.match(outboxRow("a.b", {}, { tenant: PLATFORM }), /^{"id":"evt_0[0-9A-Z]{25}","type":"a.b","platform":true,"data":{}}$/);
 });
 
 test("size limits", async () => {

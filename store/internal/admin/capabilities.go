@@ -17,6 +17,7 @@ func Capabilities(db DB) storage.Capabilities {
 		MessageLog:    messageLog{db},
 		Attempts:      Store{db},
 		AuditLog:      auditPruner{db},
+		RefusedEvents: refusedEventCounter{db},
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
 		Priority:      priorityRetries{db},

@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"context"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -29,4 +31,15 @@ func DropRefused(tx Tx, before time.Time, limit int, condition string, args ...a
 		}
 	}
 	return tx.Exec(`DELETE FROM surehook.outbox WHERE id = ANY($1::bigint[])`, ids)
+}
+
+// refusedEventCounter implements storage.RefusedEventCounter.
+type refusedEventCounter struct{ db DB }
+
+func (c refusedEventCounter) CountRefusedEvents(ctx context.Context) (storage.RefusedEvents, error) {
+	return readValue(ctx, c.db, func(tx Tx) (n storage.RefusedEvents, err error) {
+		err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE tenant = '' AND unchecked AND NOT platform) FROM surehook.outbox WHERE refused > 0`,
+			nil, []any{&n.Count, &n.WithoutTenant}, func() {})
+		return n, err
+	})
 }

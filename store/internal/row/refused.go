@@ -22,6 +22,9 @@ func Kept(a *surehook.Append) *surehook.Append {
 	kept := *a
 	kept.Event = &e
 	kept.Targets = nil
+	for _, endpoint := range a.Failed {
+		kept.Targets = append(kept.Targets, surehook.Target{EndpointKey: endpoint})
+	}
 	for _, t := range a.Targets {
 		if !t.Sighting.Silent {
 			kept.Targets = append(kept.Targets, surehook.Target{EndpointKey: t.EndpointKey})
@@ -35,6 +38,15 @@ func KeptDeliveries(kept *surehook.Append, key int64) []surehook.Delivery {
 	rows := make([]surehook.Delivery, len(kept.Targets))
 	for i, t := range kept.Targets {
 		rows[i] = surehook.Delivery{EventKey: key, EndpointKey: t.EndpointKey, FirstAttempt: 1}
+	}
+	return rows
+}
+
+// FailedDeliveries returns the rows for Append.Failed of an event that was stored with a key.
+func FailedDeliveries(a *surehook.Append, key int64) []surehook.Delivery {
+	rows := make([]surehook.Delivery, len(a.Failed))
+	for i, endpoint := range a.Failed {
+		rows[i] = surehook.Delivery{EventKey: key, EndpointKey: endpoint, FirstAttempt: 1}
 	}
 	return rows
 }

@@ -25,7 +25,7 @@ type Survey struct {
 	groups   int // of rows that share a secret
 	escaping escaping
 
-	hasSecrets bool
+	hasSecrets, hasPlatform bool
 }
 
 type nameUse struct {
@@ -54,6 +54,7 @@ func (s *Survey) Add(row Row) {
 		s.names[name] = nameUse{first: cmp.Or(use.first, row.Line), last: row.Line, count: use.count + 1}
 	}
 	s.hasSecrets = s.hasSecrets || row.Endpoint.Secret != ""
+	s.hasPlatform = s.hasPlatform || row.Endpoint.Platform
 	s.addSecret(row, row.Endpoint.Secret)
 	s.addSecret(row, row.Endpoint.PreviousSecret)
 }
@@ -103,6 +104,9 @@ func (s *Survey) Has(tenant, partner, uid string) bool {
 
 // HasSecrets reports whether any row has a current secret.
 func (s *Survey) HasSecrets() bool { return s.hasSecrets }
+
+// HasPlatform reports whether any row is a platform endpoint.
+func (s *Survey) HasPlatform() bool { return s.hasPlatform }
 
 // SharedSecret returns a number that is the same for all rows with this row's secret, if
 // several owners have it. Otherwise it returns the number of its previous secret, or 0.

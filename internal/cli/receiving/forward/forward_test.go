@@ -58,7 +58,7 @@ func compareWithProduction(t *testing.T, cfg config.Config, profileName string, 
 		key = adminKey
 	}
 	production := startApplication(t, anyPort, nil)
-	_, err := s.api(key).CreateWebhook(t.Context(), client.WebhookInput{URL: production.url})
+	_, err := s.api(key).CreateWebhook(t.Context(), client.WebhookInput{Platform: platformKey, URL: production.url})
 	check(t, err)
 	local := startApplication(t, anyPort, verifier(t, profileName, forward.Secret(key)))
 	c := s.forward(key, local.url)

@@ -46,6 +46,9 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	if err != nil {
 		return err
 	}
+	if ev.Platform && ev.Tenant != "" {
+		return surehook.Invalid("platform", "cannot be true for an event that has a tenant")
+	}
 	if err := checkHeaders(ev.Headers); err != nil {
 		return err
 	}
@@ -58,6 +61,7 @@ func Event(ev *surehook.Event, most Bounds, now time.Time, newULID func(time.Tim
 	ev.CanceledAt = time.Time{}
 	ev.Key, ev.Sequence, ev.About, ev.Erased = 0, 0, "", false // ours to say
 	ev.Damaged = ""
+	ev.Failure = ""
 	if !traceparent(ev.Trace) {
 		ev.Trace = "" // as the standard for it says
 		ev.TraceState = ""

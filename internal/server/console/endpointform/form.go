@@ -160,7 +160,7 @@ func (f endpointForm) applySettings(headers map[string]string, moves bool, in *e
 // creation combines the shared settings with those that only a new endpoint has.
 func (f endpointForm) creation(shared endpoints.WebhookPatch) endpoints.WebhookInput {
 	in := endpoints.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
-		Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner}
+		Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner, Platform: f.AllTenants}
 	in.Metadata = shared.Metadata.Value
 	if f.Pull {
 		in.Target = "pull"

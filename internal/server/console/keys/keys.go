@@ -35,12 +35,16 @@ func create(v *session.Visit) error {
 		return tables.ShowRefused(v, render, forms.Refused(map[string]string{"none": "Select at least one permission."}))
 	}
 	for _, scope := range []string{"tenant_id", "partner_id"} {
-		if f.Get(scope) != "" && strings.TrimSpace(f.Get(scope)) == "" { // it must not become a platform key
+		if f.Get(scope) != "" && strings.TrimSpace(f.Get(scope)) == "" {
 			return tables.ShowRefused(v, render, forms.InvalidField(scope, "must not be empty"))
 		}
 	}
 	in := apikeys.KeyInput{Permissions: perms, Name: strings.TrimSpace(f.Get("name")),
 		TenantID: strings.TrimSpace(f.Get("tenant_id")), PartnerID: strings.TrimSpace(f.Get("partner_id"))}
+	in.Platform = f.Get("scope") == "platform"
+	if in.TenantID == "" && in.PartnerID == "" && !in.Platform {
+		return tables.ShowRefused(v, render, forms.InvalidField("tenant_id", "is required, unless you enter a partner or select All tenants"))
+	}
 	made, err := session.Call(v, v.Service.Keys.CreateKey, apikeys.CreateKeyRequest{Idempotency: v.Once(), Body: in})
 	if err != nil {
 		return tables.ShowRefused(v, render, err)

@@ -1,11 +1,11 @@
-package catalog
+package typecheck
 
 import (
 	"encoding/json"
 	"testing"
 )
 
-// hugeNumber terminates, and accepts any JSON with fewer than four digits.
+// HugeNumber terminates, and accepts any JSON with fewer than four digits.
 func FuzzHugeNumber(f *testing.F) {
 	for _, seed := range []string{`1e400`, `[1e99999]`, `"1e99999"`, `{"a":-1E+0005}`, `1e`, `"`} {
 		f.Add([]byte(seed))
@@ -17,7 +17,7 @@ func FuzzHugeNumber(f *testing.F) {
 				digits++
 			}
 		}
-		if json.Valid(data) && digits < 4 && hugeNumber(data) {
+		if json.Valid(data) && digits < 4 && HugeNumber(data) {
 			t.Fatalf("%q", data)
 		}
 	})

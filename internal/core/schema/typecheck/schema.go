@@ -1,4 +1,4 @@
-package catalog
+package typecheck
 
 import (
 	"bytes"
@@ -26,16 +26,21 @@ func CheckSchema(ctx context.Context, schema []byte) error {
 	return err
 }
 
+// Compile returns the validator of a JSON Schema.
+func Compile(schema []byte) (*validator.Schema, error) {
+	return compileSchema(schema, validator.Compile)
+}
+
 // compileSchema parses a JSON Schema. Its error locates the problem with a JSON pointer.
 func compileSchema(raw []byte, compile func(doc any) (*validator.Schema, error)) (*validator.Schema, error) {
 	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 	if err != nil {
 		return nil, errors.New("invalid JSON")
 	}
-	if hugeNumber(raw) {
+	if HugeNumber(raw) {
 		at, _ := search(doc, nil, func(_ string, v any) bool {
 			n, ok := v.(json.Number)
-			return ok && hugeNumber([]byte(n))
+			return ok && HugeNumber([]byte(n))
 		})
 		return nil, fault(at, "is a number that is too large")
 	}
