@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -55,7 +56,13 @@ func (c *Client) Profiles() Profiles { return Profiles{c} }
 
 // Put creates or replaces a profile. While endpoints use it, its wire format cannot change.
 func (p Profiles) Put(ctx context.Context, name string, in ProfileInput) (Profile, error) {
-	return send[Profile](ctx, p.c, http.MethodPut, "/v1/profiles/"+seg(name), in)
+	// The server keeps an omitted field, so the body names all of them.
+	body := map[string]any{"default": in.Default, "envelope": cmp.Or(in.Envelope, surehook.EnvelopeStandard), "headers": in.Headers, "signatures": in.Signatures,
+		"body_timestamp": in.BodyTimestamp, "secret_prefix": in.SecretPrefix, "limits": nil, "success_statuses": in.SuccessStatuses, "disable": in.Disable}
+	if l := in.Limits; l != nil {
+		body["limits"] = map[string]any{"waits_ms": append([]int64{}, l.WaitsMS...), "attempts": l.Attempts, "timeout_ms": l.TimeoutMS}
+	}
+	return send[Profile](ctx, p.c, http.MethodPut, "/v1/profiles/"+seg(name), body)
 }
 
 // Get reads a profile.

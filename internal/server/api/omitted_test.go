@@ -50,6 +50,14 @@ func TestAnUpdateOfAnEventTypeKeepsWhatItDoesNotName(t *testing.T) {
 	s.admin("PUT", path, `{"description":"","example":null,"schema":null,"validate":false,"requires":""}`).shows("description", "", "example", "", "schema", "", "validate", "", "requires", "")
 }
 
+func TestAnUpdateOfAProfileKeepsWhatItDoesNotName(t *testing.T) {
+	s := open(t)
+	const path = "/v1/profiles/legacy"
+	s.admin("PUT", path, `{"envelope":"payload","headers":{"X-Id":"{id}"},"limits":{"attempts":2,"timeout_ms":900},"success_statuses":[409],"disable":{}}`).shows()
+	s.admin("PUT", path, `{"limits":{"attempts":3}}`).shows("envelope", `"payload"`, "headers", `{"X-Id":"{id}"}`, "limits", `{"attempts":3,"timeout_ms":900}`, "success_statuses", "[409]", "disable", "{}")
+	s.admin("PUT", path, `{"limits":{"attempts":0},"success_statuses":null,"disable":null}`).shows("limits", `{"timeout_ms":900}`, "success_statuses", "", "disable", "")
+}
+
 // endpointWith creates an endpoint of acme with further fields, and returns its path.
 func (s *site) endpointWith(fields string) string {
 	s.t.Helper()

@@ -4,8 +4,8 @@ import "github.com/surehook/surehook/internal/service/operation"
 
 func (s *server) profiles() {
 	const tag = "Profiles"
-	route(s, op{method: "PUT", path: "/v1/profiles/{name}", spec: operation.PutProfile, tag: tag, summary: "Create or replace a custom profile",
-		about: "A custom profile reproduces the requests of another sender. While endpoints use it, a change of `envelope`, `headers`, `signatures` or `body_timestamp` gets 409. " +
+	route(s, op{method: "PUT", path: "/v1/profiles/{name}", spec: operation.PutProfile, tag: tag, summary: "Create or update a custom profile",
+		about: "A custom profile reproduces the requests of another sender. An omitted field keeps its value, and null restores its default. While endpoints use it, a change of `envelope`, `headers`, `signatures` or `body_timestamp` gets 409. " +
 			"The other settings apply to its endpoints at once.",
 		example: `{"envelope":"payload","headers":{"X-Acme-Event":"{type}","X-Acme-Delivery":"{id}"},` +
 			`"signatures":[{"header":"X-Acme-Signature","content":"{timestamp}.{body}","value":"t={timestamp},v1={signature}","separator":",v1="}]}`}, s.svc.Profiles.PutProfile)

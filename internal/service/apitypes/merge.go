@@ -14,14 +14,20 @@ func (o Optional[T]) Over(stored T) T {
 	if json.Unmarshal([]byte(o.object), &named) != nil {
 		return o.Value
 	}
-	merged := reflect.ValueOf(&stored).Elem()
-	for field, value := range reflect.ValueOf(o.Value).Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if raw, ok := named[name]; ok && (string(raw) != "null" || field.Tag.Get("nullable") == "true") {
-			merged.FieldByIndex(field.Index).Set(value)
+	KeepUnnamed(&o.Value, stored, func(name string, field reflect.StructField) bool {
+		raw, ok := named[name]
+		return ok && (string(raw) != "null" || field.Tag.Get("nullable") == "true")
+	})
+	return o.Value
+}
+
+// KeepUnnamed copies the fields of the struct stored into given, except those that a request has named.
+func KeepUnnamed[T any](given *T, stored T, named func(jsonName string, field reflect.StructField) bool) {
+	for field, value := range reflect.ValueOf(stored).Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); !named(name, field) {
+			reflect.ValueOf(given).Elem().FieldByIndex(field.Index).Set(value)
 		}
 	}
-	return stored
 }
 
 // Clear drops the stored value: a given value then replaces all of it, and otherwise it is removed.

@@ -39,17 +39,25 @@ type ByProfile struct {
 // PutProfileRequest is the input of PutProfile.
 type PutProfileRequest struct {
 	ByProfile
-	Body ProfileInput
+	Body ProfileUpdate
 }
 
-// PutProfile creates or replaces a custom profile.
+// PutProfile creates or updates a custom profile.
 func (s *Service) PutProfile(ctx context.Context, c *access.Principal, in PutProfileRequest) (*ProfileView, error) {
 	if err := s.gate.Begin(c, operation.PutProfile, &in); err != nil {
 		return nil, err
 	}
+	d := in.Body.ProfileDefinition
+	old, err := s.e.Profile(ctx, in.Name)
+	if err == nil {
+		d, err = in.Body.over(old.Definition)
+	}
+	if err != nil && surehook.CodeOf(err) != surehook.NotFound {
+		return nil, err
+	}
 	before, beforeErr := s.DefaultProfile(ctx) // this call may store a default that is missing
 	defer s.ForgetDefault()
-	stored, err := s.e.PutProfile(ctx, in.Name, in.Body.ProfileDefinition, in.Body.Default, c.Actor())
+	stored, err := s.e.PutProfile(ctx, in.Name, d, in.Body.Default, c.Actor())
 	if err != nil {
 		return nil, err
 	}

@@ -17,8 +17,8 @@ func TestOnlyThePlatformChoosesOrLeavesACustomProfile(t *testing.T) {
 	s := servicetest.New(t)
 	platform := s.Caller(t, servicetest.Keys[0])
 	must(s.Tenants.PutTenant(ctx, platform, tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}, Body: tenants.TenantInput{PartnerID: new("north")}}))
-	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileInput{}}))
-	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileInput{Default: new(true)}}))
+	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"chosen"}, customprofiles.ProfileUpdate{ProfileInput: customprofiles.ProfileInput{}}}))
+	must(s.Profiles.PutProfile(ctx, platform, customprofiles.PutProfileRequest{customprofiles.ByProfile{"usual"}, customprofiles.ProfileUpdate{ProfileInput: customprofiles.ProfileInput{Default: new(true)}}}))
 	url := servicetest.FailingReceiver(t)
 	create := func(c *access.Principal, profile string) (*endpoints.WebhookCreated, error) {
 		in := endpoints.WebhookInput{TenantID: "acme", URL: url, Profile: profile, Secret: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}
