@@ -164,7 +164,7 @@ def _headers(headers: object) -> object:
 
 def _webhook_ids(names: object) -> list[str]:
     if not isinstance(names, list | tuple) or not 1 <= len(names) <= 20:
-        raise invalid("webhook_ids", "must be a list of 1 to 20 endpoint IDs or uids; omit it to reach every subscriber")
+        raise invalid("webhook_ids", "must be a list of 1 to 20 endpoint IDs or uids; omit it to reach all")
     return [_endpoint_name(f"webhook_ids[{i}]", name) for i, name in enumerate(names)]
 
 
