@@ -130,6 +130,7 @@ type api struct {
 	t         *testing.T
 	node      *nodetest.Node
 	key       string
+	owner     object // the key's; nil for the admin
 	responses *testkit.Buffer
 }
 
@@ -148,6 +149,7 @@ func (a *api) in(t *testing.T) *api {
 func (a *api) as(owner object) *api {
 	a.t.Helper()
 	caller := *a
+	caller.owner = owner
 	caller.key = a.call(http.MethodPost, "/v1/keys", owner.with(object{"permissions": []string{"webhooks:manage", "read"}})).Get("key").Str
 	return &caller
 }
@@ -273,10 +275,13 @@ type endpoint struct {
 	secret string
 }
 
-// scoped makes an admin's new endpoint a platform one, unless it names its owner.
+// scoped gives a new endpoint the caller's scope, unless it names its owner.
 func (a *api) scoped(input object) object {
-	if a.key != nodetest.AdminKey || input["tenant_id"] != nil || input["partner_id"] != nil {
+	switch {
+	case input["tenant_id"] != nil || input["partner_id"] != nil:
 		return input
+	case a.owner != nil:
+		return input.with(a.owner)
 	}
 	return input.with(object{"platform": true})
 }

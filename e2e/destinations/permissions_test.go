@@ -91,7 +91,7 @@ func testTenantDestinations(t *testing.T, moto *motoserver.Server) {
 	acme.refused(http.MethodPost, "/v1/webhooks", bucket, notEnabled)
 	acme.refused(http.MethodPatch, ep.path, bucket, notEnabled)
 	platform.refused(http.MethodPost, "/v1/webhooks", bucket.with(object{"tenant_id": "acme"}), notEnabled)
-	platform.as(object{"partner_id": "reseller"}).refused(http.MethodPost, "/v1/webhooks", bucket, notEnabled)
+	platform.as(object{"partner_id": "reseller"}).refused(http.MethodPost, "/v1/webhooks", bucket.with(object{"partner_id": "reseller"}), notEnabled)
 
 	n.Stop()
 	n.Args = append(n.Args, "--tenant-destinations", "none")

@@ -37,7 +37,7 @@ func testUnprotectedRoles(t *testing.T, moto *motoserver.Server) {
 		protected := a.newRole(moto)
 		ep := a.create(to.input(role(protected)))
 		for _, open := range openRoles {
-			a.refused(http.MethodPost, "/v1/webhooks", to.input(open), unprotected, externalID)
+			a.refused(http.MethodPost, "/v1/webhooks", a.scoped(to.input(open)), unprotected, externalID)
 			a.refused(http.MethodPatch, ep.path, to.input(open), unprotected, externalID)
 			platform.refused(http.MethodPost, "/v1/webhooks", to.input(open).with(owner), unprotected, externalID)
 		}
@@ -91,7 +91,7 @@ func testAnotherOwnersRole(t *testing.T, moto *motoserver.Server) {
 	contains(t, stolen.awaitAttempts(1)[0].Get("message").Str, "AccessDenied")
 
 	for _, other := range []*api{globex, platform.as(object{"partner_id": "acme"})} {
-		other.refused(http.MethodPost, "/v1/webhooks", to.input(acmesRole.with(object{"external_id": acmesID})), "cannot be chosen")
+		other.refused(http.MethodPost, "/v1/webhooks", other.scoped(to.input(acmesRole.with(object{"external_id": acmesID}))), "cannot be chosen")
 		other.create(to.input(acmesRole)).testFails("credentials_failed", "AccessDenied")
 		if status, out := other.request(http.MethodGet, "/v1/destination-setup?tenant_id=acme", nil); status == http.StatusOK {
 			t.Errorf("another owner read acme's setup: %s", out.Raw)
@@ -112,7 +112,7 @@ func testServerIdentity(t *testing.T, moto *motoserver.Server) {
 	const platformOnly = "only platform endpoints may use the server's AWS identity"
 	for _, owner := range []object{{"tenant_id": "acme"}, {"partner_id": "reseller"}} {
 		a := platform.as(owner)
-		a.refused(http.MethodPost, "/v1/webhooks", to.input(nil), platformOnly)
+		a.refused(http.MethodPost, "/v1/webhooks", a.scoped(to.input(nil)), platformOnly)
 		platform.refused(http.MethodPost, "/v1/webhooks", to.input(nil).with(owner), platformOnly)
 		withKeys := a.create(to.input(fullAccess(t, moto)))
 		a.refused(http.MethodPatch, withKeys.path, to.input(object{"auth": "server"}), platformOnly)

@@ -35,8 +35,8 @@ func testSecrets(t *testing.T, moto *motoserver.Server, dsn string) {
 		for _, c := range credentials {
 			endpoints = append(endpoints, a.create(to.input(c)))
 		}
-		a.refused(http.MethodPost, "/v1/webhooks", to.input(keys(user).with(role(deniedRole))), "one kind of credentials")
-		a.refused(http.MethodPost, "/v1/webhooks", to.input(keys(user).with(object{"type": "sns"})), "destination.type")
+		a.refused(http.MethodPost, "/v1/webhooks", a.scoped(to.input(keys(user).with(role(deniedRole)))), "one kind of credentials")
+		a.refused(http.MethodPost, "/v1/webhooks", a.scoped(to.input(keys(user).with(object{"type": "sns"}))), "destination.type")
 	}
 	replacement := moto.NewUser(t, motoserver.Allow("*"))
 	changed := a.create(queueTarget(moto.NewQueue(t)).input(keys(user)))

@@ -149,7 +149,7 @@ func randomBody(r *rand.Rand, name string) (schema, example string) {
 var printedProfile = regexp.MustCompile(`(?m)(^      .*\n)+`)
 
 // subscribe creates an endpoint for a type, and returns the bodies that it receives.
-func (s *catalogServer) subscribe(api *client.Client, name string) (client.Webhook, <-chan []byte) {
+func (s *catalogServer) subscribe(api *client.Client, platform bool, name string) (client.Webhook, <-chan []byte) {
 	s.Helper()
 	bodies := make(chan []byte, 1)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -157,7 +157,7 @@ func (s *catalogServer) subscribe(api *client.Client, name string) (client.Webho
 		bodies <- body
 	}))
 	s.Cleanup(receiver.Close)
-	endpoint, err := api.CreateWebhook(s.Context(), client.WebhookInput{Platform: true, URL: receiver.URL, EventTypes: []string{name}})
+	endpoint, err := api.CreateWebhook(s.Context(), client.WebhookInput{Platform: platform, URL: receiver.URL, EventTypes: []string{name}})
 	s.check(err)
 	return endpoint, bodies
 }
@@ -167,7 +167,7 @@ func (s *catalogServer) testEvent(key, name string) string {
 	s.Helper()
 	api, err := client.New(s.url, key)
 	s.check(err)
-	endpoint, bodies := s.subscribe(api, name)
+	endpoint, bodies := s.subscribe(api, key == s.app.AdminKey, name)
 	_, err = api.SendTest(s.Context(), endpoint.ID, client.TestEvent{Type: name})
 	s.check(err)
 	return string(<-bodies)
@@ -176,7 +176,7 @@ func (s *catalogServer) testEvent(key, name string) string {
 // deliver publishes a type's example to a new endpoint, and returns the request's body.
 func (s *catalogServer) deliver(name string) []byte {
 	s.Helper()
-	endpoint, bodies := s.subscribe(s.api, name)
+	endpoint, bodies := s.subscribe(s.api, true, name)
 	stored, err := s.api.EventType(s.Context(), name)
 	s.check(err)
 	_, err = s.api.Publish(s.Context(), client.Event{Type: name, Data: stored.Example})

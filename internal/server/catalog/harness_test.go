@@ -58,7 +58,7 @@ type site struct {
 	svc     *service.Parts
 	admin   *access.Principal
 	catalog *catalog.Catalog
-	elapsed atomic.Int64 // nanoseconds on the service's clock
+	elapsed atomic.Int64 // nanoseconds on the node's clock
 }
 
 func newSite(t *testing.T, engineOptions engine.Options, opt catalog.Options) *site {
@@ -66,11 +66,12 @@ func newSite(t *testing.T, engineOptions engine.Options, opt catalog.Options) *s
 	s := &site{T: t, store: &countingStore{Store: enginetest.SQLite(t)}}
 	engineOptions.Store = s.store
 	engineOptions.AllowNetworks = enginetest.Loopback()
+	start := time.Now()
+	engineOptions.Now = func() time.Time { return start.Add(time.Duration(s.elapsed.Load())) }
 	s.engine = enginetest.New(t, engineOptions)
 	_, _, err := access.EnsureAdminKey(t.Context(), s.engine, adminKey)
 	s.check(err)
-	start := time.Now()
-	s.svc = service.New(service.Options{Engine: s.engine, Now: func() time.Time { return start.Add(time.Duration(s.elapsed.Load())) }})
+	s.svc = service.New(service.Options{Engine: s.engine, Now: engineOptions.Now})
 	t.Cleanup(func() { s.svc.Close(context.Background()) })
 	s.admin, err = s.svc.Auth.Authenticate(t.Context(), adminKey, "test")
 	s.check(err)

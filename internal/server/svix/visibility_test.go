@@ -137,10 +137,8 @@ func TestRequiredPermissionCoversEveryRoute(t *testing.T) {
 
 		s.as("").shows(false, e.portalPaths(), "Cookie", cookie)
 		token.shows(false, append(e.responsePaths(), e.dataPaths()...))
-		key := s.asKey(`"tenant_id":"shop","permissions":["read"]`)
-		key.shows(false, e.responsePaths())
-		key.shows(true, e.dataPaths())
-		s.asKey(`"tenant_id":"shop","permissions":["read","mail:read"]`).shows(true, e.responsePaths())
+		s.asKey(`"tenant_id":"shop","permissions":["read"]`).shows(false, append(e.responsePaths(), e.dataPaths()...))
+		s.asKey(`"tenant_id":"shop","permissions":["read","mail:read"]`).shows(true, append(e.responsePaths(), e.dataPaths()...))
 
 		test := s.call(200, "POST", "/v1/webhooks/"+e.endpoint+"/test", `{"type":"mail.received","data":"`+marker+`"}`).Get("event_id").Str
 		s.as("").shows(false, []string{"/portal/events/" + test, "/portal/events/" + test + "/data"}, "Cookie", cookie)

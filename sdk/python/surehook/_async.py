@@ -126,7 +126,7 @@ class AsyncTenants:
         return self._client._list(Tenant, {})
 
     async def delete(self, id: ID) -> None:
-        """Deletes the tenant's entry. Its endpoints and events remain."""
+        """Deletes a tenant that has no API keys, endpoints or event data."""
         await self._client._send(calls.delete(Tenant, id))
 
 

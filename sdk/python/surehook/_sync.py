@@ -120,7 +120,7 @@ class Tenants:
         return self._client._list(Tenant, {})
 
     def delete(self, id: ID) -> None:
-        """Deletes the tenant's entry. Its endpoints and events remain."""
+        """Deletes a tenant that has no API keys, endpoints or event data."""
         self._client._send(calls.delete(Tenant, id))
 
 

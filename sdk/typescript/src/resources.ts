@@ -29,7 +29,7 @@ export class Tenants {
     return list(this.transport, TENANTS, {});
   }
 
-  /** Deletes the tenant's entry. Its endpoints and events remain. */
+  /** Deletes a tenant that has no API keys, endpoints or event data. */
   async delete(id: ID): Promise<void> {
     await this.transport.send({ method: "DELETE", path: pathOf(TENANTS, id) });
   }
