@@ -229,10 +229,10 @@ func texts(list yamlfile.Value) []string {
 }
 
 // clearOmitted makes the server match the file. The API keeps the fields that a request omits.
-// The schema versions and example headers stay, because older files cannot list them.
+// The schema versions and example headers stay, because older files cannot list them. So does
+// the required permission, because lifting it reveals stored events.
 func clearOmitted(t *client.ImportedEventType) {
 	t.Description = cmp.Or(t.Description, new(""))
-	t.Requires = cmp.Or(t.Requires, new(""))
 	t.Group = cmp.Or(t.Group, new(""))
 	t.Validate = cmp.Or(t.Validate, new(false))
 	t.Deprecated = cmp.Or(t.Deprecated, new(false))
