@@ -28,8 +28,11 @@ func (c *TenantCheck) Check(ctx context.Context, ev *surehook.Event) error {
 	if !c.appender.missesCustomers(ev) {
 		return nil
 	}
-	return surehook.Invalid("tenant_id", "is required, because customers subscribe to this type and the event would reach nobody: "+
-		"name the customer (--tenant), or set platform to true (--platform) if it belongs to none")
+	const cause = "is required, because customers subscribe to this type and the event would reach nobody: "
+	if _, isCloudEvent := ev.CloudEvent(); isCloudEvent {
+		return surehook.Invalid("tenantid", cause+"name the customer, or set the attribute platform to true if it belongs to none")
+	}
+	return surehook.Invalid("tenant_id", cause+"name the customer (--tenant), or set platform to true (--platform) if it belongs to none")
 }
 
 func (ap *Appender) missesCustomers(ev *surehook.Event) bool {

@@ -124,7 +124,7 @@ good,acme,https://example.com/,HUSH6,,old`
 				t.Errorf("%s: created is %v", flags, created)
 			}
 		}
-		f.Run("uid,platform,url\nall,true,https://example.com/", "", 0, "1 created")
+		f.Run("uid,platform,url\nall,TRUE,https://example.com/", "", 0, "1 created")
 		f.Run("uid,tenant_id,url\nfirst,acme,https://example.com/\nsecond,acme,\"", "", kit.ExitUsage, "line 3", kit.NothingChanged)
 		f.Run("uid,tenant_id\n1,acme", "--profile typo", kit.ExitUsage, "no profile typo")
 		f.Run("uid,tenant_id\n1,acme", "--tenant typo", kit.ExitUsage, "no row for the tenant typo")

@@ -64,7 +64,7 @@ func TestALogStaysForgeableUntilItHasBeenSafeForAWhile(t *testing.T) {
 		expect("after a crash", true)
 		b.rename()
 		expect("after a rotation", true)
-		time.Sleep(forgeableFor) // on the fake clock
+		time.Sleep(forgeableFor) //nolint:forbidigo // on the fake clock
 		b.readAll()
 		restart()
 		expect("after a quiet period", false)

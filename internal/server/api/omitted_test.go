@@ -160,3 +160,14 @@ func TestAnImportRefusesANewEndpointWithEmptyEventTypes(t *testing.T) {
 		s.admin("POST", "/v1/webhooks/import", `{"dry_run":true,"empty_event_types":"all",`+row+empty+`}]}`).shows("items.0.action", `"create"`)
 	}
 }
+
+func TestARestrictedTypeIsDeletedOnlyAfterItsRestrictionIsLifted(t *testing.T) {
+	s := open(t)
+	s.admin("POST", "/v1/event-types/import", `{"managed":true,"event_types":[{"name":"mail.in","requires":"mail:read"}]}`)
+	s.admin("DELETE", "/v1/event-types/mail.in", "").refused(409, surehook.Conflict, "")
+	s.admin("POST", "/v1/event-types/import", `{"managed":true,"prune":true,"event_types":[]}`).refused(409, surehook.Conflict, "")
+	s.admin("PUT", "/v1/event-types/mail.in", `{"requires":""}`)
+	if a := s.admin("DELETE", "/v1/event-types/mail.in", ""); a.Status != 204 {
+		t.Errorf("got %d %s, want 204", a.Status, a.Raw)
+	}
+}

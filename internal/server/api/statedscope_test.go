@@ -49,11 +49,11 @@ func TestEveryFormatOfAnEventCanSayThatItHasNoTenant(t *testing.T) {
 	for _, a := range []answer{
 		s.admin("POST", "/v1/events", `{"type":"a.b","data":1}`),
 		s.admin("POST", "/v1/events", `{"type":"a.b","data":1,"tenant_id":null,"platform":null}`),
-		s.admin("POST", "/v1/events", cloud+`,"platform":"ios"}`, structured...),
-		s.admin("POST", "/v1/events", `1`, binary...),
 	} {
 		a.refused(http.StatusBadRequest, surehook.InvalidRequest, "tenant_id")
 	}
+	s.admin("POST", "/v1/events", cloud+`,"platform":"ios"}`, structured...).refused(http.StatusBadRequest, surehook.InvalidRequest, "tenantid")
+	s.admin("POST", "/v1/events", `1`, binary...).refused(http.StatusBadRequest, surehook.InvalidRequest, "tenantid")
 	for _, a := range []answer{
 		s.admin("POST", "/v1/events", `{"type":"a.b","data":1,"platform":true}`),
 		s.admin("POST", "/v1/events", cloud+`,"platform":true}`, structured...),

@@ -43,6 +43,13 @@ func TestEndpointValidationAndUpdates(t *testing.T) {
 	})
 }
 
+func TestHeadersFromTheRESTAPIStayWithTheirServer(t *testing.T) {
+	s := newSite(t, "")
+	s.call(201, "POST", "app", `{"name":"n","uid":"shop"}`)
+	id := s.call(201, "POST", "/v1/webhooks", `{"tenant_id":"shop","url":"http://127.0.0.1:9/in","headers":{"X-Token":"t"}}`).Get("id").Str
+	s.call(422, "PATCH", shopEndpoints+"/"+id, `{"url":"http://127.0.0.1:10/in"}`)
+}
+
 func TestURLCredentialsStayWithTheirServer(t *testing.T) {
 	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		s := newShop(t, dsn)

@@ -156,10 +156,21 @@ func (c *Catalog) planTypes(ctx context.Context, in *ImportEventTypesInput) ([]*
 	}
 	for _, t := range all {
 		if in.prunes(t) && !listed[t.Name] {
+			if err := checkRemoval(t); err != nil {
+				return nil, err
+			}
 			changes = append(changes, &typeChange{before: t, PlannedEventType: PlannedEventType{Name: t.Name, Action: actionRemove}})
 		}
 	}
 	return changes, invalid.Err()
+}
+
+// checkRemoval refuses a restricted type, because its events would lose their restriction.
+func checkRemoval(t *surehook.EventType) error {
+	if t.Requires == "" {
+		return nil
+	}
+	return surehook.Errorf(surehook.Conflict, `deleting %s would show its events' data to keys without %s; archive the type instead, or first set its requires to ""`, t.Name, t.Requires)
 }
 
 // prunes reports whether the import removes a stored type unless it lists it.

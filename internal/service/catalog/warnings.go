@@ -33,6 +33,11 @@ func (c *Catalog) writeAndWarn(ctx context.Context, audit Auditor, w storage.Eve
 	if stored == nil {
 		return nil, c.write(ctx, audit, w)
 	}
+	if w.Delete {
+		if err := checkRemoval(stored); err != nil {
+			return nil, err
+		}
+	}
 	change := &typeChange{before: stored, PlannedEventType: PlannedEventType{Name: stored.Name, Action: actionRemove}}
 	if !w.Delete {
 		change.after = w.Type

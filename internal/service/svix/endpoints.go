@@ -232,7 +232,9 @@ func (s *Service) UpdateAppEndpoint(ctx context.Context, c *access.Principal, in
 		}
 	}
 	p.RequireSecrets = c.IsEndUser()
-	p.MayFollow = []string{"headers"} // Svix keeps them, and this request cannot give them
+	if svixid.Valid(svixid.Endpoint, ep.ID) { // Svix keeps its endpoints' headers, and this request cannot give them
+		p.MayFollow = []string{"headers"}
+	}
 	if ep, err = s.e.UpdateWebhook(ctx, ep.ID, p, c.Actor()); err != nil {
 		return nil, false, renameField(err, "basic_auth", "url")
 	}

@@ -25,7 +25,8 @@ type restriction struct{ route, id, body string }
 
 func (r restriction) request() (method, path string) {
 	method, path, _ = strings.Cut(r.route, " ")
-	return method, path[:strings.Index(path, "{")] + r.id
+	collection, _, _ := strings.Cut(path, "{")
+	return method, collection + r.id
 }
 
 // omissions is a server with restrictions, and the means to observe who gets past them.

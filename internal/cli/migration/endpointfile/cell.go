@@ -84,6 +84,8 @@ func (col *column) parse(text string, field any) (err error) {
 			return err
 		}
 		*field = text
+	case *bool:
+		*field, err = parse.Bool(text)
 	case **bool:
 		*field = new(bool)
 		**field, err = parse.Bool(text)
