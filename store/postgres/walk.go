@@ -16,7 +16,7 @@ const (
 
 	// maxLockedPartitions keeps a transaction at about 200 locks. With default settings,
 	// the server has room for 6,400, which it shares with the application.
-	maxLockedPartitions = 32
+	maxLockedPartitions = 27
 )
 
 // dayOf returns the lowest key of a key's day.

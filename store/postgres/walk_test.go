@@ -94,8 +94,8 @@ func TestLongHistoryIsReadInFullWithFewLocks(t *testing.T) {
 	if got := pageThroughDeliveries(t, r); !slices.Equal(got, events) {
 		t.Errorf("deliveries are of events %v, want %v", got, events)
 	}
-	// A transaction opens up to 32 partitions of events, and locks each with its five indexes: 192 locks.
-	// Nine more do not depend on the partitions. Another index on events would add 32.
+	// A transaction opens up to 27 partitions of events, and locks each with its six indexes: 189 locks.
+	// A few more do not depend on the partitions. Another index on events would add 27.
 	const maxLocks = 205
 	if mostLocks == 0 || mostLocks > maxLocks {
 		t.Errorf("a transaction held %d locks, want 1 to %d", mostLocks, maxLocks)
