@@ -26,6 +26,7 @@ func TestRowIsTheBodyOfThePublishRoute(t *testing.T) {
 		checkApplicationUID(t, db, s)
 		checkSchedule(t, db, s)
 		checkSchema(t, db, s)
+		checkForgottenTenant(t, db, s)
 		checkIntegerIdentifiers(t, db, s)
 		checkTraceparent(t, db, s)
 		checkQuotaAndSuspension(t, db, s)
@@ -112,6 +113,17 @@ func checkSchema(t *testing.T, db *table, s *server) {
 		t.Errorf("the reason is %q, want it to name the missing property", got)
 	}
 	s.get("/v1/events/valid")
+	db.Exec("DELETE FROM surehook_outbox")
+}
+
+func checkForgottenTenant(t *testing.T, db *table, s *server) {
+	s.subscribe("acme", "scoped")
+	db.Insert(`{"type":"scoped","data":{}}`, `{"id":"stated","type":"scoped","platform":true,"data":{}}`)
+	db.awaitRows(0, 1)
+	if got := db.reasons()[0]; !strings.Contains(got, "tenant_id") || !strings.Contains(got, "platform") {
+		t.Errorf("the reason is %q, want it to name both remedies", got)
+	}
+	s.get("/v1/events/stated")
 	db.Exec("DELETE FROM surehook_outbox")
 }
 

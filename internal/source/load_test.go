@@ -157,6 +157,7 @@ var mistakes = []struct{ entry, want string }{
 	{hmac + "header: S, type_field: a..b", "type_field: must be up to 8 names"},
 	{kafka + "tenant: ''", "tenant: is empty"},
 	{kafka + "tenant: a b", "tenant: must be at most 200"},
+	{kafka + "tenant: acme, platform: true", "platform: cannot be combined with tenant"},
 	{kafka + "tls: ", "tls: has no value"},
 	{kafka + "tls: maybe", "tls: must be true, false"},
 	{kafka + "tls: {ca_file: secret}", "ca_file: names a file that contains no PEM"},

@@ -31,7 +31,9 @@ func TestAddressingIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 			t.Errorf("after the upgrade: got %v, want success", err)
 		}
 	}
-	if _, err := o.admin.Exec(t.Context(), `SELECT surehook.enqueue_to('{}', 'a', '1')`); sqlState(err) != "22023" {
-		t.Errorf("with an empty list: got %v, want an invalid parameter", err)
+	for _, list := range []string{`'{}'`, `NULL`} {
+		if _, err := o.admin.Exec(t.Context(), `SELECT surehook.enqueue_to(`+list+`, 'a', '1')`); sqlState(err) != "22023" {
+			t.Errorf("with the list %s: got %v, want an invalid parameter", list, err)
+		}
 	}
 }

@@ -97,7 +97,7 @@ func enqueueOutcome(t *testing.T, conn *pgx.Conn, call string) string {
 		return fmt.Sprintln(e.Code, e.Message, e.ColumnName, e.Detail, e.Hint)
 	}
 	if err == nil {
-		err = conn.QueryRow(t.Context(), `SELECT (to_jsonb(b) - '{xid,created_at,occurred_at,data,hash}'::text[])::text || md5(data) || coalesce(nullif(occurred_at, created_at), 0)
+		err = conn.QueryRow(t.Context(), `SELECT (to_jsonb(b) - '{xid,created_at,occurred_at,data,hash,unchecked}'::text[])::text || md5(data) || coalesce(nullif(occurred_at, created_at), 0)
 			|| CASE WHEN owner || identity <> '' THEN encode(hash, 'hex') ELSE '' END
 			FROM surehook.outbox b ORDER BY id DESC LIMIT 1`).Scan(&stored)
 	}

@@ -28,6 +28,18 @@ func mapping(t *testing.T, text string) *expr.Mapping {
 	return m
 }
 
+func TestAPlatformSourceMarksOnlyEventsWithoutATenant(t *testing.T) {
+	for body, want := range map[string]bool{`{"type":"a","data":1}`: true, `{"type":"a","tenant_id":"acme","data":1}`: false} {
+		events, err := FromSource(&source.Config{Name: "in", Platform: true}, &source.Message{Body: []byte(body)}, 1<<20)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := events[0].Event.Platform; got != want {
+			t.Errorf("%s: Platform is %v, want %v", body, got, want)
+		}
+	}
+}
+
 func TestSchemaRegistryFramingIsRemoved(t *testing.T) {
 	for _, frame := range []string{"\x00\x00\x00\x00\x01", "\x00\x00\x01\x86\xa1", "\x00\x00\xfe\xff{"} {
 		for _, transform := range []*expr.Mapping{nil, mapping(t, `body.merge({"type": json.decode(key)})`)} {

@@ -100,6 +100,7 @@ func (s *watchedStore) Append(ctx context.Context, version int64, items []sureho
 // site is a handler with a real engine and store behind a loopback server.
 type site struct {
 	t       *testing.T
+	engine  *engine.Engine
 	handler *Handler
 	server  *httptest.Server
 	store   *watchedStore
@@ -128,7 +129,8 @@ func openSources(t *testing.T, file string) *site {
 	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: engineparts.Of(enginetest.New(t, engine.Options{})).Capabilities.Sources})
 	public, err := url.Parse(publicURL)
 	check(t, err)
-	svc := service.New(service.Options{Engine: enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})})
+	s.engine = enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})
+	svc := service.New(service.Options{Engine: s.engine})
 	t.Cleanup(func() { svc.Close(context.Background()) })
 	s.handler, err = New(Options{Sources: sources, Statuses: s.tracker.Statuses(), Intake: svc.Intake, PublicURL: public, MaxBytes: maxBytes,
 		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
