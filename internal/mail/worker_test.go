@@ -64,7 +64,7 @@ func (n *node) endpoint(tenant string, initial int32) (string, *atomic.Int32) {
 	r := receivertest.New(n.t, func(int, receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: int(status.Load()), Body: "private-response"}
 	})
-	w, err := n.CreateWebhook(n.t.Context(), client.WebhookInput{TenantID: tenant, URL: r.URL + "/private-path?k=private-query",
+	w, err := n.CreateWebhook(n.t.Context(), client.WebhookInput{TenantID: tenant, Platform: tenant == "", URL: r.URL + "/private-path?k=private-query",
 		EventTypes: []string{"for." + tenant + "x"}, Limits: &client.Limits{Attempts: 4, WaitsMS: []int{1, 1, 1}}})
 	check(n.t, err)
 	return w.ID, status
