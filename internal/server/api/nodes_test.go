@@ -76,7 +76,7 @@ func TestAnIdempotencyKeyHoldsOverNodes(t *testing.T) {
 		for n := range answers {
 			wg.Go(func() {
 				var status int
-				if status, answers[n] = ask(nodes[n%2], "POST", fmt.Sprintf(`{"url":"https://hooks.acme.dev/%d"}`, i), fmt.Sprint("k", i)); status != http.StatusCreated {
+				if status, answers[n] = ask(nodes[n%2], "POST", fmt.Sprintf(`{"tenant_id":"acme","url":"https://hooks.acme.dev/%d"}`, i), fmt.Sprint("k", i)); status != http.StatusCreated {
 					t.Errorf("%d %s", status, answers[n])
 				}
 			})
