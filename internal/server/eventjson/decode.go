@@ -318,7 +318,7 @@ func (d *decoder) text(path string, v []byte, to *string) bool {
 // more likely a fault in the caller than a wish.
 func (d *decoder) given(path string, v []byte, to *string) {
 	if d.text(path, v, to) && *to == "" {
-		d.Refuse(path, "must not be empty; omit the field instead")
+		d.Refuse(path, "must not be empty; check for an unset variable")
 	}
 }
 
