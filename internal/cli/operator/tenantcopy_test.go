@@ -97,6 +97,7 @@ profiles:
       - {header: X-Acme-Signature, content: "{body}", value: "{signature}"}
 endpoints:
   - uid: accounting
+    platform: true
     url: RECEIVER/accounting
     secret_env: ACCOUNTING_SECRET
     limits: {waits_ms: [1000, 5000, 5000, 10000, 10000]}
