@@ -19,6 +19,7 @@ func TestBrowserAKeyForSomebodyElse(t *testing.T) {
 		b.menu("API keys")
 		b.fill("#name", "the night shift", "#others", "mail read")
 		b.tick(`input[value="read"]`)
+		b.tick(`input[name="scope"][value="platform"]`)
 		b.press("Create key")
 		b.told("Correct the errors below")
 		b.see("must be events:write")

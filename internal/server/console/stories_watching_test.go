@@ -119,6 +119,7 @@ func TestBrowserAnswersAreAccessible(t *testing.T) {
 	b.menu("API keys")
 	b.fill("#name", "the night shift")
 	b.tick(`input[value="read"]`)
+	b.tick(`input[name="scope"][value="platform"]`)
 	b.press("Create key")
 	b.secret("")
 	b.looks("a key that is shown", "answer-key", false)
