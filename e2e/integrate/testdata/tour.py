@@ -132,7 +132,7 @@ def administration() -> None:
     assert parsed(put_tenant.sync_detailed("acme", client=c, body=tenant), m.TenantView).events_days == 7
     cleared = m.TenantPatch(events_days=0, quota=None)
     assert not parsed(update_tenant.sync_detailed("acme", client=c, body=cleared), m.TenantView).events_days
-    key = parsed(create_key.sync_detailed(client=c, body=m.KeyInput(permissions=["read"])), m.KeyCreated)
+    key = parsed(create_key.sync_detailed(client=c, body=m.KeyInput(permissions=["read"], platform=True)), m.KeyCreated)
     assert key.tenant_id is None and isinstance(key.created_at, datetime)
     assert revoke_key.sync_detailed(key.id, client=c).status_code == 204
     link = create_portal_link.sync_detailed(client=c, body=m.PortalLinkInput(tenant_id="acme"))

@@ -57,7 +57,7 @@ def check_type(annotation, schema, nullable):
 
 def test_fields_match_the_openapi_document():
     schemas = Surehook().request("GET", "/openapi.json")["components"]["schemas"]
-    event_fields = {field.name for field in dataclasses.fields(Event)} ^ {"tenant", "tenant_id"}
+    event_fields = {field.name for field in dataclasses.fields(Event)} ^ {"tenant", "tenant_id", "platform"}
     assert event_fields == schemas["EventInput"]["properties"].keys()
     assert {"tenant_id", *_types.PortalOptions.__annotations__} == schemas["PortalLinkInput"]["properties"].keys()
     for model, name in SCHEMAS.items():

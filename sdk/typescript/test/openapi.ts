@@ -7,7 +7,7 @@ type Holds<Check extends true> = Check;
 type Within<A, B> = [A] extends [B] ? true : false;
 type Sends<Ours, Theirs> = keyof Ours extends keyof Theirs ? Within<Ours, Partial<Theirs>> : false;
 type Reads<Ours, Theirs> = keyof Ours extends keyof Theirs ? Within<Theirs, Ours> : false;
-type EventFields = Exclude<keyof sdk.Event, "tenant"> | "tenant_id";
+type EventFields = Exclude<keyof sdk.Event, "tenant"> | "tenant_id" | "platform";
 
 export type Checks = [
   Holds<Within<EventFields, keyof API["EventInput"]>>,
