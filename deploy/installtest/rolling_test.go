@@ -31,7 +31,7 @@ const (
 	firstRelease            = "f8126b0" // 0.1.0
 	lastUncompressedRelease = "d9fcbe2" // 1.0.0
 	lastReleaseBeforeOutbox = "809df73" // 1.1.0
-	previousRelease         = "a1bdc03" // 1.2.0
+	previousRelease         = "7e21bdc" // 1.3.0
 
 	compressedEvents = `surehook.events WHERE original_size > 0`
 	pendingRetries   = `surehook.pending WHERE attempt > 0`

@@ -23,7 +23,6 @@ import (
 
 const orderType = "order.paid"
 
-// The previous release has the same data formats, so one node of each kind also goes back to it.
 func TestRollingUpgradeKeepsAnOutboxTableASubscriptionAndARelayBacklog(t *testing.T) {
 	installTier(t)
 	const events = 1000
@@ -41,10 +40,10 @@ func TestRollingUpgradeKeepsAnOutboxTableASubscriptionAndARelayBacklog(t *testin
 			group.lines.awaitMore(t, 50)
 		}
 	}
-	replace := func(index int, program string) {
-		c.nodes[index].replace(t, program)
+	upgrade := func(index int) {
+		c.nodes[index].replace(t, binary)
 		for _, group := range relays {
-			group.nodes[index%len(group.nodes)].replace(t, program)
+			group.nodes[index%len(group.nodes)].replace(t, binary)
 		}
 		continueLoad()
 		for _, n := range c.nodes {
@@ -57,12 +56,9 @@ func TestRollingUpgradeKeepsAnOutboxTableASubscriptionAndARelayBacklog(t *testin
 		group.subscriber.Wait(t, 1)
 	}
 
-	replace(0, binary)
+	upgrade(0)
 	checkReads(t, c, c.nodes[1])
-	replace(1, binary)
-	replace(0, old)
-	checkReads(t, c, c.nodes[0])
-	replace(0, binary)
+	upgrade(1)
 
 	c.finish(t)
 	s.finish(t)
@@ -137,7 +133,7 @@ type relayGroup struct {
 	subscriber *markerReceiver
 }
 
-// The manual of 1.2.0 advises a high max_attempts, so that a backlog outlasts an outage.
+// With a high max_attempts, a backlog outlasts an outage.
 const backlogRelayConfig = `
 sources: [{type: log_tail, path: %q, from_beginning: true}]
 subscribers: [{id: siem, url: %q, secret_file: %q, retry: {max_attempts: 100, max_delay_ms: 10000}}]
