@@ -257,8 +257,12 @@ func testKafkaHeldBatch(t *testing.T, s *kafkaServer) {
 		last = batch[len(batch)-1]
 	}
 	awaitSlowly(t, "no lag", func() bool {
-		_, err := slow.Next(t.Context())
+		// If it read the last records before it rejoined the group, their commit was refused and they come again.
+		batch, err := slow.Next(t.Context())
 		check(t, err)
+		if len(batch) > 0 {
+			check(t, slow.Settle(t.Context(), batch, broker.KeepNone))
+		}
 		return inspect(t, slow).Lag == 0
 	})
 }
