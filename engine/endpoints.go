@@ -77,10 +77,10 @@ func (e *Engine) CheckWebhook(ctx context.Context, w Webhook) (limit int, err er
 	return e.editor.CheckWebhook(ctx, w)
 }
 
-// Declare creates the endpoint with an ID, or makes it match w, including its secret. It is
-// for programs that keep their endpoints in a file, and is idempotent. The endpoint is enabled
-// unless w says otherwise, and its pending deliveries use the new settings. An existing
-// platform endpoint needs no Platform.
+// Declare creates the endpoint with an ID, or makes it match w. It is for programs that keep
+// their endpoints in a file, and is idempotent. The endpoint is enabled unless w says otherwise,
+// and its pending deliveries use the new settings. A new secret is a rotation with
+// DefaultOverlap, unless the profile changes too. An existing platform endpoint needs no Platform.
 //
 // Unlike CreateWebhook and UpdateWebhook, it trusts the URL: a new one needs no test, and its
 // name is not resolved before the first attempt. A destination that moves is still held until

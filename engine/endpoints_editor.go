@@ -340,7 +340,7 @@ func (ed *editor) redeclare(ctx context.Context, was, want *surehook.Endpoint, w
 		return nil, err
 	}
 	want.Limits = keepLegacyCap(was.Limits, w.Limits)
-	sameSecret := w.Secret == "" || ed.secrets.IsOnly(was, raw)
+	sameSecret := w.Secret == "" || ed.secrets.IsCurrent(was, raw)
 	if sameSecret && endpointsettings.MatchesDeclaration(was, want) {
 		return was, nil
 	}
@@ -355,10 +355,7 @@ func (ed *editor) redeclare(ctx context.Context, was, want *surehook.Endpoint, w
 		if w.Secret == "" {
 			return ed.secrets.ChangeProfile(ep, &old)
 		}
-		if sameSecret {
-			return nil
-		}
-		return ed.secrets.Set(ep, raw)
+		return ed.secrets.Replace(ep, &old, w.Secret)
 	}, ed.audit(by, "webhook.update", was.ID, was.Tenant, ""))
 }
 

@@ -136,6 +136,7 @@ func endsOverlap(row engineparts.ImportedRow) bool {
 // change applies a patch and a row's secrets. The endpoint keeps its state and its
 // count of failures, unless the patch enables or disables it.
 func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, row engineparts.ImportedRow) error {
+	was := *ep
 	if endsOverlap(row) && im.editor.secrets.HasOverlap(ep) {
 		endpoint.EndOverlap(ep)
 	}
@@ -162,7 +163,7 @@ func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, row enginepart
 	if !wasUntested && endpointstate.Of(ep).Has(endpointstate.Untested) {
 		return surehook.Errorf(surehook.Conflict, "this change would disable the endpoint until a test passes; make it with webhooks update")
 	}
-	if err := im.replaceSecret(ep, row.Secret); err != nil {
+	if err := im.replaceSecret(ep, &was, row); err != nil {
 		return err
 	}
 	return im.editor.secrets.SetPrevious(ep, row.Previous.Secret, row.Previous.Until)
@@ -182,20 +183,24 @@ func (im *importer) isNewSecret(ep *surehook.Endpoint, secret string) bool {
 	return err != nil || !im.editor.secrets.IsCurrent(ep, raw)
 }
 
-// replaceSecret leaves a rotation's overlap alone if the secret is already the current one.
-func (im *importer) replaceSecret(ep *surehook.Endpoint, secret string) error {
-	if secret == "" {
+// replaceSecret leaves a rotation's overlap alone if the secret is already the current one. A new
+// secret overlaps with the old one, unless the row copies all secrets of another sender.
+func (im *importer) replaceSecret(ep, was *surehook.Endpoint, row engineparts.ImportedRow) error {
+	if row.Secret == "" {
 		return nil
 	}
 	if ep.Pulled() {
 		return surehook.Invalid("secret", "must be omitted: pulled events are not signed")
 	}
 	secrets := im.editor.secrets
-	raw, _, err := secrets.Parse(ep, secret)
-	if err != nil || secrets.IsCurrent(ep, raw) {
+	raw, _, err := secrets.Parse(ep, row.Secret)
+	switch {
+	case err != nil || secrets.IsCurrent(ep, raw):
 		return err
+	case row.Sync || row.Previous.Secret != "":
+		return secrets.Set(ep, raw)
 	}
-	return secrets.Set(ep, raw)
+	return secrets.Replace(ep, was, row.Secret)
 }
 
 // Save stores planned changes, and sets Err in those that the store refuses.

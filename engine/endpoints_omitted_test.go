@@ -1,12 +1,14 @@
 package engine_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func TestADeclarationDoesNotTakeAStoredPasswordToAnotherServer(t *testing.T) {
@@ -25,6 +27,36 @@ func TestADeclarationDoesNotTakeAStoredPasswordToAnotherServer(t *testing.T) {
 		}
 		if err := declare("9002", "planted"); err != nil {
 			t.Errorf("a move with the password should succeed, got %v", err)
+		}
+	})
+}
+
+func TestADeclaredSecretOverlapsWithTheOldOne(t *testing.T) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
+		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback()})
+		receiver := receivertest.New(t, nil)
+		declare := func(letter, description string) *surehook.Endpoint {
+			w := engine.Webhook{Tenant: "acme", URL: receiver.URL, Description: description, Secret: "whsec_" + strings.Repeat(letter, 32)}
+			ep, err := e.Declare(t.Context(), "shop", w, engine.Actor{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return ep
+		}
+		declare("a", "")
+		rotated := declare("b", "")
+		if got := rotated.Secrets.PreviousUntil.Sub(rotated.UpdatedAt).Round(time.Minute); got != 24*time.Hour {
+			t.Errorf("got an overlap of %s, want a day", got)
+		}
+		if again := declare("b", ""); again.Version != rotated.Version {
+			t.Error("the same declaration changed the endpoint")
+		}
+		declare("b", "another setting")
+		if _, err := e.Publish(t.Context(), surehook.Event{Type: "order.paid", Tenant: "acme", Data: []byte("{}")}); err != nil {
+			t.Fatal(err)
+		}
+		if got := receiver.Wait(t, 1)[0].Get("Webhook-Signature"); len(strings.Fields(got)) != 2 {
+			t.Errorf("got the signatures %q, want two", got)
 		}
 	})
 }

@@ -229,9 +229,21 @@ func (sc *Secrets) IsCurrent(ep *surehook.Endpoint, secret []byte) bool {
 	return err == nil && hmac.Equal(raw, secret)
 }
 
-// IsOnly reports whether raw is an endpoint's current secret, and no older one is stored.
-func (sc *Secrets) IsOnly(ep *surehook.Endpoint, raw []byte) bool {
-	return ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 && sc.IsCurrent(ep, raw)
+// Replace gives ep a secret from a file, in a rotation with the profile's default overlap. was is
+// the endpoint before the change. If the profile or the scheme changes too, the old secret may
+// not suit it, and stops signing.
+func (sc *Secrets) Replace(ep, was *surehook.Endpoint, given string) error {
+	raw, _, err := sc.Parse(ep, given)
+	switch {
+	case err != nil:
+		return err
+	case ep.Profile != was.Profile || ep.Signature != was.Signature:
+		return sc.Set(ep, raw)
+	case sc.IsCurrent(ep, raw):
+		return nil
+	}
+	_, err = sc.Rotate(ep, given, profiles.Of(ep).OverlapDefault)
+	return err
 }
 
 // Rotate replaces ep's secret with the given one, or with a new one if that is empty. The

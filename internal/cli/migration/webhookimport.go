@@ -65,7 +65,7 @@ A refused row does not stop the others, and makes the exit code 1.`,
 	}
 	f := cc.Flags()
 	f.BoolVar(&im.request.DryRun, "dry-run", false, "report what the import would do, and change nothing")
-	f.BoolVar(&im.request.Update, "update", false, "give existing endpoints the file's values; a new URL or secret applies at once")
+	f.BoolVar(&im.request.Update, "update", false, "give existing endpoints the file's values; a new URL needs no test, and a new secret overlaps with the old one")
 	f.BoolVar(&im.request.Sync, "sync", false, "like --update, but empty cells reset their settings, and endpoints that are not in the file are listed")
 	f.StringVar(&im.request.EmptyEventTypes, "empty-event-types", "", "all: an endpoint with empty event_types gets every event; disable: it is disabled")
 	kit.Offer(cc, "empty-event-types", "all", "disable")

@@ -165,6 +165,12 @@ func TestImportStoresAPreviousSecret(t *testing.T) {
 			f.Run(file(name, 3, "", 0), "--sync", 0, "changed previous_secret\n")
 			expectSignatures(name, 1)
 			f.Run(file(name, 3, hushSecret(2), time.Hour), "--sync", 1, "previous_secret was replaced earlier")
+			onlySecret := func(n int) string { return "uid,tenant_id,secret\n" + name + ",acme," + hushSecret(n) }
+			f.Run(onlySecret(4), "--update", 0, "changed secret, previous_secret\n")
+			f.Run(onlySecret(4), "--update", 0, "1 unchanged")
+			expectSignatures(name, 2)
+			f.Run(onlySecret(5), "--sync", 0)
+			expectSignatures(name, 1)
 		}
 		f.Run(file("new", 2, "HUSH", time.Hour), "--profile old", 1, "carries only one signature")
 		f.Run(file("new", 2, "HUSH", time.Hour), "", 1, "refused: previous_secret: ")

@@ -32,7 +32,7 @@ const isPlaceholder = "is the placeholder " + credential.Hidden + "; give the re
 // ImportWebhooksInput is the input of ImportWebhooks.
 type ImportWebhooksInput struct {
 	Endpoints []ImportedWebhook `json:"endpoints" minItems:"1" maxItems:"500" doc:"The endpoints, each with a uid. An omitted setting gets its default in a new endpoint, and is kept in an existing one."`
-	Update    bool              `json:"update,omitempty" doc:"Changes existing endpoints. A new URL or secret applies at once."`
+	Update    bool              `json:"update,omitempty" doc:"Changes existing endpoints. A new URL needs no test. A new secret overlaps with the old one, unless sync or previous_secret is set."`
 	DryRun    bool              `json:"dry_run,omitempty" doc:"Returns the results, and changes nothing."`
 
 	Sync                  bool   `json:"sync,omitempty" doc:"Like update, and resets the settings that an endpoint lists in empty, except url, secret, profile, enabled and paused. It deletes no endpoint."`
