@@ -92,6 +92,8 @@ type QuotaNotice struct {
 type UsageQuery struct {
 	Tenant, Partner string // empty selects all
 	Since, Until    *Day   // Until is excluded; nil is no bound
+	// SinceDeletion leaves out the days on which Tenant's ID belonged to a tenant that was deleted.
+	SinceDeletion bool
 	// RankBy is events, bytes, deliveries or attempts. The report then has one row for
 	// each tenant, in descending order of that count.
 	RankBy string

@@ -63,6 +63,32 @@ func TestUsageReports(t *testing.T) {
 	})
 }
 
+func TestATenantSeesNoUsageOfADeletedTenantWithItsID(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
+		today := storage.DayOf(time.Now())
+		var rows []storage.UsageRow
+		for events, day := range map[int64]storage.Day{1: today - 1, 2: today, 4: today + 2} {
+			rows = append(rows, storage.UsageRow{Tenant: "acme", Day: day, Events: events})
+		}
+		if _, err := engineparts.Of(s.e).Capabilities.Usage.Add(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: rows}); err != nil {
+			t.Fatal(err)
+		}
+		s.admin("PUT", "/v1/tenants/acme", `{}`).succeeded()
+		s.admin("DELETE", "/v1/tenants/acme", "").succeeded()
+		successor := s.key("acme", "read")
+		for _, c := range []struct{ key, query, want string }{
+			{successor, "", "acme:4"},
+			{successor, "group_by=tenant&since=" + (today - 1).String(), "acme:4"},
+			{adminKey, "tenant_id=acme", "acme:1 acme:2 acme:4"},
+		} {
+			if got := s.usage(c.key, c.query); got != c.want {
+				t.Errorf("%q: got %s, want %s", c.query, got, c.want)
+			}
+		}
+	})
+}
+
 // usage reads all pages of a report, as tenant:events.
 func (s *site) usage(key, query string) string {
 	var items []string

@@ -53,6 +53,7 @@ func (s *Service) ListUsage(ctx context.Context, c *access.Principal, in ListUsa
 	if q.Tenant, err = resolve(in.TenantID); err != nil {
 		return nil, err
 	}
+	q.SinceDeletion = c.Tenant() != "" // only the platform and partners bill for a deleted tenant
 	q.Partner = cmp.Or(in.PartnerID, c.Partner())
 	if c.Partner() != "" && q.Partner != c.Partner() {
 		return nil, &access.PermissionError{Required: surehook.PermAdmin, Scope: "platform"}

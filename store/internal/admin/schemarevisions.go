@@ -18,7 +18,7 @@ func writeSchemaRevision(tx Tx, change storage.EventTypeWrite) (err error) {
 	case change.Delete:
 		_, err = tx.Exec(`DELETE FROM surehook.settings WHERE name = $1`, name)
 	case change.NewSchemaRevision:
-		_, err = tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2`, name, []byte(rand.Text()))
+		err = writeSetting(tx, name, []byte(rand.Text()))
 	}
 	return err
 }

@@ -18,6 +18,12 @@ func (s Store) Setting(ctx context.Context, name string) (value []byte, err erro
 	return readValue(ctx, s.db, func(tx Tx) ([]byte, error) { return ReadSetting(tx, name) })
 }
 
+// writeSetting stores a setting in place of any earlier value.
+func writeSetting(tx Tx, name string, value []byte) error {
+	_, err := tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2`, name, value)
+	return err
+}
+
 // PutSetting stores a setting if it is new or overwrite is set, and returns the stored value.
 func (s Store) PutSetting(ctx context.Context, name string, value []byte, overwrite bool) (stored []byte, err error) {
 	action := `DO NOTHING`

@@ -54,9 +54,7 @@ func recordSuspension(tx Tx, t *surehook.Tenant) error {
 	if err != nil {
 		return err
 	}
-	_, err = tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2`,
-		suspensionStamp, strconv.AppendInt(nil, key, 10))
-	return err
+	return writeSetting(tx, suspensionStamp, strconv.AppendInt(nil, key, 10))
 }
 
 // tenantAccess implements storage.TenantAccess.

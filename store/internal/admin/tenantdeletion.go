@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -63,10 +64,38 @@ func deleteTenant(tx Tx, t *surehook.Tenant, a *surehook.AuditEntry) error {
 			return err
 		}
 	}
+	if err := recordDeletion(tx, t.ID); err != nil {
+		return err
+	}
 	if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, t.ID); err != nil {
 		return err
 	}
 	return Audit(tx, a)
+}
+
+// deletionSetting starts the name of the setting with the day of a tenant's latest deletion.
+const deletionSetting = "deleted_tenant:"
+
+// recordDeletion separates a tenant's usage, which remains, from that of the next tenant with its ID.
+func recordDeletion(tx Tx, tenant string) error {
+	now, err := tx.Now()
+	if err != nil {
+		return err
+	}
+	return writeSetting(tx, deletionSetting+tenant, []byte(storage.DayOf(now).String()))
+}
+
+// lastDeletion returns the day on which a tenant with an ID was last deleted, or nil.
+func lastDeletion(tx Tx, tenant string) (*storage.Day, error) {
+	value, err := ReadSetting(tx, deletionSetting+tenant)
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	date, err := time.Parse(time.DateOnly, string(value))
+	return new(storage.DayOf(date)), err
 }
 
 // retireUID ends the credentials that were issued under an application's uid, unless that name
@@ -80,8 +109,9 @@ func retireUID(tx Tx, app *surehook.Tenant) error {
 		if err := endCredentials(tx, app.UID, &storage.Offboarded{}); err != nil {
 			return err
 		}
+		if err := recordDeletion(tx, app.UID); err != nil {
+			return err
+		}
 	}
-	_, err = tx.Exec(`INSERT INTO surehook.settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2`,
-		storage.DeletedUIDSetting+app.UID, []byte(app.ID))
-	return err
+	return writeSetting(tx, storage.DeletedUIDSetting+app.UID, []byte(app.ID))
 }

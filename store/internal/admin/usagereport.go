@@ -26,6 +26,15 @@ func (u usage) List(ctx context.Context, report storage.UsageQuery) (rows []stor
 	if report.Since != nil {
 		q.Add(`day >= ?`, int64(*report.Since))
 	}
+	if report.SinceDeletion {
+		deleted, err := readValue(ctx, u.db, func(tx Tx) (*storage.Day, error) { return lastDeletion(tx, report.Tenant) })
+		if err != nil {
+			return nil, err
+		}
+		if deleted != nil {
+			q.Add(`day > ?`, int64(*deleted))
+		}
+	}
 	if report.Until != nil {
 		q.Add(`day < ?`, int64(*report.Until))
 	}
