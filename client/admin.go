@@ -225,14 +225,15 @@ type TenantPatch struct {
 // if there is none.
 func (c *Client) UpdateTenant(ctx context.Context, id string, p TenantPatch) (Tenant, error) {
 	body := map[string]any{}
-	for name, value := range map[string]*string{"name": p.Name, "partner_id": p.PartnerID} {
-		switch {
-		case value == nil:
-		case *value == "":
-			body[name] = nil
-		default:
-			body[name] = *value
-		}
+	if p.Name != nil {
+		body["name"] = *p.Name
+	}
+	switch {
+	case p.PartnerID == nil:
+	case *p.PartnerID == "":
+		body["clear"] = []string{"partner_id"}
+	default:
+		body["partner_id"] = *p.PartnerID
 	}
 	if p.Metadata != nil {
 		body["metadata"] = *p.Metadata

@@ -90,12 +90,21 @@ func (c *Client) ImportEventTypes(ctx context.Context, in EventTypeImport) (Even
 	return send[EventTypePlan](ctx, c, http.MethodPost, "/v1/event-types/import", in)
 }
 
+// AppliedWebhook is the whole description of an endpoint.
+type AppliedWebhook struct {
+	WebhookInput
+
+	// Clear names the settings that are omitted on purpose: event_types, subjects, identity_ids,
+	// filter, transform or envelope. Otherwise an existing endpoint cannot lose them.
+	Clear []string `json:"clear,omitempty"`
+}
+
 // WebhookList is the input of ApplyWebhooks. Each endpoint needs a UID.
 type WebhookList struct {
-	Endpoints []WebhookInput `json:"endpoints"`
-	DryRun    bool           `json:"dry_run,omitempty"`
-	Prune     bool           `json:"prune,omitempty"`    // deletes the managed endpoints that are not listed
-	Profiles  []NamedProfile `json:"profiles,omitempty"` // stored before the endpoints, and never pruned
+	Endpoints []AppliedWebhook `json:"endpoints"`
+	DryRun    bool             `json:"dry_run,omitempty"`
+	Prune     bool             `json:"prune,omitempty"`    // deletes the managed endpoints that are not listed
+	Profiles  []NamedProfile   `json:"profiles,omitempty"` // stored before the endpoints, and never pruned
 
 	AllowOldSecrets bool `json:"allow_old_secrets,omitempty"` // lets a replaced signing secret sign again
 }
@@ -132,7 +141,7 @@ func (c *Client) ApplyWebhooks(ctx context.Context, in WebhookList) ([]PlannedWe
 	return out.Items, err
 }
 
-// WebhookExport holds the operator's endpoints in the form that ApplyWebhooks takes.
+// WebhookExport holds the operator's endpoints, each as the WebhookInput of an AppliedWebhook.
 type WebhookExport struct {
 	Endpoints []WebhookInput `json:"endpoints"` // with the placeholder [hidden] for each credential
 	Omitted   int            `json:"omitted"`   // the number of other endpoints, such as customers'

@@ -300,7 +300,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.EventType](t)(c.EventType(ctx, "a"))
 	must[client.EventTypePlan](t)(c.ImportEventTypes(ctx, client.EventTypeImport{EventTypes: []client.ImportedEventType{{Name: "b"}}, DryRun: true}))
 	must[[]client.WebhookImportResult](t)(c.ImportWebhooks(ctx, client.WebhookImport{Endpoints: []client.ImportedWebhook{{}}, DryRun: true}))
-	must[[]client.PlannedWebhook](t)(c.ApplyWebhooks(ctx, client.WebhookList{Endpoints: []client.WebhookInput{{Platform: true, UID: "inbox", Target: "pull"}}, DryRun: true}))
+	must[[]client.PlannedWebhook](t)(c.ApplyWebhooks(ctx, client.WebhookList{Endpoints: []client.AppliedWebhook{{Platform: true, UID: "inbox", Target: "pull"}}, DryRun: true}))
 	must[client.WebhookExport](t)(c.ExportWebhooks(ctx))
 	must[[]client.EventType](t)(c.EventTypes(ctx))
 	must[client.Tenant](t)(c.PutTenant(ctx, "acme", client.TenantInput{Name: "Acme", PartnerID: "p"}))

@@ -62,7 +62,7 @@ reported, and affect the exit code only if --prune removes them.`,
 		if file.Endpoints != nil {
 			set.Endpoints = &client.WebhookList{Endpoints: file.Endpoints, Profiles: file.Profiles, Prune: prune, AllowOldSecrets: allowOldSecrets}
 		} else if file.Profiles != nil {
-			set.Endpoints = &client.WebhookList{Endpoints: []client.WebhookInput{}, Profiles: file.Profiles}
+			set.Endpoints = &client.WebhookList{Endpoints: []client.AppliedWebhook{}, Profiles: file.Profiles}
 		}
 		return changeset.Run(ctx, c, api, set)
 	})

@@ -84,7 +84,7 @@ func TestApplyDoesNotUndoARotation(t *testing.T) {
 func TestTheAPIRefusesAnOldSecretAndShowsNoFingerprint(t *testing.T) {
 	enginetest.OneStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewApplyFixture(t, dsn)
-		list := client.WebhookList{Endpoints: []client.WebhookInput{{Platform: true, UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
+		list := client.WebhookList{Endpoints: []client.AppliedWebhook{{Platform: true, UID: "a", URL: "http://127.0.0.1:9/in", Secret: numberedSecret(1)}}}
 		planned, err := f.API.ApplyWebhooks(t.Context(), list)
 		f.Check(err)
 		_, err = f.API.RotateSecret(t.Context(), planned[0].ID, 0)

@@ -94,7 +94,7 @@ func createRandomEndpoint(f *clitest.ApplyFixture, r *rand.Rand, members []strin
 	} else {
 		in.UID = fmt.Sprint(r.Uint32())
 		var planned []client.PlannedWebhook
-		if planned, err = f.API.ApplyWebhooks(f.T.Context(), client.WebhookList{Endpoints: []client.WebhookInput{in}}); err == nil {
+		if planned, err = f.API.ApplyWebhooks(f.T.Context(), client.WebhookList{Endpoints: []client.AppliedWebhook{{WebhookInput: in}}}); err == nil {
 			id = planned[0].ID
 		}
 	}

@@ -20,7 +20,7 @@ const (
 type File struct {
 	EventTypes []client.ImportedEventType
 	Profiles   []client.NamedProfile
-	Endpoints  []client.WebhookInput
+	Endpoints  []client.AppliedWebhook
 
 	// These lists say where each entry is defined.
 	TypePlaces     []string

@@ -27,13 +27,13 @@ var (
 )
 
 func (r *reader) readEndpoints(section yamlfile.Value) {
-	r.file.Endpoints = []client.WebhookInput{}
+	r.file.Endpoints = []client.AppliedWebhook{}
 	for _, entry := range section.List() {
 		if !entry.Mapping() {
 			continue
 		}
 		r.warnOfVariables(entry.Node, "")
-		var endpoint client.WebhookInput
+		var endpoint client.AppliedWebhook
 		r.decodeStruct(entry, reflect.ValueOf(&endpoint).Elem())
 		r.file.Endpoints = append(r.file.Endpoints, endpoint)
 		r.file.EndpointPlaces = append(r.file.EndpointPlaces, r.place(entry))

@@ -229,19 +229,17 @@ func texts(list yamlfile.Value) []string {
 }
 
 // clearOmitted makes the server match the file. The API keeps the fields that a request omits.
-// The schema versions and example headers stay, because older files cannot list them. So does
-// the required permission, because lifting it reveals stored events.
+// The schema versions and example headers stay, because older files cannot list them. So do the
+// required permission, the feature flags, archiving and validation, which keep something from customers.
 func clearOmitted(t *client.ImportedEventType) {
 	t.Description = cmp.Or(t.Description, new(""))
 	t.Group = cmp.Or(t.Group, new(""))
-	t.Validate = cmp.Or(t.Validate, new(false))
 	t.Deprecated = cmp.Or(t.Deprecated, new(false))
-	t.Archived = cmp.Or(t.Archived, new(false))
 	t.Tags = append([]string{}, t.Tags...)
-	t.FeatureFlags = append([]string{}, t.FeatureFlags...)
 	t.Examples = orEmptyMap(t.Examples)
 	if len(t.Schema) == 0 {
-		t.Schema = jsonNull
+		t.Schema = jsonNull // a breaking change if the type has one
+		t.Validate = cmp.Or(t.Validate, new(false))
 	}
 	if len(t.Example) == 0 {
 		t.Example = jsonNull

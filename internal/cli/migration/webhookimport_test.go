@@ -105,7 +105,7 @@ off;globex;https://example.com/3;*;f;;;;;`, "", 0, "3 created", "3 rows have no 
 func TestImportRefusesRowsAndContinues(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		f := clitest.NewImportFixture(t, dsn)
-		_, err := f.API.ApplyWebhooks(t.Context(), client.WebhookList{Endpoints: []client.WebhookInput{{UID: "managed", TenantID: "acme", Target: "pull"}}})
+		_, err := f.API.ApplyWebhooks(t.Context(), client.WebhookList{Endpoints: []client.AppliedWebhook{{UID: "managed", TenantID: "acme", Target: "pull"}}})
 		f.Check(err)
 		f.Run("uid,tenant_id,url,profile\nstrict,acme,https://example.com/,pylota", "", 0)
 		const file = `uid,tenant_id,url,secret,description,profile

@@ -2,8 +2,12 @@ package apitypes
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
+	"slices"
 	"strings"
+
+	"github.com/surehook/surehook"
 )
 
 // Over returns the struct Value, with the members that the request does not name taken from
@@ -36,4 +40,14 @@ func (o *Optional[T]) Clear() {
 	if !o.Set {
 		o.Set, o.Null = true, true
 	}
+}
+
+// CheckClear validates a request's list of the settings to remove.
+func CheckClear(given []string, known ...string) error {
+	for i, name := range given {
+		if !slices.Contains(known, name) {
+			return surehook.Invalid(fmt.Sprintf("clear[%d]", i), "must be one of "+strings.Join(known, ", "))
+		}
+	}
+	return nil
 }

@@ -4,28 +4,43 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/service/apitypes"
 )
 
-// refuseWideningNull refuses a null that would send an endpoint more events, or more of their
-// data. A null often comes from an unset variable, so these settings are removed through Clear.
-func (b *WebhookPatch) refuseWideningNull(ep *surehook.Endpoint) error {
-	var errs accept.FieldErrors
+// Restrictions returns the names of the settings that keep events, or some of their data, from an
+// endpoint. A null or an omission is often a mistake, so a request removes these only through clear.
+func Restrictions(ep *surehook.Endpoint) (names []string) {
 	for _, setting := range []struct {
-		name         string
-		null, stored bool
+		name   string
+		stored bool
 	}{
-		{"event_types", b.EventTypes.Null, !slices.Contains(ep.EventTypes, "*")},
-		{"subjects", b.Subjects.Null, len(ep.Subjects) > 0},
-		{"identity_ids", b.IdentityIDs.Null, len(ep.Identities) > 0},
-		{"filter", b.Filter.Null, ep.Filter != ""},
-		{"transform", b.Transform.Null, ep.Transform != ""},
+		{"event_types", !slices.Contains(ep.EventTypes, "*")},
+		{"subjects", len(ep.Subjects) > 0},
+		{"identity_ids", len(ep.Identities) > 0},
+		{"filter", ep.Filter != ""},
+		{"transform", ep.Transform != ""},
+		{"envelope", ep.Envelope == surehook.EnvelopeThin},
 	} {
-		if setting.null && setting.stored && !slices.Contains(b.Clear, setting.name) {
-			errs.Refuse(setting.name, fmt.Sprintf(`must not be null, because the endpoint would receive more; omit it to keep the setting, or send "clear":[%q] to remove it`, setting.name))
+		if setting.stored {
+			names = append(names, setting.name)
+		}
+	}
+	return names
+}
+
+// refuseWideningNull refuses a null that would remove a restriction.
+func (b *WebhookPatch) refuseWideningNull(ep *surehook.Endpoint) error {
+	null := map[string]bool{
+		"event_types": b.EventTypes.Null, "subjects": b.Subjects.Null, "identity_ids": b.IdentityIDs.Null,
+		"filter": b.Filter.Null, "transform": b.Transform.Null,
+	}
+	var errs accept.FieldErrors
+	for _, name := range Restrictions(ep) {
+		if null[name] && !slices.Contains(b.Clear, name) {
+			errs.Refuse(name, fmt.Sprintf(`must not be null, because the endpoint would receive more; omit it to keep the setting, or send "clear":[%q] to remove it`, name))
 		}
 	}
 	if b.EventTypes.Null && !slices.Contains(b.Clear, "event_types") {
@@ -42,12 +57,11 @@ func (b *WebhookPatch) applyClear() error {
 		"success_statuses": &b.SuccessStatuses, "method": &b.Method, "batch": &b.Batch, "metadata": &b.Metadata, "oauth2": &b.OAuth2,
 		"basic_auth": &b.BasicAuth, "tls": &b.TLS, "secondary_signature": &b.SecondarySignature, "destination": &b.Destination, "uid": &b.UID,
 	}
-	for i, name := range b.Clear {
-		field, ok := fields[name]
-		if !ok {
-			return surehook.Invalid(fmt.Sprintf("clear[%d]", i), "must be one of "+strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
-		}
-		field.Clear()
+	if err := apitypes.CheckClear(b.Clear, slices.Sorted(maps.Keys(fields))...); err != nil {
+		return err
+	}
+	for _, name := range b.Clear {
+		fields[name].Clear()
 	}
 	return nil
 }

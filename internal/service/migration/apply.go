@@ -24,9 +24,9 @@ import (
 
 // ApplyWebhooksInput is the input of ApplyWebhooks.
 type ApplyWebhooksInput struct {
-	Endpoints []endpoints.WebhookInput `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret, profile and enabled, which are kept. The placeholder [hidden] keeps a stored credential."`
-	DryRun    bool                     `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
-	Prune     bool                     `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
+	Endpoints []AppliedWebhook `json:"endpoints" maxItems:"1000" doc:"The endpoints, each with a uid. An omitted setting gets its default, except secret, profile and enabled, which are kept. Omitting a setting that limits what an existing endpoint receives needs clear. The placeholder [hidden] keeps a stored credential."`
+	DryRun    bool             `json:"dry_run,omitempty" doc:"Returns the plan, and changes nothing."`
+	Prune     bool             `json:"prune,omitempty" doc:"Deletes the managed endpoints that the request does not list."`
 
 	Profiles []NamedProfile `json:"profiles,omitempty" maxItems:"100" doc:"Custom profiles to create or replace first. Prune never deletes a profile."`
 
@@ -195,12 +195,15 @@ func newEndpointChange(name endpointName, id, action string) *endpointChange {
 	return &endpointChange{PlannedWebhook: PlannedWebhook{UID: name.uid, ID: id, TenantID: name.tenant, PartnerID: name.partner, Action: action}}
 }
 
-func (p *endpointPlanner) plan(ctx context.Context, in *endpoints.WebhookInput) (*endpointChange, error) {
+func (p *endpointPlanner) plan(ctx context.Context, in *AppliedWebhook) (*endpointChange, error) {
 	if in.UID == "" {
 		return nil, surehook.Invalid("uid", "is required")
 	}
 	if in.SessionID != "" {
 		return nil, surehook.Invalid("session_id", "cannot be applied, because the endpoint would end with its session")
+	}
+	if err := in.checkClear(); err != nil {
+		return nil, err
 	}
 	scope, err := p.caller.EndpointScope(in.TenantID, in.PartnerID)
 	if err != nil {
@@ -218,7 +221,7 @@ func (p *endpointPlanner) plan(ctx context.Context, in *endpoints.WebhookInput) 
 	p.listed[name] = true
 	ep := p.stored[name]
 	if ep == nil {
-		return p.planCreation(ctx, name, in)
+		return p.planCreation(ctx, name, &in.WebhookInput)
 	}
 	if !isOperators(ep) {
 		return nil, surehook.Invalid("uid", "belongs to a customer's endpoint, which apply did not create; choose another uid")
@@ -256,7 +259,8 @@ func (p *endpointPlanner) count(scope endpointScope, limit int) error {
 	return nil
 }
 
-func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, in *endpoints.WebhookInput) (*endpointChange, error) {
+func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint, entry *AppliedWebhook) (*endpointChange, error) {
+	in := &entry.WebhookInput
 	if err := refuseMovedHeaders(in, ep); err != nil {
 		return nil, err
 	}
@@ -276,6 +280,9 @@ func (p *endpointPlanner) planUpdate(ctx context.Context, ep *surehook.Endpoint,
 	patch.KeepHold = true
 	updated, patches, err := p.checkUpdate(ctx, ep, patch)
 	if err != nil {
+		return nil, err
+	}
+	if err := entry.refuseWidening(ep, updated); err != nil {
 		return nil, err
 	}
 	if storage.CountsAgain(ep, updated) {

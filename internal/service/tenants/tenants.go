@@ -2,6 +2,7 @@ package tenants
 
 import (
 	"context"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -126,7 +127,7 @@ var errPathID = surehook.Invalid("id", "must be at most 200 printable ASCII char
 // TenantPatch holds the fields of a tenant to change.
 type TenantPatch struct {
 	Name       apitypes.Optional[string] `json:"name,omitempty" required:"false" maxLength:"200" doc:"The display name. Null or an empty string clears it."`
-	PartnerID  apitypes.Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. Null clears it. An empty string is rejected."`
+	PartnerID  apitypes.Optional[string] `json:"partner_id,omitempty" required:"false" maxLength:"200" doc:"The tenant's partner. To remove it, name it in clear. An empty string is rejected."`
 	EventsDays apitypes.Optional[int]    `json:"events_days,omitempty" required:"false" minimum:"0" maximum:"3650" doc:"Retention in days. 0 restores the server's default."`
 
 	Metadata apitypes.Optional[map[string]string] `json:"metadata,omitempty" required:"false" doc:"Replaces all metadata. Null removes it."`
@@ -138,6 +139,8 @@ type TenantPatch struct {
 	Status string `json:"status,omitempty" enum:"active,suspended" doc:"While a tenant is suspended, its keys, tokens and portal sessions get 403, and its deliveries are held. Unchanged if omitted. A new tenant is active."`
 
 	Quota apitypes.Optional[TenantQuota] `json:"quota,omitempty" required:"false" doc:"Changes the given daily limits, and keeps the others. Null restores the server's defaults."`
+
+	Clear []string `json:"clear,omitempty" maxItems:"100" doc:"The settings to remove: partner_id. Without its partner, a tenant is no longer suspended with that partner, and the partner gets none of its new events."`
 }
 
 // UpdateTenantRequest is the input of UpdateTenant.
@@ -159,6 +162,15 @@ func (s *Service) UpdateTenant(ctx context.Context, c *access.Principal, in Upda
 	}
 	const notNull = "must not be null; omit it to keep the tenant's value, or send 0 for the server's"
 	b := &in.Body
+	if err := apitypes.CheckClear(b.Clear, "partner_id"); err != nil {
+		return nil, err
+	}
+	switch {
+	case slices.Contains(b.Clear, "partner_id"):
+		b.PartnerID.Clear()
+	case b.PartnerID.Null && stored.Partner != "":
+		return nil, surehook.Invalid("partner_id", `must not be null; omit it to keep the partner, or send "clear":["partner_id"] to remove it`)
+	}
 	switch {
 	case in.Create && stored.ID != "":
 		return nil, surehook.Invalid("id", "already exists; open that tenant to change it")

@@ -60,7 +60,6 @@ func newOmissions(t *testing.T, dsn string) *omissions {
 	}
 	endpoint("of-suspended-tenant", "frozen")
 	endpoint("of-suspended-partner", "resold")
-	o.admin.call("PUT", "/v1/tenants/resold", `{"partner_id":"closed"}`)
 	for _, tenant := range []string{"acme", "frozen"} {
 		o.readers[tenant] = o.bearer(o.admin.call("POST", "/v1/keys", `{"tenant_id":%q,"permissions":["read"]}`, tenant).Get("key").Str)
 	}
@@ -79,6 +78,8 @@ func newOmissions(t *testing.T, dsn string) *omissions {
 		{"PATCH /v1/tenants/{id}", "acme", settings},
 		{"PUT /v1/tenants/{id}", "frozen", `{"name":"Frozen","status":"suspended"}`},
 		{"PATCH /v1/tenants/{id}", "frozen", `{"name":"Frozen","status":"suspended"}`},
+		{"PUT /v1/tenants/{id}", "resold", `{"name":"Resold","partner_id":"closed"}`},
+		{"PATCH /v1/tenants/{id}", "resold", `{"name":"Resold","partner_id":"closed"}`},
 		{"PUT /v1/partners/{id}", "closed", `{"name":"Closed","status":"suspended"}`},
 	}
 	for _, r := range o.restrictions {
@@ -185,6 +186,33 @@ func TestAnOmissionInAnUpdateLetsNobodyReceiveOrReadMore(t *testing.T) {
 					}
 				}
 				o.admin.call(method, path, r.body)
+			}
+		}
+	})
+}
+
+func TestAnOmissionInAnAppliedEndpointLetsItReceiveNoMore(t *testing.T) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
+		o := newOmissions(t, dsn)
+		for name, value := range map[string]string{"event_types": `["order.*"]`, "subjects": `["eu"]`, "identity_ids": `["ann"]`,
+			"filter": `"event.data.n == 1"`, "transform": `"event.data.n"`, "envelope": `"thin"`} {
+			entry := func(more string) string {
+				return fmt.Sprintf(`{"endpoints":[{"uid":%[1]q,"tenant_id":"acme","url":"%[2]s/%[1]s"%[3]s}]}`, name, o.sink.URL, more)
+			}
+			widened := func(allowed []string) bool {
+				return slices.ContainsFunc(o.exposure(), func(fact string) bool { return !slices.Contains(allowed, fact) })
+			}
+			o.admin.call("POST", "/v1/webhooks/apply", entry(fmt.Sprintf(`,%q:%s`, name, value)))
+			allowed := o.exposure()
+			for _, omission := range []string{``, fmt.Sprintf(`,%q:null`, name), `,"clear":[]`} {
+				status, text := o.admin.send("POST", "/v1/webhooks/apply", entry(omission))
+				if status != http.StatusBadRequest || widened(allowed) {
+					t.Errorf("%s got %d %s, want 400 and no more events", entry(omission), status, text)
+				}
+			}
+			o.admin.call("POST", "/v1/webhooks/apply", entry(fmt.Sprintf(`,"clear":[%q]`, name)))
+			if !widened(allowed) {
+				t.Errorf("clear did not remove %s", name)
 			}
 		}
 	})

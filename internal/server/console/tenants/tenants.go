@@ -146,6 +146,9 @@ func readTenantForm(form url.Values) (in tenants.UpdateTenantRequest, err error)
 	in.Create = form.Get("old_id") == ""
 	in.Body.Name = tenantChange(form, "name")
 	in.Body.PartnerID = tenantChange(form, "partner_id")
+	if in.Body.PartnerID.Null {
+		in.Body.Clear = []string{"partner_id"}
+	}
 	in.Body.Status = strings.TrimSpace(form.Get("status"))
 	if in.Body.Quota, err = readQuota(form); err != nil {
 		return in, err
