@@ -22,6 +22,7 @@ func (s site) requireNoHistory(tenant string) {
 	successor := s.asNewKey(`"tenant_id":"` + tenant + `",` + allTenantPermissions)
 	successor.call(404, "GET", "/v1/events/old", "")
 	s.has(successor.call(200, "GET", "/v1/events", ""), "items.#", "0")
+	s.has(successor.call(200, "GET", "/v1/sessions", ""), "items.#", "0")
 	successor.call(202, "POST", "/v1/events", `{"id":"old","type":"a.b","owner":"o","data":"new"}`)
 	s.has(successor.call(200, "GET", "/v1/events/old", ""), "data", `"new"`, "sequence", "1")
 }
@@ -43,6 +44,7 @@ func TestATenantIsDeletedOnlyAfterOffboardingAndErasure(t *testing.T) {
 		for _, tenant := range []string{"keyed", "hooked", "application"} {
 			path := "/v1/tenants/" + tenant
 			s.publishOld(tenant)
+			s.call(200, "PUT", "/v1/sessions/agent?tenant_id="+tenant, "")
 			for _, status := range []string{"active", "suspended"} {
 				s.call(200, "PATCH", path, `{"status":"`+status+`"}`)
 				s.refusesDeletion(path, "offboard it first")
@@ -77,7 +79,7 @@ func TestADeletedApplicationLeavesNoAccessAndNoMessages(t *testing.T) {
 		s.call(204, "DELETE", "app/store", "")
 		s.expect("after the deletion", http.StatusUnauthorized, c.keys, c.portal)
 		underUID.call(401, "GET", "/v1/webhooks", "")
-		s.has(s.call(200, "GET", "/v1/sessions/agent?tenant_id="+s.appID, ""), "alive", "false")
+		s.call(404, "GET", "/v1/sessions/agent?tenant_id="+s.appID, "")
 		s.requireNoHistory(s.appID)
 		s.requireNoHistory("store")
 	})
@@ -91,7 +93,7 @@ func TestADeletedPartnerLeavesNothingToItsSuccessor(t *testing.T) {
 		s.call(200, "PATCH", "/v1/tenants/acme", `{"partner_id":"hub"}`)
 		s.publishOld("acme")
 		s.refusesDeletion(path, remedy)
-		s.call(200, "PATCH", "/v1/tenants/acme", `{"partner_id":null}`)
+		s.call(200, "PATCH", "/v1/tenants/acme", `{"clear":["partner_id"]}`)
 
 		hook := s.call(201, "POST", "/v1/webhooks", `{"partner_id":"hub","target":"pull"}`).Get("id").Str
 		s.refusesDeletion(path, remedy)
@@ -102,8 +104,10 @@ func TestADeletedPartnerLeavesNothingToItsSuccessor(t *testing.T) {
 		s.has(s.as(key.Get("key").Str).call(200, "GET", "/v1/events", ""), "items.#", "1")
 		s.call(204, "DELETE", "/v1/keys/"+key.Get("id").Str, "")
 
+		s.call(200, "PUT", "/v1/sessions/agent?partner_id=hub", "")
 		s.call(204, "DELETE", path, "")
-		successor := s.asNewKey(`"partner_id":"hub","permissions":["read"]`)
+		successor := s.asNewKey(`"partner_id":"hub","permissions":["read","events:pull"]`)
+		s.has(successor.call(200, "GET", "/v1/sessions", ""), "items.#", "0")
 		successor.call(404, "GET", "/v1/events/old", "")
 		s.has(successor.call(200, "GET", "/v1/events", ""), "items.#", "0")
 		s.has(s.call(200, "GET", "/v1/events/old", ""), "data", `"old"`)

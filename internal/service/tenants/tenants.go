@@ -217,6 +217,9 @@ func (s *Service) DeleteTenant(ctx context.Context, c *access.Principal, in apit
 	if surehook.CodeOf(err) == surehook.NotFound {
 		t, err = s.tenantByUID(ctx, c, in.ID)
 	}
+	if surehook.CodeOf(err) == surehook.NotFound {
+		return surehook.Errorf(surehook.NotFound, "no such tenant; if keys, endpoints or events have this ID, offboard it first (surehook tenants offboard)")
+	}
 	if err != nil {
 		return err
 	}

@@ -56,13 +56,14 @@ func (s Store) ListPartners(ctx context.Context, p surehook.Page) ([]*surehook.P
 }
 
 var errPartnerInUse = surehook.Errorf(surehook.Conflict,
-	"the partner still has API keys, endpoints or tenants; first revoke its keys, delete its endpoints, and clear or change the partner of its tenants")
+	"the partner is still in use; first revoke its keys, delete its endpoints and sentinels, close its pull sessions, and clear or change the partner of its tenants")
 
 // checkPartnerDeletion fails unless a partner exists and nothing belongs to it.
 func checkPartnerDeletion(tx Tx, id string) error {
 	inUse, err := scalar[bool](tx, "partner", `SELECT EXISTS (SELECT 1 FROM surehook.tenants WHERE partner = $1 AND partner <> '')
 		OR EXISTS (SELECT 1 FROM surehook.endpoints WHERE tenant = '' AND partner = $1 AND deleted = false)
 		OR EXISTS (SELECT 1 FROM surehook.api_keys WHERE tenant = '' AND partner = $1 AND revoked_at = 0)
+		OR EXISTS (SELECT 1 FROM surehook.pull_sessions s WHERE s.tenant = '' AND s.partner = $1 AND `+sessionHasRows+`)
 		FROM surehook.partners WHERE id = $1`, id)
 	if err == nil && inUse {
 		return errPartnerInUse
@@ -107,6 +108,9 @@ func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEn
 		}
 		suspended, err := scalar[bool](tx, "partner", `DELETE FROM surehook.partners WHERE id = $1 RETURNING suspended`, id)
 		if err != nil {
+			return err
+		}
+		if err := forgetPullSessionsOf(tx, "", id); err != nil {
 			return err
 		}
 		if err := Audit(tx, a); err != nil || !suspended {

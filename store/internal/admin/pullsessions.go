@@ -163,14 +163,29 @@ func (s Store) ForgetPullSessions(ctx context.Context, ended time.Duration, limi
 		if err != nil {
 			return err
 		}
-		if len(keys) == 0 {
-			return nil
-		}
-		if _, err := tx.Exec(`DELETE FROM surehook.pull_sessions WHERE key = ANY($1::bigint[])`, keys); err != nil {
-			return err
-		}
-		_, err = tx.Exec(`DELETE FROM surehook.inboxes WHERE key = ANY($1::bigint[])`, keys)
-		return err
+		return deletePullSessions(tx, keys)
 	})
 	return len(keys), err
+}
+
+// forgetPullSessionsOf deletes the unused sessions of a tenant or a partner that is being deleted,
+// so that the next one with its ID cannot list them.
+func forgetPullSessionsOf(tx Tx, tenant, partner string) error {
+	keys, err := queryKeys(tx, `SELECT s.key FROM surehook.pull_sessions s WHERE s.tenant = $1 AND s.partner = $2 AND `+sessionUnused+`
+		ORDER BY s.key FOR UPDATE`, tenant, partner)
+	if err != nil {
+		return err
+	}
+	return deletePullSessions(tx, keys)
+}
+
+func deletePullSessions(tx Tx, keys []int64) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	if _, err := tx.Exec(`DELETE FROM surehook.pull_sessions WHERE key = ANY($1::bigint[])`, keys); err != nil {
+		return err
+	}
+	_, err := tx.Exec(`DELETE FROM surehook.inboxes WHERE key = ANY($1::bigint[])`, keys)
+	return err
 }

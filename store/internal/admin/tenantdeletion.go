@@ -64,7 +64,7 @@ func deleteTenant(tx Tx, t *surehook.Tenant, a *surehook.AuditEntry) error {
 			return err
 		}
 	}
-	if err := recordDeletion(tx, t.ID); err != nil {
+	if err := releaseName(tx, t.ID); err != nil {
 		return err
 	}
 	if _, err := tx.Exec(`DELETE FROM surehook.tenants WHERE id = $1`, t.ID); err != nil {
@@ -76,8 +76,12 @@ func deleteTenant(tx Tx, t *surehook.Tenant, a *surehook.AuditEntry) error {
 // deletionSetting starts the name of the setting with the day of a tenant's latest deletion.
 const deletionSetting = "deleted_tenant:"
 
-// recordDeletion separates a tenant's usage, which remains, from that of the next tenant with its ID.
-func recordDeletion(tx Tx, tenant string) error {
+// releaseName prepares a deleted tenant's ID or uid for the next tenant. It deletes the pull
+// sessions, and records the day, which separates the two tenants' usage.
+func releaseName(tx Tx, tenant string) error {
+	if err := forgetPullSessionsOf(tx, tenant, ""); err != nil {
+		return err
+	}
 	now, err := tx.Now()
 	if err != nil {
 		return err
@@ -109,7 +113,7 @@ func retireUID(tx Tx, app *surehook.Tenant) error {
 		if err := endCredentials(tx, app.UID, &storage.Offboarded{}); err != nil {
 			return err
 		}
-		if err := recordDeletion(tx, app.UID); err != nil {
+		if err := releaseName(tx, app.UID); err != nil {
 			return err
 		}
 	}
