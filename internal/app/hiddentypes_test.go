@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/surehook/surehook/client"
@@ -38,5 +39,22 @@ func TestATestOfAHiddenTypeIsLikeThatOfAnUnknownType(t *testing.T) {
 	}
 	if got, want := send(s.Client, client.TestEvent{Type: "with.example"}), `secret {"plan":"secret"}`; got != want {
 		t.Errorf("the platform's test sent %s, want %s", got, want)
+	}
+}
+
+func TestAPartnerSeesNoInternalType(t *testing.T) {
+	s := newMCPSite(t, "")
+	s.putType(client.EventType{Name: "archived", Archived: new(true)})
+	s.putType(client.EventType{Name: "internal", Schema: []byte(`{"x-internal":true}`)})
+	s.putType(client.EventType{Name: "public"})
+	partner, _ := s.key(client.KeyInput{PartnerID: "hub", Permissions: []string{"read"}})
+	types, err := partner.EventTypes(t.Context())
+	s.check(types, err)
+	var names []string
+	for _, eventType := range types {
+		names = append(names, eventType.Name)
+	}
+	if !slices.Contains(names, "public") || slices.Contains(names, "archived") || slices.Contains(names, "internal") {
+		t.Errorf("the partner sees %q, want public but neither archived nor internal", names)
 	}
 }

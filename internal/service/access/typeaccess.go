@@ -59,14 +59,17 @@ func (p *Policy) HidesType(ctx context.Context, c *Principal, name string) (bool
 	return !c.SeesType(current.Redacted(t)), nil
 }
 
-// SeesType reports whether a type exists for the caller. Tenants see no archived type, and a flagged
-// type only with one of its flags. Pass the redacted type, because a wholly private one counts as archived.
+// SeesType reports whether a type exists for the caller. Only the platform sees an archived type, and a
+// tenant sees a flagged one only with one of its flags. Pass the redacted type, because a wholly private one counts as archived.
 func (c *Principal) SeesType(t *surehook.EventType) bool {
-	if c.Tenant() == "" {
+	a := catalog.AttributesOf(t)
+	switch {
+	case a.Archived:
+		return c.IsPlatform()
+	case c.Tenant() == "" || len(a.FeatureFlags) == 0:
 		return true
 	}
-	a := catalog.AttributesOf(t)
-	return !a.Archived && (len(a.FeatureFlags) == 0 || slices.ContainsFunc(a.FeatureFlags, func(flag string) bool { return c.May(featureFlagPrefix + flag) }))
+	return slices.ContainsFunc(a.FeatureFlags, func(flag string) bool { return c.May(featureFlagPrefix + flag) })
 }
 
 // MayReadData reports whether the caller may read the data of a type's events in its scope.

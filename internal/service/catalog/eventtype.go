@@ -34,7 +34,7 @@ type EventTypeLabels struct {
 	Group        *string                    `json:"group,omitempty" maxLength:"256" doc:"The heading under which the catalog lists the type. Kept if omitted."`
 	Tags         []string                   `json:"tags,omitzero" required:"false" maxItems:"32" minLength:"1" maxLength:"256" doc:"Keywords for the catalog. Kept if omitted."`
 	Deprecated   *bool                      `json:"deprecated,omitempty" doc:"Whether the catalog marks the type as deprecated. Kept if omitted."`
-	Archived     *bool                      `json:"archived,omitempty" doc:"Whether the type is hidden from tenants and the public catalog. Kept if omitted."`
+	Archived     *bool                      `json:"archived,omitempty" doc:"Whether the type is hidden from tenants, partners and the public catalog. Kept if omitted."`
 	FeatureFlags []string                   `json:"feature_flags,omitzero" required:"false" maxItems:"100" minLength:"1" maxLength:"256" doc:"Shows the type only to Svix app tokens with one of these flags. Kept if omitted."`
 	Examples     map[string]json.RawMessage `json:"examples,omitzero" required:"false" doc:"Up to 20 further examples of the event data, by name. Kept if omitted."`
 

@@ -37,7 +37,7 @@ func viewVersioned(t *surehook.EventType) VersionedEventType {
 	return v
 }
 
-// ListVersionedEventTypes lists event types by name. Only tenants do not get the archived ones.
+// ListVersionedEventTypes lists event types by name. Only the platform gets the archived ones.
 func (s *Service) ListVersionedEventTypes(ctx context.Context, c *access.Principal, in apitypes.NoInput) ([]VersionedEventType, error) {
 	if err := s.gate.Begin(c, operation.ListVersionedEventTypes, &in); err != nil {
 		return nil, err
