@@ -3,6 +3,8 @@ package console_test
 import (
 	"net/http"
 	"testing"
+
+	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestAddFormsDoNotOverwrite(t *testing.T) {
@@ -20,15 +22,36 @@ func TestAddFormsDoNotOverwrite(t *testing.T) {
 	}
 }
 
+func TestOnlyTheEditFormChangesAPartner(t *testing.T) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
+		s := newSite(t, dsn)
+		const api = "/v1/partners/north"
+		s.rest("PUT", api, `{"name":"North"}`)
+		b := s.signIn(adminKey)
+		refused := b.formIn(b.get("/console/partners"), "name").submit("id", "north", "name", "Other", "status", "suspended")
+		b.sees(refused, http.StatusBadRequest, "Add partner", "already exists", `href="/console/partners?edit=north#partner-form"`)
+		if got := s.rest("GET", api, ""); got["name"] != "North" || got["status"] != "active" {
+			t.Errorf("the partner should be unchanged, but is %v", got)
+		}
+
+		form := b.formIn(b.get("/console/partners?edit=north"), "name")
+		s.rest("PUT", api, `{"name":"Newer"}`)
+		b.sees(form.submit("status", "suspended"), http.StatusOK, "<td>Newer</td>", "Resume")
+		refused = form.submit("name", "a\x00")
+		b.sees(refused, http.StatusBadRequest, "Edit partner")
+		b.sees(b.formIn(refused, "name").submit("name", "Renamed"), http.StatusOK, "<td>Renamed</td>", "Resume")
+	})
+}
+
 func TestEditingAnEventTypeChangesOnlyThatType(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/event-types/invoice.paid", `{"schema":{"type":"object"},"validate":true,"requires":"billing:read"}`)
 	b := s.signIn(adminKey)
 	const path = "/console/event-types/invoice.paid"
 	b.sees(b.post(path, "description", "Typed", "schema", "{"), http.StatusBadRequest, "Edit event type", "must be valid JSON", "Typed")
-	b.post(path, "name", "invoice.sent", "description", "Edited")
+	b.formIn(b.get(path), "schema").submit("name", "invoice.sent", "description", "Edited")
 	types := s.rest("GET", "/v1/event-types", "")["items"].([]any)
-	if got := types[0].(map[string]any); len(types) != 1 || got["description"] != "Edited" || got["schema"] != nil || got["requires"] != nil {
+	if got := types[0].(map[string]any); len(types) != 1 || got["description"] != "Edited" {
 		t.Errorf("want one type with the form's values, got %v", types)
 	}
 }

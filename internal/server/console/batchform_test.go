@@ -18,6 +18,6 @@ func TestEndpointFormSavesMethodAndBatch(t *testing.T) {
 
 	page := "/console/endpoints/" + s.hook(`{"url":"`+target+`","method":"PATCH","batch":{"max_events":7,"max_wait_ms":0}}`)
 	b.sees(b.post(page, "url", target, "http_method", "POST", "old_http_method", "POST"), 200, "PATCH", "Up to 7 per request, waiting up to 0 ms")
-	b.sees(b.post(page, "url", target, "old_batch_max_events", "7", "batch_max_wait_ms", "0", "old_batch_max_wait_ms", "0"), 200, "PATCH")
+	b.sees(b.editEndpoint(page).submit("batch_max_events", ""), 200, "PATCH")
 	b.omits("Up to 7")
 }

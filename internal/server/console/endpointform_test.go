@@ -17,7 +17,7 @@ func TestBlankFormFieldsDoNotWidenAnEndpoint(t *testing.T) {
 func TestEditingKeepsSubjectsThatContainSeparators(t *testing.T) {
 	s, url := lite(t), receivertest.New(t, nil).URL+"/in"
 	hook := s.hook(`{"url":"` + url + `","subjects":["a, b"]}`)
-	s.signIn(adminKey).post("/console/endpoints/"+hook, "url", url, "subjects", "a, b", "description", "edited")
+	s.signIn(adminKey).editEndpoint("/console/endpoints/"+hook).submit("description", "edited")
 	if w := s.rest("GET", "/v1/webhooks/"+hook, ""); fmt.Sprintf("%q", w["subjects"]) != `["a, b"]` || w["description"] != "edited" {
 		t.Errorf("%v", w)
 	}

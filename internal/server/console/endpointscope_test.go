@@ -38,12 +38,12 @@ func TestRemovingTheLastEventTypeDoesNotSubscribeToAll(t *testing.T) {
 	hook := s.hook(`{"url":"` + unusedURL + `","event_types":["order.paid"]}`)
 	types := func() string { return fmt.Sprint(s.rest("GET", "/v1/webhooks/"+hook, "")["event_types"]) }
 	b, page := s.signIn(adminKey), "/console/endpoints/"+hook
-	b.sees(b.post(page, "url", unusedURL), http.StatusBadRequest, "pause or disable the endpoint")
+	b.sees(b.editEndpoint(page).submit("other_types", ""), http.StatusBadRequest, "pause or disable the endpoint")
 	if got := types(); got != "[order.paid]" {
 		t.Errorf("the types are %s", got)
 	}
-	b.sees(b.post(page, "url", unusedURL, "other_types", "*"), http.StatusOK, "Changes saved")
-	b.sees(b.post(page, "url", unusedURL), http.StatusOK, "Changes saved")
+	b.sees(b.editEndpoint(page).submit("other_types", "*"), http.StatusOK, "Changes saved")
+	b.sees(b.editEndpoint(page).submit(), http.StatusOK, "Changes saved")
 	if got := types(); got != "[*]" {
 		t.Errorf("the types are %s", got)
 	}

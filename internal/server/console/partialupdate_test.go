@@ -16,7 +16,7 @@ func TestAdminFormsChangeOnlyEditedFields(t *testing.T) {
 	if got := s.rest("GET", "/v1/tenants/t", ""); got["name"] != "n" || got["partner_id"] != nil {
 		t.Errorf("partner cleared: %v", got)
 	}
-	b.post("/console/partners", "id", "p", "name", "P", "status", "")
+	b.post("/console/partners", "id", "p", "old_id", "p", "name", "P", "status", "")
 	if got := s.rest("GET", "/v1/partners/p", ""); got["name"] != "P" || got["status"] != "suspended" {
 		t.Errorf("partner renamed: %v", got)
 	}

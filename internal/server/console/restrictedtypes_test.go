@@ -36,16 +36,16 @@ func TestRestrictedSubscriptionSurvivesAnEdit(t *testing.T) {
 	s.rest("PUT", "/v1/event-types/mail.received", `{"requires":"mail:read"}`)
 	const url = "http://127.0.0.1:9/in"
 	b := s.portal("acme", "read", "webhooks:manage")
-	for stored, typed := range map[string]string{`["*"]`: "", `["order.paid","mail.*"]`: "order.paid, mail.*"} {
+	for _, stored := range []string{`["*"]`, `["order.paid","mail.*"]`} {
 		hook := s.hook(`{"url":"` + url + `","tenant_id":"acme","event_types":` + stored + `}`)
 		before := fmt.Sprint(s.rest("GET", "/v1/webhooks/"+hook, "")["event_types"])
 		page := "/portal/endpoints/" + hook
-		b.sees(b.post(page, "url", url, "envelope", "standard", "other_types", typed, "description", "Edited"), http.StatusOK, "Edited")
+		b.sees(b.editEndpoint(page).submit("description", "Edited"), http.StatusOK, "Edited")
 		if after := fmt.Sprint(s.rest("GET", "/v1/webhooks/"+hook, "")["event_types"]); after != before {
 			t.Errorf("%s became %s", before, after)
 		}
-		b.sees(b.post(page, "url", url+"/moved", "envelope", "standard", "other_types", typed), http.StatusForbidden)
-		b.sees(b.post(page, "url", url, "envelope", "standard", "other_types", "mail.received"), http.StatusForbidden)
+		b.sees(b.editEndpoint(page).submit("url", url+"/moved"), http.StatusForbidden)
+		b.sees(b.editEndpoint(page).submit("other_types", "mail.received"), http.StatusForbidden)
 	}
 }
 

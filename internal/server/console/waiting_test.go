@@ -44,7 +44,7 @@ func TestFormKeepsALegacyCapUntilItIsCleared(t *testing.T) {
 	b := s.signIn(adminKey)
 	for _, step := range [][2]string{{"8", "legacy_concurrency"}, {"", "adaptive_concurrency"}} {
 		b.sees(b.get("/console/endpoints/"+hook+"/edit"), 200, `name="concurrency" inputmode="numeric" value="8"`)
-		b.post("/console/endpoints/"+hook, "url", url, "concurrency", step[0])
+		b.editEndpoint("/console/endpoints/"+hook).submit("concurrency", step[0])
 		if w := s.rest("GET", "/v1/webhooks/"+hook, ""); w[step[1]] != true {
 			t.Errorf("after saving %q, want %s: %v", step[0], step[1], w)
 		}

@@ -37,7 +37,8 @@ func viewPartner(p *surehook.Partner) PartnerView {
 // PutPartnerRequest is the input of PutPartner.
 type PutPartnerRequest struct {
 	apitypes.ByID
-	Body PartnerInput
+	Body   PartnerInput
+	Create bool // fail if the partner exists
 }
 
 // PutPartner creates, updates or suspends a partner.
@@ -49,12 +50,15 @@ func (s *Service) PutPartner(ctx context.Context, c *access.Principal, in PutPar
 		return nil, errPathID
 	}
 	p := &surehook.Partner{ID: in.ID, Name: in.Body.Name.Value, Suspended: in.Body.Status == "suspended"}
-	if !in.Body.Name.Set {
-		if old, err := s.store.Partner(ctx, in.ID); err == nil {
-			p.Name = old.Name
-		} else if surehook.CodeOf(err) != surehook.NotFound {
+	switch old, err := s.store.Partner(ctx, in.ID); {
+	case err != nil:
+		if surehook.CodeOf(err) != surehook.NotFound {
 			return nil, err
 		}
+	case in.Create:
+		return nil, surehook.Invalid("id", "already exists; edit that partner to change it")
+	case !in.Body.Name.Set:
+		p.Name = old.Name
 	}
 	put := s.e.PutPartner
 	if in.Body.Status == "" {

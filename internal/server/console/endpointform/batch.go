@@ -17,18 +17,11 @@ func readBatchFields(form url.Values) batchFields {
 	return batchFields{MaxEvents: forms.ReadField(form, "batch_max_events"), MaxWait: forms.ReadField(form, "batch_max_wait_ms")}
 }
 
-func savedBatchFields(b *endpoints.Batch) batchFields {
-	if b == nil {
-		return batchFields{}
-	}
-	return batchFields{MaxEvents: forms.SavedField(strconv.Itoa(*b.MaxEvents)), MaxWait: forms.SavedField(strconv.Itoa(*b.MaxWaitMS))}
-}
-
 // change returns the batch setting, which is unset if neither field was changed.
 // The service checks the ranges.
 func (f batchFields) change() (apitypes.Optional[endpoints.Batch], error) {
 	var unchanged apitypes.Optional[endpoints.Batch]
-	if !f.MaxEvents.Change().Set && !f.MaxWait.Change().Set {
+	if !f.MaxEvents.Changed() && !f.MaxWait.Changed() {
 		return unchanged, nil
 	}
 	problems := map[string]string{}

@@ -48,6 +48,8 @@ type endpointForm struct {
 	Batch                   batchFields
 	Preset                  string
 	Destination             destinationFields
+	Old                     forms.OldValues
+	OldTypes                string // the selection that the form was opened with
 }
 
 // formPage is the data of the form's page.
@@ -75,7 +77,7 @@ func readEndpointForm(q url.Values) endpointForm {
 		InitialRequests: t("initial_concurrency"),
 		Attempts:        t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
 		Statuses: forms.ReadField(q, "success_statuses"), Metadata: forms.ReadField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform",
-		Method: forms.ReadField(q, "http_method"), Batch: readBatchFields(q), Destination: readDestinationFields(q)}
+		Method: forms.ReadField(q, "http_method"), Batch: readBatchFields(q), Destination: readDestinationFields(q), OldTypes: t("old_types")}
 }
 
 // input returns the settings that creating and editing share, and the form's problems.

@@ -5,21 +5,19 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/secret/credential"
-	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
 	endpointpages "github.com/surehook/surehook/internal/server/console/endpoints"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service/access"
-	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
 )
 
@@ -58,19 +56,10 @@ func render(v *session.Visit, id string, f endpointForm, err error) error {
 	}
 	p.offerTypes(v, types)
 	p.proposeGroups()
-	if status == http.StatusOK && id != "" {
+	if id != "" {
 		// Types that are not in the catalog go in the text field.
-		var others []string
-		for _, t := range f.Types {
-			if hiddenType(v, t) {
-				continue
-			}
-			if !p.offers(t) && (t != "*" || len(f.Types) > 1) {
-				others = append(others, t)
-			}
-		}
-		if len(others) > 0 {
-			p.Form.Others = strings.Join(others, ", ")
+		if others := slices.DeleteFunc(slices.Clone(p.Form.Types), p.offers); len(others) > 0 {
+			p.Form.Others = strings.Join(append(others, forms.Split(f.Others)...), ", ")
 		}
 	}
 	return v.ShowAs(status, "endpoint-form.html", p)
@@ -122,24 +111,14 @@ func edit(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	f := endpointForm{Pull: e.Pulled(), URL: format.Inert(e.URL), Description: format.Inert(e.Description), Subjects: format.Inert(format.Join(e.Subjects)),
-		Envelope: e.Envelope, Ordering: e.Ordering, Types: e.EventTypes}
-	text := func(n float64) string {
-		if n == 0 {
-			return ""
-		}
-		return strconv.FormatFloat(n, 'f', -1, 64)
+	f := readEditForm(url.Values{"target": {string(e.AWS().Type)}}, e)
+	f.Pull = e.Pulled()
+	if shown := shownTypes(v, e); format.Join(shown) != "*" {
+		f.Types = shown
 	}
-	f.Timeout, f.Rate, f.Requests, f.Attempts = text(float64(e.Limits.TimeoutMS)/1000), text(e.Limits.RatePerSecond), text(float64(e.Limits.Concurrency)), text(float64(e.Limits.Attempts))
-	f.InitialRequests = text(float64(e.Limits.InitialConcurrency))
-	if e.Legacy {
-		f.Requests = strconv.Itoa(e.Effective.Concurrency)
-	}
-	f.Statuses, f.Metadata = forms.SavedField(display.JoinStatuses(e.SuccessStatuses)), forms.SavedField(forms.MetadataText(e.Metadata))
-	f.Method = forms.SavedField(cmp.Or(e.HTTPMethod, e.Method))
-	f.Batch = savedBatchFields(e.Batch)
+	f.OldTypes = f.selection()
+	f.Metadata = forms.SavedField(forms.MetadataText(e.Metadata))
 	f.Headers = savedHeaderRows(e.Headers)
-	f.Destination = savedDestinationFields(e)
 	return render(v, e.ID, f, nil)
 }
 
@@ -149,7 +128,7 @@ func save(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	f := readEndpointForm(v.R.PostForm)
+	f := readEditForm(v.R.PostForm, e)
 	f.dropHidden(e.ResolvedProfile())
 	in, problems := f.input()
 	if len(problems) > 0 {
@@ -163,27 +142,12 @@ func save(v *session.Visit) error {
 	if err := f.applySettings(e.Headers, moves, &in); err != nil {
 		return render(v, id, f, err)
 	}
-	shown := slices.DeleteFunc(slices.Clone(e.EventTypes), func(name string) bool { return hiddenType(v, name) })
-	if len(f.Types) == 0 && f.Others == "" && len(shown) == 0 {
-		in.EventTypes = apitypes.Optional[[]string]{} // the form could show none of them
-	} else if len(f.Types) == 0 && f.Others == "" && format.Join(shown) != "*" {
-		return render(v, id, f, forms.Refused(map[string]string{"event_types": noEventTypes}))
+	if err := f.applyTypes(shownTypes(v, e), &in); err != nil {
+		return render(v, id, f, err)
 	}
-	ordinary := func(name string) bool { return !surehook.IsOperational(name) }
-	if format.Join(e.EventTypes) == "*" && f.Others == "" && !slices.ContainsFunc(f.Types, ordinary) {
-		in.EventTypes = forms.Set(append([]string{"*"}, f.Types...)) // adding operational events must not unsubscribe from all others
-	}
-	if slices.Equal(slices.Sorted(slices.Values(in.EventTypes.Value)), slices.Sorted(slices.Values(shown))) {
-		in.EventTypes = apitypes.Optional[[]string]{} // keeping a restricted type needs no permission
-	}
+	dropUnchanged(v.R.PostForm, &in)
 	if f.URL == format.Inert(e.URL) {
 		in.URL = nil // the form may show it partly masked, and an unchanged URL needs no test
-	}
-	if f.Subjects == parse.Trim(format.Inert(format.Join(e.Subjects))) {
-		in.Subjects, in.Clear = apitypes.Optional[[]string]{}, nil // a subject may contain the separators
-	}
-	if f.Envelope == e.Envelope {
-		in.Envelope = nil // a profile may replace the standard envelope with its own
 	}
 	if in.Limits.Set && v.Allows(access.FeatureLimits) {
 		f.keepStoredLimits(e, &in)
@@ -238,6 +202,3 @@ func checkScope(v *session.Visit, f endpointForm, problems map[string]string) {
 		problems["tenant_id"] = "is required, unless you enter a partner or select All tenants"
 	}
 }
-
-// noEventTypes is the problem of an edit that removes an endpoint's last event type.
-const noEventTypes = "must have at least one type. To stop events, pause or disable the endpoint. To receive all events, enter *"

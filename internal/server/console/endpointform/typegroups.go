@@ -63,9 +63,12 @@ func (p *formPage) offerTypes(v *session.Visit, catalog []display.EventType) {
 	}
 }
 
-// hiddenType reports a subscription that the form leaves out. The service keeps it.
-func hiddenType(v *session.Visit, name string) bool {
-	return surehook.IsOperational(name) && !v.Allows(access.FeatureOperationalEvents)
+// shownTypes returns an endpoint's event types without those that the form leaves out.
+// The service keeps them.
+func shownTypes(v *session.Visit, e display.Endpoint) []string {
+	return slices.DeleteFunc(slices.Clone(e.EventTypes), func(name string) bool {
+		return surehook.IsOperational(name) && !v.Allows(access.FeatureOperationalEvents)
+	})
 }
 
 // withoutCovered removes the selected types that a selected pattern includes.

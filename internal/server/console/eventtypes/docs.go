@@ -60,9 +60,14 @@ func sendDownload(w http.ResponseWriter, page typepage.Page) error {
 	return nil
 }
 
-func formOf(t display.EventType) typeForm {
-	return typeForm{Name: t.Name, Description: format.Inert(strings.ReplaceAll(t.Text(), "\r\n", "\n")), Example: formJSON(t.Example), Schema: formJSON(t.Schema),
-		Requires: t.Requires, Validate: t.Validate, Existing: true}
+// storedFields returns an event type as the fields of its form.
+func storedFields(t display.EventType) map[string]string {
+	fields := map[string]string{"description": format.Inert(strings.ReplaceAll(t.Text(), "\r\n", "\n")), "example": formJSON(t.Example), "schema": formJSON(t.Schema),
+		"requires": t.Requires, "validate": ""}
+	if t.Validate {
+		fields["validate"] = "yes"
+	}
+	return fields
 }
 
 // formJSON indents a value unless it is too large for any form.

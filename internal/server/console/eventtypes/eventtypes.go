@@ -2,9 +2,11 @@ package eventtypes
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"html/template"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -22,6 +24,51 @@ type typeForm struct {
 	Name, Description, Example, Schema, Requires string
 	Validate                                     bool
 	Existing                                     bool // the form edits a stored type
+	Old                                          forms.OldValues
+}
+
+// readTypeForm reads the form that edits a stored type, or that adds one if stored is nil.
+func readTypeForm(q url.Values, stored *display.EventType) typeForm {
+	f := typeForm{Name: strings.TrimSpace(q.Get("name"))}
+	if stored != nil {
+		f.Name, f.Existing = stored.Name, true
+		q, f.Old = forms.Refresh(q, storedFields(*stored))
+	}
+	text := func(name string) string { return strings.TrimSpace(forms.UnixNewlines.Replace(q.Get(name))) }
+	f.Description, f.Example, f.Schema, f.Requires = text("description"), text("example"), text("schema"), text("requires")
+	f.Validate = text("validate") == "yes"
+	return f
+}
+
+// input returns the fields that the user changed, and the form's problems.
+func (f typeForm) input(submitted url.Values) (eventtypes.EventTypeInput, map[string]string) {
+	var in eventtypes.EventTypeInput
+	problems := map[string]string{}
+	changed := func(name string) bool { return forms.ReadField(submitted, name).Changed() }
+	changedJSON := func(name, text string) json.RawMessage {
+		if !changed(name) {
+			return nil
+		}
+		raw, err := forms.CompactJSON(cmp.Or(text, "null"))
+		if err != nil {
+			problems[name] = "must be valid JSON"
+		}
+		return raw
+	}
+	in.Example, in.Schema = changedJSON("example", f.Example), changedJSON("schema", f.Schema)
+	if changed("description") {
+		in.Description, in.FullDescription = new(""), f.Description
+	}
+	if changed("validate") {
+		in.Validate = &f.Validate
+	}
+	if changed("requires") {
+		in.Requires = &f.Requires
+	}
+	if f.Name == "" {
+		problems["name"] = "is required"
+	}
+	return in, problems
 }
 
 // typesPage lists the catalog.
@@ -96,7 +143,7 @@ func showType(v *session.Visit, status int, p typePage) error {
 	p.Type = t
 	p.Formats = formats
 	if !p.Form.Existing {
-		p.Form = formOf(t)
+		p.Form = readTypeForm(nil, &t)
 	}
 	if !query.Has("edit") && p.Problem == "" {
 		if p.Documentation, err = page.Render(); err != nil {
@@ -108,27 +155,17 @@ func showType(v *session.Visit, status int, p typePage) error {
 
 // saveType updates the event type in the path, or creates one if the path names none.
 func saveType(v *session.Visit) error {
-	q := v.R.PostForm
-	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Description: strings.TrimSpace(strings.ReplaceAll(q.Get("description"), "\r\n", "\n")), Example: strings.TrimSpace(q.Get("example")),
-		Schema: strings.TrimSpace(q.Get("schema")), Requires: strings.TrimSpace(q.Get("requires")), Validate: q.Get("validate") == "yes"}
+	var stored *display.EventType
 	if name := v.R.PathValue("name"); name != "" {
-		if _, err := session.Call(v, v.Service.EventTypes.GetEventType, apitypes.ByName{Name: name}); err != nil {
+		found, err := session.Call(v, v.Service.EventTypes.GetEventType, apitypes.ByName{Name: name})
+		if err != nil {
 			return err
 		}
-		f.Name, f.Existing = name, true
+		stored = new(display.EventType(found))
 	}
-	in := eventtypes.EventTypeInput{Description: new(""), FullDescription: f.Description, Validate: &f.Validate, Requires: &f.Requires}
-	problems := map[string]string{}
+	f := readTypeForm(v.R.PostForm, stored)
+	in, problems := f.input(v.R.PostForm)
 	var err error
-	if in.Example, err = forms.CompactJSON(cmp.Or(f.Example, "null")); err != nil {
-		problems["example"] = "must be valid JSON"
-	}
-	if in.Schema, err = forms.CompactJSON(cmp.Or(f.Schema, "null")); err != nil {
-		problems["schema"] = "must be valid JSON"
-	}
-	if f.Name == "" {
-		problems["name"] = "is required"
-	}
 	var saved eventtypes.EventTypeView
 	if len(problems) > 0 {
 		err = forms.Refused(problems)

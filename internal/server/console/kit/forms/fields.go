@@ -1,7 +1,10 @@
 package forms
 
 import (
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 
@@ -16,21 +19,53 @@ type EditedField struct{ Value, Old string }
 // SavedField returns an unchanged field.
 func SavedField(text string) EditedField { return EditedField{text, text} }
 
-// ReadField reads the form values NAME and old_NAME.
+// ReadField reads the form values NAME and old_NAME. An omitted field is unchanged.
 func ReadField(form url.Values, name string) EditedField {
-	return EditedField{UnixNewlines.Replace(form.Get(name)), UnixNewlines.Replace(form.Get("old_" + name))}
+	old := UnixNewlines.Replace(form.Get("old_" + name))
+	if !form.Has(name) {
+		return SavedField(old)
+	}
+	return EditedField{UnixNewlines.Replace(form.Get(name)), old}
 }
+
+// Changed reports whether the user changed more than the white space around the value.
+func (f EditedField) Changed() bool { return abbreviate(f.Value) != abbreviate(f.Old) }
 
 // Change returns the field as an input, which is unset if the field is unchanged.
 // A blank field removes the setting.
 func (f EditedField) Change() apitypes.Optional[string] {
-	switch strings.TrimSpace(f.Value) {
-	case strings.TrimSpace(f.Old):
+	if !f.Changed() {
 		return apitypes.Optional[string]{}
-	case "":
-		return Null[string]()
 	}
-	return Set(f.Value)
+	return SetOrRemove(strings.TrimSpace(f.Value) == "", f.Value)
+}
+
+// abbreviate trims a value and replaces a long one with its hash, so that old values
+// do not double the size of a form.
+func abbreviate(text string) string {
+	if text = strings.TrimSpace(text); len(text) > 256 {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
+	}
+	return text
+}
+
+// OldValues are the values that a form's fields were opened with, by name. The template
+// "old-values" writes them as old_NAME.
+type OldValues map[string]string
+
+// Refresh returns a copy of a submitted form in which the fields that the user did not change
+// have their stored values, and still count as unchanged. A nil form gives a newly opened one.
+func Refresh(submitted url.Values, stored map[string]string) (url.Values, OldValues) {
+	form, old := url.Values{}, OldValues{}
+	maps.Copy(form, submitted)
+	for name, value := range stored {
+		if !ReadField(submitted, name).Changed() {
+			form.Set(name, value)
+			form.Set("old_"+name, abbreviate(value))
+		}
+		old[name] = form.Get("old_" + name)
+	}
+	return form, old
 }
 
 // ParseChange parses the text of an optional input, if it has one.
