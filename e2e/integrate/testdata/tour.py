@@ -220,7 +220,7 @@ def deliveries() -> None:
     parsed(webhook_pending.sync_detailed(hook, client=c), m.PendingOutBody)
     parsed(webhook_skipped.sync_detailed(hook, client=c), m.SkippedView)
     parsed(webhook_stats.sync_detailed(hook, client=c), m.StatsOutBody)
-    plan = m.ApplyWebhooksInput(endpoints=[m.WebhookInput(uid="a", url=RECEIVER, tenant_id="other")])
+    plan = m.ApplyWebhooksInput(endpoints=[m.AppliedWebhook(uid="a", url=RECEIVER, tenant_id="other")])
     parsed(apply_webhooks.sync_detailed(client=c, body=plan), m.WebhookPlan)
     assert parsed(export_webhooks.sync_detailed(client=c), m.WebhookExport).endpoints
 
