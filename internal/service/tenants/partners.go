@@ -51,10 +51,9 @@ func (s *Service) PutPartner(ctx context.Context, c *access.Principal, in PutPar
 	}
 	p := &surehook.Partner{ID: in.ID, Name: in.Body.Name.Value, Suspended: in.Body.Status == "suspended"}
 	switch old, err := s.store.Partner(ctx, in.ID); {
+	case surehook.CodeOf(err) == surehook.NotFound:
 	case err != nil:
-		if surehook.CodeOf(err) != surehook.NotFound {
-			return nil, err
-		}
+		return nil, err
 	case in.Create:
 		return nil, surehook.Invalid("id", "already exists; edit that partner to change it")
 	case !in.Body.Name.Set:
