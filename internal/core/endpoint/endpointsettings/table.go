@@ -23,9 +23,10 @@ const (
 	FormatNodeRegistry     = 9  // never adopted; it shows that a node registers its settings
 	FormatSubscriptions    = 10 // of MCP Events
 	FormatAddressing       = 11 // events with webhook_ids; profiles with key, {path} or {delivery_id}
+	FormatOperatorControls = 12 // the installation's pause, and canceled deliveries
 
 	// NewestFormat is the newest format that this release reads.
-	NewestFormat = FormatAddressing
+	NewestFormat = FormatOperatorControls
 )
 
 // The portal features that settings belong to.
