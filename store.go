@@ -217,7 +217,8 @@ type EndpointDue struct {
 type Queue interface {
 	// Record writes outcomes in one transaction: attempts are always kept, rows
 	// move only under the guard of owner and attempt, endpoint health is updated
-	// once per endpoint by rules. Repeating a batch changes nothing.
+	// once per endpoint by rules. Repeating a batch changes nothing. If any
+	// outcome is refused, Record stores none and returns the error.
 	Record(ctx context.Context, outcomes []Outcome, rules map[int64]HealthRule) (Recorded, error)
 	// Claim takes due rows of an enabled endpoint: at most limit, and no more
 	// than maxBytes of event data (but at least one). A row that three crashes

@@ -25,16 +25,14 @@ func startOn(t *testing.T, dsn string, change ...func(*engine.Options)) *bed {
 // openDatabase opens the store, whose clock then is the test's.
 func (b *bed) openDatabase() (surehook.Store, error) {
 	s, err := postgres.Open(b.t.Context(), b.dsn, postgres.Options{Logger: b.opt.Logger})
-	if err == nil {
-		b.sql(`CREATE TABLE IF NOT EXISTS surehook.test_clock (ahead bigint); INSERT INTO surehook.test_clock SELECT 0 WHERE NOT EXISTS (SELECT 1 FROM surehook.test_clock);
+	if err != nil {
+		return nil, err
+	}
+	b.sql(`CREATE TABLE IF NOT EXISTS surehook.test_clock (ahead bigint); INSERT INTO surehook.test_clock SELECT 0 WHERE NOT EXISTS (SELECT 1 FROM surehook.test_clock);
 			CREATE OR REPLACE FUNCTION surehook.clock() RETURNS bigint LANGUAGE sql VOLATILE
 			AS 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint + (SELECT ahead FROM surehook.test_clock)'`)
-	}
-	return wrapped{s}, err
+	return s, nil
 }
-
-// wrapped hides a store's type from the engine, as a program's own wrapper does.
-type wrapped struct{ surehook.Store }
 
 // leapDatabase brings the database's clock to the test's. The node lives on: no
 // lease runs out by a leap.

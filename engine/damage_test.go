@@ -54,7 +54,7 @@ func (b *bed) publishAndDamage() (sound []string) {
 
 func TestADamagedEventAffectsOnlyItself(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		receivers := map[*surehook.Endpoint]*receivertest.Receiver{}
 		for _, kind := range []func(*engine.Webhook){
 			func(w *engine.Webhook) { w.Filter = `has(event.data.text)` },
@@ -129,7 +129,7 @@ func (b *bed) requireDamageIsManageable(sound int) {
 
 func TestEventsWithADamagedMessageCanBeDeleted(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		b.publishFor("acme", "a")
 		b.restartAfter(`UPDATE surehook.events SET message = '{"uid":"\'`)
 		erased, err := b.Erase(t.Context(), engine.EraseRequest{Tenant: "acme", Delete: true}, engine.Actor{})
@@ -141,7 +141,7 @@ func TestEventsWithADamagedMessageCanBeDeleted(t *testing.T) {
 
 func TestADamagedEndpointIsHeldUntilItIsRepaired(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		held := receivertest.New(t, nil)
 		other := receivertest.New(t, nil)
 		damaged, _ := b.hook(held)
@@ -177,7 +177,7 @@ func TestADamagedEndpointIsHeldUntilItIsRepaired(t *testing.T) {
 
 func TestTheOutboxKeepsDamagedAndConflictingEvents(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		ended := make(chan int, 1)
 		b.opt.Ended = func(_ surehook.Code, n int) { ended <- n }
 		r := receivertest.New(t, nil)
@@ -213,7 +213,7 @@ func TestTheOutboxKeepsDamagedAndConflictingEvents(t *testing.T) {
 
 func TestFailingAppendsAreReportedWhileOthersSucceed(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		b.alter(`CREATE TRIGGER broken BEFORE INSERT ON events WHEN new.type = 'bad' BEGIN SELECT raise(ABORT, 'broken_rule'); END`,
 			`CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE 'broken_rule'; END$$;
 			CREATE TRIGGER broken BEFORE INSERT ON surehook.events FOR EACH ROW WHEN (new.type = 'bad') EXECUTE FUNCTION fail()`)

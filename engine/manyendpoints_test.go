@@ -17,20 +17,6 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// startUnwrapped is startOn without a wrapper, which would turn off the store's shortcuts.
-func startUnwrapped(t *testing.T, dsn string) *bed {
-	b := prepare(t)
-	b.dsn = dsn
-	b.wrap = func(s surehook.Store) surehook.Store {
-		if wrapper, ok := s.(wrapped); ok {
-			return wrapper.Store
-		}
-		return s
-	}
-	b.open()
-	return b
-}
-
 // restartAfter runs SQL between a stop and a start.
 func (b *bed) restartAfter(sql string) {
 	b.t.Helper()
@@ -82,7 +68,7 @@ func TestAnIdleEndpointTakesLittleMemory(t *testing.T) {
 	// The server's heap grows to 1.4 times the live data, so this is 2.2 KB of RSS.
 	const maxBytes = 1550
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) {
 			w.Tenant = "tenant_0"
 			w.EventTypes = []string{"order.paid", "invoice.*"}
@@ -111,7 +97,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			enginetest.EachStore(t, func(t *testing.T, dsn string) {
-				b := startUnwrapped(t, dsn)
+				b := startOn(t, dsn)
 				ep, _ := b.hook(receivertest.New(t, nil))
 				version := strings.NewReplacer("%d", fmt.Sprint(ep.Key), "%[1]d", fmt.Sprint(ep.Key)).Replace(changed)
 				b.restartAfter(cloneSQL(ep) + `UPDATE surehook.endpoints SET deleted = key % 2 = 0, changed = ` + version + `;
@@ -140,7 +126,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 	const tenants = 4500
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		b.restartAfter(fmt.Sprintf(`INSERT INTO surehook.tenants (key, id, name, partner, events_days, created_at)
 			WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
 			SELECT i, 't' || i, '', 'p' || (i %% 3), 7, 0 FROM n`, tenants))
@@ -172,7 +158,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 // The row is damaged, so that any read of it is logged.
 func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil))
 		b.require(b.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}))
 		b.restart()
@@ -185,7 +171,7 @@ func TestAStartDoesNotReadOldDeletedEndpoints(t *testing.T) {
 
 func TestAStartEndsTheDeliveriesOfADeletedEndpoint(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		r := receivertest.New(t, nil)
 		b.hook(r, func(w *engine.Webhook) { w.Limits.Paused = true })
 		b.publish("a", "1")
@@ -200,7 +186,7 @@ func TestAStartEndsTheDeliveriesOfADeletedEndpoint(t *testing.T) {
 
 func TestTheScanFindsEveryEndpointWithDeliveries(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startUnwrapped(t, dsn)
+		b := startOn(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.Limits.Paused = true })
 		b.restartAfter(cloneSQL(ep))
 		item := surehook.Append{Event: &surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1"), OccurredAt: b.now()}}

@@ -33,11 +33,7 @@ func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
 		ctx := t.Context()
-		store := b.store
-		if wrapper, ok := store.(wrapped); ok {
-			store = wrapper.Store
-		}
-		catalog := storage.Resolve(store).Types
+		catalog := storage.Resolve(b.store).Types
 		expect := func(want ...string) {
 			t.Helper()
 			all, err := catalog.All(ctx)

@@ -66,9 +66,6 @@ func TestOrderedBacklogKeepsItsAgeButIsNoStall(t *testing.T) {
 func TestANegativeCounterDoesNotBlockItsSequence(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
-		if dsn != "" { // a wrapped store is not claimed by class, and has no such fault
-			b.wrap = func(s surehook.Store) surehook.Store { return s.(wrapped).Store }
-		}
 		damage := `UPDATE surehook.endpoints SET limits = '{}'`
 		receivers := map[string]*receivertest.Receiver{"attempt": receivertest.New(t, nil), "replayed": receivertest.New(t, nil)}
 		for column, r := range receivers {

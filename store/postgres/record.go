@@ -61,45 +61,6 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 	if s.opt.OnBatch != nil {
 		s.opt.OnBatch(BatchStats{Jobs: 1, Duration: time.Since(start), Err: err})
 	}
-	if err == nil || surehook.CodeOf(err) == surehook.Unavailable || surehook.CodeOf(err) == surehook.Stopping {
-		return got, err
-	}
-	// Something of it can't be stored: one by one, so that a bad outcome doesn't
-	// hold its batch up.
-	var all surehook.Recorded
-	for i := range outcomes {
-		got, err := s.recordAlone(ctx, &outcomes[i], rules)
-		if err != nil {
-			return all, err
-		}
-		all.Late += got.Late
-		all.Disabled = append(all.Disabled, got.Disabled...)
-	}
-	return all, nil
-}
-
-// recordAlone records one outcome. Its row must move, or it would be sent again,
-// so what can't be stored of the attempt is left out.
-func (s *Store) recordAlone(ctx context.Context, o *surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
-	one := []surehook.Outcome{*o}
-	got, err := s.record(ctx, one, rules)
-	o.Arrived = err == nil && one[0].Arrived
-	if err == nil || surehook.CodeOf(err) == surehook.Unavailable || o.Attempt == nil {
-		return got, err
-	}
-	s.log.Error("cannot store an attempt result with its details", "event_key", o.Delivery.EventKey, "error", err)
-	bare := *o
-	a := o.Attempt
-	bare.Attempt = &surehook.Attempt{Key: a.Key, ID: newAttemptID(millis(time.Now())), EventKey: a.EventKey, EndpointKey: a.EndpointKey,
-		EventID: a.EventID, EventType: a.EventType, EndpointID: a.EndpointID, Number: a.Number,
-		Status: a.Status, Code: a.Code, HTTPStatus: a.HTTPStatus, CreatedAt: a.CreatedAt, Duration: a.Duration, Test: a.Test}
-	one = []surehook.Outcome{bare}
-	got, err = s.record(ctx, one, rules)
-	o.Arrived = err == nil && one[0].Arrived
-	if err != nil && surehook.CodeOf(err) != surehook.Unavailable {
-		s.log.Error("discarded an attempt result that cannot be stored", "event_key", o.Delivery.EventKey, "error", err)
-		err = nil
-	}
 	return got, err
 }
 

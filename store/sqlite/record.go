@@ -35,36 +35,24 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 		}
 	}
 	var out surehook.Recorded
-	run := func(careful bool) error {
-		return s.write(2*len(outcomes), func(c *conn) error {
-			out = surehook.Recorded{}
-			now := s.now()
+	err := s.write(2*len(outcomes), func(c *conn) error {
+		out = surehook.Recorded{}
+		now := s.now()
+		for i := range outcomes {
+			outcomes[i].Arrived = false
+		}
+		health := make(map[int64]*admin.Tally)
+		if repeat {
 			for i := range outcomes {
-				outcomes[i].Arrived = false
-			}
-			health := make(map[int64]*admin.Tally)
-			if !careful && !repeat {
-				if err := s.recordNew(c, outcomes, s.sequences, now, health, &out); err != nil {
-					return err
-				}
-				return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
-			}
-			for i := range outcomes {
-				record := s.record
-				if careful {
-					record = s.recordAlone
-				}
-				if err := record(c, &outcomes[i], now, health, &out); err != nil {
+				if err := s.record(c, &outcomes[i], now, health, &out); err != nil {
 					return err
 				}
 			}
-			return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
-		})
-	}
-	err := run(false)
-	if err != nil && !storeIsGone(err) {
-		err = run(true)
-	}
+		} else if err := s.recordNew(c, outcomes, s.sequences, now, health, &out); err != nil {
+			return err
+		}
+		return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
+	})
 	return out, err
 }
 
@@ -107,31 +95,6 @@ func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map
 		return cmp.Or(cmp.Compare(a.EventKey, b.EventKey), cmp.Compare(a.EndpointKey, b.EndpointKey))
 	})
 	_, err := attemptInsert.run(c, len(attempts), func(h *hot, i int) { bindAttempt(h, attempts[i]) })
-	return err
-}
-
-// recordAlone records one outcome so that a bad one doesn't hold its batch up:
-// its row must move, or it would be sent again, so what can't be stored of the
-// attempt is left out.
-func (s *Store) recordAlone(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
-	refused, err := c.savepoint(func() error { return s.record(c, o, now, health, out) })
-	if refused == nil || err != nil {
-		return err
-	}
-	s.log.Error("cannot store an attempt result with its details", "event_key", o.Delivery.EventKey, "error", refused)
-	if o.Attempt == nil {
-		return nil
-	}
-	bare := *o
-	a := o.Attempt
-	bare.Attempt = &surehook.Attempt{Key: a.Key, ID: newAttemptID(now), EventKey: a.EventKey, EndpointKey: a.EndpointKey,
-		EventID: a.EventID, EventType: a.EventType, EndpointID: a.EndpointID, Number: a.Number,
-		Status: a.Status, Code: a.Code, HTTPStatus: a.HTTPStatus, CreatedAt: a.CreatedAt, Duration: a.Duration, Test: a.Test}
-	refused, err = c.savepoint(func() error { return s.record(c, &bare, now, health, out) })
-	o.Arrived = bare.Arrived && refused == nil
-	if refused != nil {
-		s.log.Error("discarded an attempt result that cannot be stored", "event_key", o.Delivery.EventKey, "error", refused)
-	}
 	return err
 }
 

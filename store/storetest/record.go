@@ -21,7 +21,7 @@ var recordTests = map[string]func(*env){
 	"Record/a success takes the dead letter away":      recordSuccessAfterLetter,
 	"Record/one retry for one attempt (G-04)":          recordTwice,
 	"Record/a repeated batch changes nothing":          recordRepeat,
-	"Record/one bad outcome doesn't hold others up":    recordPoison,
+	"Record/a refused batch changes nothing":           recordRefused,
 	"Record/many at once":                              recordConcurrent,
 	"Record/nothing is nothing":                        func(e *env) { e.same("recorded", e.record(), surehook.Recorded{}) },
 	"Record/an ended delivery doesn't come back to us": recordGone,
@@ -230,17 +230,26 @@ func recordRepeat(e *env) {
 
 // What can't be stored as it is must not keep its row, or the row would be
 // sent again, nor its neighbours.
-func recordPoison(e *env) {
+// The caller decides what happens to a refused outcome, so it must get the error.
+func recordRefused(e *env) {
 	ep := e.endpoint()
-	a, b, c := e.publish(true, ep)[0], e.publish(true, ep)[0], e.publish(true, ep)[0]
-	bad := e.outcome(b, surehook.Bury)
+	a, b := e.publish(true, ep)[0], e.publish(true, ep)[0]
+	good, bad := e.outcome(a, surehook.Finish), e.outcome(b, surehook.Bury)
+	id := bad.Attempt.ID
 	bad.Attempt.ID = "no id at all"
-	e.record(e.outcome(a, surehook.Finish), bad, e.outcome(c, surehook.Finish))
-	e.same("rows", e.pending(), surehook.PendingCount{})
-	for _, d := range []surehook.Delivery{a, b, c} {
-		e.same("attempts", len(e.attempts(d)), 1)
+	for _, batch := range [][]surehook.Outcome{{good, bad}, {bad}} {
+		if _, err := e.s.Record(e.ctx, batch, nil); err == nil || surehook.CodeOf(err) == surehook.Unavailable {
+			e.Fatalf("recording %d outcomes returned %v, want a refusal", len(batch), err)
+		}
 	}
-	e.same("the bad one", e.view(b).Status, surehook.Dead)
+	e.same("rows", e.pending(), surehook.PendingCount{Owned: 2})
+	e.same("attempts", len(e.attempts(a))+len(e.attempts(b)), 0)
+
+	bad.Attempt.ID = id
+	e.record(good, bad)
+	e.same("rows", e.pending(), surehook.PendingCount{})
+	e.same("attempts", len(e.attempts(a))+len(e.attempts(b)), 2)
+	e.same("the refused delivery", e.view(b).Status, surehook.Dead)
 }
 
 func recordConcurrent(e *env) {
