@@ -157,7 +157,7 @@ type Node struct {
 // PendingCount is the number of pending rows by state.
 type PendingCount struct {
 	Owned, Due, Waiting int64
-	Held                int64     // due, but of endpoints that are paused, untested, or a suspended tenant's or partner's: not in Due
+	Held                int64     // due, but in a paused installation, or of endpoints that are paused, untested, or a suspended tenant's or partner's: not in Due
 	OldestDue           time.Time // zero: none due
 }
 

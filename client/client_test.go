@@ -332,7 +332,8 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	}
 	must[[]client.BatchResult](t)(c.PublishBatch(ctx, []client.Event{{Type: "b", Data: json.RawMessage("1")}}))
 	must[client.OffboardedTenant](t)(c.OffboardTenant(ctx, "leaving"))
-	for _, err := range []error{c.RevokePreviousSecret(ctx, hook), c.DeleteEventType(ctx, "a"), c.DeleteTenant(ctx, "acme"), c.DeletePartner(ctx, "p"), c.RevokeKey(ctx, k.ID), c.DeleteWebhook(ctx, hook)} {
+	must[client.Pause](t)(c.Pause(ctx, "a test"))
+	for _, err := range []error{c.Resume(ctx), c.RevokePreviousSecret(ctx, hook), c.DeleteEventType(ctx, "a"), c.DeleteTenant(ctx, "acme"), c.DeletePartner(ctx, "p"), c.RevokeKey(ctx, k.ID), c.DeleteWebhook(ctx, hook)} {
 		if err != nil {
 			t.Error(err)
 		}

@@ -16,6 +16,8 @@ type Status struct {
 		RunbookURL string  `json:"runbook_url"`
 	} `json:"problems"`
 
+	Pause *Pause `json:"pause,omitempty"` // nil unless the installation is paused
+
 	// Deliveries is nil if a problem keeps the store from counting them.
 	Deliveries *DeliverySummary `json:"deliveries,omitempty"`
 

@@ -45,6 +45,12 @@
 //   - Replay in the background: [Engine.StartReplay], [Engine.CancelReplay]
 //   - Recover from an outage: [Engine.CountUndelivered], [Engine.SendUndelivered], [Engine.UndeliveredProgress], [Engine.Skipped]
 //
+// # Stop deliveries
+//
+//   - All of them, for a while: [Engine.Pause], [Engine.Resume], [Engine.Paused]
+//
+// A store that was restored from a backup starts paused.
+//
 // # Pull events
 //
 //   - From an endpoint: [Engine.Pull], [Engine.Ack], [Engine.InboxState], [Engine.PullStats]

@@ -47,6 +47,7 @@ type tester struct {
 	ids         *idSource
 	audit       auditFunc
 	now         func() time.Time
+	maySend     func() error
 }
 
 func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Actor) (*surehook.Attempt, error) {
@@ -65,6 +66,9 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 		return nil, err
 	}
 	if err := ts.checkTest(ep, &test); err != nil {
+		return nil, err
+	}
+	if err := ts.maySend(); err != nil {
 		return nil, err
 	}
 	ctx, leave, err := ts.gate.EnterCancelable(ctx)

@@ -96,6 +96,7 @@ type Engine struct {
 	replays   *replay.Jobs
 	sentinels *sentinels
 	tenants   *tenants
+	pauser    *pauser
 }
 
 // Start loads the configuration and begins to deliver, starting with the deliveries that an

@@ -38,6 +38,7 @@ type sessions struct {
 	audit               auditFunc
 	storeNow, monotonic func() time.Time
 	ended               func() // called after a session, and so each of its sentinels, has ended
+	paused              func() bool
 
 	recent recentSessions
 }
@@ -177,8 +178,11 @@ func (ss *sessions) end(ctx context.Context, s *surehook.PullSession, why string
 }
 
 // timeoutsApply reports whether a session that looks idle really is: this node has been
-// reachable, with a trusted clock, for the whole idle period.
+// reachable, with a trusted clock, for the whole idle period. No session is idle during a pause.
 func (ss *sessions) timeoutsApply(ctx context.Context) (bool, error) {
+	if ss.paused() {
+		return false, nil
+	}
 	r, err := ss.clock.Verify(ctx)
 	if err != nil {
 		return false, err

@@ -35,6 +35,7 @@ func (j *jobs) wakeTenantRetention() { j.tenants.Wake() }
 func (j *jobs) pollPriority() { j.priority.WakeIn(time.Second) }
 
 const (
+	configEvery   = 4500 * time.Millisecond // a pause reaches every node within 5 s, even without notifications
 	configRetry   = 250 * time.Millisecond
 	sentinelEvery = 5 * time.Second
 )
@@ -50,7 +51,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "clock", Every: time.Second, Run: once(trust.Check)})
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
 	add(background.Job{Name: "due times at startup", Every: time.Hour, Limit: retention.Overdue, Run: once(dueTimes.CheckAtStartup)})
-	j.config = add(background.Job{Name: "configuration", Every: 5 * time.Second, Retry: configRetry, Run: once(e.followStore)})
+	j.config = add(background.Job{Name: "configuration", Every: configEvery, Retry: configRetry, Run: once(e.followStore)})
 	if e.caps.Nodes != nil {
 		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.refreshRegistry)})
 	}

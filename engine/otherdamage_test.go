@@ -94,10 +94,10 @@ func TestADamagedStatusKeepsItsTenantSuspended(t *testing.T) {
 		b.restartAfter(`UPDATE surehook.tenants SET status = 'suspenxed'`)
 		tenant, err := b.store.Tenant(t.Context(), "acme")
 		b.require(err)
-		held, err := engineparts.Of(b.Engine).Capabilities.TenantAccess.Suspended(t.Context(), storage.SuspendedTenants{})
+		held, err := engineparts.Of(b.Engine).Capabilities.TenantAccess.Holds(t.Context(), storage.Holds{})
 		b.require(err)
-		if !tenant.IsSuspended() || !slices.Contains(held.IDs, "acme") {
-			t.Errorf("the tenant is %+v, and the suspended tenants are %v, want it suspended", tenant, held.IDs)
+		if !tenant.IsSuspended() || !slices.Contains(held.Tenants, "acme") {
+			t.Errorf("the tenant is %+v, and the suspended tenants are %v, want it suspended", tenant, held.Tenants)
 		}
 	})
 }

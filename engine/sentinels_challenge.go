@@ -61,6 +61,7 @@ type challenger struct {
 	userAgent, version string // see Options
 	newID              func(prefix string) string
 	now                func() time.Time
+	maySend            func() error
 
 	passed passed
 }
@@ -118,6 +119,9 @@ type controlMessage struct {
 
 // post signs and sends a message once. A failure of the callback is not an error.
 func (ch *challenger) post(ctx context.Context, m controlMessage) (res egress.Result, err error) {
+	if err := ch.maySend(); err != nil {
+		return res, err
+	}
 	signer, err := signing.NewSigner(m.secret)
 	if err != nil {
 		return res, err

@@ -82,7 +82,7 @@ func (e *Engine) UntilSuspended(ctx context.Context, tenant string) (context.Con
 }
 
 // Held reports whether an endpoint's deliveries are held because its tenant or partner is suspended.
-func (e *Engine) Held(ep *surehook.Endpoint) bool { return e.suspensions.Held(ep) }
+func (e *Engine) Held(ep *surehook.Endpoint) bool { return e.suspensions.Suspended(ep) }
 
 // ApplicationPatch holds the fields of a tenant that the Svix API sets. Nil keeps a value.
 type ApplicationPatch struct {

@@ -92,6 +92,7 @@ func (e *Engine) wire() error {
 	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
 		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd, hasData: e.eraser.hasData, deleteHistory: e.eraser.deleteHistory}
+	e.pauser = &pauser{store: e.caps.Pauser, config: e.config, index: e.index, holdWindow: e.disp.HoldWindow, audit: e.audit}
 	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
 		Decisions: e.decisions, DecidedElsewhere: e.member.DecidedElsewhere, Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
@@ -120,7 +121,7 @@ func (e *Engine) wireResources() {
 
 func (e *Engine) wireConfig() {
 	e.names = &configcache.Names{Applications: e.caps.RequireApplications, Index: e.index}
-	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names}
+	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names, Log: e.log}
 	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
 		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig, Shared: e.caps.Cluster != nil}
 }
@@ -153,7 +154,8 @@ func (e *Engine) wireInboxes() {
 	e.trimmer = &inbox.Trimmer{Store: e.store, Schedule: e.caps.Schedule, Index: e.index, Signals: e.signals, Log: e.log,
 		Bound: e.inboxBound, StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
-		idle: func() time.Duration { return e.member.Limits().SessionIdle }, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels}
+		idle: func() time.Duration { return e.member.Limits().SessionIdle }, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels,
+		paused: e.Paused}
 	e.reader = &inboxReader{store: e.store, log: e.log, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
 		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint,
 		meter: e.meter}
@@ -192,12 +194,13 @@ func (e *Engine) wireEndpoints() {
 	writer.Limit = e.editor.endpointLimit
 	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
 	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
-		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now}
+		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now,
+		maySend: e.suspensions.MaySend}
 }
 
 func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(),
-		suspended: e.suspensions.Held, maxEventBytes: e.opt.MaxEventBytes}
+		suspended: e.suspensions.Suspended, maxEventBytes: e.opt.MaxEventBytes}
 	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
 		Differences: e.member.Differences, Stalls: e.stalls.Describe}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
@@ -208,6 +211,8 @@ func (e *Engine) wireServerParts() {
 	common.EventTypes = e.appender.Rules.Types
 	common.RefusedEnqueued = e.appender.Refused.Current
 	common.ShareProblems = e.member.ShareProblems
+	common.WatchPause = e.suspensions.WatchPause
+	common.FirstExpiry = e.pauser.firstExpiry
 	common.EndpointCount = e.index.Len
 	common.RevealSecret = e.rotator.reveal
 	common.CheckConnections = connectionChecker{client: e.client, sender: e.disp.Sender(), gate: e.gate}.check
@@ -219,7 +224,7 @@ func (e *Engine) wireServerParts() {
 
 func (e *Engine) wireSentinels() {
 	challenger := &challenger{client: e.client, gate: e.gate, entropy: e.opt.Entropy, userAgent: e.opt.UserAgent, version: e.opt.Version,
-		newID: e.ids.newID, now: e.now}
+		newID: e.ids.newID, now: e.now, maySend: e.suspensions.MaySend}
 	e.sentinels = &sentinels{store: e.store, index: e.index, config: e.config, writer: e.editor.writer, secrets: e.editor.secrets,
 		build: e.editor.build, checkPulled: e.editor.checkPulled, rotate: e.rotator.rotate,
 		challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,

@@ -50,6 +50,15 @@ groups:
           description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#store_failing
 
+      - alert: SurehookPaused
+        expr: max(surehook_problem{code="paused"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The installation is paused: events are accepted, but nothing is sent"
+          description: "Run surehook status to see who paused it, why, and when pending deliveries begin to expire."
+          runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#paused
+
       - alert: SurehookNoDeliveringNode
         expr: max(surehook_problem{code="no_delivering_node"}) > 0
         for: 2m
@@ -70,7 +79,7 @@ groups:
 
       # One slow receiver can cause this alert, so it does not page.
       - alert: SurehookBacklogOld
-        expr: max(surehook_oldest_unsent_seconds) > 300
+        expr: max(surehook_oldest_unsent_seconds) > 300 unless on () surehook_problem{code="paused"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -285,6 +294,7 @@ groups:
             max by (source) (surehook_source_state{state!="running"}) > 0
             or (max by (source) (surehook_source_lag_messages) > 0 unless sum by (source) (increase(surehook_source_messages_total[5m])) > 0)
           ) unless max by (source) (surehook_source_failure) > 0
+          unless (max by (source) (surehook_source_state{state="connecting"}) > 0 and on () surehook_problem{code="paused"} == 1)
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -158,7 +158,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	if err != nil {
 		return err
 	}
-	watches := a.sentinels(cfg, opt, e, hooks != nil)
+	watches := a.sentinels(ctx, cfg, opt, e, hooks != nil)
 	if err := watches.Start(ctx); err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (a *App) serveAPI(ctx context.Context, cfg config.Config, opt Options, e *e
 	})
 	a.reportProblems(ctx, m, h.Service().Status)
 	m.watchBudgets(h.Service().Admission)
-	a.startBrokers(ctx, cfg, opt, h.Service().Intake, sources)
+	a.runUnlessRestored(ctx, "the broker sources", func() stopFunc { return a.startBrokers(ctx, cfg, opt, h.Service().Intake, sources) })
 	webhooks, err := a.inboundWebhooks(cfg, h.Service().Intake, sources.Statuses())
 	if err != nil {
 		return err

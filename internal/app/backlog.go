@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint paused, URL untested, or tenant or partner suspended) or waiting (retrying, or of a scheduled event).", []string{"state"}, nil)
+	pendingDesc = prometheus.NewDesc("surehook_pending", "Pending deliveries by state: owned (queued on a node), due, held (endpoint or installation paused, URL untested, or tenant or partner suspended) or waiting (retrying, or of a scheduled event).", []string{"state"}, nil)
 	ageDesc     = prometheus.NewDesc("outbox_undispatched_age_seconds", "Age of the oldest unread event from surehook.enqueue, including rejected events that await a retry; 0 if there is none.", nil, nil)
 	dueDesc     = prometheus.NewDesc("surehook_oldest_due_seconds", "How long the oldest delivery in the state due has been overdue; 0 if there is none.", nil, nil)
 	unsentDesc  = prometheus.NewDesc("surehook_oldest_unsent_seconds", "How long the oldest delivery without an attempt has been waiting, including at ordered endpoints; 0 if there is none. It excludes held deliveries, scheduled events and inboxes.", nil, nil)

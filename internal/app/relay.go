@@ -75,7 +75,7 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	}
 	admin := &relay.Admin{Token: r.Token, Ready: ready, Metrics: m.handler(), Version: opt.Version, SHA: sha}
 	h := api.New(api.Options{Engine: e, Logger: a.log, Version: opt.Version, Operator: admin.Allowed})
-	admin.DeadLetters = api.DeadLettersAlone(h)
+	admin.API = h
 	a.reportProblems(ctx, m, h.Service().Status)
 	a.stack.push("the API's caches", func(ctx context.Context) error {
 		h.Close(ctx)

@@ -21,7 +21,7 @@ import (
 
 // sentinels makes the service of sentinels, with the providers that there are. What
 // they do goes on until the app stops.
-func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served bool) *sentinel.Service {
+func (a *App) sentinels(ctx context.Context, cfg config.Config, opt Options, e *engine.Engine, served bool) *sentinel.Service {
 	environ := opt.Environ
 	if environ == nil {
 		environ = os.Environ
@@ -37,8 +37,10 @@ func (a *App) sentinels(cfg config.Config, opt Options, e *engine.Engine, served
 	pushed := github.Provider{Path: a.prefix + cfg.GitHubWebhookPath, Served: served, Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)}
 	svc = sentinel.New(sentinel.Options{Engine: e, Logger: a.log, GitHubHost: host, Trigger: a.trigger("watch cancellation"),
 		Providers: sentinel.NewRegistry(pushed, local, sentinel.AgentPush{})})
-	local.Start() //nolint:contextcheck // it looks until the app stops
-	a.workers.push("the local-gh poller", local.Stop)
+	a.runUnlessRestored(ctx, "the local-gh poller", func() stopFunc { //nolint:contextcheck // it polls until it is stopped
+		local.Start()
+		return local.Stop
+	})
 	return svc
 }
 

@@ -22,7 +22,7 @@ import (
 )
 
 // startBrokers consumes the sources that are brokers or outbox tables.
-func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, intake *sources.Intake, tracker *source.Tracker) {
+func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, intake *sources.Intake, tracker *source.Tracker) stopFunc {
 	var intakes []*broker.Intake
 	outboxes := outbox.Options{Intake: intake, Tables: outbox.NewTables(cfg.Sources), MaxBytes: maxMessageBytes(cfg), IdleInterval: cfg.OutboxIdleInterval,
 		Reconnect: cmp.Or(opt.OutboxReconnect, outbox.ReconnectInterval), StorePlace: storePlace(cfg, intake)}
@@ -33,13 +33,13 @@ func (a *App) startBrokers(ctx context.Context, cfg config.Config, opt Options, 
 				Logger: a.log, MaxBytes: maxMessageBytes(cfg)}))
 		}
 	}
-	a.workers.push("the broker sources", func(ctx context.Context) error {
+	return func(ctx context.Context) error {
 		var stops errgroup.Group
 		for _, in := range intakes {
 			stops.Go(func() error { return in.Stop(ctx) })
 		}
 		return stops.Wait()
-	})
+	}
 }
 
 // inboundWebhooks receives the sources that are webhooks.

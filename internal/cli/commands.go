@@ -50,6 +50,8 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 func clientCmds(c *kit.CLI) []*cobra.Command {
 	cmds := []*cobra.Command{
 		status.Cmd(c),
+		status.PauseCmd(c),
+		status.ResumeCmd(c),
 		events.Cmd(c),
 		with(endpoints.Cmd(c), migration.EndpointImportCmd(c)),
 		with(endpoints.WebhooksCmd(c), migration.EndpointImportCmd(c)),

@@ -33,6 +33,7 @@ var mayBeEmpty = map[string][]string{
 	"event-types import": {"data-path"},
 	"tenants put":        {"name", "partner"},
 	"partners put":       {"name", "status"},
+	"pause":              {"reason"},
 	"keys create":        {"name"},
 	"sentinel watch":     {"urgency", "until", "provider", "group", "label"},
 	"sentinel watch pr":  {"urgency", "until", "provider", "group", "label"},

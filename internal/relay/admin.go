@@ -11,16 +11,16 @@ import (
 
 // Admin is what the relay serves to its operator.
 type Admin struct {
-	Token       func() []byte // in force; nil: none is set
-	Ready       func(context.Context) error
-	Metrics     http.Handler
-	DeadLetters http.Handler // checks the token itself, by Allowed
-	Version     string
-	SHA         string
+	Token   func() []byte // in force; nil: none is set
+	Ready   func(context.Context) error
+	Metrics http.Handler
+	API     http.Handler // for the dead letters and the pause; it checks the token itself, by Allowed
+	Version string
+	SHA     string
 }
 
 // Handler serves /healthz and /readyz to everybody, /metrics and /version to those
-// who have the token, if one is set, and the dead letters only if one is.
+// who have the token, if one is set, and the dead letters and the pause only if one is.
 func (a *Admin) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -37,16 +37,17 @@ func (a *Admin) Handler() http.Handler {
 	mux.Handle("GET /version", a.guarded(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, map[string]string{"version": a.Version, "git_sha": a.SHA})
 	})))
-	letters := func(w http.ResponseWriter, r *http.Request) {
+	api := func(w http.ResponseWriter, r *http.Request) {
 		if len(a.Token()) == 0 {
 			answer(w, http.StatusForbidden, map[string]string{"code": "permission_denied",
-				"detail": "the dead letter API requires an admin token: set relay.admin_token_env or relay.admin_token_file"})
+				"detail": "this route requires an admin token: set relay.admin_token_env or relay.admin_token_file"})
 			return
 		}
-		a.DeadLetters.ServeHTTP(w, r)
+		a.API.ServeHTTP(w, r)
 	}
-	mux.HandleFunc("/v1/dead-letters", letters)
-	mux.HandleFunc("/v1/dead-letters/", letters)
+	for _, path := range []string{"/v1/dead-letters", "/v1/dead-letters/", "/v1/pause", "/v1/resume"} {
+		mux.HandleFunc(path, api)
+	}
 	return mux
 }
 

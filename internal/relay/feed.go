@@ -60,7 +60,7 @@ func (r *Relay) start(c config.Source) *feed {
 func (r *Relay) fill(ctx context.Context, f *feed, src source.Source, batches chan<- ready) {
 	defer close(batches)
 	health := monitor{log: r.log.With("source", src.ID())}
-	for {
+	for r.awaitResume(ctx) {
 		b, err := src.Next(ctx)
 		switch {
 		case err == nil:

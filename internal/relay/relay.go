@@ -153,6 +153,9 @@ func (r *Relay) Ready() error {
 	if len(feeds) == 0 || r.read.Err() != nil {
 		return errors.New("no source is being read")
 	}
+	if restored, _ := r.restored(); restored {
+		return errRestored
+	}
 	for id, f := range feeds {
 		if err := f.failed.Load(); err != nil {
 			return fmt.Errorf("the source %s failed: %w", id, *err)

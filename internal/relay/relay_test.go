@@ -232,7 +232,7 @@ subscribers:
 func TestAdminWithoutAToken(t *testing.T) {
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	var token []byte
-	a := &Admin{Token: func() []byte { return token }, Ready: func(context.Context) error { return errors.New("no") }, Metrics: ok, DeadLetters: ok, Version: "1", SHA: "abc"}
+	a := &Admin{Token: func() []byte { return token }, Ready: func(context.Context) error { return errors.New("no") }, Metrics: ok, API: ok, Version: "1", SHA: "abc"}
 	for path, want := range map[string]int{"/healthz": 200, "/readyz": 503, "/metrics": 200, "/version": 200, "/v1/dead-letters": 403, "/v1/dead-letters/replay": 403, "/x": 404} {
 		w := httptest.NewRecorder()
 		a.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -60,13 +61,14 @@ func (s *Store) syncClock(ctx context.Context) error {
 }
 
 // heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new
-// URLs have passed no test yet.
+// URLs have passed no test yet. While the installation is paused, it finds all.
 const heldSQL = `SELECT e.key FROM surehook.partners p JOIN surehook.endpoints e ON e.tenant = '' AND e.partner = p.id AND NOT e.deleted WHERE p.suspended AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.partners p JOIN surehook.tenants t ON t.partner = p.id AND t.partner <> '' JOIN surehook.endpoints e ON e.tenant = t.id AND NOT e.deleted
 	WHERE p.suspended AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.tenants t JOIN surehook.endpoints e ON e.tenant = t.id AND NOT e.deleted WHERE t.status = 'suspended' AND e.enabled
 	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE e.limits LIKE '%"paused":true%' AND NOT e.deleted AND e.enabled
-	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE NOT e.enabled AND e.disabled_reason = 'url_changed' AND NOT e.deleted`
+	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE NOT e.enabled AND e.disabled_reason = 'url_changed' AND NOT e.deleted
+	UNION ALL SELECT e.key FROM surehook.settings s CROSS JOIN surehook.endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
 // PendingCount implements surehook.Queue.
 func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error) {

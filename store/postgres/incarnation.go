@@ -181,6 +181,9 @@ func (j *joining) run(ctx context.Context, tx pgx.Tx) error {
 	if err := s.checkCopy(ctx, tx); err != nil {
 		return err
 	}
+	if err := s.pauseIfRestored(ctx, tx); err != nil {
+		return err
+	}
 	if s.registered.epoch == 0 {
 		j.node, err = s.register(ctx, tx)
 		return err

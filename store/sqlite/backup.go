@@ -46,10 +46,13 @@ func publishWhole(path string, write func(partial string) error) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, removeIfThere(partial), removeIfThere(partial+"-journal"))
+			err = errors.Join(err, removeStore(partial))
 		}
 	}()
 	if err := write(partial); err != nil {
+		return err
+	}
+	if err := markRestored(partial); err != nil {
 		return err
 	}
 	return publish(partial, path)

@@ -250,13 +250,14 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 }
 
 // heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new
-// URLs have passed no test yet.
+// URLs have passed no test yet. While the installation is paused, it finds all.
 const heldSQL = `SELECT e.key FROM partners p CROSS JOIN endpoints e ON e.tenant = '' AND e.partner = p.id AND e.deleted = 0 WHERE p.suspended = 1 AND e.enabled = 1
 	UNION ALL SELECT e.key FROM partners p CROSS JOIN tenants t ON t.partner = p.id AND t.partner <> '' CROSS JOIN endpoints e ON e.tenant = t.id AND e.deleted = 0
 	WHERE p.suspended = 1 AND e.enabled = 1
 	UNION ALL SELECT e.key FROM tenants t CROSS JOIN endpoints e ON e.tenant = t.id AND e.deleted = 0 WHERE t.status = 'suspended' AND e.enabled = 1
 	UNION ALL SELECT e.key FROM endpoints e WHERE e.limits LIKE '%"paused":true%' AND e.deleted = 0 AND e.enabled = 1
-	UNION ALL SELECT e.key FROM endpoints e WHERE e.enabled = 0 AND e.disabled_reason = 'url_changed' AND e.deleted = 0`
+	UNION ALL SELECT e.key FROM endpoints e WHERE e.enabled = 0 AND e.disabled_reason = 'url_changed' AND e.deleted = 0
+	UNION ALL SELECT e.key FROM settings s CROSS JOIN endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
 // PendingCount implements surehook.Queue.
 func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error) {

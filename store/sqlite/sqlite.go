@@ -149,6 +149,9 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 		}
 		return nil, errors.Join(fmt.Errorf("sqlite: %w", err), s.lock.Unlock())
 	}
+	if err := s.pauseIfRestored(context.WithoutCancel(ctx)); err != nil {
+		return nil, errors.Join(fmt.Errorf("sqlite: pausing the restored store: %w", err), s.Close())
+	}
 	return s, nil
 }
 
@@ -201,7 +204,7 @@ func (s *Store) prepare(ctx context.Context, c *conn) error {
 // takeOver starts a new epoch: rows that an earlier one held are free again,
 // and, after a crash, each one crash older. A clean stop leaves no held rows.
 func (s *Store) takeOver(c *conn, crashed bool) error {
-	if err := c.Exec(`BEGIN IMMEDIATE; UPDATE counters SET value = value + 1 WHERE name = 'epoch'`); err != nil {
+	if err := c.Exec(`BEGIN IMMEDIATE; ` + advanceEpoch); err != nil {
 		return err
 	}
 	epoch, err := c.int64(`SELECT value FROM counters WHERE name = 'epoch'`)

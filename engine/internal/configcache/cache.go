@@ -1,5 +1,5 @@
 // Package configcache keeps a node's copy of the configuration current: endpoints, tenants'
-// partners, names and quotas, and suspensions. See docs/adr/0018-many-endpoints.md.
+// partners, names and quotas, suspensions, and the pause. See docs/adr/0018-many-endpoints.md.
 package configcache
 
 import (

@@ -2,6 +2,7 @@ package configcache
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 
@@ -10,27 +11,32 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Suspensions holds the suspended partners and tenants as of the Cache's last reload.
+// Suspensions holds the suspended partners and tenants, and the installation's pause, as of the Cache's last reload.
 type Suspensions struct {
 	Store        surehook.Store
 	TenantAccess storage.TenantAccess // nil for a custom store
 	Index        *fanout.Index
 	Names        *Names
+	Log          *slog.Logger
 
 	mu       sync.RWMutex
-	partners []string                 // ascending
-	tenants  storage.SuspendedTenants // ascending
-	moves    int64                    // of tenants between partners, as of the last read
+	partners []string      // ascending
+	holds    storage.Holds // its tenants ascend
+	moves    int64         // of tenants between partners, as of the last read
 	// waits has the tenant of each context from UntilSuspended, by its cancel function.
-	waits map[*context.CancelFunc]string
+	waits   map[*context.CancelFunc]string
+	changed chan struct{} // see WatchPause; nil if nobody watches
 }
 
-// Held reports whether an endpoint's tenant or partner is suspended. Endpoints of the
+// Held reports whether a suspension or the installation's pause holds an endpoint's deliveries.
+func (s *Suspensions) Held(ep *surehook.Endpoint) bool { return s.Pause() != nil || s.Suspended(ep) }
+
+// Suspended reports whether an endpoint's tenant or partner is suspended. Endpoints of the
 // platform have neither.
-func (s *Suspensions) Held(ep *surehook.Endpoint) bool {
+func (s *Suspensions) Suspended(ep *surehook.Endpoint) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if containsID(s.tenants.IDs, ep.Tenant) {
+	if containsID(s.holds.Tenants, ep.Tenant) {
 		return true
 	}
 	if len(s.partners) == 0 {
@@ -46,7 +52,7 @@ func containsID(ascending []string, id string) bool {
 
 // TenantSuspended reports whether the tenant with an ID or uid is suspended.
 func (s *Suspensions) TenantSuspended(ctx context.Context, name string) (bool, error) {
-	suspended := s.currentTenants().IDs
+	suspended := s.currentHolds().Tenants
 	if len(suspended) == 0 {
 		return false, nil
 	}
@@ -65,7 +71,7 @@ func (s *Suspensions) UntilSuspended(ctx context.Context, tenant string) (contex
 	ctx, cancel := context.WithCancel(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if containsID(s.tenants.IDs, tenant) {
+	if containsID(s.holds.Tenants, tenant) {
 		cancel()
 	}
 	if s.waits == nil {
@@ -80,7 +86,7 @@ func (s *Suspensions) UntilSuspended(ctx context.Context, tenant string) (contex
 	}
 }
 
-// reload reads the suspended partners and tenants, and reports whether Held may now give
+// reload reads the suspensions and the pause, and reports whether Held may now give
 // other results. Calls must not overlap.
 func (s *Suspensions) reload(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
@@ -89,22 +95,22 @@ func (s *Suspensions) reload(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	tenants := s.currentTenants()
+	holds := s.currentHolds()
 	if s.TenantAccess != nil {
-		if tenants, err = s.TenantAccess.Suspended(ctx, tenants); err != nil {
+		if holds, err = s.TenantAccess.Holds(ctx, holds); err != nil {
 			return false, err
 		}
 	}
 	partnersChanged := s.setPartners(partners, s.Index.Moves())
-	tenantsChanged := s.setTenants(tenants)
-	return partnersChanged || tenantsChanged, nil
+	holdsChanged := s.setHolds(holds)
+	return partnersChanged || holdsChanged, nil
 }
 
-// currentTenants returns a list that is never changed.
-func (s *Suspensions) currentTenants() storage.SuspendedTenants {
+// currentHolds returns a value that is never changed.
+func (s *Suspensions) currentHolds() storage.Holds {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.tenants
+	return s.holds
 }
 
 func (s *Suspensions) setPartners(partners []string, moves int64) (changed bool) {
@@ -118,16 +124,18 @@ func (s *Suspensions) setPartners(partners []string, moves int64) (changed bool)
 	return changed
 }
 
-func (s *Suspensions) setTenants(tenants storage.SuspendedTenants) (changed bool) {
-	if tenants.Stamp == s.currentTenants().Stamp {
+func (s *Suspensions) setHolds(holds storage.Holds) (changed bool) {
+	if holds.Stamp == s.currentHolds().Stamp {
 		return false
 	}
-	slices.Sort(tenants.IDs)
+	slices.Sort(holds.Tenants)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tenants = tenants
+	before := s.holds.Pause
+	s.holds = holds
+	s.reportPauseLocked(before)
 	for cancel, tenant := range s.waits {
-		if containsID(tenants.IDs, tenant) {
+		if containsID(holds.Tenants, tenant) {
 			(*cancel)()
 		}
 	}

@@ -91,11 +91,20 @@ func (d *Dispatcher) ExpireHeld() (failure error) {
 	return failure
 }
 
+// HoldWindow returns how long an endpoint's held deliveries are kept.
+func (d *Dispatcher) HoldWindow(e *surehook.Endpoint) surehook.Window {
+	return d.holdWindow(d.policy(e))
+}
+
+func (d *Dispatcher) holdWindow(p *schedule.Policy) surehook.Window {
+	return p.HoldWindow(Window(d.opt.Window(), p.Endpoint))
+}
+
 // expire checks some rows after a place, and returns where to continue. The zero Place is
 // the end.
 func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error) {
 	policy := l.policy()
-	window := policy.HoldWindow(Window(d.opt.Window(), policy.Endpoint))
+	window := d.holdWindow(policy)
 	reliable, err := d.agesReliable(cmp.Or(window.Most, window.Kept))
 	if err != nil {
 		return from, err

@@ -1,4 +1,4 @@
-// Package status has the command that says whether Surehook is healthy.
+// Package status has the commands that say whether Surehook is healthy, and that pause and resume it.
 package status
 
 import (
@@ -26,8 +26,8 @@ delay from publishing to delivery, the backlog, the sources and the nodes. Faili
 receivers are listed apart, and do not make Surehook unhealthy. A tenant's key sees only
 that tenant's endpoints and deliveries.
 
-The exit code is 0 if Surehook is healthy, 1 if it is not, and 5 if the server does not
-respond within 30 s.`,
+The exit code is 0 if Surehook is healthy, 1 if it is not or is paused, and 5 if the server
+does not respond within 30 s.`,
 		Example: "  surehook status\n  surehook status --json",
 		Args:    kit.Exactly(),
 		RunE:    c.Through(func(ctx context.Context, api *client.Client, _ []string) error { return run(ctx, c, api) }),

@@ -63,6 +63,10 @@ type Common struct {
 	AllowHTTP     bool
 	// EndpointLimit is the limit that the engine applies when it creates or updates an endpoint.
 	EndpointLimit storage.EndpointLimit
+	// WatchPause returns the installation's pause or nil, from memory, and a channel that is closed when it may have changed.
+	WatchPause func() (*storage.Pause, <-chan struct{})
+	// FirstExpiry returns when the first pending delivery expires if nothing is sent, or the zero time. It reads all of them.
+	FirstExpiry func(context.Context) (time.Time, error)
 	// EndpointCount returns the number of endpoints and sentinels in memory.
 	EndpointCount func() int
 	// DamagedEndpoints returns the endpoints whose stored settings cannot be decoded, from memory.

@@ -32,6 +32,7 @@ type Capabilities struct {
 	Deletion      Deletion
 	DueTimes      DueTimes
 	Mail          MailQueue
+	Pauser        Pauser
 	Priority      PriorityRetries
 	Profiles      Profiles
 	Recovery      Recovery

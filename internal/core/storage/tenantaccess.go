@@ -12,9 +12,9 @@ const SessionAppToken surehook.SessionKind = "app"
 
 // TenantAccess suspends and ends a tenant's access. The tenant in its methods must not be empty.
 type TenantAccess interface {
-	// Suspended returns the suspended tenants. If they have not changed since known was
+	// Holds returns the suspended tenants and the pause. If they have not changed since known was
 	// read, it returns known after reading one row. Start with the zero value.
-	Suspended(ctx context.Context, known SuspendedTenants) (SuspendedTenants, error)
+	Holds(ctx context.Context, known Holds) (Holds, error)
 	// CheckDeletion returns the Conflict with which DeleteTenant would refuse a tenant that has
 	// API keys or endpoints. It changes nothing.
 	CheckDeletion(ctx context.Context, tenant string) error
@@ -29,10 +29,11 @@ type TenantAccess interface {
 	Offboard(ctx context.Context, tenant, uid string, a *surehook.AuditEntry) (Offboarded, error)
 }
 
-// SuspendedTenants lists the suspended tenants in any order.
-type SuspendedTenants struct {
-	IDs   []string
-	Stamp string // differs after any change of the list
+// Holds is the operator's reasons not to send, apart from suspended partners.
+type Holds struct {
+	Tenants []string // the suspended ones, in any order
+	Pause   *Pause   // nil unless the installation is paused
+	Stamp   string   // differs after any change of either
 }
 
 // Offboarded counts what an offboarding ended.

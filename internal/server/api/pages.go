@@ -70,17 +70,6 @@ func PagesAlone(h *Handler) http.Handler {
 	})
 }
 
-// DeadLettersAlone serves the routes of h about dead letters, and no others.
-func DeadLettersAlone(h *Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/dead-letters" || strings.HasPrefix(r.URL.Path, "/v1/dead-letters/") {
-			h.ServeHTTP(w, r)
-			return
-		}
-		h.fail(w, h.begin(w, r), surehook.Errorf(surehook.NotFound, "unknown path"))
-	})
-}
-
 // openAPI encodes the document only once, because that is slow and anyone may request it.
 func (s *server) openAPI() http.HandlerFunc {
 	document := sync.OnceValues(func() ([]byte, error) {

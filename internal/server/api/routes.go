@@ -250,6 +250,12 @@ func (s *server) overviews() {
 	route(s, op{method: "GET", path: "/v1/status", spec: operation.GetStatus, tag: tag, summary: "Check whether Surehook is healthy",
 		about: "Returns the verdict, each problem with its remedy, and the state of the deliveries that the API key sees. " +
 			"An unhealthy server also responds with 200, even if its database is unreachable, so read `healthy`."}, s.getStatus)
+	route(s, op{method: "POST", path: "/v1/pause", spec: operation.Pause, tag: tag, summary: "Pause the installation",
+		about: "Stops all sending on every node within 5 seconds, until the installation is resumed. Events are still accepted. " +
+			"If the installation is paused already, that pause is returned unchanged. The response is 409 while a node of an earlier release runs.",
+		example: `{"reason":"release 42 publishes wrong invoices"}`}, s.svc.Status.Pause)
+	routeNoContent(s, op{method: "POST", path: "/v1/resume", spec: operation.Resume, tag: tag, summary: "Resume the installation",
+		about: "Ends the pause, also that of a restored store. Receivers get the backlog by slow start. This operation is safe to repeat."}, s.svc.Status.Resume)
 	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",
 		about: "Covers the endpoints visible to the API key."}, s.svc.Status.GetOverview)
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",

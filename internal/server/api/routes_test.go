@@ -62,6 +62,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"GET", "/v1/event-types", ""}, {"GET", "/v1/event-types/order.paid", ""}, {"DELETE", "/v1/event-types/order.paid", ""},
 		{"PUT", "/v1/tenants/acme", `{"name":"Acme","partner_id":"p1"}`}, {"PATCH", "/v1/tenants/acme", `{"name":"A"}`}, {"GET", "/v1/tenants", ""}, {"GET", "/v1/tenants/acme", ""}, {"DELETE", "/v1/tenants/acme", ""},
 		{"POST", "/v1/tenants/leaving/offboard", ""},
+		{"POST", "/v1/pause", `{"reason":"a test"}`}, {"GET", "/v1/status", ""}, {"POST", "/v1/resume", ""},
 		{"PUT", "/v1/partners/p1", `{"name":"P","status":"suspended"}`}, {"GET", "/v1/partners", ""}, {"GET", "/v1/partners/p1", ""}, {"DELETE", "/v1/partners/p1", ""},
 		{"PUT", "/v1/profiles/legacy", `{"headers":{"Accept":""},"signatures":[{"header":"X-Mac","separator":""}],"disable":{}}`}, {"GET", "/v1/profiles", ""}, {"GET", "/v1/profiles/legacy", ""}, {"DELETE", "/v1/profiles/legacy", ""},
 		{"POST", "/v1/erasures", `{"ids":["` + event + `"]}`}, {"POST", "/v1/erasures", `{"tenant_id":"acme","identity_id":"ann"}`},

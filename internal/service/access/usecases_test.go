@@ -224,6 +224,8 @@ func adminUseCases(f fixture) []useCase {
 		{"GetTenant", apitypes.ByID{ID: "acme"}, readPartner},
 		{"PutTenant", tenants.PutTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
 		{"UpdateTenant", tenants.UpdateTenantRequest{ByID: apitypes.ByID{ID: "acme"}}, admin},
+		{"Pause", status.PauseRequest{}, admin},
+		{"Resume", apitypes.NoInput{}, admin},
 		{"OffboardTenant", apitypes.ByID{ID: "leaving"}, admin},
 		{"DeleteTenant", apitypes.ByID{ID: "leaving"}, admin},
 		{"PutPartner", tenants.PutPartnerRequest{ByID: apitypes.ByID{ID: "south"}}, admin},
@@ -341,6 +343,8 @@ var withoutRule = []string{
 	"OpenFromBrowser", "SealForBrowser",
 	// It returns settings of the server, which the console shows only to the operator.
 	"URLRules",
+	// It returns the part of GetStatus that every page shows.
+	"CurrentPause",
 	// They are checks within a deletion.
 	"RefuseRuleOfPartner", "RefuseRuleOfTenant",
 	// They make the node read its stored state again.

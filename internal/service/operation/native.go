@@ -165,6 +165,8 @@ var (
 	WebhookPending = declare(Spec{ID: "webhookPending", Access: read, Cost: Lookup})
 	System         = declare(Spec{ID: "system", Access: readPlatform, Cost: Expensive})
 	Nodes          = declare(Spec{ID: "nodes", Access: readPlatform, Cost: Lookup})
+	Pause          = declare(Spec{ID: "pause", Access: admin, Cost: Change, MayBeEmpty: []string{"reason"}})
+	Resume         = declare(Spec{ID: "resume", Access: admin, Cost: Change})
 	ListProblems   = declare(Spec{ID: "listProblems", Access: readPlatform, Cost: Lookup})
 	Lanes          = declare(Spec{ID: "lanes", Access: readPlatform, Cost: Lookup})
 )

@@ -60,7 +60,7 @@ func addOtherNodes(problems []StatusProblem, registry *storage.NodeList) []Statu
 			continue
 		}
 		for _, shared := range node.Problems {
-			if HasProblem(problems, shared.Code) {
+			if HasProblem(problems, shared.Code) || shared.Code == ProblemPaused { // each node reads the pause itself
 				continue
 			}
 			problem := newProblem(shared.Code, strings.Replace(shared.Cause, "This node", "That node", 1))

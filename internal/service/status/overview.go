@@ -78,7 +78,7 @@ type PendingView struct {
 	Owned     int64              `json:"owned" doc:"Deliveries that a node has queued or is sending."`
 	Due       int64              `json:"due" doc:"Deliveries that are due but not yet queued."`
 	Waiting   int64              `json:"waiting" doc:"Deliveries that are due later, such as retries and scheduled events."`
-	Held      int64              `json:"held" doc:"Due deliveries held back by a paused endpoint, an untested new URL or a suspended tenant or partner."`
+	Held      int64              `json:"held" doc:"Due deliveries held back by a paused endpoint or installation, an untested new URL or a suspended tenant or partner."`
 	OldestDue apitypes.Timestamp `json:"oldest_due_at"`
 }
 

@@ -18,6 +18,7 @@ import (
 
 // The codes of problems.
 const (
+	ProblemPaused            = "paused"
 	ProblemDiskFull          = "disk_full"
 	ProblemStoreFailing      = "store_failing"
 	ProblemNoDeliveringNode  = "no_delivering_node"
@@ -36,13 +37,13 @@ const (
 const storeFailing = "Events or their deliveries cannot be stored: "
 
 // NodeProblemCodes lists the codes that NodeProblems can return.
-var NodeProblemCodes = []string{ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
+var NodeProblemCodes = []string{ProblemPaused, ProblemDiskFull, ProblemStoreFailing, ProblemNoDeliveringNode, ProblemEmailFailing, ProblemJobFailing, ProblemClockUntrusted,
 	ProblemEnqueuedRefused, ProblemEndpointDamaged, ProblemSettingsDiffer, ProblemDeliveriesStalled,
 	ProblemSecretUnavailable, ProblemResolverUnreachable, ProblemProxyUnreachable, ProblemDestinationUnknown, ProblemProfileMissing}
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	Code    string              `json:"code" doc:"One of disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, enqueued_events_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
+	Code    string              `json:"code" doc:"One of paused, disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, enqueued_events_refused, job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown and profile_missing. Later releases may add codes."`
 	Message string              `json:"message" doc:"What fails, and why. The wording may change."`
 	Source  apitypes.NullString `json:"source" doc:"The source's name, for source_failing, refusals_at_risk and outbox_rows_refused."`
 
@@ -71,6 +72,9 @@ func (s *Service) problems(ctx context.Context) ([]StatusProblem, []*source.Summ
 	if err != nil && len(problems) == 0 { // otherwise the node's problems may explain the error
 		return nil, nil, err
 	}
+	if pause, _ := s.parts.WatchPause(); pause != nil && pause.Restored {
+		ofSources = nil // they are not read on purpose, and a rehearsal must not follow their remedies
+	}
 	if !HasProblem(problems, ProblemDiskFull) && s.diskFullElsewhere(ctx) {
 		problems = append(problems, newProblem(ProblemDiskFull, storeFailing+"the database's disk is full"))
 	}
@@ -85,6 +89,9 @@ func Urgent(ctx context.Context) context.Context { return storage.Urgent(budget.
 // the metrics and the console all take them from here.
 func (s *Service) NodeProblems() []StatusProblem {
 	problems := []StatusProblem{}
+	if pause, _ := s.parts.WatchPause(); pause != nil {
+		problems = append(problems, pauseProblem(viewPause(pause)))
+	}
 	if err := s.e.StoreFailure(); err != nil {
 		problems = append(problems, storeProblem(err))
 	}

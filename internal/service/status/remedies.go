@@ -16,6 +16,7 @@ const sourceName = "NAME"
 
 // remedies has the first step for each code. The runbook has the others.
 var remedies = map[string]string{
+	ProblemPaused: `Run "surehook resume" when deliveries should continue.`,
 	ProblemDiskFull: `Enlarge the volume, or free space. Find the largest tenants with "surehook usage --top 10 --sort bytes --since 30d" or on the console's Usage page, ` +
 		`and follow "Recover from a full disk" in the manual.`,
 	ProblemStoreFailing:      "Check that the database is running, that the node can reach it, and that nothing locks it. The node's log has the database's own message.",

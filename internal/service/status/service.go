@@ -37,11 +37,13 @@ type Service struct {
 	ready     readiness
 	sums      *sums
 	standings *standings
+	expiry    *expiryCache
 }
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, now func() time.Time, opt Options) *Service {
 	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, now: now, opt: opt, started: now(), sums: &sums{store: e.Store(), now: now},
-		standings: &standings{store: engineparts.Of(e).Capabilities.Activity, now: now}}
+		standings: &standings{store: engineparts.Of(e).Capabilities.Activity, now: now},
+		expiry:    &expiryCache{find: engineparts.Of(e).FirstExpiry}}
 }

@@ -23,9 +23,11 @@ const (
 
 // Status says whether Surehook works, and how its deliveries do.
 type Status struct {
-	Healthy  bool            `json:"healthy" doc:"Whether Surehook itself works. Failing receivers do not change it. For a tenant's or partner's key, only problems that affect all tenants count."`
+	Healthy  bool            `json:"healthy" doc:"Whether Surehook itself works, and is not paused. Failing receivers do not change it. For a tenant's or partner's key, only problems that affect all tenants count."`
 	Summary  string          `json:"summary" doc:"The verdict as a sentence. The wording may change."`
 	Problems []StatusProblem `json:"problems" doc:"The problems of all nodes and sources. Empty for a tenant's or partner's key."`
+
+	Pause *PauseView `json:"pause,omitempty" doc:"The pause of the whole installation. Absent unless it is paused."`
 
 	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them."`
 
@@ -74,6 +76,9 @@ func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in GetStat
 		diagnose = s.operatorVerdict
 	}
 	out, err := diagnose(ctx)
+	if err == nil {
+		err = s.addPause(ctx, c, out)
+	}
 	if err == nil && !in.VerdictOnly {
 		out.Deliveries, err = s.deliveries(ctx, c, in)
 	}

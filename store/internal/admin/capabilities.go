@@ -20,6 +20,7 @@ func Capabilities(db DB) storage.Capabilities {
 		RefusedEvents: refusedEventCounter{db},
 		DeadLetters:   deadLetterScanner{db},
 		Mail:          mailQueue{db},
+		Pauser:        pauser{db},
 		Priority:      priorityRetries{db},
 		Profiles:      customProfiles{db},
 		Recovery:      recovery{db},

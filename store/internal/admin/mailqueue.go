@@ -50,7 +50,9 @@ func (q mailQueue) Activate(ctx context.Context, duration, keepRejected time.Dur
 }
 
 // dueMessages keeps each recipient's messages in order, so that a recovery follows its failure.
-const dueMessages = `WHERE rejected = false AND due <= (SELECT surehook.clock()) AND NOT EXISTS (SELECT 1 FROM surehook.mail_messages o
+// No message is due during a pause.
+const dueMessages = `WHERE rejected = false AND due <= (SELECT surehook.clock())
+	AND NOT EXISTS (SELECT 1 FROM surehook.settings WHERE name = '` + PauseSetting + `') AND NOT EXISTS (SELECT 1 FROM surehook.mail_messages o
 	WHERE o.rejected = false AND o.tenant = mail_messages.tenant AND o.recipient = mail_messages.recipient AND o.id < mail_messages.id)`
 
 func (q mailQueue) Claim(ctx context.Context, lease time.Duration) (claimed *storage.MailMessage, err error) {

@@ -11,8 +11,18 @@ import (
 )
 
 // suspensionStamp names a setting that gets a new value whenever a tenant is suspended or
-// reactivated. Nodes read it with each configuration change, instead of the whole list.
+// reactivated, and with each change of the pause. Nodes read it with each configuration change,
+// instead of all of storage.Holds.
 const suspensionStamp = "tenant_suspensions"
+
+// stampHolds follows a change of storage.Holds.
+func stampHolds(tx Tx) error {
+	key, _, err := tx.NewKey()
+	if err != nil {
+		return err
+	}
+	return writeSetting(tx, suspensionStamp, strconv.AppendInt(nil, key, 10))
+}
 
 // tenantStatus stores Tenant.Suspended. An active tenant is stored as "" and read as nil.
 func tenantStatus(t *surehook.Tenant) Encoded {
@@ -41,7 +51,7 @@ func tenantStatus(t *surehook.Tenant) Encoded {
 // recordSuspension follows a change of a locked tenant's status. The caller must then
 // raise the configuration version.
 func recordSuspension(tx Tx, t *surehook.Tenant) error {
-	key, now, err := tx.NewKey()
+	now, err := tx.Now()
 	if err != nil {
 		return err
 	}
@@ -54,13 +64,13 @@ func recordSuspension(tx Tx, t *surehook.Tenant) error {
 	if err != nil {
 		return err
 	}
-	return writeSetting(tx, suspensionStamp, strconv.AppendInt(nil, key, 10))
+	return stampHolds(tx)
 }
 
 // tenantAccess implements storage.TenantAccess.
 type tenantAccess struct{ db DB }
 
-func (x tenantAccess) Suspended(ctx context.Context, known storage.SuspendedTenants) (current storage.SuspendedTenants, err error) {
+func (x tenantAccess) Holds(ctx context.Context, known storage.Holds) (current storage.Holds, err error) {
 	var stamp []byte
 	err = x.db.ReadOnce(ctx, func(tx Tx) error {
 		return tx.Query(`SELECT value FROM surehook.settings WHERE name = $1`, []any{suspensionStamp}, []any{&stamp}, func() {})
@@ -71,9 +81,12 @@ func (x tenantAccess) Suspended(ctx context.Context, known storage.SuspendedTena
 	if string(stamp) == known.Stamp {
 		return known, nil
 	}
-	// The list may be newer than the stamp, which only makes the next call read it again.
+	// The holds may be newer than the stamp, which only makes the next call read them again.
 	ids := source[string]{from: `tenants`, columns: func(id *string) columns { return columns{{"id", id}} }}
 	current.Stamp = string(stamp)
-	current.IDs, err = values(ids.list(ctx, x.db, `WHERE status <> ''`)) // see tenantDamaged
+	if current.Pause, err = readValue(ctx, x.db, readPause); err != nil {
+		return current, err
+	}
+	current.Tenants, err = values(ids.list(ctx, x.db, `WHERE status <> ''`)) // see tenantDamaged
 	return current, err
 }

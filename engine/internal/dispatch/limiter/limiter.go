@@ -209,6 +209,15 @@ func (l *Limiter) RestartSlowStart() {
 	}
 }
 
+// StartSlowly begins a slow start, whatever the configuration, before a backlog is sent.
+func (l *Limiter) StartSlowly(now time.Time) {
+	l.window = newWindow(l.config)
+	l.start = newSlowStart(Config{SlowStart: true, Timeout: l.config.Timeout})
+	if l.inFlight == 0 {
+		l.silence.since = now // otherwise Expire could end it before the first request
+	}
+}
+
 // Unthrottle undoes the effects of all failures.
 func (l *Limiter) Unthrottle() {
 	l.capacity.confirmed = ceilings{}

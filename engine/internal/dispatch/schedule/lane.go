@@ -398,6 +398,9 @@ func (l *Lane) faultEnded() {
 
 func (l *Lane) expired(e Expired) {
 	if l.gate.hold.expired(e) {
+		if l.policy.adaptive && l.policy.Limits.InitialConcurrency == 0 { // nobody has said what the receiver can take
+			l.gate.limiter.StartSlowly(l.now)
+		}
 		l.queue.markDue(claim.Any)
 		l.advance()
 	}

@@ -1,10 +1,11 @@
-// Package system shows the status of the nodes and the database.
+// Package system shows the status of the nodes and the database, and pauses the installation.
 package system
 
 import (
 	"embed"
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
+	"github.com/surehook/surehook/internal/service/operation"
 )
 
 //go:embed templates
@@ -14,4 +15,6 @@ var templates embed.FS
 func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/system", show)
+	s.Post("/system/pause", operation.Pause, pause)
+	s.Post("/system/resume", operation.Resume, resume)
 }

@@ -6,6 +6,7 @@ var Notes = map[string]string{
 	"saved":       "Changes saved.",
 	"paused":      "Endpoint paused.",
 	"resumed":     "Endpoint resumed. Pending deliveries are being sent.",
+	"sending":     "Deliveries resumed.",
 	"enabled":     "Endpoint enabled.",
 	"disabled":    "Endpoint disabled.",
 	"deleted":     "Deleted.",

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
+	"github.com/surehook/surehook/internal/service/status"
 )
 
 // Shows reports whether the menu links to an optional section.
@@ -67,6 +68,7 @@ type View struct {
 	Data    any
 
 	Caller *access.Principal // nil without a session
+	Pause  *status.PauseView // nil unless the installation is paused
 
 	Root string          // Prefix, then "/console" or "/portal"
 	Used map[string]bool // the optional sections that the menu links to

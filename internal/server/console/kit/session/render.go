@@ -188,6 +188,7 @@ func (v *Visit) sessionView(data any) layout.View {
 	x.Form = v.form
 	x.Key = v.Key
 	x.Caller = v.caller
+	x.Pause = v.Service.Status.CurrentPause(v.caller)
 	x.Live = true
 	return x
 }

@@ -1,0 +1,45 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/surehook/surehook/store/internal/admin"
+)
+
+// A store records the OID of the empty view "origin". Restoring a dump creates the view with
+// another OID, which a restart, a failover, VACUUM FULL and pg_upgrade do not.
+//
+// The view is created again after each restore. Otherwise two restores into new clusters
+// would create the same objects in the same order, and so with the same OIDs.
+const (
+	originState = `SELECT count(*) > 0, coalesce(bool_or(value = to_regclass('surehook.origin')::oid::bigint), false)
+		FROM surehook.counters WHERE name = 'origin'`
+
+	recordOrigin = `DROP VIEW IF EXISTS surehook.origin;
+		CREATE VIEW surehook.origin AS SELECT;
+		DELETE FROM surehook.counters WHERE name = 'origin';
+		INSERT INTO surehook.counters (name, value) VALUES ('origin', to_regclass('surehook.origin')::oid::bigint)`
+)
+
+// pauseIfRestored is part of the transaction that joins, so no node works in a restored store before it is paused.
+func (s *Store) pauseIfRestored(ctx context.Context, tx pgx.Tx) error {
+	var recorded, same bool
+	read := func() error {
+		return tx.QueryRow(ctx, s.q(originState), pgx.QueryExecModeExec).Scan(&recorded, &same)
+	}
+	if err := read(); err != nil || same {
+		return err
+	}
+	if err := s.exclude(ctx, tx, "origin"); err != nil {
+		return err
+	}
+	if err := read(); err != nil || same { // another node was first
+		return err
+	}
+	if _, err := tx.Exec(ctx, s.q(recordOrigin), pgx.QueryExecModeSimpleProtocol); err != nil || !recorded {
+		return err
+	}
+	return admin.PauseRestored(s.adminTx(ctx, tx))
+}
