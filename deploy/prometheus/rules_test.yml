@@ -40,6 +40,7 @@ tests:
       - {eval_time: 2h, alertname: SurehookNodeGone}
       - {eval_time: 2h, alertname: SurehookDiskFull}
       - {eval_time: 2h, alertname: SurehookPublishFailing}
+      - {eval_time: 2h, alertname: SurehookPaused}
       - {eval_time: 2h, alertname: SurehookNoDeliveringNode}
       - {eval_time: 2h, alertname: SurehookBacklogStalled}
       - {eval_time: 2h, alertname: SurehookBacklogOld}
@@ -323,6 +324,25 @@ tests:
               summary: "a reaches its store, but cannot store events or their deliveries"
               description: "The log and the console's overview give the cause. Look for a lock on Surehook's tables, or a revoked privilege."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#store_failing
+
+  - name: a pause raises one alert
+    interval: 1m
+    input_series:
+      - {series: 'surehook_problem{instance="a",code="paused"}', values: '0 1x30'}
+      - {series: 'surehook_oldest_unsent_seconds{instance="a"}', values: '0+60x30'}
+      - {series: 'surehook_source_state{instance="a",source="orders",state="connecting"}', values: '1x30'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SurehookPaused}
+      - eval_time: 30m
+        alertname: SurehookPaused
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "The installation is paused: events are accepted, but nothing is sent"
+              description: "Run surehook status to see who paused it, why, and when pending deliveries begin to expire."
+              runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#paused
+      - {eval_time: 30m, alertname: SurehookBacklogOld}
+      - {eval_time: 30m, alertname: SurehookSourceStalled}
 
   - name: only an API node is left
     interval: 1m

@@ -70,6 +70,22 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 	}
 }
 
+func TestNoMessageIsDueDuringAPause(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		q := newQueue(t, dsn)
+		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		q.disable("acme", 1)
+		check(t, q.e.Pause(t.Context(), "", engine.Actor{}))
+		if n := len(q.take()); n != 0 {
+			t.Errorf("%d messages were due during the pause", n)
+		}
+		check(t, q.e.Resume(t.Context(), engine.Actor{}))
+		if n := len(q.take()); n != 1 {
+			t.Errorf("%d messages were due after the pause, want 1", n)
+		}
+	})
+}
+
 func TestEveryDisablingIsReportedOnceWithinTheAllowance(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
