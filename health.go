@@ -126,7 +126,7 @@ func (r HealthRule) broken(h Health) bool {
 func (c Code) Ours() bool {
 	switch c {
 	case SecretUnavailable, EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		EventDamaged, EventIDConflict, EventInvalid, FilterFailed, TransformFailed, MessageRejected, LogForgeable, Interrupted:
+		EventDamaged, EventIDConflict, EventInvalid, FilterFailed, TransformFailed, MessageRejected, LogForgeable, Interrupted, CanceledDelivery:
 		return true
 	}
 	return false

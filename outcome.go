@@ -39,6 +39,7 @@ const (
 	EventIDConflict   Code = "event_id_conflict"  // another event took its ID while it waited in the outbox
 	LogForgeable      Code = "log_forgeable"      // the relay read it from a log to which a client can add lines
 	EventInvalid      Code = "event_invalid"      // the event was accepted before its type's schema rejected it
+	CanceledDelivery  Code = "canceled"           // the delivery was canceled; recorded only under the pylota and sentinel profiles
 )
 
 // Final reports whether another attempt can't change the outcome, whatever the
@@ -47,7 +48,7 @@ const (
 func (c Code) Final() bool {
 	switch c {
 	case EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
-		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict, EventInvalid, LogForgeable:
+		FilterFailed, TransformFailed, MessageRejected, EventDamaged, EventIDConflict, EventInvalid, LogForgeable, CanceledDelivery:
 		return true
 	}
 	return false

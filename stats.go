@@ -22,7 +22,7 @@ type Standing struct {
 
 // Fate is what became of an event: its deliveries by status.
 type Fate struct {
-	Pending, Succeeded, Dead int
+	Pending, Succeeded, Dead, Canceled int
 }
 
 // Waiting is what waits for one endpoint, and no lane holds.

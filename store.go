@@ -324,7 +324,7 @@ type EventFilter struct {
 	Status   DeliveryStatus // events with a delivery in this status
 	Endpoint int64          // events with a delivery at this endpoint, and in Status
 	For      Viewer         // with Status: at an endpoint that it sees
-	Schedule ScheduleStatus // events that have this status now
+	Schedule ScheduleStatus // events that have this status now; Canceled includes those with a canceled delivery
 }
 
 // DeliveryView is a delivery as the API shows it.
@@ -342,6 +342,7 @@ type DeliveryView struct {
 	LastAttemptAt time.Time
 	ClaimedBy     int64 // lease epoch of the node that holds the pending delivery; 0: none, or unknown
 	EventSchedule ScheduleStatus
+	CanceledAt    time.Time // zero unless Status is DeliveryCanceled
 }
 
 // DeliveryFilter selects deliveries of an endpoint by status; newest event
@@ -422,12 +423,12 @@ type ReplayFilter struct {
 // Replays puts past events into the queue again.
 type Replays interface {
 	// Replay makes pending rows, due at once, for events at one endpoint: a
-	// waiting row starts a new run, a dead letter goes, attempts stay. The row of a
+	// waiting row starts a new run, a dead letter or a cancellation goes, attempts stay. The row of a
 	// scheduled event is due at its DeliverAt, and a canceled event is refused.
 	// A row that is due already should keep its due time, and so its place in the queue.
 	Replay(ctx context.Context, endpoint int64, events []int64, a *AuditEntry) ([]ReplayResult, error)
 	// Replayable lists events for an endpoint by Key; never webhook.test, never
-	// erased or canceled ones; without Data.
+	// erased or canceled ones, nor those whose delivery was canceled; without Data.
 	Replayable(ctx context.Context, endpoint int64, f ReplayFilter, after int64, limit int) ([]*Event, error)
 	CreateReplay(ctx context.Context, r *Replay, a *AuditEntry) error
 	// AdvanceReplay queues events and moves the job's cursor in one

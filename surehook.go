@@ -305,6 +305,9 @@ const (
 	Pending   DeliveryStatus = "pending"
 	Succeeded DeliveryStatus = "succeeded"
 	Dead      DeliveryStatus = "dead"
+
+	// DeliveryCanceled is a delivery that was canceled while it was pending. Only a replay that names its event sends it.
+	DeliveryCanceled DeliveryStatus = "canceled"
 )
 
 // EndpointState is how an endpoint does, in one word.

@@ -27,6 +27,7 @@
 //
 //   - Publish: [Engine.Publish], [Engine.Enqueue]
 //   - Cancel a scheduled event: [Engine.CancelEvent]
+//   - Cancel pending deliveries: [Engine.CancelDeliveries]
 //   - Erase events' data: [Engine.Erase]
 //
 // # Manage endpoints

@@ -63,6 +63,8 @@ type Engine struct {
 	names       *configcache.Names
 	suspensions *configcache.Suspensions
 
+	canceler *canceler
+
 	// Intake.
 	publisher *publisher
 	appender  *intake.Appender

@@ -15,7 +15,7 @@ const (
 
 // ReplayRequest selects events to deliver again: by their IDs, or by when they occurred and,
 // optionally, their status at the endpoint. It never selects an event that is erased or
-// older than the replay window.
+// older than the replay window. Only IDs select a canceled delivery.
 type ReplayRequest struct {
 	IDs          []string
 	Since, Until time.Time

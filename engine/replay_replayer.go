@@ -29,7 +29,8 @@ type webhookUpdater interface {
 // are documented on Engine.
 type replayer struct {
 	store         surehook.Store
-	recovery      storage.Recovery // nil for a custom store
+	recovery      storage.Recovery   // nil for a custom store
+	bulkReplay    storage.BulkReplay // nil for a custom store
 	messageLog    func() (messagelog.Store, error)
 	index         *fanout.Index
 	finder        *replay.Finder
@@ -64,7 +65,7 @@ func (rp *replayer) Replay(ctx context.Context, id string, req ReplayRequest, by
 	if len(selected.keys) == 0 && !lenient {
 		return ReplayReceipt{}, nil
 	}
-	receipt, err := rp.queueFor(ctx, by, ep, selected.keys)
+	receipt, err := rp.queueFor(ctx, by, ep, selected.keys, len(req.IDs) > 0)
 	if err == nil && len(selected.skipped) > 0 {
 		receipt.Skipped = &selected.skipped
 	}
@@ -79,7 +80,7 @@ func (rp *replayer) ReplayEvents(ctx context.Context, id string, keys []int64, p
 	var receipt ReplayReceipt
 	wanted, err := rp.finder.WantedKeys(ctx, ep, keys)
 	if len(wanted) > 0 {
-		receipt, err = rp.queueFor(ctx, by, ep, wanted)
+		receipt, err = rp.queueFor(ctx, by, ep, wanted, true)
 	}
 	if err == nil {
 		receipt.Filtered = len(keys) - len(wanted)
@@ -163,7 +164,7 @@ func (rp *replayer) replayPossible(ctx context.Context, id string, keys []int64,
 		if len(possible) == 0 {
 			return ReplayReceipt{}, skipped, nil
 		}
-		receipt, err := rp.queueFor(ctx, by, ep, possible)
+		receipt, err := rp.queueFor(ctx, by, ep, possible, false)
 		changed := surehook.CodeOf(err) == surehook.NotFound || surehook.CodeOf(err) == surehook.Conflict
 		if !changed || try == tries {
 			return receipt, skipped, err
@@ -203,13 +204,18 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 }
 
 // queueFor is queue with an audit entry.
-func (rp *replayer) queueFor(ctx context.Context, by Actor, ep *surehook.Endpoint, events []int64) (ReplayReceipt, error) {
-	return rp.queue(ctx, ep, events, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(events))))
+func (rp *replayer) queueFor(ctx context.Context, by Actor, ep *surehook.Endpoint, events []int64, named bool) (ReplayReceipt, error) {
+	return rp.queue(ctx, ep, events, named, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, fmt.Sprintf(`{"events":%d}`, len(events))))
 }
 
-// queue stores new deliveries of events in one transaction, and wakes the endpoint.
-func (rp *replayer) queue(ctx context.Context, ep *surehook.Endpoint, events []int64, a *surehook.AuditEntry) (ReplayReceipt, error) {
-	results, err := rp.store.Replay(ctx, ep.Key, events, a)
+// queue stores new deliveries of events in one transaction, and wakes the endpoint. Unless the user
+// has named the events, it leaves out deliveries that were canceled since they were selected.
+func (rp *replayer) queue(ctx context.Context, ep *surehook.Endpoint, events []int64, named bool, a *surehook.AuditEntry) (ReplayReceipt, error) {
+	replay := rp.bulkReplay
+	if named || replay == nil {
+		replay = rp.store.Replay
+	}
+	results, err := replay(ctx, ep.Key, events, a)
 	if err != nil {
 		return ReplayReceipt{}, err
 	}
@@ -291,7 +297,7 @@ func (rp *replayer) queueScheduledLetters(ctx context.Context, ep *surehook.Endp
 		if len(keys) == 0 {
 			return nil
 		}
-		receipt, err := rp.queue(ctx, ep, keys, nil)
+		receipt, err := rp.queue(ctx, ep, keys, false, nil)
 		r.Scanned += int64(len(keys))
 		r.Queued += int64(receipt.Queued)
 		return err

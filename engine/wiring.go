@@ -140,7 +140,8 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
 	e.decisions = progress.NewDecisions(opt.monotonic)
 	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(), HasSucceeded: endpoint.HasSucceeded(e.store),
-		Announcer: e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: !e.caps.SelectiveClaims,
+		Cancellations: e.caps.Cancellations,
+		Announcer:     e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: !e.caps.SelectiveClaims,
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
@@ -243,7 +244,9 @@ func (e *Engine) wireReplay() {
 		waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
 	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
 		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
-		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}
+		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now, bulkReplay: e.caps.BulkReplay}
+	e.canceler = &canceler{store: e.caps.Cancellations, endpoint: e.store.Endpoint, loadEndpoint: e.config.Endpoint, finder: finder, lanes: e.disp,
+		cluster: e.caps.Cluster, gate: e.gate, audit: e.audit}
 }
 
 // wake tells an endpoint's lane, or the readers of its inbox, that deliveries may be due.

@@ -111,6 +111,7 @@ var Tables = []Table{
 		of(Text, "code"), of(Said, "error"), of(MayBytes, "response", "request_record", "response_record")),
 	table("dead_letters", of(Key, "key", "event_key"), of(Int, "endpoint_key", "pending_id"), of(Text, "code"), of(Int32, "http_status", "attempts"),
 		of(Moment, "created_at")),
+	table("cancellations", of(Key, "event_key"), of(Int, "endpoint_key", "canceled_at")),
 	table("replays", of(Key, "key"), of(Text, "id"), of(Int, "endpoint_key", "since", "until"), of(Text, "status", "state", "task", "partner"), of(Key, "cursor", "last_key"), of(Bool, "until_implied"),
 		of(Int, "scanned", "queued", "total"), of(Said, "error"), of(Moment, "created_at"), of(Int, "updated_at")),
 	table("disabled_periods", of(Int, "endpoint_key", "version", "started_at", "ended_at", "recovered_at"), of(Key, "after_key", "last_key"), of(Text, "replay_id")),

@@ -107,7 +107,7 @@ func lastError(a *surehook.Attempt) string {
 		return why
 	}
 	switch a.Code {
-	case surehook.ExpiredSentinel, surehook.RemovedSentinel:
+	case surehook.ExpiredSentinel, surehook.RemovedSentinel, surehook.CanceledDelivery:
 		return string(a.Code)
 	case surehook.EventUnavailable, surehook.SentinelFull, surehook.InboxFull, surehook.SessionEnded, surehook.EndpointDisabled:
 		return why // the receiver did not end it

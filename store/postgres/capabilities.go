@@ -23,6 +23,8 @@ func (s *Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, e
 func (s *Store) capabilities() storage.BuiltIn {
 	c := admin.Capabilities(adminDB{s})
 	c.Backlog = admin.Backlog{DB: adminDB{s}, Held: heldSQL}
+	c.BulkReplay = s.replayInBulk
+	c.Cancellations = admin.Cancellations{DB: adminDB{s}, Write: s.writeCancellations}
 	c.Claimer = s
 	c.Credentials = &credential.Store{Vault: &s.vault, SealExisting: s.sealExisting}
 	c.Deletion = admin.Deletion{DB: adminDB{s}, Write: s.writeDeletion}

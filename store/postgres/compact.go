@@ -142,7 +142,7 @@ func (c *compaction) tables(ctx context.Context) ([]*compactable, error) {
 		t.quoted = pgx.Identifier{c.schema, t.name}.Sanitize()
 		return t, err
 	}, `SELECT c.relname::text, coalesce(pg_total_relation_size(c.oid), 0) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname = $1 AND c.relkind = 'r' AND c.relname ~ '^((events|attempts)_[0-9]{8}|pending|dead_letters|event_keys|message_keys)$'`, c.schema)
+		WHERE n.nspname = $1 AND c.relkind = 'r' AND c.relname ~ '^((events|attempts)_[0-9]{8}|pending|dead_letters|cancellations|event_keys|message_keys)$'`, c.schema)
 	if err != nil {
 		return nil, err
 	}

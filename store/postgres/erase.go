@@ -55,7 +55,12 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 		return err
 	}
 	out.Events, out.Deliveries = int(cleared), len(rows)
-	_, err = t.Exec(`WITH n AS (SELECT pg_notify($1, 'erased')) UPDATE surehook.counters SET value = value + 1 FROM n WHERE name = 'erased'`, t.s.opt.Schema)
+	return t.requestRecall()
+}
+
+// requestRecall makes every node check the rows in its lanes against erasures and cancellations.
+func (t *adminTx) requestRecall() error {
+	_, err := t.Exec(`WITH n AS (SELECT pg_notify($1, 'erased')) UPDATE surehook.counters SET value = value + 1 FROM n WHERE name = 'erased'`, t.s.opt.Schema)
 	return err
 }
 

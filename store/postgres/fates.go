@@ -29,16 +29,17 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 	return out, err
 }
 
-// countOpen counts pending rows and dead letters.
+// countOpen counts pending rows, dead letters and cancellations.
 func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64]surehook.Fate) error {
 	q := visible.Clone()
 	q.Add(`x.event_key = k.key`)
 	rest := q.Where() + ` LIMIT ` + q.Arg(most)
 	sql := `SELECT k.key, (SELECT count(*) FROM (SELECT FROM surehook.pending x` + rest + `) x),
-		(SELECT count(*) FROM (SELECT FROM surehook.dead_letters x` + rest + `) x) FROM ` + eachKey(&q, events)
+		(SELECT count(*) FROM (SELECT FROM surehook.dead_letters x` + rest + `) x),
+		(SELECT count(*) FROM (SELECT FROM surehook.cancellations x` + rest + `) x) FROM ` + eachKey(&q, events)
 	var key int64
 	var fate surehook.Fate
-	return t.Query(sql, q.Args, []any{&key, &fate.Pending, &fate.Dead}, func() {
+	return t.Query(sql, q.Args, []any{&key, &fate.Pending, &fate.Dead, &fate.Canceled}, func() {
 		if fate != (surehook.Fate{}) {
 			out[key] = fate
 		}

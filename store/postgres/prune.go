@@ -309,7 +309,12 @@ func (s *Store) pruneRows(ctx context.Context, day, keepFrom int64, limit int, k
 		if err != nil {
 			return err
 		}
-		more = ended == limit || letters.RowsAffected() == int64(limit)
+		canceled, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.cancellations WHERE ctid = ANY(ARRAY(
+			SELECT x.ctid FROM surehook.cancellations x WHERE `+notKept+` ORDER BY x.event_key LIMIT $4 FOR UPDATE SKIP LOCKED))`), from, below, keepFrom, limit)
+		if err != nil {
+			return err
+		}
+		more = ended == limit || letters.RowsAffected() == int64(limit) || canceled.RowsAffected() == int64(limit)
 		var pending bool
 		if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending x WHERE `+pendingNotKept+`)`), from, below, keepFrom).Scan(&pending); err != nil || pending {
 			return err
@@ -410,7 +415,7 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 		return 0, nil
 	}
 	// A bound on the attempts' keys would skip earlier partitions, but admit the index by endpoint.
-	for _, sql := range []string{deleteLetters, `DELETE FROM surehook.attempts WHERE event_key = ANY($1) AND NOT ` + admin.OutlastsEvent} {
+	for _, sql := range []string{deleteLetters, deleteCancellations, `DELETE FROM surehook.attempts WHERE event_key = ANY($1) AND NOT ` + admin.OutlastsEvent} {
 		if _, err := tx.Exec(ctx, s.q(sql), keys); err != nil {
 			return 0, err
 		}

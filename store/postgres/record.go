@@ -172,12 +172,14 @@ type round struct {
 	dead     []letter
 	mended   [2][]int64 // deliveries whose dead letter goes: event, pending id
 
+	missed []*surehook.Outcome // found no pending row
+
 	erasedUpTo int64 // see dropErasedResponses
 }
 
 // quiet tells a round after which the attempts are all there is to keep.
 func (r *round) quiet() bool {
-	if r.unwell || len(r.freed) > 0 || len(r.dead) > 0 || len(r.mended[0]) > 0 {
+	if r.unwell || len(r.freed) > 0 || len(r.dead) > 0 || len(r.mended[0]) > 0 || len(r.missed) > 0 {
 		return false
 	}
 	return !slices.ContainsFunc(r.attempts, func(a *surehook.Attempt) bool { return a.Status != surehook.AttemptSucceeded })
@@ -192,6 +194,9 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 	for _, o := range r.list {
 		d, a := &o.Delivery, o.Attempt
 		o.Skipped = o.hit && o.Decision == surehook.Skip
+		if !o.hit && o.Decision != surehook.Note {
+			r.missed = append(r.missed, o.Outcome)
+		}
 		if o.Decision == surehook.Release || o.Decision == surehook.Skip {
 			continue
 		}
@@ -239,7 +244,11 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]
 		}
 	}
 	tally(r.list, kept, health, out)
-	return s.unpark(ctx, tx, r.freed, r.now, 1)
+	waited, err := admin.SettleCancellations(s.adminTx(ctx, tx), r.missed...)
+	if err != nil {
+		return err
+	}
+	return s.unpark(ctx, tx, append(r.freed, waited...), r.now, 1)
 }
 
 // queueFirstSuccesses takes the mark from deliveries that were replayed although they

@@ -18,6 +18,24 @@ import (
 
 // Replay implements surehook.Replays: all events are queued, or none.
 func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+	return s.replay(ctx, endpoint, events, replayNamed, a)
+}
+
+// replayInBulk implements storage.BulkReplay.
+func (s *Store) replayInBulk(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+	return s.replay(ctx, endpoint, events, replayBulk, a)
+}
+
+// replayKind says how a replay has chosen its events.
+type replayKind int
+
+const (
+	replayBulk   replayKind = iota // by a filter, so canceled deliveries are left out
+	replayNamed                    // by their IDs
+	replayManual                   // by an ID, for one extra attempt
+)
+
+func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind replayKind, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
 	var out []surehook.ReplayResult
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		if err := admin.RequireEndpoint(s.adminTx(ctx, tx), endpoint); err != nil {
@@ -41,13 +59,15 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 		if err != nil {
 			return err
 		}
-		held, err := s.requeue(ctx, tx, endpoint, found, now, false)
+		held, err := s.requeue(ctx, tx, endpoint, found, now, kind)
 		if err != nil {
 			return err
 		}
 		out = make([]surehook.ReplayResult, 0, len(events))
 		for _, event := range events {
-			out = append(out, surehook.ReplayResult{EventKey: event, InProgress: held[event]})
+			if _, ok := found[event]; ok {
+				out = append(out, surehook.ReplayResult{EventKey: event, InProgress: held[event]})
+			}
 		}
 		return s.putAudit(ctx, tx, now, a)
 	})
@@ -146,12 +166,14 @@ const requeueNew = `WITH a AS (
 // scheduled. It gives those of which an
 // attempt is being made right now; for them it changes nothing. At an ordered
 // endpoint a replayed event has its old place, before what waits behind it.
+// It removes from found the canceled deliveries that it leaves out.
 //
 // Only one transaction at a time replays for an endpoint, so a delivery that has
 // no row can't get one from elsewhere, and no two wait for each other. Whoever
 // ends a row has it locked: the lock is waited for, and then the row is gone, its
 // last attempt and its dead letter are there.
-func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found map[int64]replayEvent, now int64, manual bool) (held map[int64]bool, err error) {
+func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found map[int64]replayEvent, now int64, kind replayKind) (held map[int64]bool, err error) {
+	manual := kind == replayManual
 	events := slices.Sorted(maps.Keys(found))
 	if len(events) == 0 {
 		return nil, nil
@@ -180,6 +202,13 @@ func (s *Store) requeue(ctx context.Context, tx pgx.Tx, endpoint int64, found ma
 		}
 	}
 	fresh := slices.DeleteFunc(events, func(e int64) bool { _, ok := held[e]; return ok })
+	fresh, canceled, err := s.adminTx(ctx, tx).withoutCanceled(endpoint, fresh, kind != replayBulk)
+	if err != nil {
+		return nil, err
+	}
+	for _, event := range canceled {
+		delete(found, event)
+	}
 	if err := s.requeueFresh(ctx, tx, endpoint, fresh, found, now); err != nil {
 		return nil, err
 	}
@@ -269,6 +298,7 @@ func eventOf(of string) string {
 func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
 		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= least(surehook.clock(), $9::bigint) - ` + windowLength + `
+		AND NOT EXISTS (SELECT 1 FROM surehook.cancellations c WHERE c.event_key = e.key AND c.endpoint_key = $3 OFFSET 0)
 		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
 }
 

@@ -12,7 +12,11 @@ func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64,
 		return 0, err
 	}
 	maps.DeleteFunc(found, func(_ int64, e replayEvent) bool { return !e.deliverable() })
-	held, err := t.s.requeue(t.ctx, t.tx, endpoint, found, t.now, manual)
+	kind := replayBulk
+	if manual {
+		kind = replayManual
+	}
+	held, err := t.s.requeue(t.ctx, t.tx, endpoint, found, t.now, kind)
 	for event := range found {
 		if !held[event] {
 			n++

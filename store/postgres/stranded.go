@@ -13,7 +13,8 @@ import (
 // A sequence is stranded if its first row is parked and none of its rows is held:
 // nothing will ever make that row due. Earlier versions cause this on a database that
 // defaults to REPEATABLE READ, also while they run next to this version. So does a
-// node that stops before its call of resumeSequences.
+// node that stops before its call of resumeSequences, or before it records the outcome of a
+// delivery that was canceled while the node held it.
 const (
 	strandedPage      = 1000 // sequences examined by one query
 	strandedPagePause = 250 * time.Millisecond
@@ -29,6 +30,8 @@ const sequenceHeads = `WITH RECURSIVE head(endpoint_key, order_key, due, n) AS (
 			ORDER BY p.endpoint_key, p.order_key, p.sequence LIMIT 1) x WHERE h.n < $3
 	) SELECT endpoint_key, order_key, due = $4 AND NOT EXISTS (SELECT FROM surehook.pending p
 		WHERE p.endpoint_key = h.endpoint_key AND p.order_key = h.order_key AND p.owner IS NOT NULL)
+		AND NOT EXISTS (SELECT FROM surehook.cancellations c WHERE c.order_key = h.order_key AND c.owner IS NOT NULL
+			AND c.endpoint_key + 0 = h.endpoint_key AND EXISTS (SELECT FROM surehook.nodes WHERE epoch = c.owner OFFSET 0))
 	FROM head h WHERE n > 0 ORDER BY n`
 
 type sequenceHead struct {

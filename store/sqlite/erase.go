@@ -48,9 +48,10 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 	return nil
 }
 
-// pendingOf gives the free rows of an event, and tells whether others are held.
+// pendingOf gives the free rows of an event, and tells whether others are held, even if they are canceled.
 func pendingOf(c *conn, event int64) (free []surehook.Delivery, held bool, err error) {
-	err = c.each(`SELECT endpoint_key, id, attempt, first_attempt, owner IS NOT NULL FROM pending WHERE event_key = ?`, []any{event}, func(st *sqlite3.Stmt) error {
+	err = c.each(`SELECT endpoint_key, id, attempt, first_attempt, owner IS NOT NULL FROM pending WHERE event_key = ?1
+		UNION ALL SELECT 0, 0, 0, 0, 1 FROM cancellations WHERE event_key = ?1 AND owner IS NOT NULL`, []any{event}, func(st *sqlite3.Stmt) error {
 		if st.ColumnBool(4) {
 			held = true
 			return nil

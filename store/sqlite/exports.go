@@ -114,6 +114,8 @@ var exports = map[string]export{
 		as: map[string]string{"key": timeKey(`max(x.created_at, ifnull(e.created_at, 0))`, `x.key`), "event_key": timeKey(attemptedAt, `x.event_key`)}},
 	"dead_letters": {from: `dead_letters` + eventOf, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`), "event_key": timeKey(`ifnull(e.created_at, x.created_at)`, `x.event_key`)}},
+	"cancellations": {from: `cancellations` + eventOf, order: []string{`x.event_key`, `x.endpoint_key`},
+		as: map[string]string{"event_key": timeKey(`ifnull(e.created_at, 0)`, `x.event_key`)}},
 	"replays": {from: `replays x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.created_at`, `x.key`),
 			"cursor":   `ifnull((SELECT ` + timeKey(`e.created_at - `+runningSetback, `e.key`) + ` FROM events e WHERE e.key <= x.cursor ORDER BY e.key DESC LIMIT 1), 0)`,

@@ -22,15 +22,16 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 		q.AmongVisible(of, `+x.endpoint_key`) // +: of the few that the event has
 		return `(SELECT ` + what + ` FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM ` + table + ` x` + q.Where() + ` LIMIT ` + q.Arg(most) + `) d)`
 	}
-	sql := `SELECT k.value, ` + part(`count(*)`, `pending`, ``) + `, ` + part(`count(*)`, `dead_letters`, ``) + `, ` +
+	sql := `SELECT k.value, ` + part(`count(*)`, `pending`, ``) + `, ` + part(`count(*)`, `dead_letters`, ``) + `, ` + part(`count(*)`, `cancellations`, ``) + `, ` +
 		part(`ifnull(sum(CASE `+ended+` WHEN 1 THEN 1 ELSE 1 << 32 END), 0)`, `attempts`, ` AND x.flags & 2 = 0
 		AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
+		AND NOT EXISTS (SELECT 1 FROM cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(` + q.Arg(events) + `) k`
 	out := make(map[int64]surehook.Fate)
 	err := s.read(ctx, func(c *conn) error {
 		return c.each(dialect.Replace(sql), q.Args, func(st *sqlite3.Stmt) error {
-			tried := st.ColumnInt64(3)
-			f := surehook.Fate{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most)}
+			tried := st.ColumnInt64(4)
+			f := surehook.Fate{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most), Canceled: st.ColumnInt(3)}
 			if f != (surehook.Fate{}) {
 				out[st.ColumnInt64(0)] = f
 			}

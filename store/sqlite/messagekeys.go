@@ -43,13 +43,14 @@ func (c *conn) insertKey(sql, id string, event int64) (inserted bool, err error)
 	return err == nil && n == 1, err
 }
 
-// deleteEvent removes an event with its keys and dead letters.
+// deleteEvent removes an event with its keys, dead letters and cancellations.
 func deleteEvent(c *conn, key int64) error {
 	for _, sql := range []string{
 		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT request_key FROM events WHERE key = ?1)`,
 		`DELETE FROM message_keys WHERE key = ?1 AND id = (SELECT tenant || ' ' || (message ->> 'uid') FROM events WHERE key = ?1 AND json_valid(message))`,
 		`DELETE FROM request_key_log WHERE key = ?`,
 		`DELETE FROM dead_letters WHERE event_key = ?`,
+		`DELETE FROM cancellations WHERE event_key = ?`,
 		`DELETE FROM events WHERE key = ?`,
 	} {
 		if _, err := c.exec(sql, key); err != nil {

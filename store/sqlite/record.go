@@ -83,6 +83,9 @@ func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map
 	for i := range outcomes {
 		o := &outcomes[i]
 		removed, err := s.finish(c, &o.Delivery)
+		if err == nil && removed == 0 {
+			err = s.settleCancellation(c, o)
+		}
 		if err != nil {
 			return err
 		}
@@ -133,6 +136,9 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 	case surehook.Note:
 	default:
 		err = fmt.Errorf("unknown decision %d", o.Decision)
+	}
+	if err == nil && hit == 0 && o.Decision != surehook.Note {
+		err = s.settleCancellation(c, o)
 	}
 	if err == nil && hit == 1 && order != 0 {
 		err = unpark(c, row.Sequences{{Endpoint: d.EndpointKey, Order: order}}, now, 1)

@@ -17,6 +17,15 @@ import (
 
 // Replay implements surehook.Replays: all events are queued, or none.
 func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+	return s.replay(endpoint, events, true, a)
+}
+
+// replayInBulk implements storage.BulkReplay.
+func (s *Store) replayInBulk(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+	return s.replay(endpoint, events, false, a)
+}
+
+func (s *Store) replay(endpoint int64, events []int64, named bool, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
 	var out []surehook.ReplayResult
 	err := s.change(func(c *conn) error {
 		out = make([]surehook.ReplayResult, 0, len(events))
@@ -35,6 +44,11 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 				return surehook.Errorf(surehook.Conflict, "the event's data was erased")
 			case state == eventCanceled:
 				return storage.ErrCanceled
+			}
+			if canceled, err := staysCanceled(c, event, endpoint, named); err != nil {
+				return err
+			} else if canceled {
+				continue
 			}
 			queued, err := s.requeue(c, event, endpoint, due, false)
 			if err != nil {
@@ -177,6 +191,7 @@ func replayable(from, key, cond string) string {
 func replayableIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
 		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
+		AND NOT EXISTS (SELECT 1 FROM cancellations c WHERE c.event_key = e.key AND c.endpoint_key = ?4)
 		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope
 }
 

@@ -11,6 +11,11 @@ func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64,
 		if state != eventThere {
 			continue
 		}
+		if canceled, err := staysCanceled(t.c, event, endpoint, manual); err != nil {
+			return 0, err
+		} else if canceled {
+			continue
+		}
 		queued, err := t.s.requeue(t.c, event, endpoint, due, manual)
 		if err != nil {
 			return 0, err

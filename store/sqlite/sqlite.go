@@ -222,6 +222,9 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 	if err := unpark(c, orders, s.now(), 1); err != nil {
 		return err
 	}
+	if err := settleClaimedCancellations(c, s.now()); err != nil {
+		return err
+	}
 	if err := s.loadSequenced(c); err != nil {
 		return err
 	}

@@ -126,8 +126,8 @@ func (c *Cache) Refresh(changed ...*surehook.Endpoint) {
 // erasureCount is the store's count of erasures, which can repeat in another generation.
 type erasureCount struct{ count, generation int64 }
 
-// Follow applies other nodes' changes and erasures, so that the lanes send no copy of an
-// erased event. Calls must not overlap.
+// Follow applies other nodes' changes, erasures and cancellations, so that the lanes send no copy of an
+// erased event or a canceled delivery. Calls must not overlap.
 func (c *Cache) Follow(ctx context.Context) error {
 	if err := c.Reload(ctx); err != nil {
 		return err

@@ -53,6 +53,7 @@ func (w *worker) deliver() {
 	t := w.turn
 	p := parcelOf(t.Payload)
 	charge := p.charge
+	canceled := p.canceledAt(w.lane.key)
 	content := &p.Parcel
 	if schedule.Large(p.Size()) {
 		content = w.route.Compact(content)
@@ -60,7 +61,7 @@ func (w *worker) deliver() {
 	t.Payload = nil // so that the original of a compacted event can be freed
 	route, skip, err := w.plan(&t.Delivery, content)
 	switch {
-	case err != nil:
+	case err != nil, canceled:
 		w.abandon(surehook.Release)
 	case skip:
 		w.abandon(surehook.Skip)

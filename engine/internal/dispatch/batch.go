@@ -43,6 +43,9 @@ func (w *batchWorker) offer(it *schedule.Item) schedule.Placement {
 	}
 	w.offered++
 	p := parcelOf(it.Payload)
+	if p.canceledAt(w.lane.key) {
+		return schedule.Released
+	}
 	empty := w.body.Len() == 0
 	route, skip, err := w.plan(&it.Delivery, &p.Parcel)
 	switch {

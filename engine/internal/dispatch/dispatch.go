@@ -80,6 +80,8 @@ type Options struct {
 	Refresh func(ctx context.Context) error
 
 	HasSucceeded func(context.Context, *surehook.Endpoint) bool // see request.Options
+
+	Cancellations storage.Cancellations // nil for a custom store
 }
 
 // store is what the dispatcher needs of one.

@@ -14,7 +14,7 @@
 //   - A turn is the permission to make one request, and a grant is that request's share of the
 //     node's capacity.
 //   - A parcel is an event in memory, which its deliveries share. A recall marks the parcels of
-//     erased events.
+//     erased events and canceled deliveries.
 //   - An outcome says what must happen to a row: Finish (success), Again (retry), Bury (dead
 //     letter), Skip (filtered out), Release (return it unsent) or Note (only store the attempt).
 //   - A step is a transaction that records an ordered delivery and claims the next one of its

@@ -20,6 +20,8 @@ type parcel struct {
 	request.Parcel
 	// charge is a separate object, so that an attempt can keep it and free the event.
 	charge *charge
+	// canceled has the endpoints at which a recall has found the event's delivery canceled.
+	canceled atomic.Pointer[map[int64]bool]
 }
 
 func newParcel(e *surehook.Event) *parcel {

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +12,8 @@ import (
 
 // Lanes hold copies of events. When events are erased, Recall finds the copies and
 // marks them: their attempts make no request, and end as event_unavailable. What is
-// on the wire by then can't be called back.
+// on the wire by then can't be called back. Recall marks canceled deliveries
+// too, and the lanes release those.
 //
 // A row that is on its way from the store into a lane while Recall looks through
 // the lanes would be missed. So whoever puts rows into a lane says how many recalls
@@ -26,22 +28,30 @@ const (
 // Recalls is to be read before an append whose rows are handed over.
 func (d *Dispatcher) Recalls() int64 { return d.recalls.Load() }
 
-// Recall keeps erased events from being sent out of this node's lanes.
+// Recall keeps erased events and canceled deliveries from being sent out of this node's lanes.
 func (d *Dispatcher) Recall() {
 	d.recalls.Add(1)
 	d.lastRecall.Store(new(d.opt.Now()))
 	var held []schedule.Payload
-	for _, l := range d.all() {
+	lanes := d.all()
+	for _, l := range lanes {
 		l.mu.Lock()
 		held = slices.AppendSeq(held, l.state.Payloads())
 		l.mu.Unlock()
 	}
-	d.recall(held)
+	canceledAt := d.recall(held)
+	for _, l := range lanes {
+		if canceledAt[l.key] {
+			l.releaseCanceled()
+		}
+	}
 }
 
-// recall marks those of the parcels whose events are erased. It ends when the store
-// has answered, or with the drain, which frees what lanes hold.
-func (d *Dispatcher) recall(held []schedule.Payload) {
+// recall marks those of the parcels whose events are erased or have canceled deliveries, and
+// returns the endpoints of those deliveries. It ends when the store has answered, or with the
+// drain, which frees what lanes hold.
+func (d *Dispatcher) recall(held []schedule.Payload) (canceledAt map[int64]bool) {
+	canceledAt = make(map[int64]bool)
 	by := make(map[int64][]*parcel)
 	var keys []int64
 	for _, p := range held {
@@ -54,8 +64,11 @@ func (d *Dispatcher) recall(held []schedule.Payload) {
 	for len(keys) > 0 && d.open.Err() == nil {
 		n := min(recallStep, len(keys))
 		erased, err := d.store.ErasedAmong(d.open, keys[:n])
+		if err == nil {
+			err = d.markCanceled(keys[:n], by, canceledAt)
+		}
 		if err != nil {
-			d.log.Warn("cannot check for erased events; retrying", "error", err)
+			d.log.Warn("cannot check for erased events and canceled deliveries; retrying", "error", err)
 			d.sleep(recallRetry)
 			continue
 		}
@@ -66,7 +79,61 @@ func (d *Dispatcher) recall(held []schedule.Payload) {
 		}
 		keys = keys[n:]
 	}
+	return canceledAt
 }
+
+// markCanceled marks the parcels of some events with their canceled deliveries, and adds the endpoints to found.
+func (d *Dispatcher) markCanceled(events []int64, parcels map[int64][]*parcel, found map[int64]bool) error {
+	if d.opt.Cancellations == nil {
+		return nil
+	}
+	canceled, err := d.opt.Cancellations.Among(d.open, events)
+	if err != nil {
+		return err
+	}
+	endpoints := make(map[int64][]int64) // by event
+	for _, c := range canceled {
+		endpoints[c.Event] = append(endpoints[c.Event], c.Endpoint)
+		found[c.Endpoint] = true
+	}
+	for event, keys := range endpoints {
+		marked := make(map[*parcel]bool) // an event's lanes usually share one
+		for _, p := range parcels[event] {
+			if !marked[p] {
+				p.cancel(keys)
+				marked[p] = true
+			}
+		}
+	}
+	return nil
+}
+
+// cancel adds endpoints to those at which the parcel must not be sent. Recalls may overlap.
+func (p *parcel) cancel(endpoints []int64) {
+	for {
+		old := p.canceled.Load()
+		all := make(map[int64]bool, len(endpoints))
+		if old != nil {
+			maps.Copy(all, *old)
+		}
+		for _, key := range endpoints {
+			all[key] = true
+		}
+		if p.canceled.CompareAndSwap(old, &all) {
+			return
+		}
+	}
+}
+
+func (p *parcel) canceledAt(endpoint int64) bool {
+	canceled := p.canceled.Load()
+	return canceled != nil && (*canceled)[endpoint]
+}
+
+// releaseCanceled takes canceled deliveries out of the queue, where they would use up the rate limit.
+func (l *lane) releaseCanceled() { l.handle(schedule.Recalled{Canceled: l.canceled}) }
+
+func (l *lane) canceled(p schedule.Payload) bool { return parcelOf(p).canceledAt(l.key) }
 
 // handleRows applies an event that puts rows into a lane. recalls is the number of recalls
 // that the rows are known to be safe from; it checks them against any later ones first.
@@ -80,6 +147,9 @@ func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Paylo
 		l.mu.Lock()
 	}
 	l.stepLocked(e)
+	if slices.ContainsFunc(rows, l.canceled) {
+		l.stepLocked(schedule.Recalled{Canceled: l.canceled})
+	}
 }
 
 // record stores outcomes.

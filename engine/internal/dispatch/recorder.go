@@ -438,6 +438,9 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 				due = a.NextDue
 			}
 			o.lane.handle(schedule.DueAt{Class: claim.Retry, Time: due, Event: o.Delivery.EventKey})
+			if outcomes[i].Attempt.Late && o.lane.ordered() {
+				o.lane.freed() // the sequence of a canceled delivery has waited for this outcome
+			}
 		case surehook.Release:
 			o.lane.freed()
 		case surehook.Finish, surehook.Bury, surehook.Skip:

@@ -213,6 +213,18 @@ func (fd *Finder) filterAcceptsInRange(ctx context.Context, ep *surehook.Endpoin
 	return fd.FilterAccepts(ctx, ep, ev)
 }
 
+// StillWants reports whether an endpoint's settings still select a pending delivery. The filter
+// counts only for a retry, because the dispatcher evaluates it before a first attempt.
+func (fd *Finder) StillWants(ctx context.Context, ep *surehook.Endpoint, d storage.PendingDelivery) (bool, error) {
+	if !fanout.Wants(ep, d.Stored) && !fanout.WantsUnderAnySubject(ep, d.Stored) {
+		return false, nil
+	}
+	if !d.Retry || d.Stored.Erased {
+		return true, nil
+	}
+	return fd.FilterAccepts(ctx, ep, d.Stored)
+}
+
 // passesFilter needs only the key of an event without data.
 func (fd *Finder) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
 	if ev.Data == nil {

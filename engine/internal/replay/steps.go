@@ -184,7 +184,7 @@ func (j *Jobs) stepTask(ctx context.Context, r *surehook.Replay, end storage.Rep
 // resends reports whether a task sends a message to ep.
 func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) bool {
 	switch {
-	case !m.CanceledAt.IsZero():
+	case !m.CanceledAt.IsZero(), m.Status == messagelog.Canceled:
 		return false
 	case r.Task.SubscribedOnly && !fanout.Wants(ep, &m.Event):
 		return false

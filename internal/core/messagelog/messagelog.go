@@ -70,6 +70,8 @@ type Store interface {
 	// Unattempted counts the deliveries to the search's endpoint that have no attempt yet,
 	// among its ScanLimit newest pending ones. It uses the search's times and HideScheduled.
 	Unattempted(ctx context.Context, q Search) (int64, error)
+	// Canceled is Unattempted for canceled deliveries.
+	Canceled(ctx context.Context, q Search) (int64, error)
 	// AttemptKey finds an attempt of the search's event or endpoint.
 	AttemptKey(ctx context.Context, q Search, id ulid.ULID) (int64, error)
 	// Payloads reads the data of distinct events in the given order, until it has maxBytes.

@@ -27,6 +27,8 @@ type Capabilities struct {
 	Attempts      attemptlog.Searcher
 	AuditLog      AuditLog
 	Backlog       Backlog
+	BulkReplay    BulkReplay
+	Cancellations Cancellations
 	DeadLetters   DeadLetterScanner
 	RefusedEvents RefusedEventCounter
 	Deletion      Deletion

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Store implements the administrative methods of surehook.Store. Both stores embed it,
@@ -99,12 +100,18 @@ type Tx interface {
 	// Enqueue adds an event to the outbox, unless it is already there.
 	Enqueue(e *surehook.Event) error
 	// Requeue replays events that still have their data, and returns how many it queued.
-	// With manual, each gets one extra attempt instead of a new retry schedule.
+	// With manual, each gets one extra attempt instead of a new retry schedule. Without it,
+	// canceled deliveries are left out.
 	Requeue(endpoint int64, events []int64, manual bool) (int64, error)
 
 	// EndDeliveries removes locked, free pending rows. With letters, each leaves a dead
 	// letter and an attempt that have the code.
 	EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error
+	// CancelDeliveries replaces the pending rows of deliveries, claimed or not, with cancellations. The
+	// deliveries are sorted by event and endpoint. See Sequences for the rows that waited behind them.
+	CancelDeliveries(deliveries []storage.DeliveryKey) ([]CanceledRow, error)
+	// AddAttempts stores attempts that made no request, and sets their keys and IDs.
+	AddAttempts(attempts []*surehook.Attempt) error
 	// EraseEvents erases one or more events, whose keys ascend, and sets the counts in out.
 	EraseEvents(keys []int64, out *surehook.Erased) error
 	// DeleteEvents removes events that have no pending rows, with their unique keys.

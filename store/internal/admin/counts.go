@@ -90,7 +90,8 @@ func (s Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.In
 	})
 }
 
-// SentinelDeliveries sums up the deliveries of each sentinel that has had an event.
+// SentinelDeliveries sums up the deliveries of each sentinel that has had an event. Sentinels have no
+// status for canceled deliveries, so those count as dead.
 func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]surehook.SentinelDelivery, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) (map[int64]surehook.SentinelDelivery, error) {
 		out := make(map[int64]surehook.SentinelDelivery)
@@ -100,7 +101,8 @@ func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[i
 		err := tx.Query(`SELECT w.key,
 			(SELECT count(*) FROM surehook.sentinel_events x JOIN surehook.pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key
 				WHERE x.endpoint_key = w.key),
-			(SELECT count(*) FROM surehook.dead_letters d WHERE d.endpoint_key = w.key)
+			(SELECT count(*) FROM surehook.dead_letters d WHERE d.endpoint_key = w.key) +
+				(SELECT count(*) FROM surehook.cancellations c WHERE c.endpoint_key = w.key)
 			FROM surehook.endpoints w WHERE w.key = ANY($1::bigint[]) AND EXISTS (SELECT 1 FROM surehook.sentinel_events x WHERE x.endpoint_key = w.key)`,
 			[]any{endpoints}, []any{&key, &d.Pending, &d.Dead}, func() {
 				out[key] = d

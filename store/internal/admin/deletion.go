@@ -86,7 +86,7 @@ func (s *deletionStep) run(sel surehook.Erasure) error {
 		return err
 	}
 	left := int64(deletionRows - s.deliveries)
-	for _, sql := range []string{deleteSomeLetters, deleteSomeAttempts} {
+	for _, sql := range []string{deleteSomeLetters, deleteSomeCancellations, deleteSomeAttempts} {
 		n, err := s.tx.Exec(sql, keys, left)
 		if err != nil {
 			return err
@@ -142,6 +142,8 @@ func (s *deletionStep) deleteFromOutbox(tenant string) (bool, error) {
 const (
 	deleteSomeLetters = `DELETE FROM surehook.dead_letters WHERE key IN (
 		SELECT key FROM surehook.dead_letters WHERE event_key = ANY($1::bigint[]) LIMIT $2)`
+	deleteSomeCancellations = `DELETE FROM surehook.cancellations WHERE event_key = ANY($1::bigint[]) AND (event_key, endpoint_key) IN (
+		SELECT event_key, endpoint_key FROM surehook.cancellations WHERE event_key = ANY($1::bigint[]) LIMIT $2)`
 	deleteSomeAttempts = `DELETE FROM surehook.attempts WHERE event_key = ANY($1::bigint[]) AND (event_key, endpoint_key, key) IN (
 		SELECT event_key, endpoint_key, key FROM surehook.attempts WHERE event_key = ANY($1::bigint[]) LIMIT $2)`
 )

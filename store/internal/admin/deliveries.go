@@ -11,13 +11,14 @@ import (
 )
 
 // EventDeliveries lists an event's deliveries by EndpointKey, which is also the cursor.
-// A delivery is anything that has a pending row, a dead letter or an attempt.
+// A delivery is anything that has a pending row, a dead letter, a cancellation or an attempt.
 func (s Store) EventDeliveries(ctx context.Context, event int64, p surehook.Page) ([]surehook.DeliveryView, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.DeliveryView, error) {
 		var endpoints []int64
 		err := tx.Walk(KeyRange{tx.EarliestAttempt(event), AllKeys.High}, true, func(part KeyRange) (bool, error) {
 			found, err := queryKeys(tx, `SELECT endpoint_key FROM surehook.pending WHERE event_key = $1 AND endpoint_key > $2
 				UNION SELECT endpoint_key FROM surehook.dead_letters WHERE event_key = $1 AND endpoint_key > $2
+				UNION SELECT endpoint_key FROM surehook.cancellations WHERE event_key = $1 AND endpoint_key > $2
 				UNION SELECT endpoint_key FROM surehook.attempts x WHERE event_key = $1 AND endpoint_key > $2 AND key >= $3 AND key < $4 AND `+notATest+`
 				ORDER BY 1 LIMIT $5`, event, p.Cursor, part.Low, part.High, row.PageSize(p))
 			endpoints = append(endpoints, found...)
@@ -35,7 +36,7 @@ func (s Store) EventDeliveries(ctx context.Context, event int64, p surehook.Page
 // ListDeliveries lists an endpoint's deliveries, newest event first. The cursor is the EventKey.
 func (s Store) ListDeliveries(ctx context.Context, f surehook.DeliveryFilter, p surehook.Page) ([]surehook.DeliveryView, error) {
 	if _, ok := deliveryIndexes[f.Status]; !ok {
-		return nil, surehook.Invalid("status", "must be pending, succeeded or dead")
+		return nil, surehook.Invalid("status", "must be pending, succeeded, dead or canceled")
 	}
 	set := EndpointSet{Keys: []int64{f.Endpoint}}
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.DeliveryView, error) {
@@ -113,10 +114,11 @@ func atEndpoints(first, last int64) (q Query) {
 
 type deliveryKey struct{ event, endpoint int64 }
 
-// deliveryRecord is the pending row and the attempts of a delivery.
+// deliveryRecord is the pending row, the cancellation and the attempts of a delivery.
 type deliveryRecord struct {
-	pending  *pendingRow
-	attempts []attemptResult // in any order, including tests
+	canceledAt time.Time
+	pending    *pendingRow
+	attempts   []attemptResult // in any order, including tests
 }
 
 type pendingRow struct {
@@ -131,7 +133,7 @@ type attemptResult struct {
 	createdAt                         time.Time
 }
 
-// readDeliveries reads the pending rows and attempts x of some events that match where.
+// readDeliveries reads the pending rows, cancellations and attempts x of some events that match where.
 func readDeliveries(tx HistoryTx, events []int64, where Query) (map[deliveryKey]deliveryRecord, error) {
 	records := make(map[deliveryKey]deliveryRecord, len(events))
 	var key deliveryKey
@@ -139,6 +141,14 @@ func readDeliveries(tx HistoryTx, events []int64, where Query) (map[deliveryKey]
 	l := Lookup{Table: "pending", Events: events, Where: where, Columns: `x.event_key, x.endpoint_key, x.due, coalesce(x.owner, 0), x.attempt`}
 	if err := tx.QueryByEvent(l, []any{&key.event, &key.endpoint, &p.due, &p.owner, &p.attempt}, func() {
 		records[key] = deliveryRecord{pending: new(p)}
+	}); err != nil {
+		return nil, err
+	}
+	var canceledAt time.Time
+	l.Table = "cancellations"
+	l.Columns = `x.event_key, x.endpoint_key, x.canceled_at`
+	if err := tx.QueryByEvent(l, []any{&key.event, &key.endpoint, &canceledAt}, func() {
+		records[key] = deliveryRecord{canceledAt: canceledAt}
 	}); err != nil {
 		return nil, err
 	}
@@ -153,7 +163,7 @@ func readDeliveries(tx HistoryTx, events []int64, where Query) (map[deliveryKey]
 	return records, err
 }
 
-// view describes a delivery. A pending row counts first, then a dead letter, then the
+// view describes a delivery. A pending row or a cancellation counts first, then a dead letter, then the
 // attempt that was recorded last. Late attempts count only if there are no others.
 func (r deliveryRecord) view(hasDeadLetter bool) surehook.DeliveryView {
 	v := surehook.DeliveryView{Status: surehook.Dead}
@@ -171,6 +181,10 @@ func (r deliveryRecord) view(hasDeadLetter bool) surehook.DeliveryView {
 		if last.succeeded() && !hasDeadLetter {
 			v.Status = surehook.Succeeded
 		}
+	}
+	if !r.canceledAt.IsZero() {
+		v.Status = surehook.DeliveryCanceled
+		v.CanceledAt = r.canceledAt
 	}
 	if r.pending != nil {
 		v.Status = surehook.Pending

@@ -9,10 +9,11 @@ const (
 	// notATest matches an attempt x that belongs to a delivery.
 	notATest = `x.flags & 2 = 0`
 
-	// Settled matches an attempt x whose delivery has neither a pending row nor a dead letter.
+	// Settled matches an attempt x whose delivery has no pending row, dead letter or cancellation.
 	Settled = notATest + `
 		AND (SELECT 1 FROM surehook.pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL
-		AND (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL`
+		AND (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL
+		AND (SELECT 1 FROM surehook.cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL`
 
 	succeeded = `x.status = 1 AND ` + Settled
 )
@@ -22,11 +23,18 @@ var deliveryIndexes = map[surehook.DeliveryStatus][]EndpointIndex{
 	surehook.Pending:   {pendingEvents},
 	surehook.Dead:      {deadEvents},
 	surehook.Succeeded: {},
-	"":                 {pendingEvents, deadEvents},
+	"":                 {pendingEvents, deadEvents, canceledEvents},
+
+	surehook.DeliveryCanceled: {canceledEvents},
+}
+
+// hasIndex reports whether the deliveries in a status can be found without reading attempts.
+func hasIndex(status surehook.DeliveryStatus) bool {
+	return status == surehook.Pending || status == surehook.Dead || status == surehook.DeliveryCanceled
 }
 
 // deliveredEvents returns the n newest events in a range that have a delivery in a status.
-// Unless the status is pending or dead, the set has at most one endpoint.
+// Unless the status is pending, dead or canceled, the set has at most one endpoint.
 func deliveredEvents(tx HistoryTx, set EndpointSet, status surehook.DeliveryStatus, keys KeyRange, n int) ([]int64, error) {
 	var top []int64
 	for _, index := range deliveryIndexes[status] {
@@ -36,7 +44,7 @@ func deliveredEvents(tx HistoryTx, set EndpointSet, status surehook.DeliveryStat
 		}
 		top = topKeys(n, top, found)
 	}
-	if status == surehook.Pending || status == surehook.Dead || len(set.Keys) == 0 {
+	if hasIndex(status) || len(set.Keys) == 0 {
 		return top, nil
 	}
 	search := attemptedEvents{tx: tx, events: keys, n: n, top: top}

@@ -79,10 +79,10 @@ func (s Store) ListEvents(ctx context.Context, f surehook.EventFilter, p surehoo
 		t = t.through(f.Above)
 		t.scope.ofType(f.Type)
 		t.scope.aboutSubject(f.Subject)
-		t.scope.inSchedule(f.Schedule)
+		t.scope.inSchedule(f)
 		t.scope.hideScheduled(f.For.HideScheduled)
 		switch {
-		case f.Endpoint != 0 || f.Status == surehook.Pending || f.Status == surehook.Dead:
+		case f.Endpoint != 0 || hasIndex(f.Status):
 			return eventsOfDeliveries(tx, t, f, row.PageSize(p))
 		case f.Status == surehook.Succeeded:
 			return succeededEvents(tx, t, f.For, row.PageSize(p))
@@ -166,7 +166,7 @@ func (s Store) EventBelow(ctx context.Context, f surehook.EventFilter, cursor in
 		if err != nil {
 			return 0, err
 		}
-		if f.Endpoint == 0 && f.Status != surehook.Pending && f.Status != surehook.Dead {
+		if f.Endpoint == 0 && !hasIndex(f.Status) {
 			return t.nth(tx, n)
 		}
 		set, err := receivers(tx, f.For, f.Endpoint, f.Tenant)
@@ -181,7 +181,7 @@ func (s Store) EventBelow(ctx context.Context, f surehook.EventFilter, cursor in
 			}
 			key = max(key, lastOf(keys, n))
 		}
-		if f.Status == surehook.Pending || f.Status == surehook.Dead {
+		if hasIndex(f.Status) {
 			return key, nil
 		}
 		attempt, err := endpointTimeline(f.Endpoint, t.keys).through(key).nth(tx, n)

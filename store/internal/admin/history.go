@@ -68,10 +68,11 @@ type EndpointIndex struct {
 }
 
 var (
-	pendingEvents = EndpointIndex{"pending", "pending_endpoint", "event_key", usePendingEndpoint}
-	deadEvents    = EndpointIndex{"dead_letters", "dead_letters_delivery", "event_key", "true"}
-	deadLetterIDs = EndpointIndex{"dead_letters", "dead_letters_endpoint", "key", "true"}
-	replayJobs    = EndpointIndex{"replays", "replays_endpoint", "key", "true"}
+	pendingEvents  = EndpointIndex{"pending", "pending_endpoint", "event_key", usePendingEndpoint}
+	deadEvents     = EndpointIndex{"dead_letters", "dead_letters_delivery", "event_key", "true"}
+	canceledEvents = EndpointIndex{"cancellations", "cancellations_endpoint", "event_key", "true"}
+	deadLetterIDs  = EndpointIndex{"dead_letters", "dead_letters_endpoint", "key", "true"}
+	replayJobs     = EndpointIndex{"replays", "replays_endpoint", "key", "true"}
 )
 
 // usePendingEndpoint is true of every pending row. It is the condition of the index

@@ -160,6 +160,8 @@ func (r deliveryRecord) describe(m *messagelog.Message) {
 		m.Status = messagelog.Pending
 	case r.pending != nil:
 		m.Status = messagelog.Sending
+	case !r.canceledAt.IsZero():
+		m.Status = messagelog.Canceled
 	case latest == nil:
 		m.Status = messagelog.NotQueued
 	case latest.succeeded():

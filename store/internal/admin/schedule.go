@@ -96,12 +96,12 @@ func (s schedule) Arrivals(ctx context.Context, endpoint int64, after, until tim
 	return rows, err
 }
 
-// inSchedule selects events e by their schedule status. An empty status selects all.
-func (q *Query) inSchedule(status surehook.ScheduleStatus) {
-	switch status {
+// inSchedule selects events e by a filter's Schedule. An empty status selects all.
+func (q *Query) inSchedule(f surehook.EventFilter) {
+	switch f.Schedule {
 	case surehook.Scheduled:
 		q.Add(`e.canceled_at = 0 AND e.deliver_at > (SELECT surehook.clock())`)
 	case surehook.Canceled:
-		q.Add(`e.canceled_at > 0`)
+		q.canceledAmong(f.For, f.Endpoint)
 	}
 }

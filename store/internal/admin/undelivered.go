@@ -116,7 +116,8 @@ func countFinished(tx HistoryTx, scope storage.RecoveryScope, p *storage.Recover
 func (r recovery) MatchedBySentinel(ctx context.Context, endpoint int64, events []int64) (matched []int64, err error) {
 	err = r.db.Read(ctx, func(tx Tx) error {
 		matched, err = queryKeys(tx, `SELECT event_key FROM surehook.sentinel_events WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])
-			UNION SELECT event_key FROM surehook.dead_letters WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])`, endpoint, events)
+			UNION SELECT event_key FROM surehook.dead_letters WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])
+			UNION SELECT event_key FROM surehook.cancellations WHERE endpoint_key = $1 AND event_key = ANY($2::bigint[])`, endpoint, events)
 		return err
 	})
 	return matched, err

@@ -38,6 +38,9 @@ type (
 	// Reserve asks for a place for a delivery that is about to be stored. If
 	// Actions.Reserved is true, Push or Unreserve must follow.
 	Reserve struct{ Size int }
+	// Recalled releases the queued rows whose deliveries were canceled. Rows that share a queue
+	// entry with one are released too, and claimed again.
+	Recalled struct{ Canceled func(Payload) bool }
 	// Unreserve cancels a reservation.
 	Unreserve struct{}
 	// Push fills a reserved place with the stored delivery.
@@ -124,6 +127,7 @@ func (Sweep) isEvent()          {}
 func (Drain) isEvent()          {}
 func (Retire) isEvent()         {}
 func (Reserve) isEvent()        {}
+func (Recalled) isEvent()       {}
 func (Unreserve) isEvent()      {}
 func (Push) isEvent()           {}
 func (Stepped) isEvent()        {}

@@ -85,6 +85,9 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 		l.faulted(e.Turn)
 	case FaultEnded:
 		l.faultEnded()
+	case Recalled:
+		l.queue.releaseCanceled(e.Canceled)
+		l.advanceIfWaiting()
 	case Unreserve:
 		l.queue.first.reserved--
 		l.advanceIfWaiting() // a claim may have been waiting for the reserved space

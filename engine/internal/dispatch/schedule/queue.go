@@ -148,6 +148,14 @@ func (q *queue) releaseIf(b *backlog, match func(*Item) bool) {
 	}
 }
 
+func (q *queue) releaseCanceled(canceled func(Payload) bool) {
+	for _, b := range q.backlogs() {
+		q.releaseIf(b, func(it *Item) bool {
+			return slices.ContainsFunc(appendRows(nil, *it), func(row Item) bool { return canceled(row.Payload) })
+		})
+	}
+}
+
 // releaseLarge returns large rows to the store until the node's memory is within its limit.
 func (q *queue) releaseLarge(b *backlog) {
 	q.releaseIf(b, func(it *Item) bool {
