@@ -68,6 +68,7 @@ type Fate struct {
 	More      bool `json:"more,omitempty"` // there are over 100 of one status
 	// Disabled counts the subscribed endpoints that got no delivery, and were disabled at the time.
 	Disabled int `json:"disabled,omitempty"`
+	Canceled int `json:"canceled,omitempty"`
 }
 
 // Receipt tells what became of an event.
@@ -203,6 +204,7 @@ type Delivery struct {
 	LastHTTPStatus int     `json:"last_http_status"`
 	LastAttemptAt  *string `json:"last_attempt_at"`
 	WaitingReason  *string `json:"waiting_reason"` // why it is pending, such as scheduled, breaker or concurrency
+	CanceledAt     string  `json:"canceled_at,omitempty"`
 }
 
 // EventDeliveries lists what became of an event at each endpoint.

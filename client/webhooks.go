@@ -175,6 +175,8 @@ type Webhook struct {
 
 	Skipped *Skipped `json:"skipped,omitempty"` // set if an update enabled an endpoint that skipped events
 
+	Unsubscribed *Unsubscribed `json:"unsubscribed,omitempty"` // set if an update left pending deliveries that no longer match
+
 	UID     string `json:"uid,omitempty"`     // your own name for the endpoint
 	Managed bool   `json:"managed,omitempty"` // created by surehook apply
 

@@ -240,7 +240,7 @@ func Cmd(c *kit.CLI) *cobra.Command {
 			case hook != "":
 				rows := api.Deliveries(ctx, hook, StatusFilter(status), client.Page{Limit: kit.PageSize(limit)})
 				err := kit.List(c, rows, deliveries(limit, "ENDPOINT", "no "+status+" deliveries for this endpoint; try another --status"))
-				return ExplainStatusFilter(err, status, "pending", "succeeded", "failed")
+				return ExplainStatusFilter(err, status, "pending", "succeeded", "failed", "canceled")
 			}
 			return kit.Usage("specify --endpoint ID or --event ID")
 		}),
@@ -248,12 +248,12 @@ func Cmd(c *kit.CLI) *cobra.Command {
 	cc.Flags().StringVar(&hook, "endpoint", "", "list deliveries to this endpoint")
 	cc.Flags().StringVar(&event, "event", "", "list this event's deliveries to all endpoints")
 	cc.Flags().StringVar(&tenant, "tenant", "", "with --event: the event's tenant, if several tenants use its ID")
-	cc.Flags().StringVar(&status, "status", "pending", "with --endpoint: pending, succeeded or failed, which the API calls dead")
+	cc.Flags().StringVar(&status, "status", "pending", "with --endpoint: pending, succeeded, canceled or failed, which the API calls dead")
 	cc.MarkFlagsMutuallyExclusive("endpoint", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
 	cc.MarkFlagsMutuallyExclusive("endpoint", "tenant")
 	kit.EndpointAlias(cc)
-	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead")
+	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "canceled")
 	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }

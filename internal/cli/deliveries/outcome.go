@@ -64,7 +64,7 @@ func isRecipient(e client.EventEndpoint) bool {
 }
 
 func outcomeRank(e client.EventEndpoint) int {
-	return slices.Index([]string{"dead", "pending", "not_sent", "succeeded"}, e.Status)
+	return slices.Index([]string{"dead", "pending", "canceled", "not_sent", "succeeded"}, e.Status)
 }
 
 func tally(recipients []client.EventEndpoint) string {
@@ -102,6 +102,9 @@ func endpointOutcome(e client.EventEndpoint, now time.Time) string {
 func undeliveredCause(e client.EventEndpoint, now time.Time) string {
 	if e.Delivery == nil {
 		return "the endpoint was disabled"
+	}
+	if e.Status == "canceled" {
+		return "the delivery was canceled"
 	}
 	state := "failed with no retries left"
 	if e.Status != "dead" {

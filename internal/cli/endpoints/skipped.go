@@ -43,3 +43,15 @@ func hintSkipped(c *kit.CLI, id string, s *client.Skipped) {
 	}
 	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, shell.Arg(id), bounds)
 }
+
+// hintUnsubscribed prints the command that cancels the pending deliveries which no longer match, if any.
+func hintUnsubscribed(c *kit.CLI, w client.Webhook) {
+	if w.Unsubscribed == nil {
+		return
+	}
+	summary := kit.Plural(w.Unsubscribed.Pending, "pending delivery no longer matches", "pending deliveries no longer match")
+	if w.Unsubscribed.More {
+		summary = "At least " + summary
+	}
+	c.Hint("%s, but will still be sent. To cancel: surehook events cancel --endpoint %s --unsubscribed", summary, shell.Arg(w.ID))
+}

@@ -329,6 +329,7 @@ A new scheme, host or port needs the headers and credentials again, or their rem
 		}
 		hintDisabled(c, w)
 		hintSkipped(c, w.ID, w.Skipped)
+		hintUnsubscribed(c, w)
 		return nil
 	})
 	c.GroupFlags(cc, "new-url type description header enable disable clear", flagGroups...)

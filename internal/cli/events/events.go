@@ -302,7 +302,7 @@ func fate(c *kit.CLI, f *client.Fate) string {
 		for _, x := range []struct {
 			n    int
 			what string
-		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, c.Out.Wording("dead", "failed")}, {f.Disabled, "not sent (endpoint disabled)"}} {
+		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, c.Out.Wording("dead", "failed")}, {f.Canceled, "canceled"}, {f.Disabled, "not sent (endpoint disabled)"}} {
 			if x.n > 0 {
 				out = append(out, fmt.Sprintf("%d %s", x.n, x.what))
 			}

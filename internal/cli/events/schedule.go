@@ -1,35 +1,12 @@
 package events
 
 import (
-	"context"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
-
-func eventCancelCmd(c *kit.CLI) *cobra.Command {
-	var tenant string
-	cc := &cobra.Command{
-		Use: "cancel ID", Short: "Cancel a scheduled event before its delivery time", Args: kit.Exactly("ID"),
-		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
-			ev, err := api.CancelEvent(ctx, tenant, args[0])
-			if err != nil {
-				return err
-			}
-			if c.JSON {
-				return c.Out.Value(ev)
-			}
-			c.Out.Line("%s canceled", ev.ID)
-			return nil
-		}),
-	}
-	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
-	return cc
-}
 
 // deliveryTime converts the value of --deliver-at, a time or a duration from now, to RFC 3339.
 func deliveryTime(text string, now time.Time) (string, error) {

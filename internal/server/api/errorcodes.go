@@ -50,6 +50,8 @@ var deliveryCodes = []reference.Code{
 		"Check the database's storage. Restore the row from a backup and replay, or publish a new event."),
 	deliveryCode(surehook.EventInvalid, "The event was enqueued in a transaction, or came from GitHub or the relay, and does not match its type's schema.",
 		"The log names the invalid fields. Publish corrected data under a new ID, or replay the failed delivery to send the event as it is."),
+	deliveryCode(surehook.CanceledDelivery, "The delivery was canceled. Only endpoints with the `pylota` or `sentinel` profile get this record.",
+		"Replay the event by its ID if the receiver needs it after all."),
 	deliveryCode(surehook.EventIDConflict, "Another event took this event's ID while it was enqueued. It is kept under a new ID.",
 		"Replay the failed delivery if the receiver needs both events. Give different events different IDs."),
 	deliveryCode(surehook.EndpointDisabled, "The endpoint was disabled while the delivery was pending.",

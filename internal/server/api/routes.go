@@ -28,7 +28,7 @@ func (s *server) events() {
 		exampleResponse: `{"id":"order-1042-paid","type":"order.paid","tenant_id":"acme","identity_id":null,"owner":null,"sequence":null,
 		"occurred_at":"2026-01-31T12:00:00.000Z","created_at":"2026-01-31T12:00:00.000Z","data":{"order_id":"1042"}}`}, s.getEvent)
 	route(s, op{method: "POST", path: "/v1/events/{id}/cancel", spec: operation.CancelEvent, tag: "Events", summary: "Cancel a scheduled event",
-		about: "The event is never delivered afterwards. Returns 409 if it was not scheduled or its `deliver_at` has come. Canceling it again changes nothing."}, s.svc.History.CancelEvent)
+		about: "The event is never delivered afterwards. Returns 409 if it was not scheduled or its `deliver_at` has come. Canceling it again changes nothing. For any other event, use `POST /v1/deliveries/cancel`."}, s.svc.History.CancelEvent)
 	route(s, op{method: "GET", path: "/v1/events/{id}/deliveries", spec: operation.ListEventDeliveries, tag: "Events",
 		summary:         "List an event's deliveries",
 		exampleResponse: `{"items":[` + exampleDelivery + `]}`}, s.svc.History.ListEventDeliveries)
@@ -106,6 +106,11 @@ func (s *server) deliveries() {
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/deliveries/{event_id}/replay", spec: operation.ReplayDelivery, tag: tag, status: http.StatusAccepted,
 		summary: "Retry or replay a delivery",
 		about:   "The delivery takes the endpoint's next request, even through a backlog or an open circuit breaker. If something delays it, `waiting` says what and until when."}, s.svc.History.ReplayDelivery)
+	route(s, op{method: "POST", path: "/v1/deliveries/cancel", spec: operation.CancelDeliveries, tag: tag, summary: "Cancel pending deliveries",
+		about: "Cancels the pending deliveries that match all filters, at the endpoints visible to the API key. A request without a filter is refused. " +
+			"One request examines up to 10,000 deliveries: repeat it with next_cursor until that is null, and add up the counts. " +
+			"A canceled delivery does not count as failed, and only a replay that names its event sends it.",
+		example: `{"tenant_id":"acme","type":"order.paid","dry_run":true}`}, s.svc.History.CancelDeliveries)
 	route(s, op{method: "GET", path: "/v1/dead-letters", spec: operation.ListDeadLetters, tag: dead, summary: "List dead letters",
 		about: "Returns the newest first."}, s.svc.History.ListDeadLetters)
 	route(s, op{method: "GET", path: "/v1/dead-letters/{id}", spec: operation.GetDeadLetter, tag: dead, summary: "Get a dead letter"}, s.svc.History.GetDeadLetter)

@@ -85,6 +85,6 @@ func (s *server) countAttempts(r *request) (any, error) {
 		return nil, err
 	}
 	sum, err := s.uses.CountAttempts(r.Context(), r.caller, q)
-	// An attempt is recorded when it ends, so it is never sending or canceled.
-	return map[string]int64{"success": sum.Succeeded, "fail": sum.Attempts - sum.Succeeded, "pending": sum.Unattempted, "sending": 0, "canceled": 0}, err
+	// An attempt is recorded when it ends, so it is never sending.
+	return map[string]int64{"success": sum.Succeeded, "fail": sum.Attempts - sum.Succeeded, "pending": sum.Unattempted, "sending": 0, "canceled": sum.Canceled}, err
 }

@@ -54,7 +54,7 @@ type statusOut struct {
 }
 
 func viewStatus(status int) statusOut {
-	return statusOut{status, [...]string{"success", "pending", "fail", "sending"}[status]}
+	return statusOut{status, [...]string{"success", "pending", "fail", "sending", "canceled"}[status]}
 }
 
 type deliveryOut struct {
@@ -198,6 +198,8 @@ func (s *server) listDestinations(r *request) (any, error) {
 			status = messagelog.Success
 		case d.Delivery.Status == surehook.Dead:
 			status = messagelog.Fail
+		case d.Delivery.Status == surehook.DeliveryCanceled:
+			status = messagelog.Canceled
 		case d.Delivery.Attempts == 0:
 			status = messagelog.Pending
 		}

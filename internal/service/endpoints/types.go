@@ -161,6 +161,7 @@ type WebhookView struct {
 	LastError           apitypes.NullString `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
 	LastStatus          int                 `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	Inbox               *pull.InboxView     `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
+	Unsubscribed        *Unsubscribed       `json:"unsubscribed,omitempty" doc:"Present if this request changed the subscription or filter, and pending deliveries no longer match. To cancel them, send webhook_id and unsubscribed to POST /v1/deliveries/cancel."`
 	Skipped             *SkippedView        `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
 	Warnings            []string            `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
 

@@ -64,26 +64,32 @@ type DeliveryView struct {
 	EventID       string              `json:"event_id" doc:"The event's ID."`
 	EventType     string              `json:"event_type" doc:"The event's type."`
 	WebhookID     string              `json:"webhook_id" doc:"The endpoint's ID."`
-	Status        string              `json:"status" doc:"One of pending, succeeded or dead (failed permanently)."`
+	Status        string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or canceled."`
 	Attempts      int                 `json:"attempts" doc:"The number of attempts."`
 	NextAttemptAt apitypes.Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
 	LastError     apitypes.NullString `json:"last_error" doc:"The error code of the latest attempt."`
 	LastStatus    int                 `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
 	LastAttemptAt apitypes.Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
 	WaitingReason apitypes.NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
+
+	CanceledAt *apitypes.Timestamp `json:"canceled_at,omitempty" doc:"When the delivery was canceled, if it was."`
 }
 
 func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
-	return DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
+	v := DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
 		NextAttemptAt: apitypes.Timestamp(d.NextAttemptAt), LastError: apitypes.NullString(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: apitypes.Timestamp(d.LastAttemptAt),
 		WaitingReason: apitypes.NullString(s.e.WaitingReason(d))}
+	if !d.CanceledAt.IsZero() {
+		v.CanceledAt = new(apitypes.Timestamp(d.CanceledAt))
+	}
+	return v
 }
 
 // ListDeliveriesRequest is the input of ListDeliveries.
 type ListDeliveriesRequest struct {
 	paging.Listing
 	WebhookID string `query:"webhook_id" required:"true" doc:"Only results for this endpoint."`
-	Status    string `query:"status" enum:"pending,succeeded,dead" default:"pending" doc:"Only results with this status."`
+	Status    string `query:"status" enum:"pending,succeeded,dead,canceled" default:"pending" doc:"Only results with this status."`
 }
 
 // ListDeliveries lists an endpoint's deliveries.

@@ -30,7 +30,7 @@ type EventEndpoint struct {
 	TenantID    apitypes.NullString `json:"tenant_id" doc:"The endpoint's tenant, or null for a partner's or the platform's endpoint."`
 	URL         string              `json:"url" doc:"The endpoint's URL, with its query and token-like path segments hidden. Empty if it has none."`
 	Description string              `json:"description" doc:"The endpoint's description."`
-	Status      string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or not_sent."`
+	Status      string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently), canceled or not_sent."`
 	Reason      apitypes.NullString `json:"reason" doc:"For not_sent, one of not_subscribed, filtered, disabled, created_later, deleted, canceled, not_addressed or unknown. More values may be added."`
 	Message     apitypes.NullString `json:"message" doc:"The reason as a sentence for people. For a delivery, it says if the endpoint has been deleted, or got another URL after the last attempt."`
 	Delivery    *DeliveryView       `json:"delivery,omitempty" doc:"The delivery, unless the status is not_sent."`

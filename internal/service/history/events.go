@@ -56,6 +56,7 @@ type Fate struct {
 	Pending   int  `json:"pending"`
 	Succeeded int  `json:"succeeded"`
 	Dead      int  `json:"dead"`
+	Canceled  int  `json:"canceled,omitempty" doc:"The number of canceled deliveries."`
 	Disabled  int  `json:"disabled,omitempty" doc:"The number of subscribed endpoints that got no delivery, and were disabled when the event was accepted."`
 	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
 
@@ -67,7 +68,7 @@ const mostFates = 100
 
 func viewFate(f surehook.Fate, disabled int) *Fate {
 	return &Fate{Pending: min(f.Pending, mostFates), Succeeded: min(f.Succeeded, mostFates), Dead: min(f.Dead, mostFates),
-		Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, disabled) > mostFates}
+		Canceled: min(f.Canceled, mostFates), Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, f.Canceled, disabled) > mostFates}
 }
 
 func (s *Service) viewEvent(c *access.Principal, e *surehook.Event) EventView {
@@ -99,7 +100,7 @@ type ListEventsRequest struct {
 	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
 	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
-	Status    string    `query:"status" enum:"pending,succeeded,dead,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. scheduled and canceled select by the event's own status."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. scheduled selects by the event's own status, and canceled by either."`
 	Search    string    `query:"search" maxLength:"200" doc:"Only events with this text in their data, owner or identity, in any letter case. Erased data and expired Svix payloads do not match."`
 
 	// Excerpts sets each event's Match in a search, from data that the caller may read.

@@ -72,6 +72,7 @@ var (
 	ListDeliveries        = declare(Spec{ID: "listDeliveries", Access: read, Cost: Lookup})
 	GetDelivery           = declare(Spec{ID: "getDelivery", Access: read, Cost: Lookup})
 	ReplayDelivery        = declare(Spec{ID: "replayDelivery", Access: createAttempts, Cost: Change})
+	CancelDeliveries      = declare(Spec{ID: "cancelDeliveries", Access: manage, Cost: Expensive, RefusesNull: true})
 	ListDeadLetters       = declare(Spec{ID: "listDeadLetters", Access: read, Cost: Lookup, CostWith: map[string]Cost{"data": Export}})
 	GetDeadLetter         = declare(Spec{ID: "getDeadLetter", Access: read, Cost: Lookup})
 	ReplayDeadLetters     = declare(Spec{ID: "replayDeadLetters", Access: createAttempts, Cost: Expensive})

@@ -130,6 +130,7 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *access.Principal, in M
 type AttemptCounts struct {
 	surehook.StatsBucket
 	Unattempted int64 // deliveries that wait for their first attempt, up to MaxPendingCount
+	Canceled    int64 // deliveries, with the same limit
 }
 
 // CountAttempts sums an endpoint's attempts between After and Before, for up to 28 days.
@@ -152,7 +153,10 @@ func (s *Service) CountAttempts(ctx context.Context, c *access.Principal, in Mes
 		return sum, err
 	}
 	sum.StatsBucket = buckets[0]
-	sum.Unattempted, err = s.caps.MessageLog.Unattempted(ctx, messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until,
-		ScanLimit: history.MaxPendingCount, HideScheduled: !c.SeesScheduled()})
+	search := messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: history.MaxPendingCount, HideScheduled: !c.SeesScheduled()}
+	if sum.Unattempted, err = s.caps.MessageLog.Unattempted(ctx, search); err != nil {
+		return sum, err
+	}
+	sum.Canceled, err = s.caps.MessageLog.Canceled(ctx, search)
 	return sum, err
 }

@@ -1,0 +1,34 @@
+package endpoints
+
+import (
+	"context"
+	"slices"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/service/access"
+)
+
+// Unsubscribed counts the pending deliveries that an endpoint no longer subscribes to.
+type Unsubscribed struct {
+	Pending int  `json:"pending" doc:"The number of pending deliveries that no longer match. They are still sent, unless you cancel them."`
+	More    bool `json:"more,omitempty" doc:"Whether there may be more. The count examines at most 10,000 pending deliveries."`
+}
+
+// reportUnsubscribed returns nil unless a change of an endpoint may have left pending deliveries that
+// no longer match. The change is already stored, so a failure is only logged.
+func (s *Service) reportUnsubscribed(ctx context.Context, c *access.Principal, old, ep *surehook.Endpoint) *Unsubscribed {
+	if slices.Equal(old.EventTypes, ep.EventTypes) && slices.Equal(old.Subjects, ep.Subjects) &&
+		slices.Equal(old.Identities, ep.Identities) && old.Filter == ep.Filter {
+		return nil
+	}
+	r, err := s.e.CancelDeliveries(ctx, engine.CancelRequest{WebhookID: ep.ID, Unsubscribed: true, DryRun: true, For: c.Viewer()}, c.Actor())
+	if err != nil {
+		s.log.Warn("cannot count the pending deliveries that no longer match an endpoint", "webhook_id", ep.ID, "error", err)
+		return &Unsubscribed{More: true}
+	}
+	if r.Canceled == 0 && r.Next == "" {
+		return nil
+	}
+	return &Unsubscribed{Pending: r.Canceled, More: r.Next != ""}
+}
