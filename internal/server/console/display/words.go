@@ -64,6 +64,7 @@ var codes = glossary{
 	"event_unavailable":  {"The event’s data was erased or has expired.", "The event can no longer be delivered. Publish a new event if it is still needed."},
 	"event_damaged":      {"The stored event is damaged and was not sent.", "Restore the event from a backup and replay the delivery, or publish a new event."},
 	"event_invalid":      {"The event does not match its type’s schema, so it was not sent.", "Replay the delivery to send the event as it is."},
+	"canceled":           {"The delivery was canceled.", "Replay the delivery if the receiver needs it after all."},
 	"event_id_conflict":  {"Another event took this event’s ID, so it was kept under a new ID and not sent.", "Replay the delivery if the receiver needs both events."},
 	"endpoint_disabled":  {"The endpoint was disabled while the delivery was pending.", "Enable the endpoint, then replay its failed deliveries."},
 	"inbox_full":         {"The inbox was full, so its oldest event was dropped.", "Pull more often. Replay the event to add it to the end of the inbox."},

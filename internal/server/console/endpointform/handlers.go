@@ -152,13 +152,14 @@ func save(v *session.Visit) error {
 	if in.Limits.Set && v.Allows(access.FeatureLimits) {
 		f.keepStoredLimits(e, &in)
 	}
-	if _, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in}); err != nil {
+	saved, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in})
+	if err != nil {
 		return render(v, id, f, err)
 	}
 	if !v.R.PostForm.Has("test") {
-		return v.Redirect("/endpoints/" + format.Segment(id) + "?done=saved")
+		return v.Redirect(display.SavedPath(saved))
 	}
-	p := endpointpages.Page{Saved: true}
+	p := endpointpages.Page{Saved: true, Unsubscribed: saved.Unsubscribed}
 	endpointpages.TestSaved(v, &p)
 	return endpointpages.Render(v, http.StatusOK, p)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/typepage"
+	"github.com/surehook/surehook/internal/service/endpoints"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/pull"
@@ -48,6 +49,8 @@ type Page struct {
 
 	Format *typepage.Format // of a custom profile
 	Sample *typepage.Sample // nil if a transform builds the body
+
+	Unsubscribed *endpoints.Unsubscribed // by the change that led here
 
 	Undelivered *history.Undelivered // nil: there is nothing to send
 
@@ -99,6 +102,7 @@ func show(v *session.Visit) error {
 		return err
 	}
 	p := Page{Tested: tested, Receipt: secretQuery(v).Encode(), Created: v.Query("done") == "created"}
+	p.Unsubscribed = display.ReadUnsubscribed(v)
 	p.SecretGone = v.ReadSecret(&p.Result)
 	if tested == nil {
 		p.Problem = p.Result.Unsent

@@ -40,7 +40,7 @@ func (d delivery) Next() format.Time {
 
 // sortDeliveries puts failed deliveries first, and successful ones last.
 func (p *page) sortDeliveries() {
-	order := []string{"dead", "retrying", "pending", "succeeded"}
+	order := []string{"dead", "retrying", "pending", "canceled", "succeeded"}
 	slices.SortStableFunc(p.Deliveries, func(a, b delivery) int {
 		return cmp.Compare(slices.Index(order, a.State()), slices.Index(order, b.State()))
 	})
@@ -59,6 +59,11 @@ func (p page) Trouble() []delivery {
 
 // MoreTrouble counts the other deliveries that have not succeeded.
 func (p page) MoreTrouble() int { return len(p.undelivered()) - len(p.Trouble()) }
+
+// AllCanceled reports that the event has only canceled deliveries.
+func (p page) AllCanceled() bool {
+	return !p.More && !slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.Status != "canceled" })
+}
 
 // Delivered counts the deliveries that have succeeded.
 func (p page) Delivered() int { return len(p.Deliveries) - len(p.undelivered()) }
@@ -90,6 +95,8 @@ func (p page) Tone() string {
 		return "warn"
 	case p.Deliveries[0].Status == "dead":
 		return "bad"
+	case p.Deliveries[0].Status == "canceled" && p.Skipped() == 0:
+		return ""
 	case p.Delivered() < p.Recipients():
 		return "warn"
 	case p.More: // the others may have failed

@@ -1,4 +1,4 @@
-// Package events lists events, and shows one event's data and deliveries.
+// Package events lists events, shows one event's data and deliveries, and cancels deliveries.
 package events
 
 import (
@@ -19,4 +19,6 @@ func Register(s *session.Site) {
 	s.Get("/events/{id}/data", eventData)
 	s.Post("/events/{id}/replay", operation.ReplayDelivery, replayEvent)
 	s.Post("/events/{id}/cancel", operation.UpdateWebhook, cancelEvent)
+	s.Form(cancelPath, operation.CancelDeliveries, previewCancellation)
+	s.Post(cancelPath, operation.CancelDeliveries, cancelDeliveries)
 }

@@ -170,10 +170,11 @@ func submit(v *session.Visit) error {
 
 func (p *page) save(v *session.Visit) error {
 	in := endpoints.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
-	if _, err := session.Call(v, v.Service.Endpoints.UpdateExpressions, in); err != nil {
+	saved, err := session.Call(v, v.Service.Endpoints.UpdateExpressions, in)
+	if err != nil {
 		return err
 	}
-	return v.Redirect("/endpoints/" + format.Segment(in.ID) + "?done=saved")
+	return v.Redirect(display.SavedPath(saved))
 }
 
 func (p *page) preview(v *session.Visit) error {

@@ -119,6 +119,9 @@ func (v View) Reveals(profile string) bool {
 // Replays reports whether the session may send events again.
 func (v View) Replays() bool { return v.allowed(operation.Replay) }
 
+// CancelsDeliveries reports whether the session may cancel pending deliveries.
+func (v View) CancelsDeliveries() bool { return v.allowed(operation.CancelDeliveries) }
+
 // Tests reports whether the session may test an endpoint. The test of an untested one also enables it.
 func (v View) Tests(untested bool) bool {
 	if untested && !v.EditsEndpoints() {
