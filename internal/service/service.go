@@ -137,7 +137,7 @@ func New(opt Options) *Parts {
 	p.Intake = sources.NewIntake(e, types)
 	p.Sources = sources.New(e, gate, now, p.Intake, sources.Options{Sources: opt.Sources, RefusedRows: opt.RefusedRows, DecodeMessage: opt.DecodeMessage})
 	p.Agents = agents.New(e, gate, policy, p.Saved, types, log, opt.Sentinels, opt.Limits)
-	p.Migration = migration.New(e, gate, policy, types, p.EventTypes, p.Profiles)
+	p.Migration = migration.New(e, gate, policy, types, p.EventTypes, p.Profiles, log)
 	p.Svix = svix.New(e, gate, policy, p.Auth, issuer, p.Saved, types, now, scanLimit)
 	return p
 }

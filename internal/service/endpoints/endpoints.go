@@ -167,7 +167,7 @@ func (s *Service) updateWebhook(ctx context.Context, c *access.Principal, op *op
 	if updated.Enabled && !ep.Enabled {
 		out.Skipped = s.reportSkipped(ctx, c, ep.ID)
 	}
-	out.Unsubscribed = s.reportUnsubscribed(ctx, c, ep, updated)
+	out.Unsubscribed = ReportUnsubscribed(ctx, s.e, s.log, c, ep, updated)
 	out.Warnings = append(s.eventTypes.SubscriptionWarnings(ctx, c, b.EventTypes.Value), s.orderingWarnings(ctx, c, updated)...)
 	if b.Envelope != nil {
 		out.Warnings = append(out.Warnings, envelopeWarnings(*b.Envelope, updated)...)

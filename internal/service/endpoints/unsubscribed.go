@@ -2,7 +2,9 @@ package endpoints
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strconv"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
@@ -15,16 +17,25 @@ type Unsubscribed struct {
 	More    bool `json:"more,omitempty" doc:"Whether there may be more. The count examines at most 10,000 pending deliveries."`
 }
 
-// reportUnsubscribed returns nil unless a change of an endpoint may have left pending deliveries that
+// Warning describes the count for a response that has no field for it.
+func (u *Unsubscribed) Warning(webhook string) string {
+	count := strconv.Itoa(u.Pending)
+	if u.More {
+		count = "at least " + count
+	}
+	return "pending deliveries that no longer match will still be sent (" + count + "); to cancel them: surehook events cancel --endpoint " + webhook + " --unsubscribed"
+}
+
+// ReportUnsubscribed returns nil unless a change of an endpoint may have left pending deliveries that
 // no longer match. The change is already stored, so a failure is only logged.
-func (s *Service) reportUnsubscribed(ctx context.Context, c *access.Principal, old, ep *surehook.Endpoint) *Unsubscribed {
+func ReportUnsubscribed(ctx context.Context, e *engine.Engine, log *slog.Logger, c *access.Principal, old, ep *surehook.Endpoint) *Unsubscribed {
 	if slices.Equal(old.EventTypes, ep.EventTypes) && slices.Equal(old.Subjects, ep.Subjects) &&
 		slices.Equal(old.Identities, ep.Identities) && old.Filter == ep.Filter {
 		return nil
 	}
-	r, err := s.e.CancelDeliveries(ctx, engine.CancelRequest{WebhookID: ep.ID, Unsubscribed: true, DryRun: true, For: c.Viewer()}, c.Actor())
+	r, err := e.CancelDeliveries(ctx, engine.CancelRequest{WebhookID: ep.ID, Unsubscribed: true, DryRun: true, For: c.Viewer()}, c.Actor())
 	if err != nil {
-		s.log.Warn("cannot count the pending deliveries that no longer match an endpoint", "webhook_id", ep.ID, "error", err)
+		log.Warn("cannot count the pending deliveries that no longer match an endpoint", "webhook_id", ep.ID, "error", err)
 		return &Unsubscribed{More: true}
 	}
 	if r.Canceled == 0 && r.Next == "" {

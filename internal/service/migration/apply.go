@@ -373,8 +373,16 @@ func (s *Service) applyEndpoint(ctx context.Context, c *access.Principal, change
 		return s.e.DeleteWebhook(ctx, change.ID, c.Actor())
 	}
 	for _, patch := range change.patches {
-		if _, err := s.e.UpdateWebhook(ctx, change.ID, patch, c.Actor()); err != nil {
+		old, err := s.store.Endpoint(ctx, change.ID)
+		if err != nil {
 			return err
+		}
+		updated, err := s.e.UpdateWebhook(ctx, change.ID, patch, c.Actor())
+		if err != nil {
+			return err
+		}
+		if u := endpoints.ReportUnsubscribed(ctx, s.e, s.log, c, old, updated); u != nil {
+			change.Warnings = append(change.Warnings, u.Warning(change.ID))
 		}
 	}
 	if change.secret == "" {

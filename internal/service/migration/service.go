@@ -1,6 +1,8 @@
 package migration
 
 import (
+	"log/slog"
+
 	"golang.org/x/sync/semaphore"
 
 	"github.com/surehook/surehook"
@@ -24,6 +26,7 @@ type Service struct {
 	types      *catalog.Catalog
 	eventTypes *eventtypes.Service
 	profiles   *customprofiles.Service
+	log        *slog.Logger
 
 	// Each admits one call at a time on this node.
 	applying  *semaphore.Weighted
@@ -32,8 +35,8 @@ type Service struct {
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, types *catalog.Catalog,
-	eventTypes *eventtypes.Service, profiles *customprofiles.Service) *Service {
+	eventTypes *eventtypes.Service, profiles *customprofiles.Service, log *slog.Logger) *Service {
 	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, types: types, eventTypes: eventTypes, profiles: profiles, applying: semaphore.NewWeighted(1),
-		importing: semaphore.NewWeighted(1)}
+		importing: semaphore.NewWeighted(1), log: log}
 }

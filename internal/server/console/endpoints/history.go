@@ -157,6 +157,8 @@ func (d auditEntry) moment() historyEntry {
 		m.What = "Signing secret read."
 	case d.Action == "webhook.revoke_previous_secret":
 		m.What = "Previous secret revoked."
+	case d.Action == "delivery.cancel":
+		m.What = "Pending deliveries were canceled."
 	case d.Action == "webhook.replay" && x.Job != "":
 		m.What = "Replay started."
 	case d.Action == "webhook.replay":
