@@ -288,6 +288,9 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	must[client.Attempt](t)(c.TestWebhook(ctx, hook))
 	must[client.WebhookCheck](t)(c.CheckWebhook(ctx, hook))
 	must[client.Queued](t)(c.ReplayDeadLetters(ctx, []string{letter}))
+	if got := must[client.CanceledDeliveries](t)(c.CancelDeliveries(ctx, client.Cancellation{TenantID: "nobody"}, nil)); got.Canceled != 0 {
+		t.Errorf("%+v", got)
+	}
 	if got := must[client.BulkReplay](t)(c.ReplayMatchingDeadLetters(ctx, client.DeadLetterFilter{TenantID: "nobody"})); got.Queued != 0 {
 		t.Errorf("%+v", got)
 	}

@@ -69,6 +69,7 @@ var costliestArguments = []struct {
 	{`^POST /v1/preview$`, []string{`{"event_id":"<event>","filter":<filter>}`, `{"event_id":"<event>"}`}},
 	{`^POST /v1/webhooks/\{id}/replay$`, []string{`{"since":"<since>","status":"dead"}`, `{"since":"<since>","background":true}`}},
 	{`^POST /v1/dead-letters/replay$`, []string{`{"ids":<letters>}`}},
+	{`^POST /v1/deliveries/cancel$`, []string{`{"since":"<since>","dry_run":true}`}},
 	{`^POST /v1/dead-letters/discard$`, []string{`{"ids":["<letter>"]}`}}, // the replays need the others
 	{`^POST /v1/webhooks/\{id}/ack$`, []string{`{"cursor":"<cursor>"}`}},
 	{`^POST /v1/sessions/\{id}/ack$`, []string{`{"cursor":"<session_cursor>"}`}},

@@ -285,7 +285,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	// An event that was put off is tried at once where it comes to.
-	known := moved("disabled_periods.config", "endpoints.made_in", "events.original_size", "events.padding", "mail_notices.id", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
+	known := moved("cancellations.order_key", "cancellations.owner", "disabled_periods.config", "endpoints.made_in", "events.original_size", "events.padding", "mail_notices.id", "outbox.id", "outbox.xid", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner")
 	for _, c := range there {
 		if !known[c] {
 			t.Errorf("PostgreSQL's %s isn't moved", c)

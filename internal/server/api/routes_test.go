@@ -53,6 +53,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"GET", h + "/attempts", ""}, {"GET", h + "/stats?step_s=120", ""}, {"GET", h + "/lane", ""}, {"GET", h + "/pending", ""}, {"GET", h + "/skipped", ""}, {"GET", h + "/deliveries/" + event, ""},
 		{"GET", "/v1/deliveries?webhook_id=" + hook + "&status=dead", ""}, {"GET", "/v1/dead-letters", ""}, {"GET", "/v1/dead-letters/" + letter, ""},
 		{"POST", "/v1/dead-letters/replay", `{"ids":["` + letter + `"]}`}, {"POST", h + "/deliveries/" + event + "/replay", ""},
+		{"POST", "/v1/deliveries/cancel", `{"webhook_id":"` + hook + `","dry_run":true}`},
 		{"POST", "/v1/dead-letters/bulk-replay", `{"webhook_id":"` + hook + `"}`},
 		{"POST", h + "/replay", `{"since":"2020-01-01T00:00:00Z"}`}, {"GET", "/v1/replays?webhook_id=" + hook, ""},
 		{"PUT", "/v1/event-types/order.paid", `{"description":"paid","example":{"n":1},"schema":{"type":"object"},"validate":true}`},

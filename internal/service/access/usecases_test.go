@@ -170,6 +170,7 @@ func tenantUseCases(f fixture) []useCase {
 		{"ReplayDelivery", history.ReplayDeliveryRequest{ByDelivery: delivery}, write},
 		{"Replay", history.ReplayRequest{ByWebhook: hook, Body: history.ReplayInput{IDs: []string{event.ID}}}, write},
 		{"CancelReplay", apitypes.ByID{ID: f.replay}, write},
+		{"CancelDeliveries", history.CancelDeliveriesRequest{Body: history.CancelDeliveriesInput{WebhookID: &f.idle, DryRun: true}}, write},
 		{"CancelEvent", apitypes.ByEvent{ID: f.scheduled}, write},
 		{"Publish", publish.Request{Event: servicetest.AcmeEvent}, writeNamed},
 		{"PublishBatch", publish.BatchRequest{Events: []surehook.Event{servicetest.AcmeEvent}}, writeNamed},
