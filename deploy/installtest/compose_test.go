@@ -149,10 +149,10 @@ func TestComposeOnPostgres(t *testing.T) {
 	defineTool := manualLine(t, "install.md", "postgres() {") + "\n"
 	h.compose(backUp)
 	first.call(http.MethodPatch, endpoint, map[string]string{"url": receiverURL + "/changed"})
-	h.write("empty.sql", manualBlock(t, "backup.md", "SET client_min_messages"))
 	h.compose(compose + "stop surehook-1 surehook-2")
 	h.compose(defineTool + manualBlock(t, "install.md", "pg_restore"))
 	h.compose(compose + "up --wait")
+	first.call(http.MethodPost, "/v1/resume", nil)
 	if url := second.get(endpoint).text("url"); url != receiverURL {
 		t.Errorf("after the restore, the endpoint's URL is %s, want %s", url, receiverURL)
 	}

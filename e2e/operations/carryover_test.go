@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +16,6 @@ import (
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/nodetest"
 	"github.com/surehook/surehook/internal/testkit/outboxtest"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -36,60 +34,51 @@ type carryOver struct {
 	rows     int
 }
 
-func TestTheManualsRestoreKeepsTheEventsSinceTheBackup(t *testing.T) {
+func TestTheManualsRestoreKeepsWhatHappenedSinceTheBackup(t *testing.T) {
 	t.Parallel()
-	testkit.Program(t, "jq")
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		c := newCarryOver(t, dsn)
 		c.insertRows(20)
 		c.waitDrained()
-		c.publishVariety("old")
+		kept := c.publishVariety("old")
+		key := c.node.Call("POST", "/v1/keys", `{"tenant_id":"acme","permissions":["read"]}`)
 		c.run(c.forStore(c.blocks("Backup and restore")))
 
-		c.insertRows(testkit.Size(600, 5000)) // several pages and batches
+		c.insertRows(testkit.Size(1200, 5000)) // several pages and batches
 		c.waitDrained()
-		kept := append(c.publishVariety("new"), "old-full", "old-cloud")
-		before := c.read(kept)
+		c.node.Call("PUT", "/v1/tenants/initech", `{"name":"Initech"}`)
+		added := c.node.Call("POST", "/v1/webhooks", `{"tenant_id":"initech","target":"pull"}`).Get("id").Str
+		publish(t, c.node, `{"id":"for-added","type":"a.b","tenant_id":"initech","data":1}`)
+		kept = append(kept, c.publishVariety("new")...)
 		c.withdrawEvents()
+		c.node.Call("DELETE", "/v1/keys/"+key.Get("id").Str, "")
+		c.node.Call("PATCH", "/v1/webhooks/"+c.endpoint, `{"description":"not carried over"}`)
+		before := c.read(kept)
 
 		c.node.Stop()
 		c.insertRows(carryOverOwners)
-		c.run(c.forStore(c.blocks("Before a restore")))
-		c.run(c.forStore([]string{c.blocks("Restore on SQLite")[0], c.files.restore}))
-		c.exportFromSavedStore()
-		c.publishToRestoredStore()
-
 		sent := len(c.receiver.Requests())
 		c.receiver.Use(func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{} })
+		c.run(c.forStore([]string{c.blocks("Restore on SQLite")[0], c.blocks("Restore on PostgreSQL")[0]}))
 		c.node.Start()
-		c.expectEveryRowInOrder(sent)
 		for i, after := range c.read(kept) {
 			if after != before[i] {
 				t.Errorf("the copy of %s is\n%s\nwant\n%s", kept[i], after, before[i])
 			}
 		}
-		c.expectWithdrawn()
-	})
-}
+		if status, _, _ := c.node.Request(key.Get("key").Str, "GET", "/v1/events", ""); status != http.StatusUnauthorized {
+			t.Errorf("the revoked key got %d, want 401", status)
+		}
+		if n := c.app.Int(`SELECT count(*) FROM surehook_outbox`); n != carryOverOwners || len(c.receiver.Requests()) != sent {
+			t.Fatalf("%d rows wait in the table after %d requests, want nothing read or sent before the resumption", n, len(c.receiver.Requests())-sent)
+		}
 
-// In a cluster, an event that is listed as the older one can have the higher sequence number.
-func TestTheManualsExportFollowsEachOwnersSequence(t *testing.T) {
-	t.Parallel()
-	testkit.Program(t, "jq")
-	const newestFirst = `{"id":"last","type":"a"}
-		{"id":"one","type":"a","owner":"o","sequence":1}
-		{"id":"other","type":"a","owner":"o","tenant_id":"acme","sequence":9}
-		{"id":"two","type":"a","owner":"o","sequence":2}
-		{"id":"first","type":"a"}`
-	dir := t.TempDir()
-	check(t, os.WriteFile(filepath.Join(dir, "listed.jsonl"), []byte(newestFirst), 0o600))
-	export := manualBlocks(t, "backup.md", "After a restore", "sh")[0]
-	check(t, runScript(t, dir, regexp.MustCompile(`(?s)jq .*>ids.txt`).FindString(export)))
-	ids, err := os.ReadFile(filepath.Join(dir, "ids.txt"))
-	check(t, err)
-	if want := "first\none\nother\ntwo\nlast\n"; string(ids) != want {
-		t.Errorf("the order is %q, want %q", ids, want)
-	}
+		resume(t, c.node)
+		c.expectEveryRowInOrder(sent)
+		if got := c.node.Call("GET", "/v1/webhooks/"+added+"/events", "").Get("items.#.id").Raw; got != `["for-added"]` {
+			t.Errorf("the new endpoint's inbox has %s, want its event", got)
+		}
+	})
 }
 
 func newCarryOver(t *testing.T, dsn string) *carryOver {
@@ -125,8 +114,11 @@ func (c *carryOver) forStore(commands []string) string {
 func (c *carryOver) run(script string) {
 	c.t.Helper()
 	script = strings.NewReplacer("/var/lib/surehook", c.node.Data, "/backup/", "").Replace(script)
-	check(c.t, runScript(c.t, c.files.dir, `PATH="$PWD:$PATH"; `+script,
-		"SUREHOOK_DATABASE="+c.dsn, "SUREHOOK_KEY="+nodetest.AdminKey, "SINCE="+c.since))
+	env := []string{"SUREHOOK_MASTER_KEY=" + nodetest.MasterKey, "SUREHOOK_DATABASE_RESERVE=false"}
+	if c.dsn != "" {
+		env = append(env, "SUREHOOK_DATABASE="+c.dsn)
+	}
+	check(c.t, runScript(c.t, c.files.dir, `PATH="$PWD:$PATH"; `+script, env...))
 }
 
 func rowData(n int) string { return fmt.Sprintf(`{"n": %d, "text": "<é\u00e9>", "total": 1.50}`, n) }
@@ -171,7 +163,8 @@ func (c *carryOver) publishVariety(prefix string) []string {
 		c.app.Insert(own.Replace(`{"specversion":"1.0","source":"/shop?a&b","type":"a.b","tenantid":"acme",` + members + `}`))
 	}
 	c.waitDrained()
-	return strings.Fields(own.Replace(`ID-full ID-owned ID-scheduled -ID-shared?tenant_id=acme -ID-shared?tenant_id=o'neil ID-cloud ID-binary ID-text`))
+	return strings.Fields(own.Replace(`ID-full ID-owned ID-scheduled -ID-shared?tenant_id=acme -ID-shared?tenant_id=o'neil ID-cloud ID-binary ID-text
+		ID-canceled ID-platform ID-erased`))
 }
 
 // withdrawEvents cancels and erases events from before and after the backup, and causes events of Surehook's own.
@@ -179,7 +172,7 @@ func (c *carryOver) withdrawEvents() {
 	for _, id := range []string{"old-canceled", "old-platform", "new-canceled"} {
 		c.node.Call("POST", "/v1/events/"+id+"/cancel", "")
 	}
-	c.node.Call("POST", "/v1/erasures", `{"ids":["new-erased"]}`)
+	c.node.Call("POST", "/v1/erasures", `{"ids":["old-erased","new-erased"]}`)
 	c.node.Call("POST", "/v1/webhooks/"+c.endpoint+"/test", "{}")
 	c.node.Call("POST", "/v1/webhooks", `{"platform":true,"target":"pull","event_types":["other"]}`)
 	testkit.WaitFor(c.t, patience, "an operational event", func() bool {
@@ -187,60 +180,12 @@ func (c *carryOver) withdrawEvents() {
 	})
 }
 
-func (c *carryOver) expectWithdrawn() {
-	for _, id := range []string{"old-canceled", "old-platform"} {
-		if status := c.node.Call("GET", "/v1/events/"+id, "").Get("status").String(); status != "canceled" {
-			c.t.Errorf("%s has the status %q, want canceled as before the restore", id, status)
-		}
-	}
-	for _, id := range []string{"new-canceled", "new-erased"} {
-		status, _, err := c.node.Request(nodetest.AdminKey, "GET", "/v1/events/"+id, "")
-		check(c.t, err)
-		if status != http.StatusNotFound {
-			c.t.Errorf("reading %s returned %d, want 404", id, status)
-		}
-	}
-}
-
-// read returns the fields of each event that a copy must keep.
+// read returns each event as the API shows it.
 func (c *carryOver) read(paths []string) (events []string) {
-	const fields = `[id,type,tenant_id,identity_id,owner,subjects,occurred_at,deliver_at,headers,webhook_ids,cloudevent,data]`
 	for _, path := range paths {
-		events = append(events, c.node.Call("GET", "/v1/events/"+path, "").Get(fields).Raw)
+		events = append(events, c.node.Call("GET", "/v1/events/"+path, "").Raw)
 	}
 	return events
-}
-
-func (c *carryOver) exportFromSavedStore() {
-	var saved *nodetest.Node
-	if c.dsn == "" {
-		saved = rehearsalNode(c.t, 1, "")
-		saved.Run("restore", "--data", saved.Data, filepath.Join(c.files.dir, "saved.db"))
-	} else {
-		spare := pgserver.Database(c.t)
-		column(c.t, spare, `CREATE SCHEMA surehook`)
-		c.files.run(spare, strings.Replace(c.files.restore, "surehook.dump", "saved.dump", 1))
-		saved = rehearsalNode(c.t, 0, spare)
-	}
-	saved.Start()
-	c.run(strings.Replace(c.blocks("After a restore")[0], "127.0.0.1:8081", saved.Addr, 1))
-	saved.Stop()
-}
-
-func (c *carryOver) publishToRestoredStore() {
-	steps := c.blocks("After a restore")
-	addr := c.node.Addr
-	noDelivery := c.forStore([]string{"--egress-proxy http://" + testkit.FreeAddr(c.t), "--deliver=false"})
-	flags := strings.NewReplacer("surehook serve", "", "127.0.0.1:8082", addr, "--deliver=false", noDelivery).Replace(steps[1])
-	usual := c.node.Args
-	c.node.Args = slices.Concat(usual, strings.Fields(flags))
-	c.node.Start()
-	c.run(strings.Replace(steps[2], "127.0.0.1:8082", addr, 1)) // it fails if a line is rejected
-	c.node.Stop()
-	c.node.Args = usual
-	if n := c.app.Int(`SELECT count(*) FROM surehook_outbox`); n != carryOverOwners {
-		c.t.Fatalf("%d rows wait in the table, want all %d that were inserted during the restore", n, carryOverOwners)
-	}
 }
 
 // expectEveryRowInOrder checks the requests that follow those which the receiver refused.

@@ -44,6 +44,7 @@ func runLostCursor(t *testing.T, node *nodetest.Node, db rewinder) {
 	db.mark()
 	cursor := add("lost-1", "lost-2")
 	db.rewind()
+	resume(t, node)
 	add("new-1", "new-2", "new-3")
 
 	var got []string

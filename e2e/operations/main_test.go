@@ -61,3 +61,14 @@ func publish(t *testing.T, node *nodetest.Node, event string) {
 		return status != http.StatusServiceUnavailable
 	})
 }
+
+// resume waits until a node has recognized its store as restored, and ends that pause.
+func resume(t *testing.T, node *nodetest.Node) {
+	t.Helper()
+	testkit.WaitFor(t, patience, "the restored store to be paused", func() bool {
+		_, status, err := node.Request(nodetest.AdminKey, http.MethodGet, "/v1/status", "")
+		check(t, err)
+		return status.Get("pause.restored").Bool()
+	})
+	node.Call("POST", "/v1/resume", "")
+}

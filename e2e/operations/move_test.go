@@ -103,8 +103,7 @@ func TestMovingToAnotherCluster(t *testing.T) {
 		m.deliverAndStop()
 		b := newBackups(t)
 		b.run(m.from.dsn, b.dump)
-		column(t, m.to.admin, createSchema)
-		b.run(m.to.dsn, b.restore)
+		b.run(m.to.dsn, b.load)
 		m.finish()
 	})
 	t.Run("logical replication", func(t *testing.T) {
@@ -153,6 +152,7 @@ func (m *clusterMove) finish() {
 	m.enqueue(m.to)
 	m.node.Env = append(m.node.Env, "SUREHOOK_DATABASE="+m.to.dsn, "SUREHOOK_DELIVER=false")
 	m.node.Start()
+	resume(m.t, m.node)
 	m.createEndpoint("/new")
 	m.node.Stop()
 	before := len(m.events)

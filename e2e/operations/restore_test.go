@@ -18,21 +18,28 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-const createSchema = `CREATE SCHEMA surehook AUTHORIZATION surehook`
-
 // backups runs the manual's commands in a directory.
 type backups struct {
-	t             *testing.T
-	dir           string
-	dump, restore string
+	t   *testing.T
+	dir string
+	// dump is the backup on PostgreSQL, and the others are the steps of its restore.
+	dump, setAside, load, carryOver string
 }
 
 func newBackups(t *testing.T) *backups {
 	t.Helper()
-	b := &backups{t: t, dir: t.TempDir(), dump: manualBlocks(t, "backup.md", "Backup and restore", "sh")[1],
-		restore: manualBlocks(t, "backup.md", "Restore on PostgreSQL", "sh")[0]}
-	check(t, os.WriteFile(filepath.Join(b.dir, "empty.sql"), []byte(manualBlocks(t, "backup.md", "Restore on PostgreSQL", "sql")[0]), 0o600))
-	return b
+	steps := strings.Split(strings.TrimSpace(manualBlocks(t, "backup.md", "Restore on PostgreSQL", "sh")[0]), "\n")
+	return &backups{t: t, dir: t.TempDir(), dump: manualBlocks(t, "backup.md", "Backup and restore", "sh")[1],
+		setAside: steps[0], load: steps[1], carryOver: steps[2]}
+}
+
+// replace restores the dump in place of a store, which it deletes.
+func (b *backups) replace(dsn string) {
+	b.t.Helper()
+	b.run(dsn, b.setAside+"\n"+b.load)
+	testkit.WaitFor(b.t, patience, "the replaced schema to be dropped", func() bool { // it can lose a deadlock with a node
+		return b.try(dsn, `psql "$SUREHOOK_DATABASE" --command='DROP SCHEMA surehook_replaced CASCADE'`) == nil
+	})
 }
 
 func (b *backups) try(dsn, script string) error {
@@ -62,13 +69,13 @@ func (b *backups) run(dsn, script string) {
 	check(b.t, b.try(dsn, script))
 }
 
-// recommendedDatabase creates a database in which Surehook's role owns its schema, and nothing else.
+// recommendedDatabase creates a database in which Surehook's role may create schemas, and nothing else.
 func recommendedDatabase(t *testing.T, c cluster, name string) cluster {
 	t.Helper()
 	column(t, c.admin, `CREATE DATABASE `+name)
 	in := strings.NewReplacer("/postgres?", "/"+name+"?")
 	created := cluster{admin: in.Replace(c.admin), dsn: in.Replace(c.dsn)}
-	column(t, created.admin, createSchema)
+	column(t, created.admin, `GRANT CREATE ON DATABASE `+name+` TO surehook`)
 	return created
 }
 
@@ -105,19 +112,18 @@ func TestTheManualsRestoreBeneathARunningNode(t *testing.T) {
 	b.run(db.dsn, b.dump)
 	node.Call("POST", "/v1/webhooks", endpoint)
 
-	for mistake, script := range map[string]string{
-		"a truncated dump": `head -c $(($(wc -c <surehook.dump) - 200)) surehook.dump >short.dump; ` + strings.NewReplacer("surehook.dump &&", "short.dump || true;").Replace(b.restore),
-		"no empty.sql":     strings.Replace(b.restore, "--file=empty.sql", "", 1),
-		"no restore.sql":   strings.Replace(b.restore, `--file=restore.sql "`, `"`, 1),
-		"another schema":   strings.Replace(b.restore, "--schema=surehook", "--schema=other", 1),
-	} {
-		_ = b.try(db.dsn, "rm -f restore.sql; "+script) // some of these end without a COMMIT, and without an error
-		if n := countEndpoints(t, node); n != 2 {
-			t.Fatalf("after a restore with %s, the store has %d endpoints, want it unchanged", mistake, n)
-		}
+	b.run(db.dsn, b.setAside)
+	if b.try(db.dsn, `head -c $(($(wc -c <surehook.dump) - 200)) surehook.dump >short.dump; `+strings.Replace(b.load, "surehook.dump", "short.dump", 1)) == nil {
+		t.Fatal("a truncated dump was restored")
 	}
+	column(t, db.dsn, `ALTER SCHEMA surehook_replaced RENAME TO surehook`)
+	if n := countEndpoints(t, node); n != 2 {
+		t.Fatalf("after a failed restore, the store has %d endpoints, want it unchanged", n)
+	}
+	expectDelivery(t, node, receiver, "unchanged")
 	for run := range 2 {
-		b.run(db.dsn, b.restore)
+		b.replace(db.dsn)
+		resume(t, node)
 		if n := countEndpoints(t, node); n != 1 {
 			t.Fatalf("the restored store has %d endpoints, want 1", n)
 		}
@@ -126,7 +132,8 @@ func TestTheManualsRestoreBeneathARunningNode(t *testing.T) {
 
 	expectNoNewStore(t, db, b, receiver)
 	expectOtherStoreRefused(t, db, recommendedDatabase(t, server, "other"), node, key)
-	b.run(db.dsn, b.restore)
+	b.replace(db.dsn)
+	resume(t, node)
 	expectDelivery(t, node, receiver, "back")
 	expectRehearsalSendsNothing(t, recommendedDatabase(t, server, "spare"), b, receiver)
 }
@@ -135,7 +142,7 @@ func TestTheManualsRestoreBeneathARunningNode(t *testing.T) {
 func expectNoNewStore(t *testing.T, db cluster, b *backups, receiver *receivertest.Receiver) {
 	t.Helper()
 	testkit.WaitFor(t, patience, "the schema to be dropped", func() bool { // it can lose a deadlock with the node
-		return b.try(db.admin, `psql "$SUREHOOK_DATABASE" --command='DROP SCHEMA surehook CASCADE; `+createSchema+`'`) == nil
+		return b.try(db.admin, `psql "$SUREHOOK_DATABASE" --command='DROP SCHEMA surehook CASCADE'`) == nil
 	})
 	testkit.WaitFor(t, patience, "the running node's heartbeat", func() bool {
 		return len(column(t, db.admin, `SELECT '' FROM pg_stat_activity WHERE query LIKE 'SHOW transaction_read_only /*%'`)) > 0
@@ -144,8 +151,9 @@ func expectNoNewStore(t *testing.T, db cluster, b *backups, receiver *receiverte
 	late.Args = append(late.Args, "--database-wait", "10m")
 	late.Launch()
 	testkit.WaitFor(t, patience, "the node to wait for the restore", func() bool { return strings.Contains(late.Log.String(), "the store is missing") })
-	b.run(db.dsn, b.restore)
+	b.run(db.dsn, b.load)
 	late.WaitStarted()
+	resume(t, late)
 	expectDelivery(t, late, receiver, "late")
 	late.Stop()
 }
@@ -158,7 +166,7 @@ func expectOtherStoreRefused(t *testing.T, db, other cluster, node *nodetest.Nod
 	creator.Stop()
 	b := newBackups(t)
 	b.run(other.dsn, b.dump)
-	b.run(db.dsn, b.restore)
+	b.replace(db.dsn)
 	for _, request := range [][3]string{{key, "POST", "/v1/events"}, {nodetest.AdminKey, "POST", "/v1/events"},
 		{nodetest.AdminKey, "GET", "/v1/webhooks"}, {"", "GET", "/readyz"}} {
 		testkit.WaitFor(t, patience, request[2]+" to name the cause", func() bool {
@@ -178,27 +186,33 @@ func rehearsalNode(t *testing.T, block int, dsn string) *nodetest.Node {
 	t.Helper()
 	_, flags, _ := strings.Cut(manualBlocks(t, "backup.md", "Rehearse a restore", "sh")[block], "surehook serve")
 	node := nodetest.New(t, "")
-	own := strings.NewReplacer(`"$SPARE_DATABASE"`, dsn, "rehearsal", node.Data, "127.0.0.1:8081", node.Addr, "127.0.0.1:9", testkit.FreeAddr(t))
+	own := strings.NewReplacer(`"$SPARE_DATABASE"`, dsn, "rehearsal", node.Data, "127.0.0.1:8081", node.Addr)
 	node.Args = append([]string{"serve"}, strings.Fields(own.Replace(flags))...)
 	return node
 }
 
 func expectRehearsalSendsNothing(t *testing.T, spare cluster, b *backups, receiver *receivertest.Receiver) {
 	t.Helper()
-	b.run(spare.dsn, b.restore)
-	column(t, spare.dsn, `UPDATE surehook.nodes SET expires_at = 0`) // as in a backup that is a few minutes old
-	node := rehearsalNode(t, 0, spare.dsn)
+	b.run(spare.dsn, b.load)
+	expectPausedRehearsal(t, rehearsalNode(t, 1, spare.dsn), receiver)
+}
+
+// expectPausedRehearsal starts a node on a backup that has one endpoint.
+func expectPausedRehearsal(t *testing.T, node *nodetest.Node, receiver *receivertest.Receiver) {
+	t.Helper()
+	before := len(receiver.Requests())
 	node.Start()
-	if n := countEndpoints(t, node); n != 1 {
-		t.Errorf("the rehearsal has %d endpoints, want 1", n)
+	endpoint := node.Call("GET", "/v1/webhooks", "").Get("items.0.id").Str
+	publish(t, node, anyEvent)
+	status, _, err := node.Request(nodetest.AdminKey, "POST", "/v1/webhooks/"+endpoint+"/test", "{}")
+	check(t, err)
+	if status != http.StatusConflict {
+		t.Errorf("a test returned %d, want 409", status)
 	}
-	publish(t, node, `{"id":"rehearsed","type":"a.created","data":{}}`)
-	testkit.WaitFor(t, patience, "the rehearsal to say that nothing is delivered", func() bool {
-		return strings.Contains(node.Call("GET", "/v1/problems", "").Raw, "no_delivering_node")
-	})
+	expectProblem(t, node, "restored from a backup", "SurehookPaused")
 	node.Stop()
-	if slices.ContainsFunc(receiver.Requests(), func(r receivertest.Request) bool { return r.ID() == "rehearsed" }) {
-		t.Error("the rehearsal sent an event")
+	if n := len(receiver.Requests()) - before; n > 0 {
+		t.Errorf("the rehearsal sent %d requests", n)
 	}
 }
 
@@ -212,12 +226,7 @@ func TestTheManualsRehearsalOnSQLiteSendsNothing(t *testing.T) {
 	production.Run("backup", "--data", production.Data, backup)
 	production.Stop()
 
-	node := rehearsalNode(t, 1, "")
+	node := rehearsalNode(t, 0, "")
 	node.Run("restore", "--data", node.Data, backup)
-	node.Start()
-	publish(t, node, anyEvent)
-	expectListed(t, node, "proxy_unreachable")
-	if n := len(receiver.Requests()); n > 0 {
-		t.Errorf("the rehearsal sent %d requests", n)
-	}
+	expectPausedRehearsal(t, node, receiver)
 }

@@ -31,6 +31,7 @@ type rewinder struct {
 	finalDSN string // of the database after the rewind
 	mark     func() // fixes the state to return to
 	rewind   func()
+	pauses   bool   // the nodes recognize the rewind as a restore
 	settled  string // a node logs this after its last interruption
 }
 
@@ -99,7 +100,7 @@ func restoredDump(t *testing.T) rewinder {
 			t.Fatalf("%s: %v\n%s", program, err, out)
 		}
 	}
-	r := rewinder{nodeDSN: pgserver.Pooler(t, dsn), finalDSN: dsn}
+	r := rewinder{nodeDSN: pgserver.Pooler(t, dsn), finalDSN: dsn, pauses: true}
 	r.mark = func() { run("pg_dump", "--schema=surehook", "--format=custom", "--file="+dump) }
 	r.rewind = func() {
 		testkit.WaitFor(t, patience, "the schema to be dropped", func() bool { // it can lose a deadlock with a node
@@ -138,6 +139,9 @@ func runRewind(t *testing.T, db rewinder, seed uint64) {
 	w.probe(lostKey, http.StatusBadRequest)
 	db.rewind()
 	close(gate)
+	if db.pauses {
+		resume(t, w.nodes[0])
+	}
 
 	w.endpoints = kept
 	w.want = make(map[string][]string)

@@ -39,11 +39,7 @@ func openExisting(ctx context.Context, cfg config.Config) (surehook.Store, error
 // requireStore fails where opening the store would create it.
 func requireStore(ctx context.Context, cfg config.Config) error {
 	if cfg.Database == "" {
-		info, err := os.Stat(filepath.Join(cfg.Data, StoreFile))
-		if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
-			return surehook.Errorf(surehook.NotFound, "there is no store in %s", cfg.Data)
-		}
-		return err
+		return requireFile(filepath.Join(cfg.Data, StoreFile))
 	}
 	opt := postgres.Options{Schema: cfg.DatabaseSchema}
 	if found, err := postgres.Exists(ctx, cfg.Database, opt); err != nil || found {
@@ -54,4 +50,12 @@ func requireStore(ctx context.Context, cfg config.Config) error {
 		return err
 	}
 	return surehook.Errorf(surehook.NotFound, "there is no store in %s", address)
+}
+
+func requireFile(path string) error {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		return surehook.Errorf(surehook.NotFound, "there is no store in %s", filepath.Dir(path))
+	}
+	return err
 }

@@ -29,9 +29,10 @@ type TenantCopy struct {
 // and secrets, which are encrypted with the target's master key. It changes nothing that the target
 // already has, so it can be repeated after an error. A server on SQLite must be stopped.
 func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (TenantCopy, error) {
-	c := tenantCopier{tenant: tenant, result: TenantCopy{Copied: []string{}, Existing: []string{}, Skipped: []string{}}}
+	c := tenantCopier{tenant: tenant, actor: "tenants copy", result: TenantCopy{Copied: []string{}, Existing: []string{}, Skipped: []string{}}}
 	var sourceKeys, targetKeys [][]byte
 	var err error
+	ctx = storage.WithoutMigration(ctx) // a migration would keep a store's older nodes from restarting
 	if c.source, sourceKeys, err = openWithKeys(ctx, from); err != nil {
 		return c.result, fmt.Errorf("the source: %w", err)
 	}
@@ -53,7 +54,7 @@ func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (Ten
 
 // openWithKeys opens an existing store, and reads the master keys that it uses.
 func openWithKeys(ctx context.Context, cfg config.Config) (surehook.Store, [][]byte, error) {
-	store, err := openExisting(storage.WithoutMigration(ctx), cfg) // a migration would keep its older nodes from restarting
+	store, err := openExisting(ctx, cfg)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -75,6 +76,7 @@ type tenantCopier struct {
 	source, target surehook.Store
 	keys           rotation // from the source's keys to the target's
 	tenant         string
+	actor          string // for the audit log
 	result         TenantCopy
 }
 
@@ -110,7 +112,7 @@ func (c *tenantCopier) run(ctx context.Context) (err error) {
 }
 
 func (c *tenantCopier) audit(action, target string) *surehook.AuditEntry {
-	return &surehook.AuditEntry{Actor: "tenants copy", Action: action, Target: target, Tenant: c.tenant}
+	return &surehook.AuditEntry{Actor: c.actor, Action: action, Target: target, Tenant: c.tenant}
 }
 
 // prepareEndpoints returns the endpoints to create, newest first. It writes nothing.
@@ -136,10 +138,12 @@ func (c *tenantCopier) prepareEndpoints(ctx context.Context) (prepared []*sureho
 	}
 }
 
+// transient reports whether an endpoint belongs to a sentinel or a pull session, which are not copied.
+func transient(ep *surehook.Endpoint) bool { return ep.Watches() || ep.Pulled() && ep.Inbox != ep.Key }
+
 // prepare returns an endpoint as the target must store it, or nil if it is not to be copied.
 func (c *tenantCopier) prepare(ctx context.Context, ep *surehook.Endpoint) (*surehook.Endpoint, error) {
-	ofSession := ep.Pulled() && ep.Inbox != ep.Key
-	if ep.Watches() || ofSession {
+	if transient(ep) {
 		c.result.Skipped = append(c.result.Skipped, ep.ID)
 		return nil, nil
 	}
@@ -212,8 +216,7 @@ func (c *tenantCopier) copyEntry(ctx context.Context, entry *surehook.Tenant) er
 	}
 	there, err := c.target.Tenant(ctx, c.tenant)
 	if surehook.CodeOf(err) == surehook.NotFound {
-		there = new(*entry)
-		err = c.target.PutTenant(ctx, there, c.audit("tenant.put", c.tenant))
+		return c.createEntry(ctx, entry)
 	}
 	if err != nil {
 		return err
@@ -224,10 +227,22 @@ func (c *tenantCopier) copyEntry(ctx context.Context, entry *surehook.Tenant) er
 	if entry.IsSuspended() && !there.IsSuspended() {
 		return surehook.Errorf(surehook.Conflict, "the tenant is suspended, but not in the target; suspend it there first")
 	}
+	return c.copyApplication(ctx, entry, there)
+}
+
+func (c *tenantCopier) createEntry(ctx context.Context, entry *surehook.Tenant) error {
+	there := new(*entry)
+	if err := c.target.PutTenant(ctx, there, c.audit("tenant.put", c.tenant)); err != nil {
+		return err
+	}
+	return c.copyApplication(ctx, entry, there)
+}
+
+func (c *tenantCopier) copyApplication(ctx context.Context, entry, there *surehook.Tenant) error {
 	if entry.UpdatedAt.IsZero() || !there.UpdatedAt.IsZero() {
 		return nil // it is not an application of the Svix API, or the target has that part too
 	}
-	_, err = storage.Resolve(c.target).Applications.Save(ctx, c.tenant, false, func(t *surehook.Tenant) {
+	_, err := storage.Resolve(c.target).Applications.Save(ctx, c.tenant, false, func(t *surehook.Tenant) {
 		t.UID = entry.UID
 		t.ThrottleRate = entry.ThrottleRate
 	}, nil)

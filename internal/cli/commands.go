@@ -39,6 +39,7 @@ func serverCmds(c *kit.CLI) []*cobra.Command {
 		agents.MCPCmd(c),
 		operator.BackupCmd(c),
 		operator.RestoreCmd(c),
+		operator.CarryOverCmd(c),
 		operator.CompactCmd(c),
 		operator.MigrateStoreCmd(c),
 		operator.SecretsCmd(c),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/move"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
 // Target is a schema that another store is moved into. It takes no lease: until
@@ -132,13 +133,8 @@ func (t *Target) Write(ctx context.Context, table move.Table, rows []move.Row, o
 			return err
 		}
 		var err error
-		if made, err = t.makeDays(ctx, tx, table, rows); err != nil {
-			return err
-		}
-		_, err = tx.CopyFrom(ctx, pgx.Identifier{t.s.opt.Schema, table.Name}, table.Names(), pgx.CopyFromSlice(len(rows), func(i int) ([]any, error) {
-			return rows[i], nil
-		}))
-		return rejected(err)
+		made, err = t.s.copyRows(ctx, tx, admin.Rows{Table: table.Name, Columns: table.Names(), Values: rows}, t.days)
+		return err
 	})
 	if err == nil {
 		for _, p := range made {
@@ -148,6 +144,18 @@ func (t *Target) Write(ctx context.Context, table move.Table, rows []move.Row, o
 	return err
 }
 
+// copyRows stores rows as they are. It returns the partitions that they needed, other than the known ones.
+func (s *Store) copyRows(ctx context.Context, tx pgx.Tx, rows admin.Rows, known map[partition]bool) ([]partition, error) {
+	made, err := s.makeDays(ctx, tx, rows.Table, rows.Values, known)
+	if err != nil {
+		return nil, err
+	}
+	_, err = tx.CopyFrom(ctx, pgx.Identifier{s.opt.Schema, rows.Table}, rows.Columns, pgx.CopyFromSlice(len(rows.Values), func(i int) ([]any, error) {
+		return rows.Values[i], nil
+	}))
+	return made, rejected(err)
+}
+
 // rejected says what a row breaks. The server's details would repeat what is in
 // it.
 func rejected(err error) error {
@@ -155,19 +163,19 @@ func rejected(err error) error {
 	if !ok || !strings.HasPrefix(e.Code, "22") && !strings.HasPrefix(e.Code, "23") {
 		return err
 	}
-	return surehook.Errorf(surehook.Conflict, "the target rejected a row: %s", e.Message)
+	return surehook.Errorf(surehook.Conflict, "the target rejected a row: %s", e.Message).WithCause(admin.ErrRowRefused)
 }
 
 // makeDays makes the partitions that rows need.
-func (t *Target) makeDays(ctx context.Context, tx pgx.Tx, table move.Table, rows []move.Row) ([]partition, error) {
-	if table.Name != partitioned[0] && table.Name != partitioned[1] {
+func (s *Store) makeDays(ctx context.Context, tx pgx.Tx, table string, rows []move.Row, known map[partition]bool) ([]partition, error) {
+	if table != partitioned[0] && table != partitioned[1] {
 		return nil, nil
 	}
 	var need []partition
 	seen := make(map[partition]bool)
 	for _, r := range rows { // their key is the first column
-		p := partition{table.Name, (r[0].(int64)>>keyBits + keyEpoch) / dayMs}
-		if !t.days[p] && !seen[p] {
+		p := partition{table, (r[0].(int64)>>keyBits + keyEpoch) / dayMs}
+		if !known[p] && !seen[p] {
 			seen[p] = true
 			need = append(need, p)
 		}
@@ -179,7 +187,7 @@ func (t *Target) makeDays(ctx context.Context, tx pgx.Tx, table move.Table, rows
 		return nil, err
 	}
 	for _, p := range need {
-		missing, err := t.s.missingPartitions(ctx, tx, p.day, p.day)
+		missing, err := s.missingPartitions(ctx, tx, p.day, p.day)
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +195,7 @@ func (t *Target) makeDays(ctx context.Context, tx pgx.Tx, table move.Table, rows
 			if m != p {
 				continue
 			}
-			if err := m.make(ctx, tx, t.s.schema); err != nil {
+			if err := m.make(ctx, tx, s.schema); err != nil {
 				return nil, err
 			}
 		}

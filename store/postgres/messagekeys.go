@@ -17,7 +17,10 @@ const (
 	// because one damaged row would otherwise fail the deletion of its whole batch.
 	messageUID = `(substring(message FROM '^\{"uid":("(?:[^"\\\x01-\x1f]|\\["\\bfnrt]|\\u(?!0000|d)[0-9a-f]{4})*")')::json #>> '{}')`
 
-	pruneMessageKeys = `DELETE FROM surehook.message_keys WHERE key = ANY($1) AND id = ANY(ARRAY(
+	pruneMessageKeys = `DELETE FROM surehook.message_keys WHERE ` + messageKeysOf
+
+	// messageKeysOf selects the rows of the events $1, whose lowest key is $2.
+	messageKeysOf = `key = ANY($1) AND id = ANY(ARRAY(
 		SELECT unnest(ARRAY[request_key, tenant || ' ' || ` + messageUID + `])
 		FROM surehook.events WHERE key = ANY($1) AND key >= $2 AND (request_key <> '' OR message <> '')))`
 )

@@ -41,5 +41,9 @@ func (s *Store) pauseIfRestored(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, s.q(recordOrigin), pgx.QueryExecModeSimpleProtocol); err != nil || !recorded {
 		return err
 	}
+	// The dump has the leases of its time. A node that is running now takes a new one.
+	if _, err := tx.Exec(ctx, s.q(`UPDATE surehook.nodes SET expires_at = 0`)); err != nil {
+		return err
+	}
 	return admin.PauseRestored(s.adminTx(ctx, tx))
 }

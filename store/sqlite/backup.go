@@ -52,7 +52,7 @@ func publishWhole(path string, write func(partial string) error) (err error) {
 	if err := write(partial); err != nil {
 		return err
 	}
-	if err := markRestored(partial); err != nil {
+	if err := markRestored(partial, 0); err != nil {
 		return err
 	}
 	return publish(partial, path)

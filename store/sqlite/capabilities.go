@@ -36,5 +36,6 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.PayloadExpiry = admin.PayloadExpiry{DB: adminDB{s}, End: payloadEndSQL, Ends: payloadEndsSQL}
 	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
+	c.CarryOver = admin.CarryOver{DB: adminDB{s}, Identity: storeIdentity, Store: s, Cancellations: c.Cancellations, Deletion: c.Deletion}
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }

@@ -39,6 +39,13 @@ func (a *allocator) take(n int) int64 {
 	return k
 }
 
+// skip makes sure that a key from another copy of the store is not given out.
+func (a *allocator) skip(key int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.next = max(a.next, key+1)
+}
+
 // settle stores a higher mark when keys above the stored one were taken. It
 // runs in every transaction of the writer, before its commit, so no key is
 // committed that a later process could take again.

@@ -58,6 +58,9 @@ func RestoreFile(ctx context.Context, from, to string, force bool, progress func
 	if err := checkCopy(ctx, partial); err != nil {
 		return "", err
 	}
+	if err := markRestored(partial, usedKeys(to)); err != nil {
+		return "", err
+	}
 	inheritFileOwner(partial)
 	if taken {
 		if kept, err = setAside(to); err != nil {
@@ -139,7 +142,7 @@ func copyBytes(ctx context.Context, from, to string, progress func(done, total i
 	return nil
 }
 
-// checkCopy tells whether the file is a sound store that this version can open, and marks it as restored.
+// checkCopy tells whether the file is a sound store that this version can open.
 func checkCopy(ctx context.Context, path string) error {
 	refuse := func(err error) error {
 		return surehook.Errorf(surehook.InvalidRequest, "the backup is unusable").WithCause(err)
@@ -160,9 +163,6 @@ func checkCopy(ctx context.Context, path string) error {
 	}
 	if err := migrating(path, func(p *goose.Provider) error { return checkSchema(ctx, p) }); err != nil {
 		return refuse(err)
-	}
-	if err := markRestored(path); err != nil {
-		return err
 	}
 	if n := fileSize(path + "-wal"); n > 0 {
 		return unavailable("cannot finish the restore", fmt.Errorf("%d bytes remain in the write-ahead log", n))

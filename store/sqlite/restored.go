@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -12,7 +13,12 @@ import (
 // A backup, and a file that was restored from one, has the counter "restored". Opening the
 // file replaces that mark with a pause.
 const (
-	setRestoredMark = `INSERT OR REPLACE INTO counters (name, value) SELECT 'restored', value FROM counters WHERE name = 'epoch'`
+	setRestoredMark = `INSERT OR REPLACE INTO counters (name, value) SELECT 'restored', value FROM counters WHERE name = 'epoch';
+		UPDATE counters SET value = max(value, %d) + %d WHERE name = 'key'`
+
+	// restoredKeyGap is the number of keys that a copy leaves to the store that it was taken of,
+	// whose later events can then be carried over with their keys.
+	restoredKeyGap = 1 << 32
 
 	// advanceEpoch keeps the mark equal to the epoch. If they differ, a release that does not know
 	// the mark has run on the file since, and opening it is an upgrade instead of a restore.
@@ -22,15 +28,31 @@ const (
 
 // markRestored marks a copy that no process has open. It accepts a damaged copy without
 // the mark, because a damaged store may need a backup most, and cannot be opened anyway.
-func markRestored(path string) error {
+// The copy gives out only keys above usedKeys.
+func markRestored(path string, usedKeys int64) error {
 	c, err := sqlite3.Open("file:" + escapeURI(path))
 	if err == nil {
-		err = errors.Join(c.Exec(setRestoredMark), c.Close())
+		err = errors.Join(c.Exec(`BEGIN; `+fmt.Sprintf(setRestoredMark, usedKeys, restoredKeyGap)+`; COMMIT`), c.Close())
 	}
 	if err != nil && !errors.Is(err, sqlite3.CORRUPT) {
 		return unavailable("cannot mark the copy as a backup", err)
 	}
 	return nil
+}
+
+// usedKeys returns a key above all that a store has given out, or 0 if the store is missing or damaged.
+func usedKeys(path string) int64 {
+	c, err := open(path, true, 1<<10, Full)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = c.close() }() // it was only read
+	var key int64
+	_ = c.guard(func(c *conn) (err error) {
+		key, err = c.int64(`SELECT value FROM counters WHERE name = 'key'`)
+		return err
+	})
+	return key
 }
 
 // pauseIfRestored replaces the mark with a pause.

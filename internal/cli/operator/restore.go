@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/shell"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -30,8 +31,8 @@ verified, the database is replaced atomically, and FILE is not modified.
 Backups do not include the master key. The server needs the key that was in use when
 the backup was taken.
 
-Deliveries that were pending in the backup are sent again with the same webhook-id.
-Events accepted after the backup are missing: publish them again with their original IDs.`,
+The restored store is paused: it sends nothing and reads no source. Bring it up to date
+with surehook carry-over, start the server, and run surehook resume.`,
 		Example: "  surehook restore --data /var/lib/surehook /backup/surehook-2026-01-14.db",
 		Args:    kit.Exactly("FILE"),
 		RunE: func(cc *cobra.Command, args []string) error {
@@ -78,7 +79,9 @@ func restore(ctx context.Context, c *kit.CLI, data dataLocation, from string, fo
 	if _, err := os.Stat(filepath.Join(cfg.Data, app.KeyFile)); errors.Is(err, fs.ErrNotExist) && cfg.MasterKey == "" && cfg.MasterKeyFile == "" {
 		c.Out.Line("before starting, copy the backup's master key into the data directory as %s", app.KeyFile)
 	}
-	c.Out.Line("a server on this store sends the backup's pending deliveries again, with the same webhook-id")
-	c.Out.Line("before you start one, follow \"After a restore\" or \"Rehearse a restore\" in docs/backup.md")
+	c.Out.Line("the store is paused: it sends nothing and reads no source until you start the server and run surehook resume")
+	if kept != "" {
+		c.Out.Line("first copy what has happened since the backup: surehook carry-over --data %s --from %s", shell.Arg(cfg.Data), shell.Arg(kept))
+	}
 	return nil
 }

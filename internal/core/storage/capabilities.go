@@ -29,6 +29,7 @@ type Capabilities struct {
 	Backlog       Backlog
 	BulkReplay    BulkReplay
 	Cancellations Cancellations
+	CarryOver     CarryOver
 	DeadLetters   DeadLetterScanner
 	RefusedEvents RefusedEventCounter
 	Deletion      Deletion

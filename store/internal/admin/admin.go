@@ -84,6 +84,12 @@ type Tx interface {
 	// the named feature. After it succeeds, no such node can register.
 	RequireFormat(format int, feature string) error
 
+	// ReadRows reads the rows of a table that meet a condition. ReadEvents reads events, and the rows that find them by name.
+	ReadRows(table, condition string, args ...any) (Rows, error)
+	ReadEvents(keys []int64) ([]Rows, error)
+	// InsertRows stores rows that another store has read, with their keys.
+	InsertRows(rows Rows) error
+
 	// Seal returns an endpoint with its credentials in their stored form.
 	Seal(e *surehook.Endpoint) (*surehook.Endpoint, error)
 	// Unseal decrypts an endpoint's credentials in place.

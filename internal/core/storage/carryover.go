@@ -1,0 +1,48 @@
+package storage
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+)
+
+// CarryOver brings a restored store up to date from the store that it replaces. See docs/adr/0054-pause-and-restore.md.
+type CarryOver interface {
+	// From fails unless this store is paused, and both are the same store at different times.
+	// No node may run on this store until the work is done. The source is only read.
+	From(ctx context.Context, source CarryOver, opt CarryOptions) (Carrier, error)
+}
+
+// CarryOptions configures a Carrier.
+type CarryOptions struct {
+	DryRun bool // count, and change nothing
+	// Progress receives the number of the source's events that a step has examined so far.
+	Progress func(examined int)
+}
+
+// Carrier has the steps of a carry-over. Each does only what is left to do, so it can be repeated.
+type Carrier interface {
+	// Revocations revokes API keys, even the last admin key, and ends sessions, portal links and app tokens.
+	Revocations(ctx context.Context) (keys, sessions int, err error)
+	// Erasures returns the number of events that it has erased.
+	Erasures(ctx context.Context) (int, error)
+	// Cancellations returns the number of deliveries that it has canceled.
+	Cancellations(ctx context.Context) (int, error)
+	// Events copies the events that this store lacks, with their deliveries to the endpoints that it has.
+	// Without all, it copies only those that this store has enqueued, and would otherwise send even if they were withdrawn.
+	Events(ctx context.Context, all bool) (CarriedEvents, error)
+	// Changes returns the source's audit entries that this store lacks, oldest first.
+	Changes(ctx context.Context) ([]surehook.AuditEntry, error)
+	// Audit records the carry-over.
+	Audit(ctx context.Context, a *surehook.AuditEntry) error
+}
+
+// CarriedEvents is the result of Carrier.Events.
+type CarriedEvents struct {
+	Events  int
+	Pending int // of their deliveries
+	// Existing counts the events that were left out because they have been published again since the restore.
+	Existing int
+	// Refused has the events that conflict with others in this store, without their data.
+	Refused []*surehook.Event
+}
