@@ -47,8 +47,8 @@ func TestTheManualsRestoreKeepsWhatHappenedSinceTheBackup(t *testing.T) {
 		c.insertRows(testkit.Size(1200, 5000)) // several pages and batches
 		c.waitDrained()
 		c.node.Call("PUT", "/v1/tenants/initech", `{"name":"Initech"}`)
-		added := c.node.Call("POST", "/v1/webhooks", `{"tenant_id":"initech","target":"pull"}`).Get("id").Str
-		publish(t, c.node, `{"id":"for-added","type":"a.b","tenant_id":"initech","data":1}`)
+		added := c.node.Call("POST", "/v1/webhooks", `{"tenant_id":"initech","target":"pull","event_types":["c.d"]}`).Get("id").Str
+		publish(t, c.node, `{"id":"for-added","type":"c.d","tenant_id":"initech","data":1}`)
 		kept = append(kept, c.publishVariety("new")...)
 		c.withdrawEvents()
 		c.node.Call("DELETE", "/v1/keys/"+key.Get("id").Str, "")

@@ -42,7 +42,7 @@ func TestOnlyABackupOrARestoreStartsPaused(t *testing.T) {
 	for _, name := range []string{"offline", "rolled back"} {
 		check(BackupFile(t.Context(), file("original"), file(name), nil))
 	}
-	_, err = Compact(t.Context(), file("original"))
+	err = CompactFile(t.Context(), file("original"))
 	check(err)
 	check(os.Rename(file("original"), file("moved")))
 	_, err = RestoreFile(t.Context(), file("moved"), file("restored"), false, nil)

@@ -172,6 +172,7 @@ func (s *server) start(t *testing.T, store surehook.Store, opt engine.Options) {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
 	e := enginetest.Start(t, opt)
+	check(t, e.Resume(t.Context(), engine.Actor{})) // a restored backup starts paused
 	logger := slog.New(slog.DiscardHandler)
 	h := api.New(api.Options{Engine: e, Logger: logger})
 	t.Cleanup(func() { h.Close(context.Background()) })
