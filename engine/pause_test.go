@@ -107,7 +107,7 @@ func TestTheFirstExpiryFollowsEachTenantsRetention(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
 		b.hook(receivertest.New(t, nil))
-		b.require(b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 2}, engine.Actor{}))
+		b.require(b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 2}, "tenant.put", engine.Actor{}))
 		b.pause()
 		expect := func(event string, after time.Duration) {
 			t.Helper()
