@@ -176,7 +176,7 @@ func TestAStepSeesTheReplayThatItWaitedFor(t *testing.T) {
 	must(t, err)
 	found, err := s.replayEvents(t.Context(), replay, []int64{first.EventKey, second.EventKey})
 	must(t, err)
-	_, err = s.requeue(t.Context(), replay, first.EndpointKey, found, millis(first.Due), replayNamed)
+	_, err = s.requeue(t.Context(), replay, first.EndpointKey, found, millis(first.Due), replayBulk)
 	must(t, err)
 
 	var next surehook.Delivery

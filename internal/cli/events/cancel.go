@@ -81,6 +81,8 @@ func cancelOne(ctx context.Context, c *kit.CLI, api *client.Client, in client.Ca
 	case got.Canceled+got.InFlight == 0 && statusOf(refused) == http.StatusConflict:
 		c.Hint("%s has no pending deliveries; %s.", in.IDs[0], alreadySent(got))
 		return refused
+	case got.Canceled+got.InFlight == 0:
+		return kit.Fail(kit.ExitFailed, "", "%s has no pending deliveries; %s", in.IDs[0], alreadySent(got))
 	}
 	return showCanceled(c, got, false)
 }

@@ -22,7 +22,7 @@ func TestAPortalCancelsOnlyItsOwnDeliveries(t *testing.T) {
 	}
 	const path = "/portal/events/cancel/deliveries"
 	expect(portal.get("/portal/events/wrong"), http.StatusOK, "Cancel this delivery")
-	expect(portal.get("/portal/events?type=order.sent"), http.StatusOK, path+"?type=order.sent")
+	expect(portal.get("/portal/events?type=order.sent"), http.StatusOK, "/events/cancel/deliveries?type=order.sent")
 	expect(portal.get(path+"?type=order.sent"), http.StatusOK, "1 pending delivery matches")
 	expect(portal.post(path, "sure", "yes"), http.StatusBadRequest, "")
 	expect(portal.post(path+"?type=order.sent"), http.StatusBadRequest, "Confirm")
@@ -46,7 +46,7 @@ func TestAnEndpointsPageOffersToCancelWhatNoLongerMatches(t *testing.T) {
 	hook := s.hook(`{"tenant_id":"acme","target":"pull"}`)
 	portal := s.portal("acme", "read", "webhooks:manage")
 	page := portal.get("/portal/endpoints/" + hook + "?done=saved&unsubscribed=2&more=false")
-	link := "/portal/events/cancel/deliveries?webhook_id=" + hook + "&amp;unsubscribed=yes"
+	link := "/events/cancel/deliveries?webhook_id=" + hook + "&amp;unsubscribed=yes"
 	if !strings.Contains(page.Body, "2 pending deliveries no longer match") || !strings.Contains(page.Body, link) {
 		t.Errorf("the page lacks the count or the link:\n%s", page.Body)
 	}
