@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -100,10 +98,20 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	}
 	unsent := b.publishFor(tenant, "unsent")
 
-	// Retention gets its turn while no node delivers.
-	b.downtime(40 * day)
-	b.leap(clock.Settle)
+	// The time without a delivering node counts as downtime.
+	b.runJobs("clock checkpoint")
+	b.leap(40 * day)
+	b.opt.APIOnly = false
+	b.downtime(0)
 	b.prune()
+	r.Wait(t, backlog)
+	enginetest.WaitRecorded(t, b.Engine)
+	b.requireKept(unsent)
+
+	b.leap(32 * day / clock.CatchUp)
+	b.prune()
+	b.requireDeleted(last, unsent)
+	b.requireExpired(slow, 0)
 	b.requireExpired(paused, 1)
 	if want := `expired" webhook_id=` + inbox.ID; !strings.Contains(b.logs.String(), want) {
 		t.Errorf("the log should contain %s:\n%s", want, b.logs)
@@ -113,17 +121,6 @@ func testBacklogBeforeRetention(t *testing.T, b *bed, tenant string) {
 	}
 	if got := b.endpoint(inbox.ID).Health; got.ExpiredDeliveries != 1 || got.LastExpiredAt.IsZero() {
 		t.Errorf("the inbox's health is %+v", got)
-	}
-
-	b.opt.APIOnly = false
-	b.restart()
-	r.Wait(t, backlog)
-	b.idle()
-	b.leap(clock.Settle)
-	b.prune()
-	b.requireDeleted(last, unsent)
-	if n := b.endpoint(slow.ID).Health.ExpiredDeliveries; n != 0 {
-		t.Errorf("%d deliveries of the backlog expired", n)
 	}
 	b.until("the deleted event to leave the endpoint's deliveries", func() bool {
 		listed, err := b.store.ListDeliveries(t.Context(), surehook.DeliveryFilter{Endpoint: paused.Key}, surehook.Page{Limit: 10})
@@ -147,7 +144,7 @@ func TestBacklogGetsItsRetriesAfterDowntime(t *testing.T) {
 		enginetest.WaitRecorded(t, b.Engine)
 		b.leap(2 * clock.Settle)
 		b.prune()
-		b.requireExpired(paused, 1)
+		b.requireExpired(paused, 0)
 		if got := b.deliveries(retried); len(got) != 1 || got[0].Status != surehook.Pending {
 			t.Errorf("the delivery with a retry left is %+v", got)
 		}
@@ -316,35 +313,4 @@ func TestRangeReplayAfterAStepBackFindsEventsBeforeTheLastCheckpoint(t *testing.
 	request := engine.ReplayRequest{Since: since, AcceptedSince: since, Until: b.now().Add(time.Minute)}
 	r.finish(r.StartReplay(t.Context(), r.ep.ID, request, engine.Actor{}))
 	r.requireArrived(want)
-}
-
-// fullDisk refuses events as a store with a full disk does.
-type fullDisk struct{ surehook.Store }
-
-func (fullDisk) Append(context.Context, int64, []surehook.Append) ([]surehook.Appended, error) {
-	return nil, storage.DiskFull(surehook.Errorf(surehook.Unavailable, "the disk is full"))
-}
-
-func TestShorterRetentionFreesAFullDiskWhileTheClockIsInDoubt(t *testing.T) {
-	b, step := steppingBed(t, keep30Days)
-	b.openWithCheckpoint()
-	old := b.publish("a", `1`).ID
-	b.leap(10 * day)
-	young := b.publish("a", `2`).ID
-	if err := engine.SaveCheckpoint(t.Context(), b.store, b.now()); err != nil {
-		t.Fatal(err)
-	}
-	b.close()
-	step(400 * day)
-	b.opt.Retain = 7 * day
-	b.wrap = func(s surehook.Store) surehook.Store { return fullDisk{s} }
-	b.open()
-	if _, err := b.Publish(t.Context(), surehook.Event{Type: "a", Data: []byte(`3`)}); !storage.IsDiskFull(err) {
-		t.Fatal(err)
-	}
-	b.prune()
-	b.requireDeleted(old)
-	if !b.there(young) {
-		t.Error("the wrong clock deleted an event")
-	}
 }

@@ -13,7 +13,7 @@ func (o *Options) SetMonotonic(now func() time.Time) { o.monotonic = now }
 
 // SaveCheckpoint makes a store look as if a node with a trusted clock had run until a time.
 func SaveCheckpoint(ctx context.Context, store surehook.Store, at time.Time) error {
-	_, err := store.PutSetting(ctx, "clock_checkpoint", fmt.Appendf(nil, `{"at":%q}`, at.Format(time.RFC3339)), true)
+	_, err := store.PutSetting(ctx, "clock_checkpoint", fmt.Appendf(nil, `{"at":%q}`, at.Format(time.RFC3339Nano)), true)
 	return err
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -47,6 +48,7 @@ type bed struct {
 	// seesDowntime makes a leap before a start count as downtime. Otherwise the store looks
 	// as if a node had run all along.
 	seesDowntime bool
+	server       bool // the engine is part of a server
 
 	mu    sync.Mutex
 	tries []engine.Try
@@ -122,6 +124,9 @@ func (b *bed) tryOpen() error {
 	}
 	if b.Engine, err = engine.New(b.opt); err != nil {
 		return err
+	}
+	if b.server {
+		engineparts.Of(b.Engine).Serve("127.0.0.1:8080", nil)
 	}
 	return b.Start(b.t.Context())
 }

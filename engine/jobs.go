@@ -17,8 +17,8 @@ import (
 type jobs struct {
 	runner *background.Runner
 
-	config, outbox, sentinels, subscriptions, priority   *background.Handle
-	checkpoint, events, tenants, payloads, usages, audit *background.Handle
+	config, outbox, sentinels, subscriptions, priority *background.Handle
+	checkpoint, events, tenants                        *background.Handle
 }
 
 func (j *jobs) wakeOutbox() { j.outbox.Wake() }
@@ -53,7 +53,9 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "due times at startup", Every: time.Hour, Limit: retention.Overdue, Run: once(dueTimes.CheckAtStartup)})
 	j.config = add(background.Job{Name: "configuration", Every: configEvery, Retry: configRetry, Run: once(e.followStore)})
 	if e.caps.Nodes != nil {
-		add(background.Job{Name: "node registry", Every: membership.Every, Run: once(e.refreshRegistry)})
+		add(background.Job{Name: "node registry", Every: membership.Every, Run: e.refreshRegistry})
+	} else {
+		add(background.Job{Name: "stored periods", Every: time.Hour, Run: e.refreshRegistry})
 	}
 	add(background.Job{Name: "stalled deliveries", Every: progress.Every, Run: once(e.stalls.Check)})
 	add(background.Job{Name: "usage counts", Every: 10 * time.Second, Run: once(e.meter.Check)})
@@ -61,15 +63,15 @@ func (e *Engine) addJobs() {
 	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})
 	add(background.Job{Name: "replays", Every: 30 * time.Second, Ready: e.delivers, Run: once(func(ctx context.Context) error { return e.replays.Resume(ctx, time.Minute) })})
 
-	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Limit: retention.Overdue, Run: once(e.advanceCheckpoint)})
-	ready := e.retention.Ready
+	j.checkpoint = add(background.Job{Name: "clock checkpoint", Every: retention.Every, LeaderOnly: true, Limit: retention.Overdue, Run: once(e.checkpoints.Advance)})
+	ready := e.delivers // retention treats the time without a delivering node as downtime
 	j.events = add(background.Job{Name: "retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Events)})
 	j.tenants = add(background.Job{Name: "tenant retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.TenantEvents)})
-	j.payloads = add(background.Job{Name: "payload retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Payloads)})
-	j.usages = add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Usage)})
-	j.audit = add(background.Job{Name: "audit retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Audit)})
-	add(background.Job{Name: "idempotency keys", Every: time.Hour, LeaderOnly: true, Ready: ready, Run: e.eraser.expireResponses})
-	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: ready, Run: once(e.expireHeld)})
+	add(background.Job{Name: "payload retention", Every: retention.Every, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Payloads)})
+	add(background.Job{Name: "usage retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Usage)})
+	add(background.Job{Name: "audit retention", Every: time.Hour, LeaderOnly: true, Ready: ready, Limit: retention.Overdue, Run: once(e.retention.Audit)})
+	add(background.Job{Name: "idempotency keys", Every: time.Hour, LeaderOnly: true, Ready: e.checkpoints.Reliable, Run: e.eraser.expireResponses})
+	add(background.Job{Name: "held deliveries", Every: time.Minute, LeaderOnly: true, Ready: e.checkpoints.Reliable, Run: once(e.expireHeld)})
 
 	add(background.Job{Name: "inbox limits", Every: 2 * time.Second, Run: once(e.trimmer.TrimChanged)})
 	add(background.Job{Name: "all inbox limits", Every: time.Minute, LeaderOnly: true, Run: once(e.trimmer.TrimAll)})
@@ -87,20 +89,6 @@ func (e *Engine) addJobs() {
 
 func (e *Engine) delivers() bool { return !e.opt.APIOnly }
 
-// advanceCheckpoint starts retention as soon as the checkpoint allows it.
-func (e *Engine) advanceCheckpoint(ctx context.Context) error {
-	wasReady := e.retention.Ready()
-	err := e.checkpoints.Advance(ctx)
-	if !wasReady && e.retention.Ready() {
-		e.jobs.events.Wake()
-		e.jobs.tenants.Wake()
-		e.jobs.payloads.Wake()
-		e.jobs.usages.Wake()
-		e.jobs.audit.Wake()
-	}
-	return err
-}
-
 // followStore follows the configuration, which is also how each node notices that its store is unreachable.
 func (e *Engine) followStore(ctx context.Context) error {
 	err := e.config.Follow(ctx)
@@ -112,9 +100,9 @@ func (e *Engine) followStore(ctx context.Context) error {
 
 func (e *Engine) expireHeld(context.Context) error { return e.disp.ExpireHeld() }
 
-// refreshRegistry exchanges settings, faults and progress with the other nodes.
-func (e *Engine) refreshRegistry(ctx context.Context) error {
-	err := e.member.Refresh(ctx, e.disp.Faults.Held(), e.decisions.Recent())
+// refreshRegistry exchanges settings, faults and progress with the other nodes, and retention periods with the store.
+func (e *Engine) refreshRegistry(ctx context.Context) (more bool, err error) {
+	more, err = e.member.Refresh(ctx, e.disp.Faults.Held(), e.decisions.Recent())
 	e.disp.Faults.SetOtherNodes(e.member.FaultedNodes())
-	return err
+	return more, err
 }

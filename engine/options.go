@@ -74,8 +74,8 @@ type Options struct {
 	MaxSubjects   int  // the number of subjects that one event may have; 16
 	MaxWebhooks   int  // endpoints per scope; 20, negative: unlimited
 	MaxSentinels  int  // per scope, without those that have ended; 100,000, negative: unlimited
-	// KeepSentinels is how long a sentinel is kept after it or its session has ended and no
-	// delivery is pending; 7 days, negative: forever.
+	// KeepSentinels is like Retain, for a sentinel after it or its session has ended and no
+	// delivery is pending. A new store starts with 7 days.
 	KeepSentinels time.Duration
 	SentinelQueue int // pending deliveries per sentinel's webhook, beyond which the oldest become dead letters; 0: unlimited
 	// The limits of each pull inbox: 100,000 events and 256 MiB of their data; negative:
@@ -87,12 +87,14 @@ type Options struct {
 	TextFields   []string      // fields of events' data whose texts are truncated, e.g. "extracted_text" or "message.text"
 	MaxTextBytes int           // the limit of those texts, unless the tenant has TextBytes; 16 KiB; at most 64 KiB
 	CarryTrace   bool          // send events' Trace and TraceState to receivers; set it on the nodes that accept events too
-	Retain       time.Duration // how long events are kept, with all that belongs to them; 0: forever. A tenant may have EventsDays of its own
 	ReplayWindow time.Duration // how long after it occurred or was accepted an event may be replayed, if it is kept so long; 30 days, negative: as long as it is kept
 
-	// AuditRetain is how long audit entries are kept; 0: forever. If engines share a store, the
-	// largest of their values applies. The same holds for Retain, KeepSentinels, SessionIdle,
-	// SentinelQueue and the inbox limits.
+	// Retain is how long events are kept, with all that belongs to them, unless their tenant has
+	// EventsDays; negative: forever. The store remembers the period, and zero continues with it.
+	// A new store starts with 30 days. If engines share a store, the longest period that any of
+	// them sets applies. The largest SessionIdle, SentinelQueue and inbox limits apply likewise.
+	Retain time.Duration
+	// AuditRetain is like Retain, for audit entries. A new store keeps them forever.
 	AuditRetain time.Duration
 
 	// RecordDelay is how long successful first attempts may wait to share a commit when they
@@ -161,7 +163,6 @@ func setDefaults(o *Options) {
 	o.InboxBytes = cmp.Or(o.InboxBytes, 256<<20)
 	o.SessionIdle = cmp.Or(o.SessionIdle, time.Hour)
 	o.MaxSentinels = cmp.Or(o.MaxSentinels, 100_000)
-	o.KeepSentinels = cmp.Or(o.KeepSentinels, 7*24*time.Hour)
 	o.ReplayWindow = cmp.Or(o.ReplayWindow, 30*24*time.Hour)
 	o.APIVersion = cmp.Or(o.APIVersion, request.PylotaVersion)
 	o.MaxTextBytes = cmp.Or(o.MaxTextBytes, accept.DefaultText)

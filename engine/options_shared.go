@@ -6,14 +6,26 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook/engine/internal/membership"
 )
 
 // limits returns the options that delete data.
 func (o *Options) limits() membership.Limits {
-	return membership.Limits{Retain: o.Retain, AuditRetain: max(o.AuditRetain, 0), KeepSentinels: max(o.KeepSentinels, 0), SessionIdle: o.SessionIdle,
+	return membership.Limits{Retain: period(o.Retain), AuditRetain: period(o.AuditRetain), KeepSentinels: period(o.KeepSentinels), SessionIdle: o.SessionIdle,
 		InboxEvents: int64(max(o.InboxEvents, 0)), InboxBytes: max(o.InboxBytes, 0), SentinelQueue: int64(max(o.SentinelQueue, 0))}
+}
+
+// defaultPeriods are the retention periods of a new store.
+var defaultPeriods = membership.Limits{Retain: 30 * 24 * time.Hour, KeepSentinels: 7 * 24 * time.Hour}
+
+// period converts a retention option, in which zero is an omission and a negative value is forever.
+func period(option time.Duration) time.Duration {
+	if option == 0 {
+		return membership.Omitted
+	}
+	return max(option, 0)
 }
 
 // sharedSettings returns the other options that make a delivery depend on which node handles
@@ -37,9 +49,10 @@ func (o *Options) sharedSettings() map[string]string {
 	}
 }
 
+// describeQuota gives no limit as 0, like the flags.
 func describeQuota(limit *int64) string {
 	if limit == nil {
-		return "unlimited"
+		return "0"
 	}
 	return strconv.FormatInt(*limit, 10)
 }

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -61,16 +62,29 @@ func TestAPayloadIsErasedWhenItsPeriodEnds(t *testing.T) {
 func TestPayloadsThatExpiredDuringDowntimeAreErasedAfterTheirDelivery(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn, func(o *engine.Options) { o.APIOnly = true })
-		b.hook(receivertest.New(t, nil), onlyType("wanted"), func(w *engine.Webhook) { w.Tenant = "acme" })
+		r := receivertest.New(t, nil)
+		b.hook(r, onlyType("wanted"), func(w *engine.Webhook) { w.Tenant = "acme" })
 		now := b.now()
 		atOnce := func(ev *surehook.Event) { ev.OccurredAt = now }
 		waiting := b.publishMessage(1, atOnce, func(ev *surehook.Event) { ev.Type = "wanted" })
 		want := map[string]bool{waiting: false}
 		for range 210 {
-			want[b.publishMessage(1, atOnce)] = true
+			want[b.publishMessage(1, atOnce)] = false
 		}
+		payload, err := b.store.Event(t.Context(), nil, waiting)
+		b.require(err)
+		b.opt.APIOnly = false
 		b.downtime(2 * time.Hour)
+		b.expirePayloads(want)
+		if got := r.Wait(t, 1)[0].Body; !strings.Contains(string(got), string(payload.Data)) {
+			t.Errorf("the receiver got %s, want the payload", got)
+		}
+		enginetest.WaitRecorded(t, b.Engine)
+
 		b.leap(clock.Settle)
+		for id := range want {
+			want[id] = true
+		}
 		b.expirePayloads(want)
 	})
 }

@@ -105,11 +105,13 @@ func TestAnUnknownRetentionKeepsEventsUntilItsNodeIsForgotten(t *testing.T) {
 	}
 	b.prune()
 	b.requireDeleted(event)
+}
 
-	b.sql(`UPDATE surehook.settings SET value = '{broken' WHERE name = 'nodes'`)
-	if got := b.differences(); !strings.Contains(got, "the node registry was damaged") {
-		t.Errorf("the differences are %q, want the damage", got)
-	}
+func TestADamagedRegistryDoesNotShortenRetentionWhileNodesRegisterAgain(t *testing.T) {
+	long := startOn(t, enginetest.Database(t), retain(90*day))
+	long.StopBackground()
+	long.sql(`UPDATE surehook.settings SET value = '{broken' WHERE name = 'nodes'`)
+	long.join(keep30Days).requirePeriod(90*day, "")
 }
 
 func TestACopiedDataDirectoryDoesNotShortenRetention(t *testing.T) {

@@ -109,16 +109,12 @@ func TestP07_DownForLongerThanRetention(t *testing.T) {
 		b.publish("a", "1")
 	}
 	r.Wait(t, 1)
+	// A delivery that waits in a lane is sent instead of expiring.
+	_, err := b.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Paused: new(true)}, engine.Actor{})
+	b.require(err)
 	b.leap(31 * 24 * time.Hour)
-	b.opt.APIOnly = true // a delivery that waits in a lane is sent instead
 	b.restart()
-	b.pruneUntil("the backlog to expire after its chance", func() bool {
-		b.leap(5 * time.Minute)
-		if err := engine.SaveCheckpoint(t.Context(), b.store, b.now()); err != nil { // that was not downtime
-			t.Fatal(err)
-		}
-		return b.endpoint(ep.ID).Health.ExpiredDeliveries == 5
-	})
+	b.pruneUntil("the backlog to expire", func() bool { return b.endpoint(ep.ID).Health.ExpiredDeliveries == 5 })
 	b.idle()
 	last := map[int64]surehook.Attempt{}
 	for _, a := range b.attempts(ep) {

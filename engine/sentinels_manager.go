@@ -202,10 +202,11 @@ func (sn *sentinels) reap(ctx context.Context) (more bool, err error) {
 	if keep == 0 {
 		return false, nil
 	}
-	if r, err := sn.clock.Verify(ctx); err != nil || !r.Trusted() {
+	r, err := sn.clock.Verify(ctx)
+	if err != nil || !r.Trusted() {
 		return false, err
 	}
-	n, more, err := sn.store.ReapSentinels(ctx, keep, reapStep, sn.audit(Actor{}, "sentinel.reap", "", "", ""))
+	n, more, err := sn.store.ReapSentinels(ctx, keep+r.Lag(), reapStep, sn.audit(Actor{}, "sentinel.reap", "", "", ""))
 	if n > 0 {
 		sn.log.Info("removed ended sentinels", "sentinels", n)
 		sn.config.Refresh()

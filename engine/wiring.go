@@ -111,8 +111,9 @@ func (e *Engine) wireResources() {
 	e.expressions = expr.NewEvaluator()
 	e.clock = clock.NewGuard(clock.Options{Wall: e.now, Monotonic: e.opt.monotonic, Database: e.caps.Cluster})
 	e.gate = lifecycle.NewGate()
-	e.member = membership.New(membership.Options{Store: e.store, Registry: e.caps.Nodes, Keys: e.keys, KeyLost: e.opt.KeyLost, Clock: e.clock,
-		Limits: e.opt.limits(), Settings: e.opt.sharedSettings(), Publisher: e.opt.APIOnly})
+	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
+	e.member = membership.New(membership.Options{Store: e.store, Registry: e.caps.Nodes, Keys: e.keys, KeyLost: e.opt.KeyLost, Clock: e.clock, Logger: e.log,
+		Limits: e.opt.limits(), Defaults: defaultPeriods, Settings: e.opt.sharedSettings(), Publisher: e.opt.APIOnly, KeptLonger: e.checkpoints.KeptLonger})
 	e.index = fanout.New()
 	e.signals = &inbox.Signals{}
 	e.meter = meter.New(meter.Options{Store: e.caps.Usage, Writer: rand.Text(), Default: e.opt.DefaultQuota,
@@ -127,12 +128,10 @@ func (e *Engine) wireConfig() {
 }
 
 func (e *Engine) wireRetention() {
-	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
 	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, AuditLog: e.caps.AuditLog,
-		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.sendingEndpoint, Wake: e.wake,
+		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.index.Endpoint, Wake: e.wake,
 		Payloads: e.caps.PayloadExpiry, Scrub: e.store.Scrub,
-		Erase:    func(ctx context.Context, events []int64) error { return e.eraser.eraseKeys(ctx, events) }, // the eraser is wired later
-		DiskFull: func() bool { return storage.IsDiskFull(e.watched.failure()) }})
+		Erase: func(ctx context.Context, events []int64) error { return e.eraser.eraseKeys(ctx, events) }}) // the eraser is wired later
 }
 
 func (e *Engine) wireDispatcher(maxInFlight int) {
@@ -203,7 +202,7 @@ func (e *Engine) wireServerParts() {
 	signers := &signers{reload: e.config.Reload, index: e.index, secrets: e.editor.secrets, sender: e.disp.Sender(),
 		suspended: e.suspensions.Suspended, maxEventBytes: e.opt.MaxEventBytes}
 	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
-		Differences: e.member.Differences, Stalls: e.stalls.Describe}
+		Differences: e.member.Differences, UnknownPeriods: e.member.UnknownPeriods, Stalls: e.stalls.Describe}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
@@ -211,6 +210,7 @@ func (e *Engine) wireServerParts() {
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.EventTypes = e.appender.Rules.Types
 	common.RefusedEnqueued = e.appender.Refused.Current
+	common.SetDefaultRetain = e.member.SetDefaultRetain
 	common.ShareProblems = e.member.ShareProblems
 	common.WatchPause = e.suspensions.WatchPause
 	common.FirstExpiry = e.pauser.firstExpiry
@@ -291,7 +291,7 @@ func (e *Engine) observe(t Try) {
 	}
 }
 
-// sendingEndpoint implements retention.Options.Endpoint.
+// sendingEndpoint returns an endpoint, or nil if it is unknown, and whether its deliveries are sent or can be pulled.
 func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) {
 	ep = e.index.Endpoint(key)
 	if ep == nil {

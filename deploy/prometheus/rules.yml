@@ -131,7 +131,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not trust its clock, and holds back retention"
+          summary: "{{ $labels.instance }} does not trust its clock, and holds back expiry and disabling"
           description: "The clock stepped, differs from the database's, or follows long downtime. Check the time now: a steady clock is trusted after 30 minutes, even if it is wrong."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#clock_untrusted
 

@@ -485,7 +485,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, code: clock_untrusted}
             exp_annotations:
-              summary: "a does not trust its clock, and holds back retention"
+              summary: "a does not trust its clock, and holds back expiry and disabling"
               description: "The clock stepped, differs from the database's, or follows long downtime. Check the time now: a steady clock is trusted after 30 minutes, even if it is wrong."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#clock_untrusted
 

@@ -93,12 +93,14 @@ func TestNodeWithACorrectClockTakesOverRetention(t *testing.T) {
 	publish(t, wrong, `{"id":"old","type":"a.created","data":{}}`)
 	wrong.Stop()
 
-	nodetest.SetDatabaseClock(t, dsn, 40*day)
+	nodetest.SetDatabaseClock(t, dsn, 20*day)
 	wrongClock.Pass(400 * day)
-	rightClock.Pass(40 * day)
+	rightClock.Pass(20 * day)
 	wrong.Start() // first, so that it has the lowest epoch
 	publish(t, wrong, `{"id":"new","type":"a.created","data":{}}`)
 	right.Start()
+	nodetest.SetDatabaseClock(t, dsn, 40*day)
+	rightClock.Pass(20 * day)
 	awaitDeletion(t, right, "old")
 	right.Call("GET", "/v1/events/new", "")
 	testkit.WaitFor(t, patience, "the warning", func() bool { return strings.Contains(wrong.Log.String(), "holds back") })

@@ -166,7 +166,7 @@ func (c *partialCluster) silenceNameServer(t *testing.T) {
 // startWithOtherSettings adds a node that differs in one setting. None of them keeps more than
 // the default, so the problem ends when the node stops.
 func (c *partialCluster) startWithOtherSettings(t *testing.T) {
-	settings := [][]string{{"--retain", "2d"}, {"--inbox-events", "10"}, {"--own-hosts", "hooks.example.com"}, {"--default-concurrency", "2"}}
+	settings := [][]string{{"--session-idle", "10m"}, {"--inbox-events", "10"}, {"--own-hosts", "hooks.example.com"}, {"--default-concurrency", "2"}}
 	setting := settings[c.random.IntN(len(settings))]
 	other := nodetest.New(t, c.dsn)
 	other.Wrapper = c.nodes[0].Wrapper

@@ -261,6 +261,9 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	}
 	a.Engine = e
 	engineparts.Of(e).Serve(a.Addr.String(), sharedSettings(cfg))
+	if opt.Relay != nil {
+		engineparts.Of(e).SetDefaultRetain(RelayRetain)
+	}
 	a.addEndpointHeadroom(engineparts.Of(e).EndpointCount)
 	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
 	a.stack.push("the engine", e.Stop)

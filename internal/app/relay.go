@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/buildinfo"
@@ -21,6 +22,9 @@ import (
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/profile"
 )
+
+// RelayRetain is the retention period of a relay's new store.
+const RelayRetain = 7 * 24 * time.Hour
 
 // Relay is what a relay needs to know beyond a server's settings.
 type Relay struct {

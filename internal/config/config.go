@@ -83,7 +83,7 @@ type Config struct {
 	SessionIdle    time.Duration
 	MaxWebhooks    int           // negative: unlimited
 	MaxSentinels   int           // negative: unlimited
-	KeepSentinels  time.Duration // negative: for ever
+	KeepSentinels  time.Duration // like Retain
 	SentinelQueue  int           // 0: unlimited
 	MCPPerUser     int           // negative: unlimited
 	MCPMaxTTL      time.Duration
@@ -104,8 +104,8 @@ type Config struct {
 	ExpensiveRequests int // at once, for all callers
 
 	Sync        string        // full or normal
-	Retain      time.Duration // 0: for ever
-	AuditRetain time.Duration // 0: forever
+	Retain      time.Duration // 0: the store's period; negative: forever
+	AuditRetain time.Duration // likewise
 
 	LogLevel  string
 	LogFormat string // json, text, or empty: text on a terminal
@@ -163,7 +163,8 @@ type Option struct {
 	EnvOnly bool   // neither a flag, which others can see, nor a line in a file
 	Flag    bool   // true or false; the flag alone means true
 
-	set func(*Config, string) error
+	remembered bool // by the store, so Default applies only to a new one
+	set        func(*Config, string) error
 }
 
 // Options lists every setting, in the order of the documentation.
@@ -173,7 +174,7 @@ func Options() []Option { return append([]Option(nil), table...) }
 func Default() Config {
 	var c Config
 	for _, o := range table {
-		if o.Default != "" {
+		if o.Default != "" && !o.remembered {
 			// The table's own defaults parse: a test sees to it.
 			_ = o.set(&c, o.Default)
 		}

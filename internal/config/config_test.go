@@ -42,8 +42,8 @@ func TestDefaultsParse(t *testing.T) {
 		}
 	}
 	d := Default()
-	if d.Retain != 30*24*time.Hour { // P-05: a store that nobody configures is bounded
-		t.Errorf("events are kept for %s", d.Retain)
+	if d.Retain != 0 || d.AuditRetain != 0 || d.KeepSentinels != 0 {
+		t.Errorf("the periods are %s, %s and %s, want them left to the store", d.Retain, d.AuditRetain, d.KeepSentinels)
 	}
 	if d.Listen != "127.0.0.1:8080" || d.Memory != 16<<20 || d.MaxEventBytes != 1<<20 || d.ShutdownGrace != 10*time.Second {
 		t.Errorf("%+v", d)

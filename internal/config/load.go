@@ -127,7 +127,10 @@ func (l *loader) apply(o Option, c *Config) {
 	if given && text == "" {
 		l.checkEmpty(o, v.from, c)
 	}
-	if text = cmp.Or(text, l.Defaults[o.Name]); text == "" {
+	if !o.remembered {
+		text = cmp.Or(text, l.Defaults[o.Name])
+	}
+	if text == "" {
 		return
 	}
 	if err := o.set(c, text); err != nil {

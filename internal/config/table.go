@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -145,7 +146,7 @@ var options = []Option{
 		set: func(c *Config, v string) (err error) { c.MaxWebhooks, err = webhooks(v); return err }},
 	{Name: "max-sentinels", Default: "100000", Value: "n", Help: "maximum sentinels for each tenant, each partner and the platform, excluding ended sentinels; -1: unlimited",
 		set: func(c *Config, v string) (err error) { c.MaxSentinels, err = webhooks(v); return err }},
-	{Name: "keep-sentinels", Default: "168h", Value: "duration", Help: "how long to keep expired and orphaned sentinels; 0: until they are deleted",
+	{Name: "keep-sentinels", Default: "168h", remembered: true, Value: "duration", Help: "how long to keep expired and orphaned sentinels; 0: until they are deleted. The store remembers it",
 		set: func(c *Config, v string) (err error) {
 			if c.KeepSentinels, err = duration(v, 0, 100*365*24*time.Hour); c.KeepSentinels == 0 {
 				c.KeepSentinels = -1
@@ -200,9 +201,9 @@ var options = []Option{
 
 	{Name: "sync", Default: "full", Value: "mode", Help: "SQLite: disk sync mode: full, or normal, which is faster but can lose the last fraction of a second in a power failure. PostgreSQL ignores it",
 		set: func(c *Config, v string) (err error) { c.Sync, err = parse.Choice(v, "full", "normal"); return err }},
-	{Name: "retain", Default: "720h", Value: "duration", Help: "retention of events, attempts and failed deliveries, from 2d to 36500d; PostgreSQL deletes whole days, and applies the longest period of any node; 0: forever",
+	{Name: "retain", Default: "720h", remembered: true, Value: "duration", Help: "retention of events, attempts and failed deliveries, from 2d to 36500d; 0: forever. The store remembers it, so the default applies only to a new store",
 		set: func(c *Config, v string) (err error) { c.Retain, err = retention(v); return err }},
-	{Name: "audit-retain", Default: "0", Value: "duration", Help: "retention of the audit log, from 1d to 36500d; 0: forever",
+	{Name: "audit-retain", Default: "0", remembered: true, Value: "duration", Help: "retention of the audit log, from 1d to 36500d; 0: forever. The store remembers it",
 		set: func(c *Config, v string) (err error) { c.AuditRetain, err = auditRetention(v); return err }},
 
 	{Name: "log-level", Default: "info", Value: "level", Help: "minimum log level: debug, info, warn or error",
@@ -490,12 +491,15 @@ func duration(v string, low, high time.Duration) (time.Duration, error) {
 	return d, err
 }
 
+// forever is a retention period of 0, which the engine would take for an omission.
+const forever = -1
+
 func retention(v string) (time.Duration, error) {
 	d, err := duration(v, 0, 100*365*24*time.Hour)
 	if _, outside := errors.AsType[rangeError](err); outside || d != 0 && d < 48*time.Hour {
 		return 0, errors.New("must be from 48h (retries take up to 28 hours) to 36500d, such as 30d, or 0 to keep events forever")
 	}
-	return d, err
+	return cmp.Or(d, forever), err
 }
 
 func auditRetention(v string) (time.Duration, error) {
@@ -505,7 +509,7 @@ func auditRetention(v string) (time.Duration, error) {
 	if outside || tooShort {
 		return 0, errors.New("must be from 1d to 36500d, such as 400d, or 0 to keep the audit log forever")
 	}
-	return d, err
+	return cmp.Or(d, forever), err
 }
 
 func textFields(names []string) error {

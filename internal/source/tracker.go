@@ -108,12 +108,15 @@ func (t *Tracker) flushLast(ctx context.Context) {
 
 // expire deletes old statuses and refused messages.
 func (t *Tracker) expire(ctx context.Context) error {
+	var lag time.Duration
 	if t.opt.Clock != nil {
-		if r, err := t.opt.Clock.Verify(ctx); err != nil || !r.Trusted() {
+		r, err := t.opt.Clock.Verify(ctx)
+		if err != nil || !r.Trusted() {
 			return err
 		}
+		lag = r.Lag()
 	}
-	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources, Nodes: keepNodes, Refusals: t.refusalAge()})
+	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources + lag, Nodes: keepNodes, Refusals: t.refusalAge() + lag})
 }
 
 func (t *Tracker) run(ctx context.Context) {

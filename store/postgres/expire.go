@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -117,11 +116,9 @@ func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *e
 	return nil
 }
 
-// collect reads deliveries and their due times. It returns the keys of the events that
-// are spared, and the deliveries of all other events.
-func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args ...any) (rows []surehook.Delivery, spared map[int64]bool, err error) {
-	spared = make(map[int64]bool)
-	rows, err = collect(ctx, tx, func(r pgx.CollectableRow) (d surehook.Delivery, err error) {
+// collect reads deliveries and their due times, and notes the parked ones.
+func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args ...any) ([]surehook.Delivery, error) {
+	return collect(ctx, tx, func(r pgx.CollectableRow) (d surehook.Delivery, err error) {
 		var due int64
 		if err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due); err != nil {
 			return d, err
@@ -129,12 +126,8 @@ func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args
 		if due == row.Parked {
 			step.parked[d.EndpointKey] = append(step.parked[d.EndpointKey], d.EventKey)
 		}
-		if row.Spared(step.expiry, d.EndpointKey, due) {
-			spared[d.EventKey] = true
-		}
 		return d, nil
 	}, sql, args...)
-	return slices.DeleteFunc(rows, func(d surehook.Delivery) bool { return spared[d.EventKey] }), spared, err
 }
 
 func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery) error {

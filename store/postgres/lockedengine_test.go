@@ -30,7 +30,7 @@ type lockedNode struct {
 func startLockedNode(t *testing.T) *lockedNode {
 	t.Helper()
 	n := &lockedNode{dsn: enginetest.Database(t), locked: receivertest.New(t, nil), free: receivertest.New(t, nil)}
-	n.Engine = enginetest.Start(t, engine.Options{Store: enginetest.Open(t, n.dsn), AllowNetworks: enginetest.Loopback()})
+	n.Engine = enginetest.Start(t, engine.Options{Store: enginetest.Open(t, n.dsn), AllowNetworks: enginetest.Loopback(), Retain: 48 * time.Hour})
 	for eventType, receiver := range map[string]*receivertest.Receiver{"a.locked": n.locked, "a.free": n.free} {
 		_, _, err := n.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: receiver.URL, EventTypes: []string{eventType}}, engine.Actor{})
 		check(t, err)

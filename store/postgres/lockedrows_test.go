@@ -69,11 +69,6 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			job.Cursor = events[len(events)-1]
 			return s.AdvanceReplay(ctx, job, events)
 		},
-		"by retention": func(ctx context.Context, s *Store, _ int64, _ []int64) error {
-			expiry := storage.Expiry{Spare: func(int64, time.Time) bool { return true }}
-			_, _, err := storage.Guard(s).PruneTenant(ctx, "acme", time.Now().Add(time.Hour), 10, expiry)
-			return err
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dsn := migrated(t)

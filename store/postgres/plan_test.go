@@ -231,7 +231,7 @@ func useEverything(t *testing.T, s *Store, event int64) {
 	use(s.Stats(ctx, surehook.StatsFilter{Endpoint: 50}, now.Add(-time.Hour), now, time.Minute))
 	use(s.LatestAttempts(ctx, []int64{1, 50, 101}))
 	use(s.Waiting(ctx, 1, 10))
-	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}, storage.Expiry{}))
+	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}))
 	use(s.Event(ctx, nil, "e7"))
 	use(s.Event(ctx, &tenant, "e10"))
 	use(s.EventByKey(ctx, event))

@@ -73,13 +73,13 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 		n, err = admin.DropRefused(s.adminTx(ctx, tx), before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
-	if err == nil && len(held) > 0 && expiry.Spare == nil {
+	if err == nil && len(held) > 0 {
 		err = s.postponeDrop(held[0], before, "some of their deliveries are still locked or claimed", nil)
 	}
 	return removed + n, err == nil && n == int64(limit), err
 }
 
-// errDayHeld means that a step could remove nothing, because of pending deliveries that are spared, claimed or locked.
+// errDayHeld means that a step could remove nothing, because of pending deliveries that are claimed or locked.
 var errDayHeld = errors.New("pending deliveries hold the day")
 
 // droppedMeanwhile reports whether a step failed because another node has dropped a partition of its day.
@@ -459,15 +459,10 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 	if outdated, err := s.cutoffOutdated(ctx, tx, before); err != nil || outdated {
 		return 0, false, err
 	}
-	rows, spared, err := step.collect(ctx, tx, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt, due FROM surehook.pending
+	rows, err := step.collect(ctx, tx, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt, due FROM surehook.pending
 		WHERE event_key = ANY($1) ORDER BY event_key, endpoint_key FOR UPDATE`), keys)
 	if err != nil {
 		return 0, false, err
-	}
-	full := len(keys) == limit
-	keys = slices.DeleteFunc(keys, func(key int64) bool { return spared[key] })
-	if len(keys) == 0 {
-		return 0, false, nil
 	}
 	var held bool // since we looked
 	if err := tx.QueryRow(ctx, s.q(`SELECT EXISTS (SELECT 1 FROM surehook.pending WHERE event_key = ANY($1) AND owner IS NOT NULL)`), keys).Scan(&held); err != nil || held {
@@ -477,12 +472,12 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 		return 0, false, err
 	}
 	n, err = s.pruneKeys(ctx, tx, keys)
-	return n, full, err
+	return n, len(keys) == limit, err
 }
 
 // pruneDeliveries ends free rows of events that go, with an attempt that says so.
 func (s *Store) pruneDeliveries(ctx context.Context, tx pgx.Tx, step *expiryStep, keys admin.KeyRange, keepFrom int64, limit int) (int, error) {
-	all, _, err := step.collect(ctx, tx, s.q(`SELECT x.event_key, x.endpoint_key, x.id, x.attempt, x.first_attempt, x.due FROM surehook.pending x
+	all, err := step.collect(ctx, tx, s.q(`SELECT x.event_key, x.endpoint_key, x.id, x.attempt, x.first_attempt, x.due FROM surehook.pending x
 		WHERE x.owner IS NULL AND `+pendingNotKept+` ORDER BY x.event_key, x.endpoint_key LIMIT $4 FOR UPDATE SKIP LOCKED`), keys.Low, keys.High, keepFrom, limit)
 	if err != nil || len(all) == 0 {
 		return 0, err

@@ -141,7 +141,7 @@ func useEverything(t *testing.T, s *Store) {
 	use(activity.PendingCauses(ctx, viewer, []int64{d.EventKey}, 100))
 	use(s.LatestAttempts(ctx, []int64{d.EndpointKey}))
 	use(s.Waiting(ctx, d.EndpointKey, 10))
-	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}, storage.Expiry{}))
+	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}))
 	use(s.Due(ctx))
 	use(s.PendingCount(ctx))
 	use(s.Event(ctx, nil, "e1"))

@@ -74,7 +74,7 @@ func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, b
 		}
 		to = seen
 		for _, key := range old {
-			result, err := s.prune(c, key, before, expiry, expired)
+			result, err := s.prune(c, key, before, expired)
 			if err != nil {
 				return err
 			}
@@ -83,8 +83,6 @@ func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, b
 				n++
 			case eventInFlight:
 				to = min(to, key-1) // it is looked at again
-			case eventSpared:
-				s.postponed.pass(before, before)
 			}
 		}
 		if err := admin.CountExpired(s.adminTx(c), expired); err != nil {
@@ -172,14 +170,14 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 			to = scheduled[len(scheduled)-1]
 		}
 		for _, key := range keys {
-			result, err := s.prune(c, key, before, expiry, expired)
+			result, err := s.prune(c, key, before, expired)
 			if err != nil {
 				return err
 			}
 			switch result {
 			case eventRemoved:
 				n++
-			case eventInFlight, eventSpared:
+			case eventInFlight:
 				to = max(to, key) // the next pass returns to it
 			}
 		}
@@ -235,31 +233,17 @@ type pruneResult int
 const (
 	eventRemoved  pruneResult = iota
 	eventInFlight             // a node holds one of its deliveries
-	eventSpared               // by storage.Expiry
 )
 
 // prune removes one event. What is still to be delivered of it ends, with an
 // attempt that says so and stays for as long again.
-func (s *Store) prune(c *conn, key int64, before time.Time, expiry storage.Expiry, expired row.Expired) (pruneResult, error) {
+func (s *Store) prune(c *conn, key int64, before time.Time, expired row.Expired) (pruneResult, error) {
 	rows, held, err := pendingOf(c, key)
 	if err != nil || held {
 		return eventInFlight, err
 	}
-	if len(rows) > 0 {
-		if spared, err := sparedEvent(c, key, expiry); err != nil || spared {
-			return eventSpared, err
-		}
-	}
 	expired.Add(rows)
 	return eventRemoved, s.removeEvent(c, key, rows, before)
-}
-
-func sparedEvent(c *conn, key int64, expiry storage.Expiry) (spared bool, err error) {
-	err = c.each(`SELECT endpoint_key, due FROM pending WHERE event_key = ?`, []any{key}, func(st *sqlite3.Stmt) error {
-		spared = spared || row.Spared(expiry, st.ColumnInt64(0), st.ColumnInt64(1))
-		return nil
-	})
-	return spared, err
 }
 
 func (s *Store) removeEvent(c *conn, key int64, rows []surehook.Delivery, before time.Time) error {

@@ -39,9 +39,9 @@ func (t *Trust) Check(context.Context) error {
 	t.doubted = !r.Trusted()
 	t.Changed()
 	if r.Trusted() {
-		t.Log.Info("the clock is trusted again; deleting and disabling for age resume")
+		t.Log.Info("the clock is trusted again; expiry and disabling for age resume")
 	} else {
-		t.Log.Warn("the clock is not trusted; this node holds back deleting and disabling for age", "reason", r.Doubt)
+		t.Log.Warn("the clock is not trusted; this node holds back expiry and disabling for age", "reason", r.Doubt)
 	}
 	return nil
 }

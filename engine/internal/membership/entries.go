@@ -44,19 +44,14 @@ func previousRun(list *storage.NodeList, self storage.NodeEntry) int {
 	return -1
 }
 
-// addUnknown stands in for the nodes whose retention period cannot be known, and reports
+// addUnknown stands in for the nodes of releases that register no retention period, and reports
 // whether it added any. They count like other nodes, with an unlimited period.
 func addUnknown(list *storage.NodeList) (changed bool) {
-	add := func(place storage.NodePlace, why string) {
-		register(list, storage.NodeEntry{NodePlace: place, Limits: map[string]int64{"retain": 0}, Settings: map[string]string{"retain": "unknown (" + why + ")"}})
-		changed = true
-	}
-	if list.Damaged {
-		add(storage.NodePlace{Name: "(unknown)"}, "the node registry was damaged")
-	}
 	for _, place := range list.Older {
 		if !slices.ContainsFunc(list.Entries, func(e storage.NodeEntry) bool { return e.Lease == place.Lease }) {
-			add(place, "an earlier release")
+			register(list, storage.NodeEntry{NodePlace: place, Limits: map[string]int64{retainFlag: 0},
+				Settings: map[string]string{retainFlag: "unknown (an earlier release)"}})
+			changed = true
 		}
 	}
 	return changed

@@ -8,7 +8,7 @@ import (
 )
 
 // Limits are the settings by which a node deletes data or ends deliveries. Zero means no limit.
-// In a cluster, each has the most generous value of any registered node.
+// In a cluster, each has the most generous value that any registered node names.
 type Limits struct {
 	Retain, AuditRetain, KeepSentinels, SessionIdle time.Duration
 	InboxEvents, InboxBytes, SentinelQueue          int64
@@ -21,16 +21,24 @@ type limit struct {
 	duration bool
 }
 
-func (l *Limits) fields() []limit {
+const retainFlag = "retain"
+
+// periods returns the retention periods, which the store remembers.
+func (l *Limits) periods() []limit {
 	return []limit{
-		{"retain", (*int64)(&l.Retain), true},
+		{retainFlag, (*int64)(&l.Retain), true},
 		{"audit-retain", (*int64)(&l.AuditRetain), true},
 		{"keep-sentinels", (*int64)(&l.KeepSentinels), true},
+	}
+}
+
+func (l *Limits) fields() []limit {
+	return append(l.periods(), []limit{
 		{"session-idle", (*int64)(&l.SessionIdle), true},
 		{"inbox-events", &l.InboxEvents, false},
 		{"inbox-bytes", &l.InboxBytes, false},
 		{"sentinel-queue", &l.SentinelQueue, false},
-	}
+	}...)
 }
 
 func (f limit) String() string {
@@ -55,11 +63,12 @@ func exceeds(a, b int64) bool {
 	return a == 0 || a > b
 }
 
-// widenedBy returns the limits, raised to those of the entries.
+// widenedBy returns the limits, raised to those that the entries name.
 func (l Limits) widenedBy(entries []storage.NodeEntry) Limits {
 	for _, field := range l.fields() {
 		for _, entry := range entries {
-			if value, stated := entry.Limits[field.flag]; stated && exceeds(value, *field.value) {
+			_, named := entry.Settings[field.flag]
+			if value, stated := entry.Limits[field.flag]; named && stated && exceeds(value, *field.value) {
 				*field.value = value
 			}
 		}

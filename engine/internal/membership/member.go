@@ -1,10 +1,11 @@
-// Package membership registers a node's master keys and settings in the store, and
-// compares them with those of the other nodes. See docs/adr/0044-node-registry.md.
+// Package membership registers a node's master keys and settings in the store, compares them with
+// those of the other nodes, and keeps the store's retention periods. See docs/adr/0044-node-registry.md.
 package membership
 
 import (
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -29,14 +30,18 @@ type Options struct {
 	Keys     *seal.Keyring
 	KeyLost  bool
 	Clock    *clock.Guard
-	Limits   Limits
+	Logger   *slog.Logger
+	Limits   Limits            // a retention period may be Omitted
+	Defaults Limits            // the retention periods of a new store
 	Settings map[string]string // the other values that should be the same on all nodes, by the flag's name
 	// Publisher marks an application that embeds the engine only to publish. Its defaults
-	// are nobody's choice, so it registers only its keys and a retention period that it has set.
+	// are nobody's choice, so it registers only its keys and retention periods.
 	Publisher bool
+	// KeptLonger is retention.Checkpoints.KeptLonger.
+	KeptLonger func(ctx context.Context, period time.Duration, cursor int64) (kept bool, next int64, err error)
 }
 
-// Member is this node's view of its cluster. Limits, Differences, FaultedNodes and DecidedElsewhere may be called at any time.
+// Member is this node's view of its cluster. Limits, Differences, UnknownPeriods, FaultedNodes and DecidedElsewhere may be called at any time.
 type Member struct {
 	opt     Options
 	process string
@@ -50,11 +55,15 @@ type Member struct {
 	holdUntil    time.Time // no limit falls before this time
 	faulted      []int64   // see storage.NodeEntry
 	decided      []int64   // likewise
+	periods      periods   // nil until the store or the survey has given them
+	survey       survey
+	logged       *view // by logPeriods
 }
 
 type view struct {
 	limits      Limits
 	differences string
+	unknown     string            // see UnknownPeriods
 	faulted     map[int64][]int64 // see FaultedNodes
 	decided     map[int64]bool    // see DecidedElsewhere
 }
@@ -62,7 +71,7 @@ type view struct {
 // New returns a Member that applies its own limits until Join.
 func New(opt Options) *Member {
 	m := &Member{opt: opt, process: rand.Text()}
-	m.view.Store(&view{limits: opt.Limits})
+	m.view.Store(&view{limits: m.ownLimits()})
 	m.ShareProblems(nil)
 	return m
 }
@@ -76,6 +85,9 @@ func (m *Member) Serve(address string, settings map[string]string) {
 	m.opt.Publisher = false
 }
 
+// SetDefaultRetain replaces Options.Defaults.Retain. Call it before Join.
+func (m *Member) SetDefaultRetain(period time.Duration) { m.opt.Defaults.Retain = period }
+
 // ShareProblems sets the problems that the next Refresh stores. It may be called at any time.
 func (m *Member) ShareProblems(problems []storage.NodeProblem) { m.problems.Store(&problems) }
 
@@ -84,6 +96,9 @@ func (m *Member) Limits() Limits { return m.view.Load().limits }
 
 // Differences describes the settings in which another node differs from this one, or returns "".
 func (m *Member) Differences() string { return m.view.Load().differences }
+
+// UnknownPeriods names the retention settings that the operator must set before anything is deleted by them, or returns "".
+func (m *Member) UnknownPeriods() string { return m.view.Load().unknown }
 
 // FaultedNodes returns the epochs of the other nodes that cannot send to an endpoint, by the
 // endpoint's key. The result must not be changed.
@@ -99,58 +114,76 @@ func (m *Member) Join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.survey.registered = m.opt.Defaults
+	recorded, err := m.loadPeriods(ctx)
+	if err != nil {
+		return err
+	}
+	m.view.Store(&view{limits: m.ownLimits()})
+	list := &storage.NodeList{}
 	if m.opt.Registry != nil {
-		if err := m.joinRegistry(ctx, known); err != nil {
+		if list, err = m.joinRegistry(ctx, known); err != nil {
 			return err
 		}
 	}
+	m.adopt(list)
 	if err := m.opt.Keys.Check(ctx, m.opt.Store, m.opt.KeyLost); err != nil {
 		return err
 	}
+	// A full disk or a locked row must not prevent the start. Refresh repeats this, and reports a failure.
+	_, _ = m.savePeriods(ctx, list, recorded)
 	return m.opt.Keys.ForgetOtherKeys(ctx, m.opt.Store)
 }
 
 // joinRegistry only reads a registry that it cannot write: one locked row must not keep every node
 // from starting, and the recovery from a full disk needs a running node. Refresh repeats the write.
-func (m *Member) joinRegistry(ctx context.Context, knownKeys []string) error {
+func (m *Member) joinRegistry(ctx context.Context, knownKeys []string) (*storage.NodeList, error) {
 	check := func(list *storage.NodeList) error { return checkRunningNodes(list, m.opt.Keys.IDs(), knownKeys) }
-	err := m.update(ctx, check)
+	list, err := m.update(ctx, check)
 	if !storage.IsDiskFull(err) && !storage.IsLocked(err) {
-		return err
+		return list, err
 	}
-	list, err := m.opt.Registry.ReadNodes(ctx)
-	if err != nil {
-		return err
+	if list, err = m.opt.Registry.ReadNodes(ctx); err != nil {
+		return nil, err
 	}
 	if err := check(list); err != nil {
-		return err
+		return nil, err
 	}
 	m.reconcile(list)
-	m.adopt(list)
-	return nil
+	return list, nil
 }
 
-// Refresh reads the other nodes' entries, and tells them which endpoints this node cannot send to,
-// and at which it has made decisions. It writes only if the registry is out of date.
-func (m *Member) Refresh(ctx context.Context, faulted, decided []int64) error {
+// Refresh reads the other nodes' entries and the store's periods. It tells the other nodes which endpoints
+// this node cannot send to, and at which it has made decisions. It writes only what is out of date.
+// With more, call it again at once.
+func (m *Member) Refresh(ctx context.Context, faulted, decided []int64) (more bool, err error) {
 	m.faulted = faulted
 	m.decided = decided
-	list, err := m.opt.Registry.ReadNodes(ctx)
+	list := &storage.NodeList{}
+	if m.opt.Registry != nil {
+		if list, err = m.opt.Registry.ReadNodes(ctx); err != nil {
+			return false, err
+		}
+	}
+	// The periods are read second, so they include that of a node whose entry no longer names it.
+	recorded, err := m.loadPeriods(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
-	outdated := m.reconcile(list)
+	outdated := m.opt.Registry != nil && m.reconcile(list)
 	m.adopt(list)
-	if !outdated {
-		return nil
+	defer m.logPeriods()
+	if outdated {
+		if _, err := m.update(ctx, func(*storage.NodeList) error { return nil }); err != nil {
+			return false, err
+		}
 	}
-	return m.update(ctx, func(*storage.NodeList) error { return nil })
+	return m.savePeriods(ctx, list, recorded)
 }
 
 // update stores this node's entry and the others' absences, unless check fails.
-func (m *Member) update(ctx context.Context, check func(*storage.NodeList) error) error {
-	var stored *storage.NodeList
-	err := m.opt.Registry.UpdateNodes(ctx, func(list *storage.NodeList) error {
+func (m *Member) update(ctx context.Context, check func(*storage.NodeList) error) (stored *storage.NodeList, err error) {
+	err = m.opt.Registry.UpdateNodes(ctx, func(list *storage.NodeList) error {
 		if err := check(list); err != nil {
 			return err
 		}
@@ -159,17 +192,19 @@ func (m *Member) update(ctx context.Context, check func(*storage.NodeList) error
 		return nil
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if m.registeredAt.IsZero() {
 		m.registeredAt = time.Now()
 	}
-	m.adopt(stored)
-	return nil
+	return stored, nil
 }
 
 // reconcile brings a snapshot up to date, and reports whether that changed it.
 func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
+	if m.periods == nil {
+		m.noteRegistered(list)
+	}
 	self := m.entry(list.Self)
 	i := slices.IndexFunc(list.Entries, func(e storage.NodeEntry) bool { return e.Process == m.process })
 	switch {
@@ -190,24 +225,31 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 	if m.mayForget() && forgetExpired(list) {
 		changed = true
 	}
-	forgetSurplus(list, m.opt.Limits)
+	forgetSurplus(list, m.ownLimits())
 	return changed
 }
 
 // sameState compares the fields that change while a node runs.
 func sameState(a, b storage.NodeEntry) bool {
-	return a.Lease == b.Lease && slices.Equal(a.Faulted, b.Faulted) && slices.Equal(a.Decided, b.Decided) && slices.Equal(a.Problems, b.Problems)
+	return a.Lease == b.Lease && maps.Equal(a.Limits, b.Limits) &&
+		slices.Equal(a.Faulted, b.Faulted) && slices.Equal(a.Decided, b.Decided) && slices.Equal(a.Problems, b.Problems)
 }
 
 // holdLimits keeps the present limits for a while if running nodes may have lost their entries:
-// through a restore, which has also removed this node's, or because it is about to replace one.
+// through damage, through a restore, which has also removed this node's, or because it is about to replace one.
 func (m *Member) holdLimits(list *storage.NodeList) {
 	registered := !m.registeredAt.IsZero()
-	if !registered && !list.TookOver {
+	if !registered && !list.TookOver && !list.Damaged {
 		return
 	}
 	m.holdUntil = time.Now().Add(reregistration)
-	m.view.Store(&view{limits: m.Limits().widenedBy(list.Entries)})
+	held := m.Limits().widenedBy(list.Entries)
+	for _, field := range held.periods() {
+		if stored, known := m.periods[field.flag]; known && exceeds(stored, *field.value) {
+			*field.value = stored
+		}
+	}
+	m.view.Store(&view{limits: held})
 	if registered {
 		m.registeredAt = time.Now()
 	}
@@ -224,7 +266,7 @@ func (m *Member) mayForget() bool {
 }
 
 func (m *Member) adopt(list *storage.NodeList) {
-	next := &view{limits: m.opt.Limits.widenedBy(list.Entries), differences: differences(list, m.entry(list.Self))}
+	next := &view{limits: m.ownLimits().widenedBy(list.Entries), differences: differences(list, m.entry(list.Self)), unknown: m.unknownPeriods()}
 	if time.Now().Before(m.holdUntil) {
 		next.limits = next.limits.widenedBy([]storage.NodeEntry{entryOf(m.Limits())})
 	}
@@ -233,14 +275,22 @@ func (m *Member) adopt(list *storage.NodeList) {
 	m.view.Store(next)
 }
 
-// entry returns this node's registration.
+// entry returns this node's registration. An omitted period is missing from its Settings. Its Limits have
+// the store's period instead, because a node of 1.3 does not read that, and would apply its own.
 func (m *Member) entry(place storage.NodePlace) storage.NodeEntry {
-	entry := entryOf(m.opt.Limits)
+	entry := entryOf(m.ownLimits())
 	maps.Copy(entry.Settings, m.opt.Settings)
+	named := map[string]bool{}
+	for _, field := range m.opt.Limits.periods() {
+		named[field.flag] = *field.value != Omitted
+	}
+	omitted := func(flag string) bool {
+		isNamed, isPeriod := named[flag]
+		return !isNamed && (isPeriod || m.opt.Publisher)
+	}
+	maps.DeleteFunc(entry.Settings, func(flag, _ string) bool { return omitted(flag) })
 	if m.opt.Publisher {
-		unset := func(flag string) bool { return flag != "retain" || m.opt.Limits.Retain == 0 }
-		maps.DeleteFunc(entry.Settings, func(flag, _ string) bool { return unset(flag) })
-		maps.DeleteFunc(entry.Limits, func(flag string, _ int64) bool { return unset(flag) })
+		maps.DeleteFunc(entry.Limits, func(flag string, _ int64) bool { return omitted(flag) })
 	}
 	entry.NodePlace = place
 	if m.address != "" {

@@ -23,6 +23,14 @@ type backdated struct {
 // kept reports whether the events are really too young for a cutoff of retention.
 func (b backdated) kept(cutoff time.Time) bool { return b.Accepted.After(cutoff) }
 
+// before returns a cutoff that does not reach the events, if they are really too young for the given one.
+func (b backdated) before(cutoff time.Time) time.Time {
+	if b.kept(cutoff) && b.From.Before(cutoff) {
+		return b.From
+	}
+	return cutoff
+}
+
 func (b backdated) covers(stored, accepted time.Time) bool {
 	return stored.After(b.From) && stored.Before(b.To) && accepted.Before(b.Accepted)
 }
@@ -73,9 +81,9 @@ func (c *Checkpoints) Backdating(ctx context.Context, after time.Time) (time.Dur
 }
 
 // uncorrected returns the events that retention must step around. SQLite corrects their
-// times first, but PostgreSQL's are part of the keys.
+// times once the clock is trusted, but PostgreSQL's are part of the keys.
 func (c *Checkpoints) uncorrected(ctx context.Context) (backdated, error) {
-	if c.opt.Timestamps != nil {
+	if c.opt.Timestamps != nil && c.Reliable() {
 		return backdated{}, nil
 	}
 	return c.backdated(ctx)

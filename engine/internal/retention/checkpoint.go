@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -30,14 +31,18 @@ type checkpoint struct {
 	Event int64 `json:"event"`
 	// Stepped says that the store's clock has stepped since, so later events may have wrong times.
 	Stepped bool `json:"stepped,omitempty"`
-	// Resumed is the end of the last downtime.
-	Resumed time.Time `json:"resumed,omitzero"`
+	// Paced is the latest clock.Reading.Paced. Earlier releases do not write it.
+	Paced time.Time `json:"paced,omitzero"`
 }
+
+// paced returns the time from which retention continues.
+func (c checkpoint) paced() time.Time { return cmp.Or(c.Paced, c.At) }
 
 // checkpointStore is the part of a store that Checkpoints needs.
 type checkpointStore interface {
 	Setting(ctx context.Context, name string) ([]byte, error)
 	PutSetting(ctx context.Context, name string, value []byte, overwrite bool) ([]byte, error)
+	Tenant(ctx context.Context, id string) (*surehook.Tenant, error)
 	ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error)
 }
 
@@ -62,13 +67,14 @@ type Checkpoints struct {
 // NewCheckpoints returns Checkpoints that have not read the store yet.
 func NewCheckpoints(opt CheckpointOptions) *Checkpoints { return &Checkpoints{opt: opt, checked: -1} }
 
-// Start tells the clock guard the store's last trusted time.
+// Start tells the clock guard the store's last trusted time, and how far retention has come.
 func (c *Checkpoints) Start(ctx context.Context) error {
 	last, err := c.load(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the store's last trusted time: %w", err)
 	}
 	c.opt.Clock.Start(last.At, last.Stepped && last.Event != allEvents)
+	c.opt.Clock.SetPaced(last.paced())
 	c.mu.Lock()
 	c.last = last
 	c.mu.Unlock()
@@ -137,7 +143,7 @@ func (c *Checkpoints) Advance(ctx context.Context) error {
 	if !r.Trusted() {
 		return c.noteStep(ctx, last, r)
 	}
-	stepped := last.Stepped || r.Steps > 0 && !c.Checked(r)
+	stepped := last.Stepped || r.Steps > 0 && !c.hasChecked(r)
 	if stepped {
 		if err := c.correct(ctx, last, newest.Key, r.Now); err != nil {
 			return err
@@ -146,25 +152,39 @@ func (c *Checkpoints) Advance(ctx context.Context) error {
 	if err := c.clampBackdated(ctx, r.Now); err != nil {
 		return err
 	}
-	next := checkpoint{At: r.Now, Event: newest.Key, Resumed: last.Resumed}
-	if downtime(last, r.Now) || last.Resumed.After(r.Now) {
-		next.Resumed = r.Now
+	next := checkpoint{At: r.Now, Event: newest.Key, Paced: r.Paced}
+	if last.paced().After(r.Paced) { // the clock is behind, or another node has come further
+		next.Paced = last.paced()
 	}
 	c.mu.Lock()
 	c.last = next
 	c.checked = r.Steps
 	c.mu.Unlock()
 	if !c.opt.Delivers {
+		if last.At.IsZero() || last.Event == allEvents {
+			return c.save(ctx, next, false) // the time until a node delivers counts as downtime
+		}
 		return nil
 	}
-	if !stepped && r.Now.Sub(last.At).Abs() < checkpointEvery {
+	catchingUp := r.Lag() > clock.LongGap
+	if !stepped && !catchingUp && r.Now.Sub(last.At).Abs() < checkpointEvery {
 		return nil
 	}
-	return c.save(ctx, next, true)
+	if err := c.save(ctx, next, true); err != nil || !catchingUp || newest.Key == 0 {
+		return err
+	}
+	return c.skipEmptyTime(ctx, r)
 }
 
-func downtime(last checkpoint, now time.Time) bool {
-	return !last.At.IsZero() && now.Sub(last.At) > clock.LongGap
+// skipEmptyTime halves the lag if no event is that old, which deletes none. Otherwise a store
+// that was created while the clock showed 1970 would need years to catch up.
+func (c *Checkpoints) skipEmptyTime(ctx context.Context, r clock.Reading) error {
+	halfway := r.Paced.Add(r.Lag() / 2)
+	older, err := c.opt.Store.ListEvents(ctx, surehook.EventFilter{Until: halfway}, surehook.Page{Limit: 1})
+	if err == nil && len(older) == 0 {
+		c.opt.Clock.SetPaced(halfway)
+	}
+	return err
 }
 
 // noteStep passes a step of the store's clock on to later processes, which cannot detect it.
@@ -197,8 +217,14 @@ func (c *Checkpoints) correct(ctx context.Context, last checkpoint, newest int64
 	})
 }
 
-// Checked reports whether Advance has run since the clock last stepped.
-func (c *Checkpoints) Checked(r clock.Reading) bool {
+// Reliable reports whether the clock is trusted, and Advance has corrected the stored times since it last stepped.
+func (c *Checkpoints) Reliable() bool {
+	r := c.opt.Clock.Read()
+	return r.Trusted() && c.hasChecked(r)
+}
+
+// hasChecked reports whether Advance has run since the clock last stepped.
+func (c *Checkpoints) hasChecked(r clock.Reading) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.checked == r.Steps
@@ -217,15 +243,4 @@ func (c *Checkpoints) OrderedUpTo() int64 {
 		return c.last.Event
 	}
 	return math.MaxInt64
-}
-
-// sinceDowntime returns how long delivery has run since the last downtime. It is zero if
-// Advance has not seen that downtime end.
-func (c *Checkpoints) sinceDowntime(now time.Time) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if now.Sub(c.last.At) > clock.LongGap {
-		return 0
-	}
-	return now.Sub(c.last.Resumed)
 }

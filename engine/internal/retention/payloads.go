@@ -17,7 +17,7 @@ func (p *Pruner) Payloads(ctx context.Context) error {
 	var after storage.ExpiredPayload
 	erased := 0
 	err := p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
-		found, err := p.opt.Payloads.Expired(ctx, now, after, expiry)
+		found, err := p.opt.Payloads.Expired(ctx, now, after)
 		if err != nil || len(found) == 0 {
 			return 0, false, err
 		}
@@ -36,7 +36,7 @@ func (p *Pruner) Payloads(ctx context.Context) error {
 	return err
 }
 
-// erasePayloads leaves out the payloads that are spared, or only look old because the clock was behind.
+// erasePayloads leaves out the payloads that only look old because the clock was behind.
 func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPayload, now time.Time, expiry storage.Expiry) (int, error) {
 	misdated, err := p.opt.Checkpoints.backdated(ctx)
 	if err != nil {
@@ -46,7 +46,7 @@ func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPaylo
 	ended := map[int64]int{}
 	for _, payload := range found {
 		backdated := payload.OccurredAt.After(misdated.From) && payload.OccurredAt.Before(misdated.To)
-		if payload.Spared || backdated && misdated.kept(now.Add(-payload.End.Sub(payload.OccurredAt))) {
+		if backdated && misdated.kept(now.Add(-payload.End.Sub(payload.OccurredAt))) {
 			continue
 		}
 		keys = append(keys, payload.Event)

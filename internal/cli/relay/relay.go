@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -20,7 +21,7 @@ import (
 var relayDefaults = map[string]string{"listen": "127.0.0.1:9464", "data": "surehook-relay", "database": "", "database-schema": "surehook_relay", "database-conns": "",
 	"database-listen": "", "database-lease": "", "database-wait": "", "egress-proxy": "", "egress-proxy-cert": "", "egress-proxy-key": "",
 	"ca-file": "", "client-cert": "", "client-key": "", "max-in-flight": "", "memory": "", "sync": "",
-	"default-concurrency": "", "retain": "168h", "log-level": "", "log-format": "", "otlp-endpoint": "", "shutdown-grace": "", "master-key-file": "", "master-key-lost": ""}
+	"default-concurrency": "", "retain": fmt.Sprintf("%.0fh", app.RelayRetain.Hours()), "log-level": "", "log-format": "", "otlp-endpoint": "", "shutdown-grace": "", "master-key-file": "", "master-key-lost": ""}
 
 // The environment variables of the original relay.
 const (

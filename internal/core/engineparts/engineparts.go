@@ -42,7 +42,9 @@ type Common struct {
 	Serve func(address string, settings map[string]string)
 	// ShareProblems sets the problems that the other nodes see in this node's registration, within seconds.
 	ShareProblems func([]storage.NodeProblem)
-	// Retain returns the retention period that applies, which is the longest in the cluster.
+	// SetDefaultRetain sets the retention period of a store that has none yet. Call it before Engine.Start.
+	SetDefaultRetain func(time.Duration)
+	// Retain returns the retention period that applies, or 0 if events are kept forever.
 	Retain func() time.Duration
 	// Drain stops new attempts while the engine still accepts events. The channel is closed when
 	// those in flight have ended. Engine.Stop must follow.

@@ -107,24 +107,18 @@ func pruneTenantFollowsExpiry(f *fixture) {
 	})
 }
 
-// checkExpiry expects a step to keep an old event whose delivery is spared.
+// checkExpiry expects a step to report the delivery that it ends.
 func (f *fixture) checkExpiry(ep *surehook.Endpoint, prune func(storage.Expiry) (int64, bool, error)) {
-	delivery := f.publish(ep, "a")[0]
-	asked := false
-	expiry := storage.Expiry{Spare: func(endpoint int64, _ time.Time) bool {
-		asked = asked || endpoint == ep.Key
-		return true
-	}}
-	for more := true; more && !asked; {
+	f.publish(ep, "a")
+	reported := false
+	expiry := storage.Expiry{Expired: func(endpoint int64, _ int) { reported = reported || endpoint == ep.Key }}
+	for more := true; more && !reported; {
 		var err error
 		_, more, err = prune(expiry)
 		f.check(err)
 	}
-	if !asked {
-		f.t.Error("the store did not ask whether to spare the delivery")
-	}
-	if _, err := f.store.EventByKey(f.t.Context(), delivery.EventKey); err != nil {
-		f.t.Errorf("the event of a spared delivery should remain: %v", err)
+	if !reported {
+		f.t.Error("the store did not report the expired delivery")
 	}
 }
 

@@ -54,7 +54,8 @@ type NodeEntry struct {
 	Keys []string `json:"keys"`
 	// Settings has the values that should be the same on all nodes, as text, by the flag's name.
 	Settings map[string]string `json:"settings,omitempty"`
-	// Limits has the settings that delete data, as numbers. Zero means no limit.
+	// Limits has the settings that delete data, as numbers. Zero means no limit. One that
+	// Settings lacks is the store's own period, which the node repeats for earlier releases.
 	Limits map[string]int64 `json:"limits,omitempty"`
 	// Faulted has the keys of the endpoints that it cannot send to, in ascending order.
 	Faulted []int64 `json:"faulted,omitempty"`

@@ -9,8 +9,8 @@ import (
 type PayloadExpiry interface {
 	// Expired returns the next payloads whose period ended by now, in the order of their End and
 	// Event: as many as one transaction should erase. Start with the zero value for after, and
-	// continue with the last result until there is none. It uses only expiry.Spare.
-	Expired(ctx context.Context, now time.Time, after ExpiredPayload, expiry Expiry) ([]ExpiredPayload, error)
+	// continue with the last result until there is none.
+	Expired(ctx context.Context, now time.Time, after ExpiredPayload) ([]ExpiredPayload, error)
 }
 
 // ExpiredPayload is a message that still has its payload after the end of its period.
@@ -18,5 +18,4 @@ type ExpiredPayload struct {
 	Event           int64
 	OccurredAt, End time.Time
 	Pending         []int64 // the endpoints at which it has a pending delivery
-	Spared          bool    // by one of those deliveries
 }

@@ -5,13 +5,9 @@ import (
 	"time"
 )
 
-// Expiry says what a call of Prune or PruneTenant does with pending deliveries.
-// The zero Expiry spares nothing and reports nothing.
+// Expiry has the rules of a call of Prune or PruneTenant.
+// The zero Expiry keeps nothing and reports nothing.
 type Expiry struct {
-	// Spare reports whether a delivery keeps its event for now. due is zero for a delivery
-	// that waits for its turn in a sequence. Spare runs inside the store's transaction, so
-	// it must not call the store.
-	Spare func(endpoint int64, due time.Time) bool
 	// Expired receives the number of deliveries that a committed step ended at an endpoint.
 	Expired func(endpoint int64, deliveries int)
 	// ClockStepped reports whether the clock has stepped since the cutoff was computed. A new
@@ -20,11 +16,6 @@ type Expiry struct {
 	ClockStepped func() bool
 	// KeepFrom and KeepTo, if set, make Prune on PostgreSQL leave out the days between them.
 	KeepFrom, KeepTo time.Time
-}
-
-// Spares is Spare, or false if Spare is nil.
-func (e Expiry) Spares(endpoint int64, due time.Time) bool {
-	return e.Spare != nil && e.Spare(endpoint, due)
 }
 
 // Outdated is ClockStepped, or false if ClockStepped is nil.

@@ -71,8 +71,8 @@ type Options struct {
 	// TLS is set when the server itself serves HTTPS.
 	TLS   bool
 	Theme Theme
-	// Retain is how long events are kept, but for tenants with a time of their own; 0: for ever.
-	Retain time.Duration
+	// Retain returns how long the events of tenants without their own period are kept. 0 or a nil function is forever.
+	Retain func() time.Duration
 	OIDC   *OIDC // nil: operators sign in by key alone; it needs Public
 	// Proxies are the networks whose X-Forwarded-For is believed.
 	Proxies []netip.Prefix

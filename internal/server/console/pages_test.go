@@ -92,7 +92,7 @@ func TestSearchGoesOn(t *testing.T) {
 // An id that no event has stays in the form, with how long events are kept.
 func TestNoSuchEvent(t *testing.T) {
 	s := lite(t)
-	s.serve(func(o *console.Options) { o.Retain = 30 * 24 * time.Hour })
+	s.serve(func(o *console.Options) { o.Retain = func() time.Duration { return 30 * 24 * time.Hour } })
 	s.rest("PUT", "/v1/tenants/acme", `{"events_days":7}`)
 	b := s.signIn(adminKey)
 	b.sees(b.get("/console/events?id=+evt_1&status=dead"), http.StatusNotFound, `value="evt_1"`, "Event not found", "Events are kept for 30 days")

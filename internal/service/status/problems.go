@@ -138,11 +138,18 @@ func backgroundProblems(status background.Status, storeJobs *background.Runner) 
 		jobs := apitypes.MapSlice(failures, func(f background.Failure) string { return fmt.Sprintf("%s (%s)", f.Job, apitypes.PublicMessage(f.Err)) })
 		problems = append(problems, newProblem(ProblemJobFailing, "Background jobs keep failing: "+strings.Join(jobs, "; ")))
 	}
-	if differences := status.Differences(); differences != "" {
-		problems = append(problems, newProblem(ProblemSettingsDiffer, "The nodes have different settings: "+differences))
+	var differences []string
+	if settings := status.UnknownPeriods(); settings != "" {
+		differences = append(differences, "The store may have kept data for longer than the default, and deletes none of it until you set "+settings)
+	}
+	if settings := status.Differences(); settings != "" {
+		differences = append(differences, "The nodes have different settings: "+settings)
+	}
+	if len(differences) > 0 {
+		problems = append(problems, newProblem(ProblemSettingsDiffer, strings.Join(differences, ". ")))
 	}
 	if r := status.Clock.Read(); !r.Trusted() {
-		problems = append(problems, newProblem(ProblemClockUntrusted, fmt.Sprintf("This node holds back retention and disabling for age, because %s. Delivery continues", r.Doubt)))
+		problems = append(problems, newProblem(ProblemClockUntrusted, fmt.Sprintf("This node holds back expiry and disabling for age, because %s. Delivery continues", r.Doubt)))
 	}
 	return problems
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // PayloadExpiry implements storage.PayloadExpiry with the index events_expiring.
@@ -17,7 +16,7 @@ type PayloadExpiry struct {
 }
 
 // Expired implements storage.PayloadExpiry.
-func (x PayloadExpiry) Expired(ctx context.Context, now time.Time, after storage.ExpiredPayload, expiry storage.Expiry) ([]storage.ExpiredPayload, error) {
+func (x PayloadExpiry) Expired(ctx context.Context, now time.Time, after storage.ExpiredPayload) ([]storage.ExpiredPayload, error) {
 	return readValue(ctx, x.DB, func(tx Tx) ([]storage.ExpiredPayload, error) {
 		var found []storage.ExpiredPayload
 		var p storage.ExpiredPayload
@@ -34,12 +33,11 @@ func (x PayloadExpiry) Expired(ctx context.Context, now time.Time, after storage
 			return nil, err
 		}
 		keys := keysOf(found, func(p storage.ExpiredPayload) int64 { return p.Event })
-		var event, endpoint, due int64
-		err = tx.Query(`SELECT event_key, endpoint_key, due FROM surehook.pending WHERE event_key = ANY($1::bigint[])`,
-			[]any{keys}, []any{&event, &endpoint, &due}, func() {
+		var event, endpoint int64
+		err = tx.Query(`SELECT event_key, endpoint_key FROM surehook.pending WHERE event_key = ANY($1::bigint[])`,
+			[]any{keys}, []any{&event, &endpoint}, func() {
 				of := &found[slices.Index(keys, event)]
 				of.Pending = append(of.Pending, endpoint)
-				of.Spared = of.Spared || row.Spared(expiry, endpoint, due)
 			})
 		return found, err
 	})

@@ -10,6 +10,8 @@ type Status struct {
 	Expired func() int64
 	// Differences describes the settings in which another node differs from this one, or returns "".
 	Differences func() string
+	// UnknownPeriods names the retention settings that must be set before anything is deleted by them, or returns "".
+	UnknownPeriods func() string
 	// Stalls describes the endpoints whose due deliveries no node is sending, or returns "".
 	Stalls func() string
 }

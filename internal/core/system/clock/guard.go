@@ -17,6 +17,10 @@ const (
 	// LongGap is the time without a running node that counts as downtime. After it, a
 	// starting process cannot tell downtime from a wrong clock.
 	LongGap = time.Hour
+	// CatchUp is how many times as fast as the monotonic clock Reading.Paced can advance. A higher
+	// value leaves less time to correct a clock. With a lower one, a machine that runs
+	// only in working hours would fall behind for good.
+	CatchUp = 4
 
 	// driftWindow is the longest period over which small differences add up to a step.
 	// Some systems correct drift only in the wall clock.
@@ -53,6 +57,10 @@ type Reading struct {
 	// Expected is the last trusted time plus the monotonic time since, and so Now if the
 	// clock is trusted. It is zero if the clock has never been trusted.
 	Expected time.Time
+	// Paced is the time from which retention counts ages. It is never after Now, and never jumps ahead:
+	// after downtime or a step, it catches up with a trusted clock at CatchUp times the normal speed.
+	// It is zero if the clock has never been trusted.
+	Paced time.Time
 	// Uptime is the monotonic time since the start, the last step or the last interruption.
 	Uptime time.Duration
 	// Steps counts the steps and long gaps that the guard has seen.
@@ -61,6 +69,9 @@ type Reading struct {
 
 // Trusted reports whether Now may be used to delete or disable for age.
 func (r Reading) Trusted() bool { return r.Doubt == "" }
+
+// Lag returns how far Paced is behind Now.
+func (r Reading) Lag() time.Duration { return r.Now.Sub(r.Paced) }
 
 // Earliest returns a time that has certainly passed, or zero if none is known.
 func (r Reading) Earliest() time.Time {
@@ -84,6 +95,7 @@ type Guard struct {
 	mu      sync.Mutex
 	anchor  instant   // steps are measured from here
 	trusted instant   // the last trusted reading; zero if there is none
+	paced   instant   // the latest Reading.Paced, which a step back does not lower
 	upSince time.Time // monotonic
 	settled time.Time // monotonic: when the last step stops causing doubt
 	step    string    // describes that step
@@ -137,6 +149,36 @@ func (g *Guard) Start(last time.Time, stepSeen bool) {
 	}
 }
 
+// SetPaced makes Reading.Paced continue from a time, or from the next trusted time if that is zero.
+func (g *Guard) SetPaced(from time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.paced = instant{wall: from, monotonic: g.opt.Monotonic()}
+}
+
+// pace advances Reading.Paced, and returns it.
+func (g *Guard) pace(now instant, trusted bool) time.Time {
+	if g.paced.wall.IsZero() {
+		if trusted {
+			g.paced = now
+		}
+		return g.paced.wall
+	}
+	elapsed := now.monotonic.Sub(g.paced.monotonic)
+	if trusted {
+		elapsed *= CatchUp
+	}
+	paced := g.paced.wall.Add(elapsed)
+	if paced.After(now.wall) {
+		paced = now.wall
+	}
+	g.paced.monotonic = now.monotonic
+	if paced.After(g.paced.wall) {
+		g.paced.wall = paced
+	}
+	return paced
+}
+
 // Interrupted restarts Reading.Uptime, because the node could not reach its store.
 func (g *Guard) Interrupted() {
 	g.mu.Lock()
@@ -170,6 +212,7 @@ func (g *Guard) Read() Reading {
 	if !g.trusted.wall.IsZero() {
 		r.Expected = g.trusted.wallAt(now.monotonic)
 	}
+	r.Paced = g.pace(now, r.Trusted())
 	r.Uptime = now.monotonic.Sub(g.upSince)
 	return r
 }

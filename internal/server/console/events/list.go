@@ -138,7 +138,9 @@ func showMissing(v *session.Visit) error {
 	of := v.R.URL.Query().Get("tenant_id")
 	p := listPage{Query: url.Values{"id": {v.R.PathValue("id")}, "tenant_id": {of}}, Missed: true}
 	if v.Platform() { // only the platform's sessions see the retention period
-		p.Days = int(v.Settings.Retain.Hours() / 24)
+		if v.Settings.Retain != nil {
+			p.Days = int(v.Settings.Retain().Hours() / 24)
+		}
 		if of != "" {
 			if t, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: of}); err == nil && t.EventsDays > 0 {
 				p.Days = t.EventsDays

@@ -41,8 +41,8 @@ type Settings struct {
 	Prefix  string   // precedes /console and /portal
 	TLS     bool     // the server itself serves HTTPS
 	Theme   theme.Theme
-	Retain  time.Duration // the default retention of events; 0 for no limit
-	Refresh time.Duration // how often an open page redraws its chart
+	Retain  func() time.Duration // the default retention of events; 0 or a nil function for no limit
+	Refresh time.Duration        // how often an open page redraws its chart
 
 	// API is the address of the API if the console has its own, and otherwise nil.
 	API *net.TCPAddr
