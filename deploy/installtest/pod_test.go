@@ -143,7 +143,7 @@ func TestChartOnSQLite(t *testing.T) {
 
 func TestChartOnPostgres(t *testing.T) {
 	h, r := newChartHost(t, secret("db", "url", "postgres://surehook:test@postgres/surehook")+secret("empty", "url", ""))
-	h.install("empty", onPostgres+",database.existingSecret=empty").wantRefusal("SUREHOOK_DATABASE", "surehook.db")
+	h.install("empty", onPostgres+",database.existingSecret=empty").wantRefusal("SUREHOOK_DATABASE", "is empty")
 
 	// A pod waits for its database.
 	first := h.install("first", allOptions)

@@ -3,7 +3,7 @@
 #
 # Every user can read this file. Put secrets in /etc/surehook/surehook.env, such as
 # SUREHOOK_DATABASE=postgres://... to use PostgreSQL instead of SQLite.
-# That does not copy existing data: run "surehook migrate-store" first.
+# The server then starts only after "surehook migrate-store" has copied the SQLite store.
 
 # The SQLite file and the master key. Another directory needs ReadWritePaths= in the unit.
 data: /var/lib/surehook
@@ -26,5 +26,5 @@ data: /var/lib/surehook
 # Require an API key for /metrics.
 #metrics-auth: key
 
-# How long events and their attempts are kept.
+# How long events and their attempts are kept. The store remembers the last value.
 #retain: 720h

@@ -53,7 +53,10 @@ func newServer(t *testing.T, url string) *server {
 // newNode is newServer for the PostgreSQL store at dsn.
 func newNode(t *testing.T, url, dsn string) *server {
 	t.Helper()
-	s := &server{t: t, url: url, data: t.TempDir(), store: newStoreGate(), env: []string{"SUREHOOK_DATABASE=" + dsn}}
+	s := &server{t: t, url: url, data: t.TempDir(), store: newStoreGate()}
+	if dsn != "" {
+		s.env = []string{"SUREHOOK_DATABASE=" + dsn}
+	}
 	t.Cleanup(func() {
 		s.store.release()
 		s.stop()

@@ -227,6 +227,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 			return nil, err
 		}
 	}
+	former := findFormerStore(cfg)
 	store, err := a.awaitStore(ctx, cfg, m)
 	if err != nil {
 		return nil, err
@@ -237,7 +238,9 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		return nil, err
 	}
 	if !used {
-		warnAboutUnmovedSQLiteStore(cfg, a.log)
+		if err := former.checkFirstUse(cfg); err != nil {
+			return nil, err
+		}
 	}
 	keys, err := masterKeys(cfg, used, opt.Notice)
 	if err != nil {
@@ -274,6 +277,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 	if err := e.Start(ctx); err != nil {
 		return nil, err
 	}
+	former.replace(cfg, a.log)
 	return e, nil
 }
 

@@ -78,17 +78,6 @@ func Move(ctx context.Context, cfg config.Config, from string, progress move.Pro
 	return out, err
 }
 
-// warnAboutUnmovedSQLiteStore is called for a new store. An operator who only adds the
-// database setting would otherwise not learn that the pending deliveries have stopped.
-func warnAboutUnmovedSQLiteStore(cfg config.Config, log *slog.Logger) {
-	path := filepath.Join(cfg.Data, StoreFile)
-	if cfg.Database == "" || missing(path) {
-		return
-	}
-	log.Warn("starting with an empty PostgreSQL store, so the endpoints and pending events in the SQLite file are not used; "+
-		"to keep them, stop the server, drop the new PostgreSQL schema and run surehook migrate-store", "file", path)
-}
-
 // Abandon takes a SQLite file into use again that was moved, or was to be.
 func Abandon(ctx context.Context, cfg config.Config, from string) (path string, err error) {
 	src, path, err := openSource(ctx, cfg, from)

@@ -17,7 +17,7 @@ func checkRecoveryFiles(data string, log *slog.Logger) error {
 		switch {
 		case file == "":
 		case dir == data && missing(filepath.Join(data, StoreFile)):
-			return fmt.Errorf("the store was deleted while it was in use, and its data was saved to %s: load it with surehook restore --force --data %s, or delete it to start with an empty store", file, data)
+			return fmt.Errorf("the store was deleted while it was in use, and its data was saved to %s: load it with surehook restore --force --data %s, or choose another directory with --data to start with an empty store", file, data)
 		default:
 			log.Warn("a recovery file holds the data of a deleted or replaced store; load it with surehook restore --force --data DIR, or delete it", "file", file)
 		}

@@ -25,13 +25,18 @@ func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch f
 	if batch == nil {
 		batch = func(int, time.Duration, error) {}
 	}
+	if cfg.Database == "" {
+		if err := checkRecoveryFiles(cfg.Data, log); err != nil {
+			return nil, err
+		}
+	}
+	if err := checkNotCreated(ctx, cfg); err != nil {
+		return nil, err
+	}
 	if cfg.Database != "" {
 		return postgres.Open(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema, MaxConns: cfg.DatabaseConns, ListenDSN: cfg.DatabaseListen,
 			Lease: cfg.DatabaseLease, Dir: cfg.Data, APIOnly: !cfg.Deliver, Reserve: cfg.DatabaseReserve, Logger: log,
 			OnBatch: func(b postgres.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
-	}
-	if err := checkRecoveryFiles(cfg.Data, log); err != nil {
-		return nil, err
 	}
 	sync := sqlite.Full
 	if cfg.Sync == "normal" {

@@ -86,7 +86,22 @@ func TestEmptyScopeSettingsAreReported(t *testing.T) {
 	if _, err := Load(Source{Environ: []string{"SUREHOOK_GITHUB_WEBHOOK_SECRET=s", "SUREHOOK_GITHUB_WEBHOOK_TENANT="}}); err == nil || !strings.Contains(err.Error(), "is empty") {
 		t.Error(err)
 	}
-	if _, warnings := loadWithWarnings(t, Source{Flags: flags(t, "--database", "")}); !strings.Contains(warnings, "SQLite") {
-		t.Errorf("warnings: %q", warnings)
+}
+
+func TestAnEmptySettingDoesNotSelectAnotherStore(t *testing.T) {
+	for from, src := range map[string]Source{
+		"SUREHOOK_DATABASE":        {Environ: []string{"SUREHOOK_DATABASE="}},
+		"--database":               {Environ: []string{"SUREHOOK_DATABASE=host=db"}, Flags: flags(t, "--database", " ")},
+		"line 1":                   {File: file(t, "database:")},
+		"SUREHOOK_DATABASE_SCHEMA": {Environ: []string{"SUREHOOK_DATABASE=host=db", "SUREHOOK_DATABASE_SCHEMA="}},
+		"SUREHOOK_DATA":            {Environ: []string{"SUREHOOK_DATA="}},
+		"SUREHOOK_OUTBOX":          {Environ: []string{"SUREHOOK_OUTBOX="}, ReadSources: true},
+	} {
+		if _, err := Load(src); err == nil || !strings.Contains(err.Error(), from+": is empty") {
+			t.Errorf("got %v, want %s refused as empty", err, from)
+		}
+	}
+	if c, err := Load(Source{File: file(t, "database: host=db"), Environ: []string{"SUREHOOK_DATABASE="}}); err != nil || c.Database != "host=db" {
+		t.Errorf("got %q, %v, want the file's database", c.Database, err)
 	}
 }

@@ -151,11 +151,17 @@ func (l *loader) checkEmpty(o Option, from string, c *Config) {
 			l.refuse(o.Name, from, "is empty; set a tenant, or remove the setting to publish GitHub events without one")
 		}
 	case "database":
-		l.warn("%s is empty, so the store is SQLite", from)
+		l.refuse(o.Name, from, "is empty; set PostgreSQL's address, or remove the setting to use SQLite")
 	case "outbox":
-		l.warn("%s is empty, so it declares no outbox table", from)
+		if from == "--outbox" { // the only way to override the variable for one start
+			l.warn("%s is empty, so it declares no outbox table", from)
+		} else if l.ReadSources {
+			l.refuse(o.Name, from, "is empty; set the address of your application's database, or remove the setting to read no outbox table")
+		}
 	case "data", "database-schema":
-		l.warn("%s is empty, so the default applies: %s", from, cmp.Or(l.Defaults[o.Name], o.Default))
+		if o.Name == "data" || c.Database != "" {
+			l.refuse(o.Name, from, "is empty; set a value, or remove the setting to use "+cmp.Or(l.Defaults[o.Name], o.Default))
+		}
 	}
 }
 

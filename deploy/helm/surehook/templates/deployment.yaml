@@ -96,11 +96,6 @@ spec:
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/surehook}
-            {{- if $postgres }}
-            # An empty database address selects SQLite, and its events would be lost with the pod.
-            # A directory in place of the SQLite file makes the server exit instead.
-            - {name: no-sqlite, mountPath: /var/lib/surehook/surehook.db, readOnly: true}
-            {{- end }}
             - {name: config, mountPath: /etc/surehook/config, readOnly: true}
             - {name: keys, mountPath: /etc/surehook/keys, readOnly: true}
             {{- if (.Values.sourceFiles).existingSecret }}
@@ -112,8 +107,6 @@ spec:
       volumes:
         - name: data
           {{- if $postgres }}
-          emptyDir: {}
-        - name: no-sqlite
           emptyDir: {}
           {{- else }}
           persistentVolumeClaim:
