@@ -104,7 +104,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The nodes have different settings"
+          summary: "The nodes have different settings, or a retention period is missing"
           description: "GET /v1/problems names the settings and the nodes. The longest retention applies meanwhile."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#settings_differ
 

@@ -436,7 +436,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "The nodes have different settings"
+              summary: "The nodes have different settings, or a retention period is missing"
               description: "GET /v1/problems names the settings and the nodes. The longest retention applies meanwhile."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#settings_differ
 

@@ -29,7 +29,7 @@ var remedies = map[string]string{
 		`or set platform = true instead if the event belongs to no customer.`,
 	ProblemJobFailing:        "Correct the cause, which the node's log has in full. Surehook keeps retrying the jobs.",
 	ProblemClockUntrusted:    fmt.Sprintf("Check the time now. If it is right, as after downtime, do nothing: a steady clock is trusted within %.0f minutes, unless it differs from the database's.", clock.Settle.Minutes()),
-	ProblemSettingsDiffer:    "Restart the nodes with the same settings. For a stopped node or a damaged registry, see the runbook.",
+	ProblemSettingsDiffer:    "Restart the nodes with the same settings, and set any retention period that is missing. For a stopped node, see the runbook.",
 	ProblemDeliveriesStalled: "Fix any other problem first, and read the log of each delivering node.",
 	ProblemEndpointDamaged:   "Set those settings again and replay the missed events, or delete the endpoints.",
 
