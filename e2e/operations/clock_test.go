@@ -34,6 +34,14 @@ func awaitDeletion(t *testing.T, node *nodetest.Node, event string) {
 	})
 }
 
+// pretendRunning moves the database's clock ahead, and makes the store look as if a node had run until then.
+func pretendRunning(t *testing.T, dsn string, d time.Duration) {
+	t.Helper()
+	nodetest.SetDatabaseClock(t, dsn, d)
+	column(t, dsn, fmt.Sprintf(`INSERT INTO surehook.settings (name, value) VALUES ('clock_checkpoint', '{"at":%q}')
+		ON CONFLICT (name) DO UPDATE SET value = excluded.value`, time.Now().Add(d).Format(time.RFC3339)))
+}
+
 func TestClockAYearAheadDeletesNothingAndExpiryIsReported(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
@@ -93,14 +101,13 @@ func TestNodeWithACorrectClockTakesOverRetention(t *testing.T) {
 	publish(t, wrong, `{"id":"old","type":"a.created","data":{}}`)
 	wrong.Stop()
 
-	nodetest.SetDatabaseClock(t, dsn, 20*day)
+	pretendRunning(t, dsn, 20*day)
 	wrongClock.Pass(400 * day)
 	rightClock.Pass(20 * day)
 	wrong.Start() // first, so that it has the lowest epoch
 	publish(t, wrong, `{"id":"new","type":"a.created","data":{}}`)
+	right.Args = append(right.Args, "--retain", "7d")
 	right.Start()
-	nodetest.SetDatabaseClock(t, dsn, 40*day)
-	rightClock.Pass(20 * day)
 	awaitDeletion(t, right, "old")
 	right.Call("GET", "/v1/events/new", "")
 	testkit.WaitFor(t, patience, "the warning", func() bool { return strings.Contains(wrong.Log.String(), "holds back") })
@@ -117,7 +124,7 @@ func TestEventsKeepTheirRetentionWhenTheDatabasesClockWasBehind(t *testing.T) {
 	node.Start()
 	publish(t, node, `{"id":"old","type":"a.created","data":{}}`)
 	node.Stop()
-	nodetest.SetDatabaseClock(t, dsn, 20*day)
+	pretendRunning(t, dsn, 20*day)
 	shifted.Pass(20 * day)
 	node.Start()
 

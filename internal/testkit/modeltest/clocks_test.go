@@ -34,7 +34,7 @@ const (
 	endpointKinds
 )
 
-// subscribers lists the endpoints of each event type. One delivery can keep its event from
+// subscribers lists the endpoints of each event type. A delivery in flight keeps its event from
 // retention, so the paused endpoint and the failing ones also get events of their own.
 var subscribers = map[string][]int{
 	"shared":  {healthy, flaky, ordered, paused, idleInbox},
@@ -338,19 +338,27 @@ func (w *timeWorld) delivered(kind int) map[int]bool {
 func (w *timeWorld) recoverAll() {
 	w.setFailing(false)
 	w.call("PATCH", "/v1/webhooks/"+w.endpoints[paused], `{"paused":false}`)
-	young := 0
+	var pending [endpointKinds]int
+	var young int
+	for range 60 {
+		if pending = w.checkDeliveries(); pending[healthy]+pending[flaky]+pending[ordered]+pending[paused]+pending[skipping] > 0 {
+			w.run(11 * time.Minute)
+			continue
+		}
+		if young = w.countYoung(); pending[idleInbox] <= young {
+			return
+		}
+		w.run(5 * day) // retention catches up gradually
+	}
+	w.t.Fatalf("pending deliveries by endpoint: %v; at most %d events are within their retention period", pending, young)
+}
+
+// countYoung counts the inbox's events that retention may still keep.
+func (w *timeWorld) countYoung() (young int) {
 	for _, ev := range w.events {
 		if ev.eventType == "shared" && w.elapsed-ev.accepted < defaultRetention+day { // PostgreSQL drops whole days
 			young++
 		}
 	}
-	var pending [endpointKinds]int
-	for range 60 {
-		w.run(11 * time.Minute)
-		pending = w.checkDeliveries()
-		if pending[healthy]+pending[flaky]+pending[ordered]+pending[paused]+pending[skipping] == 0 && pending[idleInbox] <= young {
-			return
-		}
-	}
-	w.t.Fatalf("pending deliveries by endpoint: %v; at most %d events are within their retention period", pending, young)
+	return young
 }

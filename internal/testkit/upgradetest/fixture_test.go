@@ -166,6 +166,7 @@ func (s *server) start(t *testing.T, store surehook.Store, opt engine.Options) {
 		addresses[s.TLS.Port] = s.startTLSReceiver(t)
 	}
 	opt.Store, opt.MasterKeys, opt.ReplayWindow = store, [][]byte{bytes.Repeat([]byte{7}, 32)}, -1
+	opt.Retain = -1
 	opt.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	opt.Dial = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 		address := cmp.Or(addresses[to.Port()], strings.TrimPrefix(s.receiver.URL, "http://"))
