@@ -92,7 +92,7 @@ func TestAnEmptySettingDoesNotSelectAnotherStore(t *testing.T) {
 	for from, src := range map[string]Source{
 		"SUREHOOK_DATABASE":        {Environ: []string{"SUREHOOK_DATABASE="}},
 		"--database":               {Environ: []string{"SUREHOOK_DATABASE=host=db"}, Flags: flags(t, "--database", " ")},
-		"line 1":                   {File: file(t, "database:")},
+		"line 1: database":         {File: file(t, "database:")},
 		"SUREHOOK_DATABASE_SCHEMA": {Environ: []string{"SUREHOOK_DATABASE=host=db", "SUREHOOK_DATABASE_SCHEMA="}},
 		"SUREHOOK_DATA":            {Environ: []string{"SUREHOOK_DATA="}},
 		"SUREHOOK_OUTBOX":          {Environ: []string{"SUREHOOK_OUTBOX="}, ReadSources: true},

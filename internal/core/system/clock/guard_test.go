@@ -123,3 +123,29 @@ func TestDisagreementWithTheDatabaseIsDoubtedWhileItLasts(t *testing.T) {
 		}
 	})
 }
+
+func TestPacedTimeGainsOnlyOnATrustedClock(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		m := newMachine(false)
+		expectLag := func(want time.Duration) {
+			t.Helper()
+			if got := m.Read().Lag(); got != want {
+				t.Fatalf("the lag is %v, want %v", got, want)
+			}
+		}
+		expectLag(0)
+		m.ahead = year
+		expectLag(year)
+		m.expectAfter(t, clock.Settle-time.Second, false)
+		expectLag(year)
+		m.expectAfter(t, time.Hour, true)
+		expectLag(year - (clock.CatchUp-1)*time.Hour)
+		m.expectAfter(t, year, true)
+		expectLag(0)
+
+		m.ahead = 0
+		expectLag(0)
+		m.ahead = year
+		expectLag(0)
+	})
+}
