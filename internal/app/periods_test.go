@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/service/status"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 func TestAServerContinuesWithTheLastPeriodThatWasSet(t *testing.T) {
@@ -88,4 +89,20 @@ func TestANewRelayKeepsEventsForAWeek(t *testing.T) {
 		}
 		requireNoError(t, a.Stop(t.Context()))
 	}
+}
+
+func TestAMovedStoreKeepsItsPeriod(t *testing.T) {
+	const period = 365 * 24 * time.Hour
+	cfg := newServerConfig(t)
+	cfg.Retain = period
+	requireNoError(t, startAndStop(t, cfg))
+	cfg.Retain, cfg.Database = 0, pgserver.Database(t)
+	_, err := Move(t.Context(), cfg, "", nil)
+	requireNoError(t, err)
+	a, err := Start(t.Context(), cfg, Options{Log: io.Discard})
+	requireNoError(t, err)
+	if got := engineparts.Of(a.Engine).Retain(); got != period {
+		t.Errorf("after the move, events are kept for %s, want %s", got, period)
+	}
+	requireNoError(t, a.Stop(t.Context()))
 }
