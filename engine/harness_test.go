@@ -72,6 +72,7 @@ func prepare(t testing.TB, change ...func(*engine.Options)) *bed {
 	b.opt = engine.Options{MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		Observe: b.observe, Logger: slog.New(slog.NewTextHandler(b.logs, &slog.HandlerOptions{Level: slog.LevelDebug})), Now: b.now}
 	b.opt.Entropy = enginetest.Entropy(t) // a restart continues the sequence
+	b.opt.Retain = -1                     // a leap deletes no events, unless the test sets a period
 	b.opt.SetMonotonic(b.now)
 	for _, f := range change {
 		f(&b.opt)

@@ -86,7 +86,7 @@ func TestOnlyANamedPeriodShortensRetention(t *testing.T) {
 
 func TestANewStoreKeepsEventsFor30Days(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startOn(t, dsn)
+		b := startOn(t, dsn, retain(0))
 		old := b.publishFor("", "a")
 		b.leap(3 * day)
 		young := b.publishFor("", "a")
@@ -126,7 +126,7 @@ func TestTheStoreRemembersHowLongEndedSentinelsAndAuditEntriesAreKept(t *testing
 
 func TestNodesThatNameNoPeriodFollowTheStore(t *testing.T) {
 	named := startOn(t, enginetest.Database(t), retain(90*day))
-	follower := named.join()
+	follower := named.join(retain(0))
 	follower.requirePeriod(90*day, "")
 	for _, period := range []time.Duration{7 * day, 365 * day} {
 		named.opt.Retain = period
@@ -225,7 +225,7 @@ func TestAnUpgradedEmbeddedEngineKeepsItsYoungEventsToo(t *testing.T) {
 
 func TestDamagedPeriodsDeleteNothingUntilTheyAreNamed(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		b := startOn(t, dsn)
+		b := startOn(t, dsn, retain(0))
 		b.restartAfter(`UPDATE surehook.settings SET value = substr(value, 2) WHERE name = 'retention_periods'`)
 		b.requirePeriod(0, "--retain (the default is 30d) and --audit-retain")
 		b.opt.Retain, b.opt.AuditRetain, b.opt.KeepSentinels = 7*day, -1, day

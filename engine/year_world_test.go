@@ -216,7 +216,7 @@ func (y *year) open() {
 	if err != nil {
 		y.t.Fatal(err)
 	}
-	options := engine.Options{Store: listened{y.store, y}, MasterKeys: [][]byte{masterKey}, Now: y.now, Dial: y.net.dial,
+	options := engine.Options{Store: listened{y.store, y}, MasterKeys: [][]byte{masterKey}, Now: y.now, Dial: y.net.dial, Retain: -1,
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Random: y.jitter,
 		Logger: slog.New(slog.DiscardHandler)}
 	options.SetMonotonic(y.now)
