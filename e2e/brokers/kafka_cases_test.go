@@ -43,7 +43,7 @@ func awaitStored(t *testing.T, n *node, want int) {
 // open returns a consumer in the test's process, for tests that control each step.
 func (q *kafkaTopic) open(t *testing.T) broker.Consumer {
 	c, err := kafka.Opener(&source.Kafka{Brokers: []string{q.addr}, Topic: q.name, Group: q.group,
-		FromEarliest: q.start == "earliest", DeadLetterTopic: q.dead}, q.server.service.Intake)(t.Context())
+		Start: q.start, DeadLetterTopic: q.dead}, q.server.service.Intake)(t.Context())
 	check(t, err)
 	t.Cleanup(c.Close)
 	return c

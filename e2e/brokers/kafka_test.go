@@ -32,6 +32,8 @@ func TestKafka(t *testing.T) {
 		"takeover":               testKafkaTakeover,
 		"transactions":           testKafkaTransactions,
 		"start latest":           testKafkaStartLatest,
+		"no start":               testKafkaWithoutStart,
+		"forgotten offsets":      testKafkaForgottenOffsets,
 		"recreated topic":        testKafkaRecreatedTopic,
 		"deleted records":        testKafkaDeletedRecords,
 		"dead letters":           testKafkaDeadLetters,
@@ -175,7 +177,10 @@ func (q *kafkaTopic) login(mechanism, password string) string {
 }
 
 func (q *kafkaTopic) source() string {
-	settings := fmt.Sprintf("type: kafka, brokers: [%q], topic: %s, group: %s, start: %s", q.addr, q.name, q.group, q.start)
+	settings := fmt.Sprintf("type: kafka, brokers: [%q], topic: %s, group: %s", q.addr, q.name, q.group)
+	if q.start != "" {
+		settings += ", start: " + q.start
+	}
 	if q.dead != "" {
 		settings += ", dead_letter_topic: " + q.dead
 	}

@@ -36,7 +36,7 @@ func (r *reader) kafka(v yamlfile.Value, get fields) *Kafka {
 		Brokers:         brokerAddresses(v, get("brokers")),
 		Topic:           topic(get("topic")),
 		Group:           brokerName(v, get("group")),
-		FromEarliest:    choice(get("start"), "earliest", "latest") != "latest",
+		Start:           choice(get("start"), StartEarliest, StartLatest),
 		DeadLetterTopic: topic(get("dead_letter_topic")),
 		TLS:             r.tls(get("tls")),
 		SASL:            r.sasl(get("sasl")),

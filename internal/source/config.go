@@ -41,12 +41,18 @@ type Secret string
 // String hides the secret from formatted output.
 func (Secret) String() string { return "[hidden]" }
 
+// Where a Kafka source that has no position starts.
+const (
+	StartEarliest = "earliest"
+	StartLatest   = "latest"
+)
+
 // Kafka is a consumer group's subscription to a topic.
 type Kafka struct {
 	Brokers         []string
 	Topic           string
 	Group           string
-	FromEarliest    bool        // where a group without offsets starts; otherwise at the end
+	Start           string      // StartEarliest, StartLatest or empty; it applies only where no position is stored
 	DeadLetterTopic string      // empty: bad messages are only listed
 	TLS             *tls.Config // nil: plain text
 	SASL            *SASL

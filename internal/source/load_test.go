@@ -78,13 +78,13 @@ func TestLoadReadsEveryType(t *testing.T) {
 		t.Errorf("pay: %+v", pay.Webhook)
 	}
 	k := got[1].Kafka
-	if !slices.Equal(k.Brokers, []string{"a:9092", "b:9092", "[::1]:9092"}) || !k.FromEarliest || k.DeadLetterTopic != "orders-bad" || got[1].Transform == nil {
+	if !slices.Equal(k.Brokers, []string{"a:9092", "b:9092", "[::1]:9092"}) || k.Start != "" || k.DeadLetterTopic != "orders-bad" || got[1].Transform == nil {
 		t.Errorf("orders: %+v", k)
 	}
 	if *k.SASL != (SASL{"scram-sha-512", "u", planted}) || k.TLS.RootCAs == nil || len(k.TLS.Certificates) != 1 || k.TLS.ServerName != "kafka.internal" {
 		t.Errorf("orders: %+v, %+v", k.SASL, k.TLS)
 	}
-	if late := got[2].Kafka; late.FromEarliest || late.TLS != nil || late.SASL != nil {
+	if late := got[2].Kafka; late.Start != "latest" || late.TLS != nil || late.SASL != nil {
 		t.Errorf("late: %+v", late)
 	}
 	if jobs := got[3].RabbitMQ; jobs.Queue != "events" || jobs.TLS == nil || jobs.URL != "amqps://u:"+planted+"@mq" {

@@ -12,7 +12,7 @@ const (
 	ReasonPermission  Reason = "permission"  // the login may not read or acknowledge messages
 	ReasonNotFound    Reason = "not_found"   // the topic, queue or table does not exist
 	ReasonQueueType   Reason = "queue_type"  // the queue is a RabbitMQ stream
-	ReasonSetup       Reason = "setup"       // the outbox table or its server is unsuitable
+	ReasonSetup       Reason = "setup"       // the outbox table or its server is unsuitable, or a Kafka source needs start
 	ReasonStore       Reason = "store"       // Surehook's database fails
 	ReasonTransform   Reason = "transform"   // the transform fails for many messages
 	ReasonMessages    Reason = "messages"    // many messages are not valid events

@@ -22,7 +22,7 @@ const saveTimeout = 2 * time.Second
 
 // bookmark is Surehook's copy of a group's offsets. Kafka deletes the offsets of an idle
 // group and of a deleted topic. Without the copy, such a group would look new, and
-// start: latest would skip the records that are waiting.
+// would skip the records that are waiting or send the topic's history again.
 //
 // Committed offsets take precedence. The copy is never ahead of the records that were
 // read, so an old copy causes only duplicates.
@@ -92,7 +92,7 @@ func (c *consumer) describeTopic(ctx context.Context) (topicInfo, error) {
 func (c *consumer) restoreBookmark(ctx context.Context) error {
 	var err error
 	c.topic, err = c.describeTopic(ctx)
-	if source.ReasonOf(err, source.ReasonBroker) == source.ReasonNotFound {
+	if source.ReasonOf(err, source.ReasonBroker) == source.ReasonNotFound && c.cfg.Start != "" {
 		// A topic that appears later holds only new records.
 		if err := c.saveBookmark(ctx, bookmark{}, false); err != nil {
 			return err
@@ -112,6 +112,9 @@ func (c *consumer) restoreBookmark(ctx context.Context) error {
 	}
 	c.bookmark = bookmark{TopicID: c.topic.id, Offsets: map[int32]int64{}}
 	switch {
+	case stored == nil && first == nil:
+		return source.WithReason(source.ReasonSetup, fmt.Errorf(`group %q has no position in topic %q, so the source needs the field start: `+
+			`add "start: latest" to read only new records, or "start: earliest" to send the topic's whole history, and restart`, c.cfg.Group, c.cfg.Topic))
 	case stored == nil:
 		c.bookmark.Offsets = first
 	case stored.TopicID == c.topic.id:
@@ -123,7 +126,8 @@ func (c *consumer) restoreBookmark(ctx context.Context) error {
 	return c.saveBookmark(ctx, c.bookmark, true)
 }
 
-// firstOffsets returns where a subscription without a bookmark starts.
+// firstOffsets returns where a subscription without a bookmark starts. It returns nil if
+// neither the group's offsets nor the start setting decide that.
 func (c *consumer) firstOffsets(ctx context.Context) (map[int32]int64, error) {
 	ends, err := c.list(ctx, c.admin.ListCommittedOffsets)
 	if err != nil {
@@ -133,7 +137,10 @@ func (c *consumer) firstOffsets(ctx context.Context) (map[int32]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(committed) == 0 && !c.cfg.FromEarliest {
+	if len(committed) == 0 && c.cfg.Start == "" {
+		return nil, nil
+	}
+	if len(committed) == 0 && c.cfg.Start == source.StartLatest {
 		return ends, nil
 	}
 	starts, err := c.list(ctx, c.admin.ListStartOffsets)
@@ -176,9 +183,6 @@ func (c *consumer) resume(partition int32, oldest int64) gap {
 	if marked < oldest {
 		return gap{from: marked, resume: oldest,
 			reason: fmt.Sprintf("Kafka deleted offsets %d to %d, and the group has no offset to show that they were read", marked, oldest-1)}
-	}
-	if c.cfg.FromEarliest {
-		return gap{from: oldest, resume: oldest}
 	}
 	return gap{from: marked, resume: marked}
 }
