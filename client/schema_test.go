@@ -54,6 +54,8 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.SampleMessage]():      "SampleMessage",
 	reflect.TypeFor[client.SourcePreview]():      "SourcePreview",
 	reflect.TypeFor[client.PreviewedEvent]():     "PreviewedEvent",
+	reflect.TypeFor[client.DiscardInput]():       "DiscardInput",
+	reflect.TypeFor[client.DiscardResult]():      "DiscardResult",
 	reflect.TypeFor[client.ReprocessResult]():    "ReprocessResult",
 	reflect.TypeFor[client.RemainingRefusal]():   "RemainingRefusal",
 	reflect.TypeFor[client.SourceRefusal]():      "SourceRefusalView",

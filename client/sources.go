@@ -138,6 +138,22 @@ func (c *Client) ReprocessRefusals(ctx context.Context, name string, ids ...stri
 	return send[ReprocessResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/reprocess", in)
 }
 
+// DiscardInput selects the messages of DiscardRefusals. Set exactly one field.
+type DiscardInput struct {
+	IDs []string `json:"ids,omitempty"`
+	All bool     `json:"all,omitempty"`
+}
+
+// DiscardResult says how many refused messages were deleted.
+type DiscardResult struct {
+	Discarded int64 `json:"discarded"`
+}
+
+// DiscardRefusals deletes refused messages of a source for good. It requires an admin key.
+func (c *Client) DiscardRefusals(ctx context.Context, name string, in DiscardInput) (DiscardResult, error) {
+	return send[DiscardResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/discard", in)
+}
+
 // RetireSource removes a source that no node runs from the list, and ends its problem. The
 // source returns if a node runs it again. It requires an admin key.
 func (c *Client) RetireSource(ctx context.Context, name string) error {

@@ -267,7 +267,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The refused messages of source {{ $labels.source }} have used {{ $value | humanizePercentage }} of their {{ $labels.limit }} limit"
-          description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
+          description: "Without room, a broker source stops and a refused webhook gets 503. Correct the source, and run surehook sources reprocess or discard."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#refusals_at_risk
 
       - alert: SurehookOutboxRowsRefused

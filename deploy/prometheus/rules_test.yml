@@ -524,7 +524,6 @@ tests:
     interval: 1m
     input_series:
       - {series: 'surehook_source_refusal_budget_ratio{instance="a",source="code",limit="space"}', values: '0.4x4 0.6x4 0x4'}
-      - {series: 'surehook_source_refusal_budget_ratio{instance="a",source="code",limit="age"}', values: '0.1x14'}
     alert_rule_test:
       - {eval_time: 4m, alertname: SurehookSourceRefusalsAtRisk}
       - eval_time: 7m
@@ -533,7 +532,7 @@ tests:
           - exp_labels: {severity: warning, source: code, limit: space}
             exp_annotations:
               summary: "The refused messages of source code have used 60% of their space limit"
-              description: "Messages that do not fit, or that expire, cannot be reprocessed. Correct the source, and run surehook sources reprocess."
+              description: "Without room, a broker source stops and a refused webhook gets 503. Correct the source, and run surehook sources reprocess or discard."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#refusals_at_risk
       - {eval_time: 11m, alertname: SurehookSourceRefusalsAtRisk}
 

@@ -93,9 +93,9 @@ func testKafkaTransformTypo(t *testing.T, s *kafkaServer) {
 	testTransformTypo(t, s.create(t, "typo", kafkaPartitions), 1500)
 }
 
-// testKafkaFlood sends more bad records than the list holds. They must not block good ones.
+// testKafkaFlood sends many bad records. They must not block good ones while the list has room.
 func testKafkaFlood(t *testing.T, s *kafkaServer) {
-	const bad = 1200
+	const bad = source.MaxRefusals + 200
 	q := s.create(t, "flood", 1)
 	q.send(t, slices.Repeat([]message{{body: "bad"}}, bad)...)
 	q.send(t, numbered(0, 1)...)
@@ -103,10 +103,8 @@ func testKafkaFlood(t *testing.T, s *kafkaServer) {
 	n.awaitFailure("blocked", "messages", "flood/0/0")
 	n.await("accepted", "1")
 	n.await("refused", strconv.Itoa(bad))
-	offsets, err := s.admin.FetchOffsets(t.Context(), q.group)
-	check(t, err)
-	if committed := offsets[q.name][0].At; committed > source.MaxRefusals {
-		t.Errorf("offset %d is committed, which is beyond the listed records", committed)
+	if listed := n.all("/v1/sources/in/refusals", "id"); len(listed) != bad {
+		t.Errorf("%d records are listed, want all %d", len(listed), bad)
 	}
 	q.send(t, numbered(1, 20)...)
 	n.await("state", "running")

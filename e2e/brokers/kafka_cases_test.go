@@ -175,12 +175,19 @@ func testKafkaDeadLetters(t *testing.T, s *kafkaServer) {
 	q := s.create(t, "bad", 1)
 	q.dead = "bad-dead"
 	c := q.open(t)
+	var copied []string
 	refuse := func(messages ...message) {
 		q.send(t, messages...)
 		for left := len(messages); left > 0; {
 			batch := nextBatch(t, c)
 			for i := range batch {
 				batch[i].Refusal = fmt.Errorf("%d bytes of nonsense", len(batch[i].Body))
+			}
+			c.(broker.DeadLetterer).DeadLetter(t.Context(), batch)
+			for _, m := range batch {
+				if m.Copied {
+					copied = append(copied, m.Position)
+				}
 			}
 			check(t, c.Settle(t.Context(), batch, broker.KeepNone))
 			left -= len(batch)
@@ -197,6 +204,9 @@ func testKafkaDeadLetters(t *testing.T, s *kafkaServer) {
 	refuse(message{body: strings.Repeat("large", 100_000)}, message{key: "k", headers: map[string]string{"h": "v"}, body: "small"})
 	if report := inspect(t, c); report.Lag != 0 || !strings.Contains(report.Warning, ": 2 (MESSAGE_TOO_LARGE") {
 		t.Errorf("after a large record: %+v", report)
+	}
+	if !slices.Equal(copied, []string{"bad/0/2"}) {
+		t.Errorf("%q count as copied, want only the record that was written", copied)
 	}
 	var got []string
 	for _, r := range q.deadRecords(t) {

@@ -43,6 +43,7 @@ func TestKafka(t *testing.T) {
 		"lost offsets":           testKafkaLostOffsets,
 		"a transform's typo":     testKafkaTransformTypo,
 		"a flood of bad records": testKafkaFlood,
+		"a full list":            testKafkaFullList,
 		"changes":                testKafkaChanges,
 	} {
 		cases.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })

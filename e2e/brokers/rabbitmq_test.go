@@ -32,6 +32,7 @@ func TestRabbitMQ(t *testing.T) {
 		"a wrong password is shown but not quoted": func(t *testing.T) { testRabbitWrongPassword(t, s) },
 		"a stream is refused":                      func(t *testing.T) { testRabbitStream(t, s) },
 		"changes":                                  func(t *testing.T) { testRabbitChanges(t, s) },
+		"a full list":                              func(t *testing.T) { testFullListStopsTheSource(t, s.newQueue(t, "full")) },
 		"a transform's typo":                       func(t *testing.T) { testTransformTypo(t, s.declare(t, "typo", "quorum"), 1500) },
 		"kept messages are rejected once the transform works": func(t *testing.T) { testRabbitRelease(t, s) },
 		"a reused message_id with other content is refused":   func(t *testing.T) { testRabbitReusedID(t, s) },

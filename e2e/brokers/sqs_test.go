@@ -23,6 +23,10 @@ func TestSQS(t *testing.T) {
 	testBroker(t, s, crashTest{messages: 2000, chunk: 40})
 
 	t.Run("a transform's typo", func(t *testing.T) { testTransformTypo(t, s.newQueue(t, "typo"), 20) })
+	t.Run("a full list", func(t *testing.T) {
+		testFullListStopsTheSource(t, s.create(t, "full", map[string]string{}))
+		testFullListDoesNotStopDeadLetters(t, s.newQueue(t, "full-redrive"))
+	})
 	t.Run("the host of queue_url", func(t *testing.T) { testSQSHost(t, s) })
 	t.Run("a queue without a redrive policy", func(t *testing.T) {
 		q := s.create(t, "plain.fifo", map[string]string{"FifoQueue": "true"})

@@ -34,7 +34,7 @@ var (
 		"1 for the reason why a source fails on this node, and 0 for the others: broker, credentials, permission, not_found, queue_type, setup, store, transform, messages, signature or second_reader. The reason stopped exists only while no node runs an outbox source, on the nodes that notice it.",
 		[]string{"source", "reason"}, nil)
 	sourceBudgetMetric = prometheus.NewDesc("surehook_source_refusal_budget_ratio",
-		"The share of a limit that a source's refused messages have used: space, or the age of the oldest webhook. Every node reports the total, so use max.",
+		"The share of its space for refused messages that a source has used. The limit is always space. Every node reports the total, so use max.",
 		[]string{"source", "limit"}, nil)
 	sourceLagMetric = prometheus.NewDesc("surehook_source_lag_messages",
 		"Messages waiting in a source's broker or outbox table, or -1 if unknown. Every node that knows reports the whole lag, so use max.", []string{"source"}, nil)
@@ -82,9 +82,7 @@ func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
 		for _, reason := range source.Reasons {
 			out <- prometheus.MustNewConstMetric(sourceFailureMetric, prometheus.GaugeValue, oneIfEqual(reason, failure), name, string(reason))
 		}
-		budget := status.Budget()
-		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Space, name, "space")
-		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, budget.Age, name, "age")
+		out <- prometheus.MustNewConstMetric(sourceBudgetMetric, prometheus.GaugeValue, status.Budget().Space, name, "space")
 		out <- prometheus.MustNewConstMetric(sourceLagMetric, prometheus.GaugeValue, float64(max(lag, -1)), name)
 		if rows, ok := status.Outbox(); ok {
 			out <- prometheus.MustNewConstMetric(sourceLagAgeMetric, prometheus.GaugeValue, float64(rows.LagMillis)/1000, name)

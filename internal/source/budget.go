@@ -3,7 +3,6 @@ package source
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -12,34 +11,25 @@ import (
 // SurehookSourceRefusalsAtRisk has the same threshold.
 const budgetWarning = 0.5
 
-// Budget is how much of its limits for whole refusals a source has used, on all nodes.
+// Budget is how much of its space for the only copies of refused messages a source has used, on all nodes.
 type Budget struct {
 	Space float64 // the share of the bytes or of the messages, whichever is larger
-	Age   float64 // the share of its retention that the oldest webhook has used; 0 for a broker
 
-	used   storage.RefusalUsage
-	maxAge time.Duration
+	used storage.RefusalUsage
 }
 
-func newBudget(sourceType string, used storage.RefusalUsage, maxAge time.Duration) Budget {
-	b := Budget{used: used, maxAge: maxAge}
-	b.Space = max(float64(used.Bytes)/MaxWholeBytes, float64(used.Messages)/MaxWholeRefusals)
-	if sourceType == TypeWebhook {
-		b.Age = used.Age.Seconds() / maxAge.Seconds()
-	}
-	return b
+func newBudget(used storage.RefusalUsage) Budget {
+	return Budget{Space: max(float64(used.Bytes)/MaxWholeBytes, float64(used.Messages)/MaxWholeRefusals), used: used}
 }
 
-// Warning says why refused messages are about to be lost, or returns "".
+// Warning says that the source will soon have no room for refused messages, or returns "".
 func (b Budget) Warning() string {
-	switch {
-	case b.Space >= budgetWarning:
-		return fmt.Sprintf("has used %.0f%% of its budget for refused messages (%d of %d messages, %d of %d MiB). Messages that do not fit cannot be reprocessed",
-			100*b.Space, b.used.Messages, MaxWholeRefusals, b.used.Bytes>>20, MaxWholeBytes>>20)
-	case b.Age >= budgetWarning:
-		return fmt.Sprintf("has refused webhooks, of which the oldest expires in %s", max(b.maxAge-b.used.Age, 0).Round(time.Second))
+	if b.Space < budgetWarning {
+		return ""
 	}
-	return ""
+	return fmt.Sprintf("has used %.0f%% of its budget for refused messages (%d of %d messages, %d of %d MiB). "+
+		"Reprocess or discard them: without room, a broker source stops, and a refused webhook gets 503",
+		100*b.Space, b.used.Messages, MaxWholeRefusals, b.used.Bytes>>20, MaxWholeBytes>>20)
 }
 
 // Budget returns the source's budget as of the last heartbeat.
@@ -66,7 +56,7 @@ func (t *Tracker) Budgets(ctx context.Context, sources []storage.SourceID) ([]Bu
 	}
 	budgets := make([]Budget, len(sources))
 	for i, id := range sources {
-		budgets[i] = newBudget(id.Type, usage[id.Name], t.refusalAge())
+		budgets[i] = newBudget(usage[id.Name])
 	}
 	return budgets, nil
 }

@@ -23,9 +23,9 @@ func (t *Tracker) Retire(ctx context.Context, name string, a *surehook.AuditEntr
 		if err := t.checkStopped(nodes); err != nil {
 			return err
 		}
-		if kept := usage[name].Messages; kept > 0 { // they may be the only copies
+		if kept := usage[name].Messages; kept > 0 {
 			return surehook.Errorf(surehook.Conflict, "the source has refused messages that can still be reprocessed (%d); "+
-				"run it again and reprocess them, or wait until they expire", kept)
+				"run it again and reprocess them, or discard them", kept)
 		}
 		return nil
 	}, a)

@@ -30,16 +30,23 @@ var ActiveStates = []State{Connecting, Running, Disconnected, Blocked}
 
 // The limits of a source's list of refusals.
 const (
-	MaxRefusals      = 1000 // entries, besides the webhooks that are kept whole
+	MaxRefusals      = 1000 // entries, besides the only copies
 	MaxRefusalBody   = storage.RefusalStart
-	MaxRefusalAge    = 7 * 24 * time.Hour
+	MaxRefusalAge    = 7 * 24 * time.Hour // an only copy does not expire
 	MaxWholeBytes    = 128 << 20
 	MaxWholeRefusals = 10_000
 	maxStatusString  = 1 << 10 // bytes of a position, a reason, an error or a warning
 )
 
+// refusalsPerWrite keeps a flood of bad messages from holding up the store's other writes.
+const refusalsPerWrite = 500
+
 // ErrBudgetSpent means that a refused webhook was listed, but not kept whole.
-var ErrBudgetSpent = errors.New("a refused webhook could not be kept, because the source's budget for refusals is spent; correct the source and reprocess them")
+var ErrBudgetSpent = errors.New("a refused webhook could not be kept, because the source's budget for refusals is spent; reprocess or discard them")
+
+// errListFull stops a broker source, whose refused message would otherwise be dropped.
+var errListFull = WithReason(ReasonMessages, errors.New("the source has stopped, because it has no room for another refused message; "+
+	`make room with "surehook sources reprocess" or "surehook sources discard"`))
 
 // Counts are numbers of messages by result.
 type Counts = storage.SourceCounts
@@ -49,6 +56,7 @@ type Refusal struct {
 	Position string // in the broker, such as orders/3/1041
 	Reason   string
 	Tenant   string // of all its events, if that is known
+	Copied   bool   // the broker's dead letters have it too, so its entry may expire
 	Body     []byte
 	Envelope *Envelope // nil if the message cannot be reprocessed
 }
@@ -119,13 +127,37 @@ func (s *Status) Count(c Counts) {
 	}
 }
 
-// Refuse durably lists bad messages, and counts those that were not listed before. A broker
-// may have a copy of a message, but a provider may not, so a whole webhook never makes way
-// for another. If one does not fit, the error is ErrBudgetSpent.
+// Refuse durably lists bad messages, and counts those that were not listed before. If one
+// does not fit, only its start is listed, and the error is ErrBudgetSpent.
 func (s *Status) Refuse(ctx context.Context, refusals []Refusal) error {
+	result, err := s.refuse(ctx, refusals, false)
+	if err == nil && result.NotWhole > 0 {
+		return ErrBudgetSpent
+	}
+	return err
+}
+
+// RefuseUntilFull is Refuse for a source that can wait for room. With an error, it returns
+// the refusals that it has not listed, which must not be acknowledged.
+func (s *Status) RefuseUntilFull(ctx context.Context, refusals []Refusal) (left []Refusal, err error) {
+	for len(refusals) > 0 {
+		n := min(len(refusals), refusalsPerWrite)
+		result, err := s.refuse(ctx, refusals[:n], true)
+		if err != nil {
+			return refusals, err
+		}
+		refusals = refusals[n-result.Left:]
+		if result.Left > 0 {
+			return refusals, errListFull
+		}
+	}
+	return nil, nil
+}
+
+func (s *Status) refuse(ctx context.Context, refusals []Refusal, stopWhenFull bool) (storage.Refused, error) {
 	if s.store == nil {
 		s.Count(Counts{Refused: int64(len(refusals))})
-		return nil
+		return storage.Refused{}, nil
 	}
 	id := s.snapshot().SourceID
 	webhook := id.Type == TypeWebhook
@@ -141,19 +173,18 @@ func (s *Status) Refuse(ctx context.Context, refusals []Refusal) error {
 			Envelope: r.storedEnvelope(),
 		}
 	}
-	limits := storage.RefusalLimits{WholeBytes: MaxWholeBytes, WholeMessages: MaxWholeRefusals, Newest: MaxRefusals, KeepWhole: webhook}
+	limits := storage.RefusalLimits{WholeBytes: MaxWholeBytes, WholeMessages: MaxWholeRefusals, Newest: MaxRefusals, StopWhenFull: stopWhenFull}
 	result, err := s.store.Refuse(ctx, id, rows, limits)
 	if err != nil {
-		return fmt.Errorf("listing refused messages: %w", err)
+		return result, fmt.Errorf("listing refused messages: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listed += result.Added
-	s.report.LastMessageAt = time.Now()
-	if webhook && result.NotWhole > 0 {
-		return ErrBudgetSpent
+	if result.Left < len(refusals) {
+		s.report.LastMessageAt = time.Now()
 	}
-	return nil
+	return result, nil
 }
 
 // digest identifies a refusal. A webhook has no position of its own, so it includes the
@@ -167,6 +198,9 @@ func (r *Refusal) digest(webhook bool) string {
 		}
 	}
 	sum := sha256.Sum256(text)
+	if r.Copied {
+		return storage.CopiedPrefix + hex.EncodeToString(sum[:16])
+	}
 	return hex.EncodeToString(sum[:16])
 }
 

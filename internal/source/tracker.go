@@ -24,7 +24,7 @@ const (
 	stopTimeout       = 3 * time.Second // an unreachable store must not use up the shutdown grace
 	keepNodes         = time.Hour
 	// keepSources is how long a source stays listed after its last node has stopped. An outbox
-	// source stays until it is retired.
+	// source stays until it is retired, and any source while it has only copies of refused messages.
 	keepSources = MaxRefusalAge
 )
 
@@ -33,7 +33,7 @@ type TrackerOptions struct {
 	Sources []Config
 	Store   storage.Sources
 	Shared  bool                 // whether other nodes can use the store
-	Retain  func() time.Duration // of events, which refusals do not outlast; 0 or a nil function is forever
+	Retain  func() time.Duration // of events, which refusals that expire do not outlast; 0 or a nil function is forever
 	Clock   *clock.Guard         // nothing expires while it is in doubt; nil trusts the clock
 	Logger  *slog.Logger
 	Trigger background.Trigger // optional; lets a test request a run
@@ -234,6 +234,15 @@ func (t *Tracker) RemoveRefusals(ctx context.Context, name string, digests []str
 	return nil
 }
 
+// DiscardRefusals is RemoveRefusals for an operator. It returns how many messages it deleted.
+func (t *Tracker) DiscardRefusals(ctx context.Context, name string, digests []string, a *surehook.AuditEntry) (int64, error) {
+	deleted, err := t.opt.Store.DiscardRefusals(ctx, name, digests, a)
+	if err != nil {
+		return 0, fmt.Errorf("discarding refused messages: %w", err)
+	}
+	return deleted, nil
+}
+
 // Config returns the settings of one of this node's sources.
 func (t *Tracker) Config(name string) (Config, bool) {
 	for _, c := range t.opt.Sources {
@@ -244,7 +253,7 @@ func (t *Tracker) Config(name string) (Config, bool) {
 	return Config{}, false
 }
 
-// refusalAge returns how long refused messages are kept.
+// refusalAge returns how long refused messages are kept, unless they are only copies.
 func (t *Tracker) refusalAge() time.Duration {
 	if t.opt.Retain == nil {
 		return MaxRefusalAge

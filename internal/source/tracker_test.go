@@ -211,7 +211,6 @@ func TestWholeWebhooksStayWithinTheBudgetAndAreNotEvicted(t *testing.T) {
 		refuse := func(digest string, limits storage.RefusalLimits, want storage.Refused) {
 			t.Helper()
 			limits.Newest = 1
-			limits.KeepWhole = true
 			row := storage.SourceRefusal{Digest: digest, Body: make([]byte, size), Size: size, Envelope: []byte("{}")}
 			got, err := store.Refuse(ctx, id, []storage.SourceRefusal{row}, limits)
 			check(t, err)

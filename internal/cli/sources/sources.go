@@ -34,7 +34,7 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				Head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
-	sources.AddCommand(all, sourceRefusalsCmd(c), sourcePreviewCmd(c), sourceReprocessCmd(c), sourceRetireCmd(c))
+	sources.AddCommand(all, sourceRefusalsCmd(c), sourcePreviewCmd(c), sourceReprocessCmd(c), sourceDiscardCmd(c), sourceRetireCmd(c))
 	return sources
 }
 

@@ -81,6 +81,9 @@ func testPreviewAndReprocess(t *testing.T, env []string) {
 		{"preview orders", "", kit.ExitUsage, "--body or --refusal"},
 		{"preview orders --refusal absent", "", kit.ExitNotFound, "no refusal"},
 		{"reprocess orders", "", kit.ExitFailed, "not kept whole"},
+		{"discard orders", "", kit.ExitUsage, "--refusal or --all"},
+		{"discard orders --refusal absent", "", kit.ExitNotFound, "no refusal"},
+		{"discard orders --all", "", kit.ExitOK, "1 discarded"},
 	} {
 		args := strings.Fields("sources " + c.args)
 		for i := range args {

@@ -18,17 +18,20 @@ type Sources interface {
 	// Refuse lists and counts the refusals that are not listed yet. It keeps a message whole
 	// if the limits allow it, and otherwise only its start.
 	Refuse(ctx context.Context, source SourceID, refusals []SourceRefusal, limits RefusalLimits) (Refused, error)
-	// Refusals returns a page of a source's refusals that are younger than maxAge, newest first.
+	// Refusals returns a page of a source's only copies, and of its other refusals that are younger
+	// than maxAge, newest first.
 	// Each has only the start of its body, and no envelope.
 	Refusals(ctx context.Context, source string, maxAge time.Duration, p surehook.Page) ([]SourceRefusal, error)
 	// RefusalDigests returns the digests of all those refusals, oldest first.
 	RefusalDigests(ctx context.Context, source string, maxAge time.Duration) ([]string, error)
 	// Refusal returns all that is kept of one of them. The error has the code NotFound if it is not listed.
 	Refusal(ctx context.Context, source, digest string, maxAge time.Duration) (*SourceRefusal, error)
-	// RefusalUsage measures the whole messages of each source that has any.
+	// RefusalUsage measures the only copies of each source that has any.
 	RefusalUsage(ctx context.Context) (map[string]RefusalUsage, error)
 	// RemoveRefusals deletes the refusals of a source that have one of the digests.
 	RemoveRefusals(ctx context.Context, source string, digests []string) error
+	// DiscardRefusals is RemoveRefusals with an audit entry. It returns how many it deleted.
+	DiscardRefusals(ctx context.Context, source string, digests []string, a *surehook.AuditEntry) (int64, error)
 	// EraseRefusals deletes the refusals that are known to be a tenant's, under its ID or its uid.
 	// Any other could be the tenant's too, so it records the erasure for Erasures.
 	EraseRefusals(ctx context.Context, tenant string) error
@@ -46,7 +49,7 @@ type Sources interface {
 	// Retire deletes all that is stored about a source, unless check returns an error for its
 	// nodes. The error has the code NotFound if the source is not listed.
 	Retire(ctx context.Context, source string, nodeTimeout time.Duration, check func([]SourceNode) error, a *surehook.AuditEntry) error
-	// Expire deletes old rows. A watched source does not expire.
+	// Expire deletes old rows. A watched source, an only copy and its source do not expire.
 	Expire(ctx context.Context, keep SourceRetention) error
 }
 
@@ -124,7 +127,11 @@ type SourceReport struct {
 // RefusalStart is the number of bytes of a body that are listed, and kept of any message.
 const RefusalStart = 4 << 10
 
-// SourceRefusal is a message that cannot become an event with its source's settings.
+// CopiedPrefix starts the digest of a refusal that the broker's dead letters have too.
+const CopiedPrefix = "copy_"
+
+// SourceRefusal is a message that cannot become an event with its source's settings. If it is
+// whole and its digest lacks CopiedPrefix, it is an only copy, which no limit of age or number deletes.
 type SourceRefusal struct {
 	Key       int64  // set by the store
 	Digest    string // identifies the message within its source
@@ -138,25 +145,27 @@ type SourceRefusal struct {
 	CreatedAt time.Time // set by the store
 }
 
-// RefusalLimits bound one source's refusals.
+// RefusalLimits bound one source's refusals. The limits of whole messages apply separately to
+// the only copies and to the others.
 type RefusalLimits struct {
 	WholeBytes    int64 // of the bodies and envelopes of whole messages
 	WholeMessages int64
-	Newest        int  // older entries are deleted
-	KeepWhole     bool // whole messages are neither deleted nor counted for Newest
+	Newest        int // older entries are deleted, except only copies
+	// StopWhenFull ends the call before an only copy that would fit if there were no others.
+	StopWhenFull bool
 }
 
 // Refused is the result of Sources.Refuse.
 type Refused struct {
 	Added    int64 // entries that were not listed before
 	NotWhole int64 // messages with an envelope that did not fit within the limits
+	Left     int   // messages at the end that StopWhenFull left unlisted
 }
 
-// RefusalUsage describes the whole messages of a source.
+// RefusalUsage describes whole messages of a source.
 type RefusalUsage struct {
 	Bytes    int64
 	Messages int64
-	Age      time.Duration // of the oldest
 }
 
 // Erasures maps each name of an erased tenant, and each ErasedIdentity, to the key of the last

@@ -93,7 +93,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		{"[Gone endpoints](endpoints.md#gone-endpoints) of a tenant, a partner or the platform, in addition to those", count(storage.GoneKept), "`max-webhooks`, if higher", "a new endpoint replaces the oldest"},
 		{"[Sources](sources.md)", f("%d, with names of up to %d characters", source.MaxSources, source.MaxNameLength), "", "the server does not start"},
 		{"A row of an [outbox table](outbox.md#refused-rows)", "the event data's limit and 64 KiB", "`max-event-bytes`", "the row stays in the table, with an `error`"},
-		{"[Refused messages](sources.md#how-refused-messages-are-kept) that a source keeps whole", refusalBudget, "`retain`, if shorter", "they cannot be reprocessed, and a webhook gets 503"},
+		{"[Refused messages](sources.md#how-refused-messages-are-kept) that a source keeps whole", refusalBudget, "", "a broker source stops, and a refused webhook gets 503"},
 		{"Event schemas", "see [Schema validation](#schema-validation)", "", "400"},
 	} {
 		limit, value, setting, response := row[0], row[1], row[2], row[3]
@@ -116,7 +116,7 @@ func (s *site) longestList(hook, field string) int {
 	})
 }
 
-var refusalBudget = fmt.Sprintf("%d MiB and %s messages, for %.0f days", source.MaxWholeBytes>>20, limitText(source.MaxWholeRefusals), source.MaxRefusalAge.Hours()/24)
+var refusalBudget = fmt.Sprintf("%d MiB and %s messages", source.MaxWholeBytes>>20, limitText(source.MaxWholeRefusals))
 
 func patchWithHeaders(n int) string {
 	fields := make([]string, n)

@@ -237,7 +237,7 @@ func (s *server) sources() {
 	route(s, op{method: "GET", path: "/v1/sources", spec: operation.ListSources, tag: tag, summary: "List sources",
 		about: "Returns the sources of all nodes, by name. Counts cover all nodes and survive restarts. Figures from other nodes are about a second old."}, s.svc.Sources.ListSources)
 	route(s, op{method: "GET", path: "/v1/sources/{name}/refusals", spec: operation.ListSourceRefusals, tag: tag, summary: "List a source's refused messages",
-		about: "Returns messages that could not become events, newest first. They are kept for up to 7 days, and whole within a budget of 128 MiB for each source. Requests with a bad signature are only counted."}, s.svc.Sources.ListSourceRefusals)
+		about: "Returns messages that could not become events, newest first. A whole message stays until it is reprocessed or discarded, unless the broker's dead letters have it too. Other entries stay for up to 7 days. Requests with a bad signature are only counted."}, s.svc.Sources.ListSourceRefusals)
 	routeBody(s, op{method: "POST", path: "/v1/sources/preview", spec: operation.PreviewSource, tag: tag, summary: "Preview a source's event",
 		about:   "Decodes and validates a sample or a refused message as its source does, and stores nothing. It does not check whether the event's ID is in use.",
 		example: `{"transform":"{'type': 'order.paid', 'data': body}","message":{"body":"{\"total\":150}"}}`}, s.svc.Sources.PreviewSource)
@@ -245,9 +245,12 @@ func (s *server) sources() {
 		about: "Runs the messages that were kept whole through this node's settings of the source, oldest first. Accepted, duplicate and skipped messages leave the list. " +
 			"Events of tenants that were erased after a message arrived are dropped. Repeating the request creates no second event.",
 		example: `{}`}, s.svc.Sources.ReprocessRefusals)
+	route(s, op{method: "POST", path: "/v1/sources/{name}/discard", spec: operation.DiscardRefusals, tag: tag, summary: "Discard a source's refused messages",
+		about:   "Deletes refused messages for good, which makes room for others. The rows of an outbox table cannot be discarded here.",
+		example: `{"all":true}`}, s.svc.Sources.DiscardRefusals)
 	routeNoContent(s, op{method: "POST", path: "/v1/sources/{name}/retire", spec: operation.RetireSource, tag: tag, summary: "Retire a source",
 		about: "Removes a source that no node runs from the list, with its counts, and ends its problem. An outbox table is not changed. " +
-			"The response is 409 while a node runs the source, for 30 seconds after such a node has crashed, and while the store keeps refused messages that can be reprocessed."}, s.svc.Sources.RetireSource)
+			"The response is 409 while a node runs the source, for 30 seconds after such a node has crashed, and while the store has the only copy of a refused message."}, s.svc.Sources.RetireSource)
 }
 
 func (s *server) overviews() {

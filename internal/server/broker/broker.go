@@ -34,6 +34,8 @@ type Message struct {
 	// Refusal says why the message can never become an event. It is set before Settle,
 	// or by Next for messages that cannot be read.
 	Refusal error
+	// Copied is set by a DeadLetterer if the broker keeps the refused message.
+	Copied bool
 	// Deferral is set before Settle if a Deferrer must deliver the message again.
 	Deferral *sources.Deferral
 
@@ -53,8 +55,6 @@ type Keep int
 const (
 	// KeepNone is for occasional bad messages.
 	KeepNone Keep = iota
-	// KeepWithoutBlocking is for more refusals than the list holds. Good messages must still be read.
-	KeepWithoutBlocking
 	// KeepAll is for a transform that does not work. The source may come to a halt.
 	KeepAll
 )
@@ -66,8 +66,8 @@ type Consumer interface {
 	// Next waits for a batch of bounded size. It returns an empty one if the broker is
 	// idle, the first time within about a second.
 	Next(ctx context.Context) ([]Message, error)
-	// Settle sends the refused messages of the oldest unsettled batch to the broker's dead
-	// letters, and acknowledges the others. Messages that were kept are released once keep allows it.
+	// Settle acknowledges or rejects the messages of the oldest unsettled batch, whose refusals
+	// are listed by then. Messages that were kept are released once keep allows it.
 	Settle(ctx context.Context, batch []Message, keep Keep) error
 	// Inspect is called every few seconds, concurrently with Next and Settle. An error
 	// shows the source as disconnected, but does not close the consumer.
@@ -82,6 +82,14 @@ type AheadReader interface {
 	// arrives before stored is done, or if that batch must be settled first. After an error,
 	// that batch can still be settled.
 	ReadAhead(ctx, stored context.Context) ([]Message, error)
+}
+
+// DeadLetterer is a Consumer that can tell which refused messages the broker keeps. The list
+// has the only copy of any other, so the source stops while that does not fit.
+type DeadLetterer interface {
+	// DeadLetter sets Copied on the refused messages of the oldest unsettled batch that it has
+	// sent to the broker's dead letters, or that the broker will move there.
+	DeadLetter(ctx context.Context, batch []Message)
 }
 
 // RefusalKeeper is a Consumer whose Settle records each refusal with its message. The intake

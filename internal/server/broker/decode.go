@@ -18,7 +18,7 @@ func (m *Message) envelope() source.Envelope {
 
 // refusal returns the entry that lists a refused message.
 func (m *Message) refusal() source.Refusal {
-	r := source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Tenant: m.tenant, Body: m.Body}
+	r := source.Refusal{Position: m.Position, Reason: m.Refusal.Error(), Tenant: m.tenant, Copied: m.Copied, Body: m.Body}
 	if m.readable {
 		r.Envelope = new(m.envelope())
 	}

@@ -157,6 +157,9 @@ func (in *Intake) inspect(ctx context.Context, consumer Consumer) {
 func (in *Intake) settle(ctx context.Context, consumer Consumer, batch []Message) error {
 	keeper, keepsRefusals := consumer.(RefusalKeeper)
 	if !keepsRefusals {
+		if d, ok := consumer.(DeadLetterer); ok && len(batch) > 0 {
+			d.DeadLetter(ctx, batch)
+		}
 		if err := in.recordRefusals(ctx, batch); err != nil {
 			return err
 		}
@@ -194,15 +197,25 @@ func (in *Intake) acknowledge(ctx context.Context, consumer Consumer, batch []Me
 	return consumer.Settle(ctx, batch, in.watch.keep())
 }
 
-// recordRefusals also needs the empty batches, which end an idle source's run of refusals.
+// recordRefusals waits while the list has no room, which stops the source. It also needs the
+// empty batches, which end an idle source's run of refusals.
 func (in *Intake) recordRefusals(ctx context.Context, batch []Message) error {
-	listed, unlisted := in.watch.observe(batch, time.Now())
-	if len(listed) > 0 {
-		if err := in.untilStored(ctx, func() error { return in.opt.Status.Refuse(ctx, listed) }); err != nil {
+	in.watch.observe(batch, time.Now())
+	var unlisted []source.Refusal
+	for i := range batch {
+		if m := &batch[i]; m.Refusal != nil {
+			unlisted = append(unlisted, m.refusal())
+		}
+	}
+	if len(unlisted) > 0 {
+		err := in.untilStored(ctx, func() (err error) {
+			unlisted, err = in.opt.Status.RefuseUntilFull(ctx, unlisted)
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
-	in.opt.Status.Count(source.Counts{Refused: unlisted})
 	in.health.logRefusals(batch)
 	in.health.report(decoding, in.watch.failure())
 	return nil

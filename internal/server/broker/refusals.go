@@ -17,8 +17,10 @@ const (
 	storedPerRefusal = 2
 	// runExpiry ends the run of an idle source, unless messages are kept in the broker.
 	runExpiry = time.Hour
-	// overflowPeriod is the time in which a transform must fail for more messages than the
-	// list holds to make the source blocked, and for which it then stays so.
+	// overflowAfter is the number of refusals that a working transform is not expected to exceed.
+	overflowAfter = 1000
+	// overflowPeriod is the time in which a transform must fail for more than overflowAfter
+	// messages to make the source blocked, and for which it then stays so.
 	overflowPeriod = time.Hour
 )
 
@@ -41,20 +43,11 @@ func (t *tally) add(m *Message, now time.Time) {
 	t.latestAt = now
 }
 
-// overflows reports whether the refusals are more than the list holds.
-func (t *tally) overflows() bool { return t.refused > source.MaxRefusals }
+func (t *tally) overflows() bool { return t.refused > overflowAfter }
 
 func (t *tally) describe() error {
 	err := fmt.Errorf("%d messages were refused, from %s on; the last because %w", t.refused, t.first, t.latest)
 	return source.WithReason(source.ReasonOf(t.latest, source.ReasonMessages), err)
-}
-
-// summary returns the entry that stands for the refusals that were not listed, if there are any.
-func (t *tally) summary() []source.Refusal {
-	if !t.overflows() {
-		return nil
-	}
-	return []source.Refusal{{Position: t.first, Reason: "too many to list: " + t.describe().Error()}}
 }
 
 // refusalRun is a stretch of messages of which many are refused.
@@ -62,12 +55,12 @@ type refusalRun struct {
 	tally
 	stored    int
 	storedRow int             // since the latest refusal
-	seen      map[uint64]bool // the listed messages, because SQS delivers a refused one again
+	seen      map[uint64]bool // its first messages, because SQS delivers a refused one again
 }
 
 // refusalWatch tells occasional bad messages from a mistake in a source's settings, such
-// as a typo in its transform. It decides which refusals are listed, and which messages
-// stay in the broker.
+// as a typo in its transform. It decides whether the source is blocked, and whether refused
+// messages stay in the broker.
 type refusalWatch struct {
 	transforms bool // the source has a transform
 	proven     bool // a message was stored since the start
@@ -82,10 +75,8 @@ func newRefusalWatch(c *source.Config) *refusalWatch {
 	return &refusalWatch{transforms: c.Transform != nil, seed: maphash.MakeSeed()}
 }
 
-// observe takes the results of a batch. It returns the refusals to list, and the number of
-// further ones. A run lists only its first refusals: later ones would push them out of the
-// list, and the broker may have no copy of the first.
-func (w *refusalWatch) observe(batch []Message, now time.Time) (listed []source.Refusal, unlisted int64) {
+// observe takes the results of a batch.
+func (w *refusalWatch) observe(batch []Message, now time.Time) {
 	if w.keep() == KeepNone && now.Sub(w.run.latestAt) > runExpiry {
 		w.run = refusalRun{}
 	}
@@ -93,57 +84,46 @@ func (w *refusalWatch) observe(batch []Message, now time.Time) (listed []source.
 		switch m := &batch[i]; {
 		case m.skipped:
 		case m.Refusal == nil:
-			listed = append(listed, w.addStored(now)...)
-		case w.addRefused(m, now):
-			listed = append(listed, m.refusal())
+			w.addStored(now)
 		default:
-			unlisted++
+			w.addRefused(m, now)
 		}
 	}
-	return listed, unlisted
 }
 
-// addStored returns the summaries of the refusals that the message brings to an end.
-func (w *refusalWatch) addStored(now time.Time) []source.Refusal {
+func (w *refusalWatch) addStored(now time.Time) {
 	w.proven = true
-	var summaries []source.Refusal
 	if w.transformFailures.overflows() && now.After(w.overflowEnds) {
-		summaries = w.transformFailures.summary()
 		w.transformFailures = tally{}
 	}
 	run := &w.run
 	if run.refused == 0 {
-		return summaries
+		return
 	}
 	run.stored++
 	run.storedRow++
 	if run.storedRow >= recoveredAfter || run.stored > storedPerRefusal*run.refused {
-		summaries = append(summaries, run.summary()...)
 		w.run = refusalRun{}
 	}
-	return summaries
 }
 
-// addRefused reports whether the message should be listed.
-func (w *refusalWatch) addRefused(m *Message, now time.Time) bool {
+func (w *refusalWatch) addRefused(m *Message, now time.Time) {
 	run := &w.run
 	if run.refused == 0 {
 		run.seen = map[uint64]bool{}
 	}
 	digest := maphash.String(w.seed, m.Position) ^ maphash.Bytes(w.seed, m.Body)
 	if run.seen[digest] {
-		return true // the list ignores it
+		return
 	}
 	run.add(m, now)
 	run.storedRow = 0
 	if source.ReasonOf(m.Refusal, source.ReasonMessages) == source.ReasonTransform {
 		w.addTransformFailure(m, now)
 	}
-	if w.overflows() {
-		return false
+	if !run.overflows() {
+		run.seen[digest] = true
 	}
-	run.seen[digest] = true
-	return true
 }
 
 func (w *refusalWatch) addTransformFailure(m *Message, now time.Time) {
@@ -151,13 +131,11 @@ func (w *refusalWatch) addTransformFailure(m *Message, now time.Time) {
 	if !failures.overflows() && now.Sub(failures.firstAt) > overflowPeriod {
 		*failures = tally{}
 	}
-	if failures.refused%source.MaxRefusals == 0 { // each further listful extends the failure
+	if failures.refused%overflowAfter == 0 { // each further overflow extends the failure
 		w.overflowEnds = now.Add(overflowPeriod)
 	}
 	failures.add(m, now)
 }
-
-func (w *refusalWatch) overflows() bool { return w.run.overflows() || w.transformFailures.overflows() }
 
 func (w *refusalWatch) keep() Keep {
 	neverWorked := w.transforms && !w.proven
@@ -166,8 +144,6 @@ func (w *refusalWatch) keep() Keep {
 		return KeepAll
 	case w.run.overflows() && w.transformFailures.overflows(): // it has stopped working
 		return KeepAll
-	case w.overflows():
-		return KeepWithoutBlocking
 	}
 	return KeepNone
 }

@@ -25,30 +25,15 @@ func results(first, count int, refusal error) []Message {
 	return batch
 }
 
-func TestARefusalThatIsNotListedIsKept(t *testing.T) {
-	for seed := range uint64(50) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		w := newRefusalWatch(&source.Config{})
-		var sent, listed int
-		for sent < 3*source.MaxRefusals {
-			batch := results(sent, 1+random.IntN(400), errBad)
-			sent += len(batch)
-			more, unlisted := w.observe(batch, time.Now())
-			listed += len(more)
-			if len(more)+int(unlisted) != len(batch) || (unlisted > 0) != (w.keep() == KeepWithoutBlocking) {
-				t.Fatalf("seed %d: after %d refusals, %d are not listed, and keep is %d", seed, sent, unlisted, w.keep())
-			}
-		}
-		if listed != source.MaxRefusals || w.failure() == nil {
-			t.Fatalf("seed %d: %d are listed, and the failure is %v", seed, listed, w.failure())
-		}
-		summary, _ := w.observe(results(sent, recoveredAfter, nil), time.Now())
-		if len(summary) != 1 || !strings.Contains(summary[0].Reason, ": "+strconv.Itoa(sent)+" messages") || summary[0].Position != "0" {
-			t.Fatalf("seed %d: the summary is %v", seed, summary)
-		}
-		if w.keep() != KeepNone || w.failure() != nil {
-			t.Fatalf("seed %d: the source has not recovered", seed)
-		}
+func TestARunOfBadMessagesIsAFailureUntilGoodOnesFollow(t *testing.T) {
+	w := newRefusalWatch(&source.Config{})
+	w.observe(results(0, 3*overflowAfter, errBad), time.Now())
+	if w.keep() != KeepNone || w.failure() == nil {
+		t.Fatalf("keep is %d and the failure is %v, want a failure that keeps nothing", w.keep(), w.failure())
+	}
+	w.observe(results(0, recoveredAfter, nil), time.Now())
+	if err := w.failure(); err != nil {
+		t.Errorf("the source has not recovered: %v", err)
 	}
 }
 
@@ -67,12 +52,12 @@ func TestAShortRunHaltsOnlyATransformThatNeverWorked(t *testing.T) {
 	}
 }
 
-func TestATransformThatStopsWorkingKeepsWhatIsNotListed(t *testing.T) {
+func TestATransformThatStopsWorkingKeepsMessagesInTheBroker(t *testing.T) {
 	w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
 	w.observe(results(0, 1, nil), time.Now())
-	_, unlisted := w.observe(results(1, source.MaxRefusals+1, source.WithReason(source.ReasonTransform, errBad)), time.Now())
-	if unlisted != 1 || w.keep() != KeepAll {
-		t.Errorf("%d are not listed, and keep is %d", unlisted, w.keep())
+	w.observe(results(1, overflowAfter+1, source.WithReason(source.ReasonTransform, errBad)), time.Now())
+	if w.keep() != KeepAll {
+		t.Errorf("keep is %d, want KeepAll", w.keep())
 	}
 }
 
@@ -82,18 +67,16 @@ func TestATransformThatFailsForOneKindOfMessageIsAFailure(t *testing.T) {
 	for pause, fails := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
 		w := newRefusalWatch(&source.Config{Transform: &expr.Mapping{}})
 		now := time.Now()
-		var listed int
-		for i := range 3 * source.MaxRefusals {
+		for i := range 3 * overflowAfter {
 			now = now.Add(pause)
-			more, _ := w.observe(append(results(i, 1, failed), results(0, oneIn-1, nil)...), now)
-			listed += len(more)
+			w.observe(append(results(i, 1, failed), results(0, oneIn-1, nil)...), now)
 		}
-		if (w.failure() != nil) != fails || (w.keep() == KeepWithoutBlocking) != fails || (listed == source.MaxRefusals) != fails {
-			t.Errorf("one every %v: %d are listed, keep is %d, and the failure is %v", pause, listed, w.keep(), w.failure())
+		if (w.failure() != nil) != fails || w.keep() != KeepNone {
+			t.Errorf("one every %v: keep is %d, and the failure is %v", pause, w.keep(), w.failure())
 		}
-		summary, _ := w.observe(results(0, 1, nil), now.Add(overflowPeriod))
-		if w.failure() != nil || (len(summary) == 1) != fails {
-			t.Errorf("one every %v: afterwards, the failure is %v and the summary %v", pause, w.failure(), summary)
+		w.observe(results(0, 1, nil), now.Add(overflowPeriod))
+		if w.failure() != nil {
+			t.Errorf("one every %v: afterwards, the failure is %v", pause, w.failure())
 		}
 	}
 }

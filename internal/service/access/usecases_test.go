@@ -240,6 +240,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ListSourceRefusals", sources.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", sources.SourcePreviewInput{Message: &sources.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", sources.ReprocessRefusalsRequest{Name: "orders"}, admin},
+		{"DiscardRefusals", sources.DiscardRefusalsRequest{Name: "orders", Body: sources.DiscardInput{All: true}}, admin},
 		{"RetireSource", sources.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", paging.Listing{}, readPlatform},

@@ -176,6 +176,7 @@ var (
 var (
 	ListSources        = declare(Spec{ID: "listSources", Access: readPlatform, Cost: Lookup})
 	ListSourceRefusals = declare(Spec{ID: "listSourceRefusals", Access: readPlatform, Cost: Lookup})
+	DiscardRefusals    = declare(Spec{ID: "discardRefusals", Access: admin, Cost: Change, RefusesNull: true})
 	RetireSource       = declare(Spec{ID: "retireSource", Access: admin, Cost: Change})
 
 	// These two read refused bodies, which only admins may see.

@@ -100,7 +100,7 @@ type ListSourceRefusalsRequest struct {
 
 // SourceRefusalView is a message that could not become an event.
 type SourceRefusalView struct {
-	ID        string             `json:"id" doc:"Identifies the refusal within its source."`
+	ID        string             `json:"id" doc:"Identifies the refusal within its source. It starts with copy_ if the broker's dead letters have the message too."`
 	Position  string             `json:"position" doc:"Where the message was in its source, such as a Kafka topic, partition and offset."`
 	Reason    string             `json:"reason" doc:"Why it was refused."`
 	Body      *string            `json:"body" doc:"The first 4 KiB of the message. Null unless the API key has the admin permission."`
@@ -118,21 +118,30 @@ func (s *Service) ListSourceRefusals(ctx context.Context, c *access.Principal, i
 	if err != nil {
 		return nil, err
 	}
-	summaries, err := s.opt.Sources.List(ctx)
+	listed, err := s.listedSource(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(summaries, func(known *source.Summary) bool { return known.Name == in.Name })
-	if i < 0 {
-		return nil, surehook.Errorf(surehook.NotFound, "no such source")
-	}
-	rows, err := s.refusals(ctx, summaries[i].SourceID, p)
+	rows, err := s.refusals(ctx, listed.SourceID, p)
 	if err != nil {
 		return nil, err
 	}
 	return paging.NewList(kind, p, rows, func(r storage.SourceRefusal) int64 { return r.Key }, func(r storage.SourceRefusal) (SourceRefusalView, bool) {
 		return refusalView(c, &r), true
 	}), nil
+}
+
+// listedSource finds a source of any node, even if it has stopped.
+func (s *Service) listedSource(ctx context.Context, name string) (*source.Summary, error) {
+	summaries, err := s.opt.Sources.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(summaries, func(known *source.Summary) bool { return known.Name == name })
+	if i < 0 {
+		return nil, surehook.Errorf(surehook.NotFound, "no such source")
+	}
+	return summaries[i], nil
 }
 
 // listRowsTimeout keeps an unreachable database from holding up the source's page.

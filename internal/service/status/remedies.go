@@ -23,7 +23,7 @@ var remedies = map[string]string{
 	ProblemNoDeliveringNode:  "Start a node without --deliver=false.",
 	ProblemEmailFailing:      "Repair the SMTP server, or correct the email settings and restart.",
 	ProblemSourceFailing:     "Correct what the error names. If you have removed the source on purpose, retire it.",
-	ProblemRefusalsAtRisk:    `Correct the source, restart the nodes if you changed the sources file, and run "surehook sources reprocess NAME".`,
+	ProblemRefusalsAtRisk:    `Correct the source, restart the nodes if you changed the sources file, and run "surehook sources reprocess NAME". Delete unwanted messages with "surehook sources discard NAME".`,
 	ProblemOutboxRowsRefused: `Correct or delete the rows, which the source's page and "surehook sources refusals NAME" list. Then select Retry there, or run "surehook sources reprocess NAME".`,
 	ProblemEnqueuedRefused: `The log has each event's ID and the reason. If the tenant is missing, run "UPDATE surehook.outbox SET tenant = 'TENANT', retry_at = 0 WHERE refused > 0 AND event_id = 'ID'", ` +
 		`or set platform = true instead if the event belongs to no customer.`,

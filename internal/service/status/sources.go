@@ -70,7 +70,7 @@ func refusedRowProblems(summaries []*source.Summary) []StatusProblem {
 	return problems
 }
 
-// refusalProblems names the sources that will soon lose refused messages.
+// refusalProblems names the sources that will soon have no room for refused messages.
 func refusalProblems(ctx context.Context, tracker *source.Tracker, summaries []*source.Summary) ([]StatusProblem, error) {
 	if len(summaries) == 0 {
 		return nil, nil

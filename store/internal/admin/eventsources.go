@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -118,18 +119,27 @@ func listSourceNodes(tx Tx, timeout time.Duration, clauses string, args ...any) 
 }
 
 func (s eventSources) RemoveRefusals(ctx context.Context, name string, digests []string) error {
-	return s.db.Write(ctx, func(tx Tx) error {
+	_, err := s.DiscardRefusals(ctx, name, digests, nil)
+	return err
+}
+
+func (s eventSources) DiscardRefusals(ctx context.Context, name string, digests []string, a *surehook.AuditEntry) (deleted int64, err error) {
+	err = s.db.Write(ctx, func(tx Tx) error {
+		deleted = 0
 		// Refuse deletes rows too, under this lock. Without it, the two could deadlock.
 		if _, err := touchSource(tx, name); err != nil {
 			return err
 		}
 		for _, digest := range digests {
-			if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE source = $1 AND digest = $2`, name, digest); err != nil {
+			n, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE source = $1 AND digest = $2`, name, digest)
+			if err != nil {
 				return err
 			}
+			deleted += n
 		}
-		return nil
+		return Audit(tx, a)
 	})
+	return deleted, err
 }
 
 // maxSourceLease is further ahead than any lease can end, unless the clock has gone back.
@@ -156,7 +166,8 @@ func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) 
 		return nil
 	}
 	return s.db.Write(ctx, func(tx Tx) error {
-		if _, err := tx.Exec(`DELETE FROM surehook.source_totals WHERE seen_at <= surehook.clock() - $1 AND NOT `+isWatched, keep.Sources.Milliseconds()); err != nil {
+		if _, err := tx.Exec(`DELETE FROM surehook.source_totals WHERE seen_at <= surehook.clock() - $1 AND NOT `+isWatched+`
+			AND NOT EXISTS (SELECT 1 FROM surehook.source_refusals WHERE source = source_totals.name AND `+refusalIsOnlyCopy+`)`, keep.Sources.Milliseconds()); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(`DELETE FROM surehook.source_nodes WHERE seen_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
@@ -165,7 +176,7 @@ func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) 
 		if _, err := tx.Exec(`DELETE FROM surehook.source_readers WHERE expires_at <= surehook.clock() - $1`, keep.Nodes.Milliseconds()); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1
+		if _, err := tx.Exec(`DELETE FROM surehook.source_refusals WHERE created_at <= surehook.clock() - $1 AND NOT `+refusalIsOnlyCopy+`
 			OR source NOT IN (SELECT name FROM surehook.source_totals)`, keep.Refusals.Milliseconds()); err != nil {
 			return err
 		}

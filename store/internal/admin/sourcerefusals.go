@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -11,8 +12,9 @@ import (
 )
 
 const (
-	refusalIsWhole = `length(envelope) > 0`
-	refusalBytes   = `CAST(coalesce(sum(size + length(envelope)), 0) AS bigint)`
+	refusalIsWhole    = `length(envelope) > 0`
+	refusalIsOnlyCopy = `(` + refusalIsWhole + ` AND digest NOT LIKE '` + storage.CopiedPrefix + `%')`
+	refusalBytes      = `CAST(coalesce(sum(size + length(envelope)), 0) AS bigint)`
 )
 
 func refusalColumns(r *storage.SourceRefusal) columns {
@@ -40,9 +42,14 @@ func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals 
 		if err := list.lock(); err != nil {
 			return err
 		}
-		for _, r := range refusals {
-			if err := list.add(r); err != nil {
+		for i, r := range refusals {
+			full, err := list.add(r)
+			if err != nil {
 				return err
+			}
+			if full {
+				list.result.Left = len(refusals) - i
+				break
 			}
 		}
 		if _, err := tx.Exec(`UPDATE surehook.source_totals SET refused = refused + $2 WHERE name = $1`, id.Name, list.result.Added); err != nil {
@@ -59,7 +66,8 @@ type refusalList struct {
 	source  storage.SourceID
 	limits  storage.RefusalLimits
 	lastKey int64
-	used    storage.RefusalUsage
+	only    storage.RefusalUsage // of the only copies
+	copied  storage.RefusalUsage // of the other whole messages
 	result  storage.Refused
 }
 
@@ -68,72 +76,82 @@ func (l *refusalList) lock() error {
 	if err := lockSource(l.tx, l.source); err != nil {
 		return err
 	}
+	var only bool
+	var used storage.RefusalUsage
+	err := l.tx.Query(`SELECT `+refusalIsOnlyCopy+`, count(*), `+refusalBytes+` FROM surehook.source_refusals WHERE source = $1 AND `+refusalIsWhole+` GROUP BY 1`,
+		[]any{l.source.Name}, []any{&only, &used.Messages, &used.Bytes}, func() { *l.usage(only) = used })
+	if err != nil {
+		return err
+	}
 	var listed, erased int64
-	err := l.tx.Query(`SELECT count(*), `+refusalBytes+`,
-		(SELECT coalesce(max(key), 0) FROM surehook.source_refusals WHERE source = $1),
-		(SELECT coalesce(max(last_key), 0) FROM surehook.source_erasures WHERE source = $1)
-		FROM surehook.source_refusals WHERE source = $1 AND `+refusalIsWhole,
-		[]any{l.source.Name}, []any{&l.used.Messages, &l.used.Bytes, &listed, &erased}, func() {})
+	err = l.tx.Query(`SELECT (SELECT coalesce(max(key), 0) FROM surehook.source_refusals WHERE source = $1),
+		(SELECT coalesce(max(last_key), 0) FROM surehook.source_erasures WHERE source = $1)`,
+		[]any{l.source.Name}, []any{&listed, &erased}, func() {})
 	l.lastKey = max(listed, erased)
 	return err
 }
 
-// add lists a message, or completes the entry of a message that did not fit before.
-func (l *refusalList) add(r storage.SourceRefusal) error {
+func (l *refusalList) usage(onlyCopies bool) *storage.RefusalUsage {
+	if onlyCopies {
+		return &l.only
+	}
+	return &l.copied
+}
+
+// add lists a message, or completes the entry of a message that did not fit before. It does
+// neither if it reports that the list is full.
+func (l *refusalList) add(r storage.SourceRefusal) (full bool, err error) {
 	var listed, whole bool
-	err := l.tx.Query(`SELECT `+refusalIsWhole+` FROM surehook.source_refusals WHERE source = $1 AND digest = $2`,
+	err = l.tx.Query(`SELECT `+refusalIsWhole+` FROM surehook.source_refusals WHERE source = $1 AND digest = $2`,
 		[]any{l.source.Name, r.Digest}, []any{&whole}, func() { listed = true })
-	if err != nil {
-		return err
+	if err != nil || whole {
+		return false, err
 	}
-	if whole {
-		return nil
-	}
-	if !l.reserve(&r) {
-		r.Body = r.Body[:min(len(r.Body), storage.RefusalStart)]
+	only := !strings.HasPrefix(r.Digest, storage.CopiedPrefix)
+	bytes := r.Size + int64(len(r.Envelope))
+	if len(r.Envelope) > 0 && !l.reserve(l.usage(only), bytes) {
+		if l.limits.StopWhenFull && only && bytes <= l.limits.WholeBytes {
+			return true, nil
+		}
+		l.result.NotWhole++
 		r.Envelope = nil
+	}
+	if len(r.Envelope) == 0 {
+		r.Body = r.Body[:min(len(r.Body), storage.RefusalStart)]
 	}
 	if listed {
 		_, err = l.tx.Exec(`UPDATE surehook.source_refusals SET body = $3, envelope = $4 WHERE source = $1 AND digest = $2`,
 			l.source.Name, r.Digest, orEmpty(r.Body), orEmpty(r.Envelope))
-		return err
+		return false, err
 	}
 	l.lastKey++
 	l.result.Added++
 	_, err = l.tx.Exec(`INSERT INTO surehook.source_refusals (source, key, tenant, digest, place, reason, body, size, envelope, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, surehook.clock())`,
 		l.source.Name, l.lastKey, cmp.Or(l.source.Tenant, r.Tenant), r.Digest, r.Position, r.Reason, orEmpty(r.Body), r.Size, orEmpty(r.Envelope))
-	return err
+	return false, err
 }
 
 // reserve reports whether a message can be kept whole, and counts it if so.
-func (l *refusalList) reserve(r *storage.SourceRefusal) bool {
-	if len(r.Envelope) == 0 {
+func (l *refusalList) reserve(used *storage.RefusalUsage, bytes int64) bool {
+	if used.Bytes+bytes > l.limits.WholeBytes || used.Messages >= l.limits.WholeMessages {
 		return false
 	}
-	bytes := l.used.Bytes + r.Size + int64(len(r.Envelope))
-	if bytes > l.limits.WholeBytes || l.used.Messages >= l.limits.WholeMessages {
-		l.result.NotWhole++
-		return false
-	}
-	l.used.Bytes = bytes
-	l.used.Messages++
+	used.Bytes += bytes
+	used.Messages++
 	return true
 }
 
-// trim deletes the oldest entries that the limits do not protect.
+// trim deletes the oldest entries that are not only copies.
 func (l *refusalList) trim() error {
-	entries := `surehook.source_refusals WHERE source = $1`
-	if l.limits.KeepWhole {
-		entries += ` AND NOT ` + refusalIsWhole
-	}
+	const entries = `surehook.source_refusals WHERE source = $1 AND NOT ` + refusalIsOnlyCopy
 	_, err := l.tx.Exec(`DELETE FROM `+entries+` AND key <= (SELECT key FROM `+entries+` ORDER BY key DESC LIMIT 1 OFFSET $2)`, l.source.Name, l.limits.Newest)
 	return err
 }
 
 func refusalsOf(name string, maxAge time.Duration) Query {
 	var q Query
-	q.Add(`source = ? AND created_at > surehook.clock() - ?`, name, maxAge.Milliseconds())
+	q.Add(`source = ? AND (created_at > surehook.clock() - ? OR `+refusalIsOnlyCopy+`)`, name, maxAge.Milliseconds())
 	return q
 }
 
@@ -164,12 +182,8 @@ func (s eventSources) RefusalUsage(ctx context.Context) (map[string]storage.Refu
 		usage := map[string]storage.RefusalUsage{}
 		var name string
 		var used storage.RefusalUsage
-		var ageMillis int64
-		err := tx.Query(`SELECT source, count(*), `+refusalBytes+`, surehook.clock() - min(created_at)
-			FROM surehook.source_refusals WHERE `+refusalIsWhole+` GROUP BY source`, nil, []any{&name, &used.Messages, &used.Bytes, &ageMillis}, func() {
-			used.Age = time.Duration(max(ageMillis, 0)) * time.Millisecond
-			usage[name] = used
-		})
+		err := tx.Query(`SELECT source, count(*), `+refusalBytes+` FROM surehook.source_refusals WHERE `+refusalIsOnlyCopy+` GROUP BY source`,
+			nil, []any{&name, &used.Messages, &used.Bytes}, func() { usage[name] = used })
 		return usage, err
 	})
 }

@@ -23,36 +23,41 @@ const (
 
 var errDeadLettersPaused = errors.New("the topic did not respond in time")
 
-// writeDeadLetters copies the refused records to the dead-letter topic, and reports whether
-// all were copied. A failure becomes a warning, because it must not block good records.
-func (c *consumer) writeDeadLetters(ctx context.Context, records []*kgo.Record, batch []broker.Message) bool {
+var _ broker.DeadLetterer = (*consumer)(nil)
+
+// DeadLetter copies the refused records to the dead-letter topic. A failure becomes a warning,
+// because the list then keeps the record.
+func (c *consumer) DeadLetter(ctx context.Context, batch []broker.Message) {
+	if c.cfg.DeadLetterTopic == "" {
+		return
+	}
 	var letters []*kgo.Record
-	for i, r := range records {
-		if r == nil || batch[i].Refusal == nil {
-			continue
+	messages := map[*kgo.Record]*broker.Message{}
+	for i, r := range c.unsettled[0] {
+		if r != nil && batch[i].Refusal != nil {
+			letter := c.letterFor(r, &batch[i])
+			letters = append(letters, letter)
+			messages[letter] = &batch[i]
 		}
-		if c.cfg.DeadLetterTopic == "" {
-			return false
-		}
-		letters = append(letters, c.deadLetter(r, &batch[i]))
 	}
 	if len(letters) == 0 {
-		return true
+		return
 	}
 	if time.Now().Before(c.deadLettersResume) {
 		c.countUnwritten(len(letters), errDeadLettersPaused)
-		return false
+		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
 	defer cancel()
-	written := c.produce(ctx, letters)
+	for _, letter := range c.produce(ctx, letters) {
+		messages[letter].Copied = true
+	}
 	if ctx.Err() != nil {
 		c.deadLettersResume = time.Now().Add(deadLetterPause)
 	}
-	return written
 }
 
-func (c *consumer) deadLetter(r *kgo.Record, m *broker.Message) *kgo.Record {
+func (c *consumer) letterFor(r *kgo.Record, m *broker.Message) *kgo.Record {
 	reason := m.Refusal.Error()
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
 	return &kgo.Record{Topic: c.cfg.DeadLetterTopic, Key: r.Key, Value: r.Value, Headers: slices.Concat(r.Headers, []kgo.RecordHeader{
@@ -61,13 +66,12 @@ func (c *consumer) deadLetter(r *kgo.Record, m *broker.Message) *kgo.Record {
 	})}
 }
 
-// produce reports whether all letters were written.
-func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) bool {
+// produce returns the letters that were written.
+func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) (written []*kgo.Record) {
 	if err := c.checkDeadLetterTopic(ctx); err != nil { // the producer would wait for the topic
 		c.countUnwritten(len(letters), err)
-		return false
+		return nil
 	}
-	written := true
 	for _, result := range c.client.ProduceSync(ctx, letters...) {
 		err := result.Err
 		if refusesBatch(err) { // perhaps because of another record
@@ -75,8 +79,9 @@ func (c *consumer) produce(ctx context.Context, letters []*kgo.Record) bool {
 		}
 		if err != nil {
 			c.countUnwritten(1, err)
-			written = false
+			continue
 		}
+		written = append(written, result.Record)
 	}
 	return written
 }

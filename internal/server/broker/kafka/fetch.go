@@ -123,14 +123,15 @@ func (c *consumer) followTopic() error {
 	return nil
 }
 
-// Settle writes the dead letters before it commits, because a commit covers all earlier
-// offsets. It keeps records by reading on without committing, which blocks nothing.
+// Settle keeps records by reading on without committing, because a commit covers all earlier offsets.
 func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
-	copied := c.writeDeadLetters(ctx, c.unsettled[0], batch)
+	for i, r := range c.unsettled[0] {
+		if r != nil && batch[i].Refusal != nil && !batch[i].Copied {
+			c.withheld = true
+		}
+	}
 	if keep == broker.KeepNone {
 		c.withheld = false
-	} else if !copied {
-		c.withheld = true
 	}
 	c.unsettled = slices.Delete(c.unsettled, 0, 1)
 	c.pending.settleBatch()

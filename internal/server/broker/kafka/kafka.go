@@ -58,7 +58,7 @@ type consumer struct {
 
 	budget      *decompressionBudget
 	pending     pendingOffsets
-	withheld    bool            // pending is not committed, because refused records have no other copy
+	withheld    bool            // pending is not committed, so that a corrected source reads refused records again
 	unsettled   [][]*kgo.Record // of each batch, oldest first; nil for a gap
 	batchBytes  int             // of the newest batch's keys and values
 	rebalancing atomic.Bool     // a rebalance waits for the unsettled batches

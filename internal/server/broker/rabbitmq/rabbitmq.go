@@ -225,7 +225,8 @@ func (c *consumer) message(d *amqp.Delivery) broker.Message {
 }
 
 // Settle rejects without requeueing, which routes a message to the queue's dead-letter
-// exchange, or drops it. A kept message stays unacknowledged, and counts against prefetch.
+// exchange, or drops it. AMQP does not say which, so the consumer is no broker.DeadLetterer.
+// A kept message stays unacknowledged, and counts against prefetch.
 func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep broker.Keep) error {
 	defer context.AfterFunc(ctx, c.interrupt)()
 	var good []uint64

@@ -73,11 +73,8 @@ func (c *consumer) report(attributes map[string]string) broker.Report {
 	switch {
 	case isDenied(c.hideErr):
 		report.Warning = "cannot keep messages hidden while they are stored: " + c.hideErr.Error()
-	case redrive:
-	case c.fifo:
+	case !redrive:
 		report.Warning = "the queue has no redrive policy, so a bad message is deleted after it is listed"
-	default:
-		report.Warning = "the queue has no redrive policy, so a bad message is delivered again until it expires"
 	}
 	return report
 }

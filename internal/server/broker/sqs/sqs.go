@@ -126,6 +126,17 @@ func message(m *types.Message) broker.Message {
 	return out
 }
 
+var _ broker.DeadLetterer = (*consumer)(nil)
+
+// DeadLetter leaves the refused messages to the queue's redrive policy, if it has one.
+func (c *consumer) DeadLetter(_ context.Context, batch []broker.Message) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range batch {
+		batch[i].Copied = batch[i].Refusal != nil && c.settings.redrive
+	}
+}
+
 // Settle deletes the stored messages. SQS has no way to reject a message: its redrive
 // policy moves one that was received too often, so a refused one is made visible again.
 // A failed deletion does not stop the source: Inspect repeats and reports it.
@@ -141,9 +152,9 @@ func (c *consumer) Settle(ctx context.Context, batch []broker.Message, keep brok
 		case m.Refusal == nil:
 			deleted = append(deleted, held[i])
 		case keep == broker.KeepAll: // it returns after the visibility timeout
-		case queue.redrive:
+		case m.Copied:
 			returned = append(returned, held[i])
-		case c.fifo && queue.known: // it would block its message group until it expires
+		case queue.known && !queue.redrive: // the list has it; it would return until it expires, even if discarded
 			deleted = append(deleted, held[i])
 		}
 	}

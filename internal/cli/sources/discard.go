@@ -1,0 +1,40 @@
+package sources
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/kit"
+)
+
+func sourceDiscardCmd(c *kit.CLI) *cobra.Command {
+	var in client.DiscardInput
+	cc := &cobra.Command{
+		Use:   "discard NAME",
+		Short: "Delete a source's refused messages",
+		Long: `Delete refused messages that should not become events, which makes room for others. Surehook
+may have their only copy, and this cannot be undone. Requires an admin key. To discard the
+refused rows of an outbox table, delete them from that table.`,
+		Example: "  surehook sources discard orders --refusal ID\n  surehook sources discard orders --all",
+		Args:    kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			if in.All == (len(in.IDs) > 0) {
+				return kit.Usage("give either --refusal or --all")
+			}
+			result, err := api.DiscardRefusals(ctx, args[0], in)
+			if err != nil {
+				return err
+			}
+			if c.JSON {
+				return c.Out.Value(result)
+			}
+			c.Out.Line("%d discarded", result.Discarded)
+			return nil
+		}),
+	}
+	cc.Flags().StringArrayVar(&in.IDs, "refusal", nil, "ID of a refused message; may be repeated")
+	cc.Flags().BoolVar(&in.All, "all", false, "discard all refused messages of the source")
+	return cc
+}
