@@ -133,6 +133,9 @@ func TestEveryRouteHasAMethod(t *testing.T) {
 	reads(t, c, hook.ID, ev.ID)
 	pulls(t, c)
 	meters(t, c)
+	if err := c.TakeOverSource(ctx, "orders"); err == nil || !strings.Contains(err.Error(), "only an outbox source") {
+		t.Errorf("a Kafka source's takeover returned %v, want a refusal", err)
+	}
 	enginetest.StoppedOutbox(t, s.e, "shop")
 	if err := c.RetireSource(ctx, "shop"); err != nil {
 		t.Errorf("retiring a stopped source: %v", err)

@@ -154,6 +154,13 @@ func (c *Client) DiscardRefusals(ctx context.Context, name string, in DiscardInp
 	return send[DiscardResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/discard", in)
 }
 
+// TakeOverSource makes the server's store the reader of an outbox source's table, although it has
+// seen another installation read it. Stop that installation first. It requires an admin key.
+func (c *Client) TakeOverSource(ctx context.Context, name string) error {
+	_, err := send[struct{}](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/take-over", nil)
+	return err
+}
+
 // RetireSource removes a source that no node runs from the list, and ends its problem. The
 // source returns if a node runs it again. It requires an admin key.
 func (c *Client) RetireSource(ctx context.Context, name string) error {

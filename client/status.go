@@ -26,6 +26,8 @@ type Status struct {
 		Type  string `json:"type"`
 		State string `json:"state"` // see Source
 		Lag   *int64 `json:"lag"`   // waiting messages; nil if unknown
+
+		Warning *string `json:"warning"` // such as why an outbox source is not reading yet
 	} `json:"sources"`
 	Nodes         []Node `json:"nodes"`
 	FreeDiskBytes *int64 `json:"free_disk_bytes"` // nil on PostgreSQL

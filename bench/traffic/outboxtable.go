@@ -79,6 +79,7 @@ func (b tableBench) drainRound(ctx context.Context, t trial, count int, runs *dr
 
 // watchTable counts the deleted rows, because a node deletes a row after it has stored the event.
 func (runs *intakeRuns) watchTable(ctx context.Context, r *rig, a *appDatabase) {
+	r.subscribe(ctx, "idle", r.listen(respondAfter(0))) // gets no event, but a new store takes no row without an endpoint
 	deleted := 0
 	runs.measure(ctx, r, func() int {
 		sleep(ctx, 15*time.Millisecond) // each query takes CPU time from the node

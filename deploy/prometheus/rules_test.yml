@@ -624,7 +624,7 @@ tests:
           - exp_labels: {severity: critical, source: shop}
             exp_annotations:
               summary: "The outbox table of source shop has a second reader"
-              description: "Another installation or source takes some of its events, or this store is a copy that refuses to read. surehook sources list says which. Stop the reader that should not run."
+              description: "Another installation or source takes some of its events, or this store is new or a copy and refuses to read. surehook sources list says which. Stop the reader that should not run."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookoutboxsecondreader
       - {eval_time: 20m, alertname: SurehookOutboxUnread}
       - {eval_time: 20m, alertname: SurehookSourceFailing}

@@ -23,6 +23,7 @@ var note = `100% 'é😀' "\" ? $1 :name %s ` + strings.Repeat("x", 70_000)
 func checkDrained(t *testing.T, db *outboxtest.Database, want int) {
 	t.Helper()
 	node := startNode(t, "", "SUREHOOK_OUTBOX="+db.URL)
+	node.Call(http.MethodPost, "/v1/webhooks", `{"tenant_id":"42","target":"pull"}`) // a new store takes no row without an endpoint
 	testkit.WaitFor(t, patience, "the table to be drained", func() bool {
 		return db.Int("SELECT count(*) FROM surehook_outbox WHERE error IS NULL") == 0
 	})
@@ -48,7 +49,12 @@ func openNewTables(db *outboxtest.Database) {
 // checkNoWarning fails if a table that has been drained lacks something, such as its index.
 func checkNoWarning(t *testing.T, node *nodetest.Node) {
 	t.Helper()
-	if sources := node.Call(http.MethodGet, "/v1/sources", ""); sources.Get("items.0.warning").Raw != "null" {
+	var sources string
+	if !testkit.Eventually(patience, func() bool { // the warning of a store without an endpoint takes a moment to end
+		response := node.Call(http.MethodGet, "/v1/sources", "")
+		sources = response.Raw
+		return response.Get("items.0.warning").Raw == "null"
+	}) {
 		t.Errorf("the sources are %s, want one without a warning", sources)
 	}
 }

@@ -121,7 +121,7 @@ func (s *killScenario) startSecondReader() {
 	staging.Env = append(staging.Env, "SUREHOOK_OUTBOX="+s.url, "SUREHOOK_ALLOW_NETWORKS=")
 	copied := countEvents()
 	staging.Start()
-	s.awaitCause(staging, "disconnected", "last_error", "this store is a copy")
+	s.awaitCause(staging, "disconnected", "last_error", "a copy")
 	s.awaitDeliveries()
 	staging.Kill()
 	if got := countEvents(); got != copied {

@@ -96,11 +96,13 @@ func needsMarkers(t *testing.T, db *table) {
 }
 
 // No row passes, so only the markers can show the other reader.
-func TestSecondInstallationIsAProblemForBoth(t *testing.T) {
+func TestSecondReaderIsAProblemForBoth(t *testing.T) {
 	eachTable(t, func(t *testing.T, db *table) {
 		needsMarkers(t, db)
 		first := newServer(t, db.URL).start()
+		first.await("lag", 0)
 		second := newNode(t, db.URL, enginetest.Database(t)).start()
+		second.takeOver()
 		for _, s := range []*server{first, second} {
 			s.awaitFailure("blocked", "second_reader", "installation")
 			s.awaitProblems("source_failing")
@@ -140,13 +142,15 @@ func expectCopyYields(t *testing.T, db *table, original, staging *server) {
 	original.expectEvents(append(want, "after")...)
 	staging.expectEvents("before")
 
-	t.Log("once the original has stopped, the copy is a restore")
+	t.Log("the copy stays out until it is told to take over")
 	original.stop()
 	staging.stop()
-	db.Insert(event("restored"))
-	staging.start()
+	db.Insert(event("taken"))
+	staging.start().awaitExclusion()
+	db.expectRows(1, 0)
+	staging.takeOver()
 	db.awaitEmpty()
-	staging.expectEvents("before", "restored")
+	staging.expectEvents("before", "taken")
 	staging.awaitProblems()
 }
 
@@ -214,8 +218,10 @@ func TestSourcesOfDifferentTablesAreNoRivals(t *testing.T) {
 
 		// These two raise their problem only after the first server has read for as long.
 		witness := newTable(t, outboxtest.New(t, db.Kind))
-		newServer(t, witness.URL).start()
-		newServer(t, witness.URL).start().awaitProblems("source_failing")
+		first := newServer(t, witness.URL).start()
+		first.await("lag", 0)
+		newServer(t, witness.URL).start().takeOver()
+		first.awaitProblems("source_failing")
 		for _, lone := range []*server{s, reconnecting} {
 			if problems := lone.get("/v1/problems").Get("items"); len(problems.Array()) > 0 {
 				t.Errorf("the problems are %s, want none", problems.Raw)

@@ -33,7 +33,8 @@ type server struct {
 	env    []string // further settings
 	others string   // further entries of the sources file
 
-	reconnect time.Duration // 0 for the default
+	reconnect  time.Duration // 0 for the default
+	noEndpoint bool          // start does not create the endpoint without which a new store takes no row
 
 	t     *testing.T
 	data  string
@@ -97,7 +98,18 @@ func (s *server) start() *server {
 	var err error
 	s.app, err = app.Start(s.t.Context(), s.config(), apptest.Seeded(s.t, app.Options{Log: &s.log, Engine: gate, OutboxReconnect: s.reconnect}))
 	check(s.t, err)
+	if !s.noEndpoint {
+		s.ensureEndpoint()
+	}
 	return s
+}
+
+// ensureEndpoint gives the store an endpoint that gets no event, unless it has an endpoint.
+func (s *server) ensureEndpoint() {
+	s.t.Helper()
+	if len(s.get("/v1/webhooks").Get("items").Array()) == 0 {
+		s.call(http.MethodPost, "/v1/webhooks", `{"tenant_id":"idle","target":"pull","event_types":["never"]}`)
+	}
 }
 
 func (s *server) stop() {

@@ -34,8 +34,30 @@ func Cmd(c *kit.CLI) *cobra.Command {
 				Head: []string{"NAME", "TYPE", "STATE", "ACCEPTED", "DUPLICATE", "REFUSED", "SKIPPED", "LAG", "LAST MESSAGE", "NOTES"}})
 		}),
 	}
-	sources.AddCommand(all, sourceRefusalsCmd(c), sourcePreviewCmd(c), sourceReprocessCmd(c), sourceDiscardCmd(c), sourceRetireCmd(c))
+	sources.AddCommand(all, sourceRefusalsCmd(c), sourcePreviewCmd(c), sourceReprocessCmd(c), sourceDiscardCmd(c), sourceTakeOverCmd(c), sourceRetireCmd(c))
 	return sources
+}
+
+func sourceTakeOverCmd(c *kit.CLI) *cobra.Command {
+	return &cobra.Command{
+		Use:   "take-over NAME",
+		Short: "Read an outbox table that another installation has read",
+		Long: `Make this installation the reader of an outbox source's table, although it has seen another
+installation read it. Remove the source from that installation first, or each gets only some
+of the events. The source starts shortly, once the store has an endpoint. Requires an admin key.`,
+		Example: "  surehook sources take-over outbox",
+		Args:    kit.Exactly("NAME"),
+		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
+			if err := api.TakeOverSource(ctx, args[0]); err != nil {
+				return err
+			}
+			if err := c.Did(args[0], "taken over"); err != nil {
+				return err
+			}
+			c.Hint("The source starts shortly, once the store has an endpoint. To check it, run: surehook sources list")
+			return nil
+		}),
+	}
 }
 
 func sourceRetireCmd(c *kit.CLI) *cobra.Command {

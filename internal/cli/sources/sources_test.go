@@ -64,6 +64,22 @@ func TestSourcesRetire(t *testing.T) {
 	}
 }
 
+func TestSourcesTakeOver(t *testing.T) {
+	e := enginetest.Start(t, engine.Options{})
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: enginetest.SourcesWithOutbox(t, e)}))
+	defer server.Close()
+	env := []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey}
+	for name, want := range map[string]string{"table": "taken over", "orders": "only an outbox source", "absent": "no such source"} {
+		code, out, errs := clitest.Run(t, env, "", "sources", "take-over", name)
+		if (code == kit.ExitOK) != (name == "table") || !strings.Contains(out+errs, want) {
+			t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
+		}
+	}
+}
+
 func testPreviewAndReprocess(t *testing.T, env []string) {
 	const transform = `{"type":headers["a:b"],"owner":key,"data":body}`
 	for _, c := range []struct {

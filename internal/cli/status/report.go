@@ -92,6 +92,9 @@ func sources(s client.Status) string {
 		if source.Lag != nil {
 			line += fmt.Sprintf(", %d waiting", *source.Lag)
 		}
+		if source.Warning != nil && source.State == "running" { // otherwise a problem says more
+			line += "; " + kit.Printable(*source.Warning)
+		}
 		lines = append(lines, line)
 	}
 	return strings.Join(lines, "\n")

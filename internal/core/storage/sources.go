@@ -11,6 +11,8 @@ import (
 
 // Sources holds the status of event sources for all nodes.
 type Sources interface {
+	OutboxRoles
+
 	// Report stores one node's status of some sources. Repeating a call changes no count.
 	Report(ctx context.Context, reports []SourceReport) error
 	// List returns every source by name, and every node's row.
@@ -117,7 +119,7 @@ type OutboxTableRows struct {
 type SourceReport struct {
 	SourceID
 	Node          SourceNode
-	Watched       bool         // the source must keep running until it is retired
+	Watched       bool         // it is an outbox source, which must keep running until it is retired
 	Reported      SourceCounts // Node.Counts of the last successful report, in case its row has expired
 	LastMessageAt time.Time
 	LastError     string

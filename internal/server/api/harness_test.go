@@ -97,7 +97,7 @@ func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *
 		t.Fatal(err)
 	}
 	s := &site{t: t, e: e, store: store}
-	s.h = api.New(api.Options{Engine: e, Version: "test", Logger: slog.New(slog.DiscardHandler), Sources: enginetest.Sources(t, e)})
+	s.h = api.New(api.Options{Engine: e, Version: "test", Logger: slog.New(slog.DiscardHandler), Sources: enginetest.SourcesWithOutbox(t, e)})
 	s.doc = readDocument(t, s.h)
 	return s
 }

@@ -248,6 +248,9 @@ func (s *server) sources() {
 	route(s, op{method: "POST", path: "/v1/sources/{name}/discard", spec: operation.DiscardRefusals, tag: tag, summary: "Discard a source's refused messages",
 		about:   "Deletes refused messages for good, which makes room for others. The rows of an outbox table cannot be discarded here.",
 		example: `{"all":true}`}, s.svc.Sources.DiscardRefusals)
+	routeNoContent(s, op{method: "POST", path: "/v1/sources/{name}/take-over", spec: operation.TakeOverSource, tag: tag, summary: "Take over an outbox table",
+		about: "Makes this store the reader of the source's table, although it has seen another installation read it. Stop that installation first, or each gets only some of the events. " +
+			"The source starts shortly, once the store has an endpoint. The response is 409 while a node of 1.3 or earlier is registered."}, s.svc.Sources.TakeOverSource)
 	routeNoContent(s, op{method: "POST", path: "/v1/sources/{name}/retire", spec: operation.RetireSource, tag: tag, summary: "Retire a source",
 		about: "Removes a source that no node runs from the list, with its counts, and ends its problem. An outbox table is not changed. " +
 			"The response is 409 while a node runs the source, for 30 seconds after such a node has crashed, and while the store has the only copy of a refused message."}, s.svc.Sources.RetireSource)

@@ -70,7 +70,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"GET", "/v1/keys", ""}, {"GET", "/v1/audit-log", ""}, {"GET", "/v1/webhooks/" + hook + "/history", ""}, {"GET", "/v1/status", ""}, {"GET", "/v1/overview", ""}, {"GET", "/v1/stats", ""}, {"GET", "/v1/usage", ""}, {"GET", "/v1/problems", ""}, {"GET", "/v1/system", ""}, {"GET", "/v1/nodes", ""}, {"GET", "/v1/lanes", ""},
 		{"GET", "/v1/sources", ""}, {"GET", "/v1/sources/orders/refusals", ""}, {"POST", "/v1/sources/shop/retire", ""},
 		{"POST", "/v1/sources/preview", `{"message":{"body":"{\"type\":\"a\",\"data\":1}"}}`}, {"POST", "/v1/sources/orders/reprocess", `{}`},
-		{"POST", "/v1/sources/orders/discard", `{"all":true}`},
+		{"POST", "/v1/sources/orders/discard", `{"all":true}`}, {"POST", "/v1/sources/table/take-over", ""},
 		{"GET", "/v1/destination-setup", ""},
 		{"POST", "/v1/profiles/compare", `{"requests":[{"time":"2020-01-01T00:00:00Z","method":"POST","target":"/","headers":[{"name":"A","value":""}]}]}`},
 		{"POST", "/v1/profiles/compare/endpoints", `{}`},

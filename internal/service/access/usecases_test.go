@@ -241,6 +241,7 @@ func adminUseCases(f fixture) []useCase {
 		{"PreviewSource", sources.SourcePreviewInput{Message: &sources.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", sources.ReprocessRefusalsRequest{Name: "orders"}, admin},
 		{"DiscardRefusals", sources.DiscardRefusalsRequest{Name: "orders", Body: sources.DiscardInput{All: true}}, admin},
+		{"TakeOverSource", sources.TakeOverSourceRequest{Name: "table"}, admin},
 		{"RetireSource", sources.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},
 		{"ListPartners", paging.Listing{}, readPlatform},

@@ -177,6 +177,7 @@ var (
 	ListSources        = declare(Spec{ID: "listSources", Access: readPlatform, Cost: Lookup})
 	ListSourceRefusals = declare(Spec{ID: "listSourceRefusals", Access: readPlatform, Cost: Lookup})
 	DiscardRefusals    = declare(Spec{ID: "discardRefusals", Access: admin, Cost: Change, RefusesNull: true})
+	TakeOverSource     = declare(Spec{ID: "takeOverSource", Access: admin, Cost: Change})
 	RetireSource       = declare(Spec{ID: "retireSource", Access: admin, Cost: Change})
 
 	// These two read refused bodies, which only admins may see.

@@ -26,6 +26,9 @@ func (s *Intake) StoreIncarnation() (incarnation int64, shared bool) {
 	return s.caps.Cluster.Incarnation(), true
 }
 
+// OutboxRoles returns what says whether this store reads an outbox table.
+func (s *Intake) OutboxRoles() storage.OutboxRoles { return s.caps.Sources }
+
 // SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.
 func (s *Intake) SaveSourceBookmark(ctx context.Context, name string, value []byte, overwrite bool) error {
 	_, err := s.store.PutSetting(ctx, bookmarkPrefix+name, value, overwrite)

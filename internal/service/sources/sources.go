@@ -25,7 +25,7 @@ type SourceView struct {
 	State         string              `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node. disconnected: the broker is unreachable or refuses the node. blocked: messages cannot be stored, many of them are bad, or no signature is valid. stopped: no node runs the source."`
 	LastError     apitypes.NullString `json:"last_error" doc:"The latest error on any node. It remains after the source recovers."`
 	LastErrorAt   apitypes.Timestamp  `json:"last_error_at" doc:"When that error occurred."`
-	Warning       apitypes.NullString `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters."`
+	Warning       apitypes.NullString `json:"warning" doc:"A weakness of the setup, such as a queue without dead letters, or why an outbox source is not reading yet."`
 	Accepted      int64               `json:"accepted" doc:"Messages that became events."`
 	Duplicate     int64               `json:"duplicate" doc:"Messages whose events already existed."`
 	Refused       int64               `json:"refused" doc:"Bad messages, including requests with a bad signature."`
@@ -90,6 +90,23 @@ func (s *Service) RetireSource(ctx context.Context, c *access.Principal, in Reti
 		return surehook.Errorf(surehook.NotFound, "no such source")
 	}
 	return s.opt.Sources.Retire(ctx, in.Name, c.Audit(s.now(), "source.retire", in.Name, ""))
+}
+
+// TakeOverSourceRequest is the input of TakeOverSource.
+type TakeOverSourceRequest struct {
+	Name string `path:"name" doc:"The source's name."`
+}
+
+// TakeOverSource makes this store the reader of an outbox table, although it has seen another.
+func (s *Service) TakeOverSource(ctx context.Context, c *access.Principal, in TakeOverSourceRequest) error {
+	if err := s.gate.Begin(c, operation.TakeOverSource, &in); err != nil {
+		return err
+	}
+	config, err := s.sourceConfig(in.Name)
+	if err != nil {
+		return err
+	}
+	return s.opt.Sources.TakeOver(ctx, &config, c.Audit(s.now(), "source.take_over", in.Name, ""))
 }
 
 // ListSourceRefusalsRequest is the input of ListSourceRefusals.

@@ -11,14 +11,15 @@ import (
 
 // SourceStatus is the part of a source's status that says whether it works.
 type SourceStatus struct {
-	Name  string `json:"name" doc:"The source's name."`
-	Type  string `json:"type" doc:"One of webhook, kafka, rabbitmq, sqs and outbox."`
-	State string `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node."`
-	Lag   *int64 `json:"lag" doc:"Messages waiting in the broker or the outbox table, or null if unknown."`
+	Name    string              `json:"name" doc:"The source's name."`
+	Type    string              `json:"type" doc:"One of webhook, kafka, rabbitmq, sqs and outbox."`
+	State   string              `json:"state" enum:"connecting,running,disconnected,blocked,stopped" doc:"The worst state on any node."`
+	Lag     *int64              `json:"lag" doc:"Messages waiting in the broker or the outbox table, or null if unknown."`
+	Warning apitypes.NullString `json:"warning" doc:"A weakness of the setup, or why an outbox source is not reading yet."`
 }
 
 func viewSource(s *source.Summary) SourceStatus {
-	view := SourceStatus{Name: s.Name, Type: s.Type, State: string(s.State)}
+	view := SourceStatus{Name: s.Name, Type: s.Type, State: string(s.State), Warning: apitypes.NullString(s.Warning)}
 	if s.Lag >= 0 {
 		view.Lag = &s.Lag
 	}

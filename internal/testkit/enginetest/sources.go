@@ -12,8 +12,19 @@ import (
 // Sources returns a tracker of one Kafka source, "orders" of the tenant acme, which has refused some bodies.
 func Sources(t testing.TB, e *engine.Engine, refused ...string) *source.Tracker {
 	t.Helper()
+	return trackSources(t, e, nil, refused)
+}
+
+// SourcesWithOutbox is Sources with a second source, "table", whose outbox table does not exist.
+func SourcesWithOutbox(t testing.TB, e *engine.Engine, refused ...string) *source.Tracker {
+	t.Helper()
+	return trackSources(t, e, []source.Config{{Name: "table", Type: source.TypeOutbox, Outbox: &source.OutboxTable{}}}, refused)
+}
+
+func trackSources(t testing.TB, e *engine.Engine, others []source.Config, refused []string) *source.Tracker {
+	t.Helper()
 	tracker := source.NewTracker(source.TrackerOptions{
-		Sources: []source.Config{{Name: "orders", Type: source.TypeKafka, Tenant: "acme"}},
+		Sources: append([]source.Config{{Name: "orders", Type: source.TypeKafka, Tenant: "acme"}}, others...),
 		Store:   engineparts.Of(e).Capabilities.Sources,
 	})
 	for _, body := range refused {

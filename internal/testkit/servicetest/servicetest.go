@@ -50,12 +50,12 @@ type Node struct {
 func New(t *testing.T) *Node { return Start(t, service.Options{}) }
 
 // Start returns a node that closes with the test. Without opt.Engine, it runs one on a SQLite
-// file, with a source that has a refused message, and a source that was removed.
+// file, with a source that has a refused message, an outbox source, and a source that was removed.
 func Start(t *testing.T, opt service.Options) *Node {
 	if opt.Engine == nil {
 		opt.Engine = startEngine(t)
 		enginetest.StoppedOutbox(t, opt.Engine, "removed")
-		opt.Sources = enginetest.Sources(t, opt.Engine, "{")
+		opt.Sources = enginetest.SourcesWithOutbox(t, opt.Engine, "{")
 		opt.DecodeMessage = func(*source.Config, *source.Message) (sources.SourceMessage, error) { return nil, nil }
 	}
 	n := &Node{Parts: service.New(opt), Engine: opt.Engine, Store: opt.Engine.Store()}

@@ -60,6 +60,11 @@ func (s eventSources) Report(ctx context.Context, reports []storage.SourceReport
 }
 
 func reportSource(tx Tx, r *storage.SourceReport) error {
+	if r.Watched {
+		if err := noteNewOutbox(tx, r.Name); err != nil {
+			return err
+		}
+	}
 	if err := lockSource(tx, r.SourceID); err != nil {
 		return err
 	}

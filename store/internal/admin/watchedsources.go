@@ -78,6 +78,7 @@ func deleteSource(tx Tx, name string) error {
 		`DELETE FROM surehook.source_nodes WHERE source = $1`,
 		`DELETE FROM surehook.source_refusals WHERE source = $1`,
 		`DELETE FROM surehook.source_erasures WHERE source = $1`,
+		`DELETE FROM surehook.settings WHERE name = '` + rolesSetting + `' || $1`,
 	} {
 		if _, err := tx.Exec(statement, name); err != nil {
 			return err

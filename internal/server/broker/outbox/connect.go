@@ -132,17 +132,22 @@ func (c *consumer) followLease(ctx context.Context) error {
 	if takesOver {
 		c.opt.Logger.Info("taking over the outbox table")
 	}
-	if c.reading || time.Now().Before(c.next) {
+	if c.reading || c.asleep || time.Now().Before(c.next) { // prepare wakes the connection first
 		return nil
 	}
 	return c.startReading(ctx)
 }
 
 func (c *consumer) startReading(ctx context.Context) error {
+	started := time.Now()
+	c.awaits = ""
 	may, err := c.mayRead(ctx)
-	if !may {
-		c.next = time.Now().Add(copyInterval)
+	if err != nil {
 		return err
+	}
+	if !may {
+		c.deferAdmission(started)
+		return nil
 	}
 	c.reading = true
 	c.savePlace(ctx)

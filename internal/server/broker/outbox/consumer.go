@@ -8,7 +8,6 @@
 package outbox
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -48,6 +47,11 @@ func Opener(opt Options) broker.Open {
 		if err := c.forbidden(); err != nil {
 			return nil, err
 		}
+		if !rivals.admitted {
+			if _, err := c.role(ctx); err != nil { // an excluded store does not even connect
+				return nil, err
+			}
+		}
 		if err := c.connect(ctx); err != nil {
 			return nil, err
 		}
@@ -82,8 +86,9 @@ type reader struct {
 	connectedAt time.Time
 	asleep      bool // the connection is closed until the next poll
 
-	reading    bool
-	originalAt time.Time // when a copied store last saw a marker
+	reading bool
+	awaits  string    // why the store is not admitted yet
+	rivalAt time.Time // when it last saw a marker meanwhile
 
 	batcher batcher
 	held    heldRows
@@ -117,7 +122,7 @@ func newReader(maxBytes int) reader {
 
 // forbidden returns why the source must not read until the process restarts.
 func (c *consumer) forbidden() error {
-	return cmp.Or(c.opt.Tables.conflict(c.opt.Source.Name), c.rivals.yielded)
+	return c.opt.Tables.conflict(c.opt.Source.Name)
 }
 
 // prepare decides whether this node reads now, and gives it a current connection if a poll is due.

@@ -93,12 +93,9 @@ func (c *consumer) report() broker.Report {
 		warnings = append(warnings, fmt.Sprintf("%d refused rows are too large to mark, and are skipped until you delete them; %s was refused because %s",
 			len(c.table.skipped), first.position(c.table.cfg.Table), first.reason))
 	}
-	if !c.reading && !c.originalAt.IsZero() {
-		warnings = append(warnings, "this store may be a copy, so the source waits to see whether another installation reads the table")
-	}
 	rivalWarning, rivalFailure := c.rivals.report(time.Now())
 	deferredWarning, deferredFailure := c.held.deferred.report(c.opt.Source.Outbox.Table)
-	warnings = slices.DeleteFunc(append(warnings, rivalWarning, deferredWarning), func(text string) bool { return text == "" })
+	warnings = slices.DeleteFunc(append(warnings, c.awaits, rivalWarning, deferredWarning), func(text string) bool { return text == "" })
 	failure := cmp.Or(rivalFailure, deferredFailure)
 	if failure == nil && c.table != nil {
 		failure = c.table.exposed

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/surehook/surehook/internal/source"
@@ -25,8 +24,6 @@ const (
 	markersExpired = 2*markerSlot + 5*time.Second
 	// predecessorStopped is the same for a vanished row.
 	predecessorStopped = 10 * time.Second
-	// copyInterval is the time between the checks of a copied store that has seen a marker.
-	copyInterval = 2 * time.Second
 
 	// A rival is reported for so long after its marker was seen, or after rows vanished again.
 	markerMemory   = time.Minute
@@ -35,13 +32,8 @@ const (
 	vanishedApart = 2 * time.Second
 )
 
-var (
-	errRival = source.WithReason(source.ReasonSecondReader, errors.New(
-		"another Surehook installation or source reads this table too, so each gets only some of the events; stop the one that should not read it"))
-	errCopy = source.WithReason(source.ReasonSecondReader, errors.New(
-		"this store is a copy, and another Surehook installation still reads the table, so this one does not; "+
-			"remove the source here, or stop the other installation and restart this one"))
-)
+var errRival = source.WithReason(source.ReasonSecondReader, errors.New(
+	"another Surehook installation or source reads this table too, so each gets only some of the events; stop the one that should not read it"))
 
 // marker identifies a reader to its rivals. Its parts are safe to put into SQL.
 type marker struct {
@@ -63,8 +55,7 @@ type rivals struct {
 	vanishedOnce time.Time // the first time of a series
 	repeated     bool      // they have vanished more than once in the series
 
-	original bool  // the store is no copy, or the table has no other reader
-	yielded  error // set if the store is a copy, and its original reads the table
+	admitted bool // the store is the table's reader; see mayRead
 }
 
 func newRivals() *rivals { return &rivals{reader: shortDigest(rand.Text())} }
@@ -107,57 +98,4 @@ func (c *consumer) announce(ctx context.Context) {
 
 func (c *consumer) marker() marker {
 	return marker{table: shortDigest(c.identity.server), reader: c.rivals.reader}
-}
-
-// placeName names the bookmark with the place that the store had when it last read a source's
-// table. A copy of the store has that bookmark, but another place. It must never change.
-func placeName(c *source.Config) string { return "outbox_place_" + c.Name }
-
-// mayRead reports whether this node can start to read. A copied store first makes sure that its
-// original has stopped. A restore, a move and a failover look like a copy, and pass at once.
-func (c *consumer) mayRead(ctx context.Context) (bool, error) {
-	if c.rivals.original {
-		return true, nil
-	}
-	place, err := c.opt.Intake.SourceBookmark(ctx, placeName(c.opt.Source))
-	if err != nil {
-		return false, source.WithReason(source.ReasonStore, fmt.Errorf("reading whether the store is a copy: %w", err))
-	}
-	c.savedPlace = string(place)
-	copied := place != nil && c.savedPlace != c.opt.StorePlace()
-	if copied && c.originalReads(ctx) {
-		return false, c.rivals.yielded
-	}
-	c.rivals.original = true
-	return true, nil
-}
-
-// originalReads reports whether a marker has been seen lately. It sets yielded once that is
-// certain to be a rival's, because the original may later pause, as for a restart.
-func (c *consumer) originalReads(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
-	defer cancel()
-	tenure := c.opt.Lease.Tenure()
-	if c.table.conn.meet(ctx, c.marker(), false) {
-		c.originalAt = time.Now()
-		if tenure >= markersExpired {
-			c.rivals.yielded = errCopy
-		}
-	}
-	return ctx.Err() != nil || time.Since(c.originalAt) < markersExpired
-}
-
-// savePlace only logs a failure, because the rows matter more. The next check tries again.
-func (c *consumer) savePlace(ctx context.Context) {
-	place := c.opt.StorePlace()
-	if place == c.savedPlace {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if err := c.opt.Intake.SaveSourceBookmark(ctx, placeName(c.opt.Source), []byte(place), true); err != nil {
-		c.opt.Logger.Debug("cannot store where the outbox table's reader runs", "error", err)
-		return
-	}
-	c.savedPlace = place
 }
