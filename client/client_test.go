@@ -482,7 +482,7 @@ func sources(ctx context.Context, t *testing.T, c *client.Client) {
 	if r := must[client.ReprocessResult](t)(c.ReprocessRefusals(ctx, "orders")); len(r.Remaining) != 1 {
 		t.Errorf("%+v", r)
 	}
-	if r := must[client.DiscardResult](t)(c.DiscardRefusals(ctx, "orders", client.DiscardInput{All: true})); r.Discarded != 1 {
+	if r := must[client.DiscardRefusalsResult](t)(c.DiscardRefusals(ctx, "orders", client.DiscardRefusalsInput{All: true})); r.Discarded != 1 {
 		t.Errorf("%d messages were discarded, want 1", r.Discarded)
 	}
 }

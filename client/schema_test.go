@@ -54,8 +54,6 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.SampleMessage]():      "SampleMessage",
 	reflect.TypeFor[client.SourcePreview]():      "SourcePreview",
 	reflect.TypeFor[client.PreviewedEvent]():     "PreviewedEvent",
-	reflect.TypeFor[client.DiscardInput]():       "DiscardInput",
-	reflect.TypeFor[client.DiscardResult]():      "DiscardResult",
 	reflect.TypeFor[client.ReprocessResult]():    "ReprocessResult",
 	reflect.TypeFor[client.RemainingRefusal]():   "RemainingRefusal",
 	reflect.TypeFor[client.SourceRefusal]():      "SourceRefusalView",
@@ -105,6 +103,9 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Webhook]():            "WebhookCreated",
 	reflect.TypeFor[client.WebhookInput]():       "WebhookInput",
 	reflect.TypeFor[client.WebhookPatch]():       "WebhookPatch",
+
+	reflect.TypeFor[client.DiscardRefusalsInput]():  "DiscardRefusalsInput",
+	reflect.TypeFor[client.DiscardRefusalsResult](): "DiscardRefusalsResult",
 
 	reflect.TypeFor[client.WebhookImport]():       "ImportWebhooksInput",
 	reflect.TypeFor[client.WebhookImportResult](): "WebhookImportResult",

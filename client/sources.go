@@ -138,20 +138,20 @@ func (c *Client) ReprocessRefusals(ctx context.Context, name string, ids ...stri
 	return send[ReprocessResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/reprocess", in)
 }
 
-// DiscardInput selects the messages of DiscardRefusals. Set exactly one field.
-type DiscardInput struct {
+// DiscardRefusalsInput selects the messages of DiscardRefusals. Set exactly one field.
+type DiscardRefusalsInput struct {
 	IDs []string `json:"ids,omitempty"`
 	All bool     `json:"all,omitempty"`
 }
 
-// DiscardResult says how many refused messages were deleted.
-type DiscardResult struct {
+// DiscardRefusalsResult says how many refused messages were deleted.
+type DiscardRefusalsResult struct {
 	Discarded int64 `json:"discarded"`
 }
 
 // DiscardRefusals deletes refused messages of a source for good. It requires an admin key.
-func (c *Client) DiscardRefusals(ctx context.Context, name string, in DiscardInput) (DiscardResult, error) {
-	return send[DiscardResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/discard", in)
+func (c *Client) DiscardRefusals(ctx context.Context, name string, in DiscardRefusalsInput) (DiscardRefusalsResult, error) {
+	return send[DiscardRefusalsResult](ctx, c, http.MethodPost, "/v1/sources/"+seg(name)+"/discard", in)
 }
 
 // TakeOverSource makes the server's store the reader of an outbox source's table, although it has

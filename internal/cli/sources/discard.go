@@ -10,7 +10,7 @@ import (
 )
 
 func sourceDiscardCmd(c *kit.CLI) *cobra.Command {
-	var in client.DiscardInput
+	var in client.DiscardRefusalsInput
 	cc := &cobra.Command{
 		Use:   "discard NAME",
 		Short: "Delete a source's refused messages",

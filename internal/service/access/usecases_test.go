@@ -240,7 +240,7 @@ func adminUseCases(f fixture) []useCase {
 		{"ListSourceRefusals", sources.ListSourceRefusalsRequest{Name: "orders"}, readPlatform},
 		{"PreviewSource", sources.SourcePreviewInput{Message: &sources.SampleMessage{Body: "{}"}}, admin},
 		{"ReprocessRefusals", sources.ReprocessRefusalsRequest{Name: "orders"}, admin},
-		{"DiscardRefusals", sources.DiscardRefusalsRequest{Name: "orders", Body: sources.DiscardInput{All: true}}, admin},
+		{"DiscardRefusals", sources.DiscardRefusalsRequest{Name: "orders", Body: sources.DiscardRefusalsInput{All: true}}, admin},
 		{"TakeOverSource", sources.TakeOverSourceRequest{Name: "table"}, admin},
 		{"RetireSource", sources.RetireSourceRequest{Name: "removed"}, admin},
 		{"ListEmailFailures", status.EmailFailuresRequest{}, readPlatform},

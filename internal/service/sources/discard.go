@@ -13,22 +13,22 @@ import (
 // DiscardRefusalsRequest is the input of DiscardRefusals.
 type DiscardRefusalsRequest struct {
 	Name string `path:"name" doc:"The source's name."`
-	Body DiscardInput
+	Body DiscardRefusalsInput
 }
 
-// DiscardInput selects refused messages.
-type DiscardInput struct {
+// DiscardRefusalsInput selects refused messages.
+type DiscardRefusalsInput struct {
 	IDs []string `json:"ids,omitempty" maxItems:"1000" doc:"The refusals to discard. Required unless all is true."`
 	All bool     `json:"all,omitempty" doc:"Discard all refusals that are listed."`
 }
 
-// DiscardResult says how many refused messages were deleted.
-type DiscardResult struct {
+// DiscardRefusalsResult says how many refused messages were deleted.
+type DiscardRefusalsResult struct {
 	Discarded int64 `json:"discarded" doc:"Messages that left the list."`
 }
 
 // DiscardRefusals deletes refused messages for good. No node has to run the source.
-func (s *Service) DiscardRefusals(ctx context.Context, c *access.Principal, in DiscardRefusalsRequest) (*DiscardResult, error) {
+func (s *Service) DiscardRefusals(ctx context.Context, c *access.Principal, in DiscardRefusalsRequest) (*DiscardRefusalsResult, error) {
 	if err := s.gate.Begin(c, operation.DiscardRefusals, &in); err != nil {
 		return nil, err
 	}
@@ -50,5 +50,5 @@ func (s *Service) DiscardRefusals(ctx context.Context, c *access.Principal, in D
 	if err != nil {
 		return nil, err
 	}
-	return &DiscardResult{Discarded: discarded}, nil
+	return &DiscardRefusalsResult{Discarded: discarded}, nil
 }
