@@ -28,6 +28,7 @@ var engineParts = []struct {
 	{"endpoints", []string{"endpoint"}, []string{"config", "intake", "inbox", "profiles"}},
 	{"sentinels", nil, []string{"config", "endpoints"}},
 	{"replay", []string{"replay"}, []string{"erasure", "endpoints", "status"}},
+	{"pause", nil, []string{"config"}},
 	{"cancellation", nil, []string{"replay"}},
 	{"tenants", nil, []string{"config", "endpoints"}},
 }
