@@ -21,7 +21,7 @@ const (
 	secretChanges = secretReads + "rotateSecret revokePreviousSecret rotateAppSecret "
 
 	// completeOnly are the operations of webhooks:manage that no single capability names.
-	completeOnly = "cancelReplay discardDeadLetters createSentinel updateSentinel deleteSentinel pollSentinel callMcp forwardMcp endMcpSubscriptions"
+	completeOnly = "cancelReplay cancelDeliveries discardDeadLetters createSentinel updateSentinel deleteSentinel pollSentinel callMcp forwardMcp endMcpSubscriptions"
 )
 
 // capabilityGrants has the operations that each capability adds to reading. A new operation
