@@ -163,6 +163,7 @@ func TestSecondInstallationCausesAWarning(t *testing.T) {
 		first.store.awaitWrites(t, 1)
 
 		second := newServer(t, db.URL).start()
+		second.takeOver()
 		db.awaitEmpty()
 		second.stop()
 		first.store.release()
