@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("first-seed", 1, "the first seed of the rewind and partial-fault tests")
-	seeds     = flag.Uint64("seeds", 1, "the number of seeds of the rewind and partial-fault tests")
+	firstSeed = flag.Uint64("first-seed", 1, "the first seed of the seeded tests")
+	seeds     = flag.Uint64("seeds", 1, "the number of seeds of the seeded tests")
 )
 
 // rewinder is a database that can go back to an earlier state while nodes use it.
