@@ -27,8 +27,9 @@ const (
 )
 
 // CarryKinds lists the kinds in the order in which they are copied. Those that take something
-// away come first, so that they are in force even if a later step fails.
-var CarryKinds = []string{CarryRevocations, CarryErasures, CarryCancellations, CarryEndpoints, CarryEvents}
+// away come first, so that they are in force even if a later step fails. Cancellations precede
+// erasures, because an erasure fails the deliveries that are still pending.
+var CarryKinds = []string{CarryRevocations, CarryCancellations, CarryErasures, CarryEndpoints, CarryEvents}
 
 // carriedActions has the audit actions that each kind stands for.
 var carriedActions = map[string][]string{
