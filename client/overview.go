@@ -80,7 +80,7 @@ func (c *Client) Nodes(ctx context.Context) ([]Node, error) {
 
 // ServerProblem is a current failure that needs the operator.
 type ServerProblem struct {
-	// Code is disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, enqueued_events_refused,
+	// Code is paused, disk_full, store_failing, no_delivering_node, email_failing, source_failing, refusals_at_risk, outbox_rows_refused, enqueued_events_refused,
 	// job_failing, clock_untrusted, endpoint_damaged, settings_differ, deliveries_stalled, secret_unavailable, resolver_unreachable, proxy_unreachable, destination_unknown or profile_missing.
 	Code    string  `json:"code"`
 	Message string  `json:"message"`

@@ -58,7 +58,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.RemainingRefusal]():   "RemainingRefusal",
 	reflect.TypeFor[client.SourceRefusal]():      "SourceRefusalView",
 	reflect.TypeFor[client.ServerProblem]():      "ServerProblem",
-	reflect.TypeFor[client.Pause]():              "Pause",
+	reflect.TypeFor[client.Pause]():              "PauseView",
 	reflect.TypeFor[client.Status]():             "Status",
 	reflect.TypeFor[client.DeliverySummary]():    "DeliverySummary",
 	reflect.TypeFor[client.Node]():               "NodeView",

@@ -59,6 +59,7 @@ func TestEveryChangingOperationRefusesEmptyInputs(t *testing.T) {
 		strings.ReplaceAll(" signatures signatures[0].separator signatures[0].value body_timestamp.value secret_prefix limits.waits_ms success_statuses", " ", " profile.")
 	allowed["comparedEndpoints"] = "cursor"
 	allowed["cancelDeliveries"] = "cursor"
+	allowed["pause"] = "reason"
 	allowed["importEventTypes"] = "event_types" + strings.ReplaceAll(" name "+eventType, " ", " event_types[0].")
 	allowed["forwardMcp"] = "restricted_types restricted_types[0]" // grants nothing; an empty name has its own error
 	allowed["putProfile"] = "signatures signatures[0].separator secret_prefix limits.waits_ms success_statuses"
