@@ -27,11 +27,6 @@ func newCancelScene(t *testing.T, dsn string, apiOnly bool) cancelScene {
 	return cancelScene{enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), AllowHTTP: true, APIOnly: apiOnly}), t}
 }
 
-func eachCancelScene(t *testing.T, test func(t *testing.T, s cancelScene)) {
-	t.Parallel()
-	enginetest.EachStore(t, func(t *testing.T, dsn string) { test(t, newCancelScene(t, dsn, false)) })
-}
-
 func (s cancelScene) check(err error) {
 	s.t.Helper()
 	if err != nil {
@@ -117,7 +112,9 @@ func (s cancelScene) cancelBehind(req engine.CancelRequest) func() engine.Cancel
 var cancelPaused = surehook.Limits{Paused: true}
 
 func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		url := receivertest.New(t, nil).URL
 		acme := s.endpoint(engine.Webhook{URL: url, Limits: cancelPaused})
 		other := s.endpoint(engine.Webhook{URL: url, Tenant: "other", Limits: cancelPaused})
@@ -164,7 +161,9 @@ func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
 }
 
 func TestOnlyAReplayThatNamesItSendsACanceledDelivery(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		receiver := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 			if n == 2 {
 				return receivertest.Answer{Status: 500}
@@ -214,7 +213,9 @@ func TestARequestInFlightDecidesItsCanceledDelivery(t *testing.T) {
 		"last failure": {500, surehook.Limits{Attempts: 1}, engine.CancelReceipt{Canceled: 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			eachCancelScene(t, func(t *testing.T, s cancelScene) {
+			t.Parallel()
+			enginetest.EachStore(t, func(t *testing.T, dsn string) {
+				s := newCancelScene(t, dsn, false)
 				gate := make(chan struct{})
 				receiver := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 					if n == 1 {
@@ -287,7 +288,9 @@ func TestAnotherNodeDoesNotSendItsCanceledDeliveries(t *testing.T) {
 }
 
 func TestAnOrderedEndpointContinuesAfterACanceledRetry(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		receiver := receivertest.New(t, func(_ int, r receivertest.Request) receivertest.Answer {
 			if r.ID() == "wrong-1" {
 				return receivertest.Answer{Status: 500}
@@ -307,7 +310,9 @@ func TestAnOrderedEndpointContinuesAfterACanceledRetry(t *testing.T) {
 }
 
 func TestABatchLeavesOutCanceledDeliveries(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		receiver := receivertest.New(t, nil)
 		ep := s.endpoint(engine.Webhook{URL: receiver.URL, Batch: surehook.Batch{MaxEvents: 3, MaxWait: time.Minute}})
 		s.publish("acme", "good-1", "wrong-1")
@@ -321,7 +326,9 @@ func TestABatchLeavesOutCanceledDeliveries(t *testing.T) {
 }
 
 func TestACancellationCoversInboxesAndScheduledEvents(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		ep := s.endpoint(engine.Webhook{Pull: true})
 		pull := func() (ids []string) {
 			page, err := s.Pull(t.Context(), ep.ID, engine.PullRequest{})
@@ -346,7 +353,9 @@ func TestACancellationCoversInboxesAndScheduledEvents(t *testing.T) {
 }
 
 func TestUnsubscribedSelectsDeliveriesThatNoLongerMatch(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		ep := s.endpoint(engine.Webhook{URL: receiver.URL, Limits: surehook.Limits{Waits: []time.Duration{time.Hour}}})
 		s.publish("acme", "paid-1", "sent-1")
@@ -365,7 +374,9 @@ func TestUnsubscribedSelectsDeliveriesThatNoLongerMatch(t *testing.T) {
 }
 
 func TestPylotaAndSentinelProfilesReportACanceledDeliveryAsDead(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		for _, profile := range []string{"pylota", "sentinel"} {
 			ep := s.endpoint(engine.Webhook{URL: receivertest.New(t, nil).URL, Tenant: profile, Profile: profile, Limits: cancelPaused})
 			s.publish(profile, "wrong-"+profile)
@@ -381,7 +392,9 @@ func TestPylotaAndSentinelProfilesReportACanceledDeliveryAsDead(t *testing.T) {
 }
 
 func TestACancellationPagesThroughEveryEndpoint(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		for range 3 {
 			s.endpoint(engine.Webhook{Pull: true})
 		}
@@ -412,7 +425,9 @@ func TestACancellationPagesThroughEveryEndpoint(t *testing.T) {
 }
 
 func TestCancellationsAreDeletedWithTheirEvents(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) {
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
 		var keys []int64
 		for _, tenant := range []string{"acme", "other"} {
 			s.endpoint(engine.Webhook{Pull: true, Tenant: tenant})

@@ -294,7 +294,6 @@ groups:
             max by (source) (surehook_source_state{state!="running"}) > 0
             or (max by (source) (surehook_source_lag_messages) > 0 unless sum by (source) (increase(surehook_source_messages_total[5m])) > 0)
           ) unless max by (source) (surehook_source_failure) > 0
-          unless (max by (source) (surehook_source_state{state="connecting"}) > 0 and on () surehook_problem{code="paused"} == 1)
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -330,7 +330,6 @@ tests:
     input_series:
       - {series: 'surehook_problem{instance="a",code="paused"}', values: '0 1x30'}
       - {series: 'surehook_oldest_unsent_seconds{instance="a"}', values: '0+60x30'}
-      - {series: 'surehook_source_state{instance="a",source="orders",state="connecting"}', values: '1x30'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SurehookPaused}
       - eval_time: 30m
@@ -342,7 +341,6 @@ tests:
               description: "Run surehook status to see who paused it, why, and when pending deliveries begin to expire."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#paused
       - {eval_time: 30m, alertname: SurehookBacklogOld}
-      - {eval_time: 30m, alertname: SurehookSourceStalled}
 
   - name: only an API node is left
     interval: 1m

@@ -127,36 +127,39 @@ func TestACarryOverCanBeTriedLeftOutAndRepeated(t *testing.T) {
 		r.endpoint("globex", "")
 		r.publish("globex", "delivered")
 		testkit.WaitFor(t, patience, "a delivery", func() bool { return r.Call("GET", "/v1/events?status=succeeded", "").Get("items.#").Int() == 1 })
-		r.publish("acme", "new", "republished")
+		r.publish("acme", "republished", "new", "withdrawn")
+		r.Call("POST", "/v1/deliveries/cancel", `{"ids":["withdrawn"]}`)
+		r.publish("leaving", "deleted") // a deleted event's ID is free
 		r.Stop()
 		r.restore()
 
 		// A server that starts too early accepts events, which must stay the newest of their owner.
 		r.Start()
-		r.publish("acme", "republished", "newest")
+		r.publish("acme", "newest", "withdrawn", "republished")
 		if dsn != "" {
 			r.refuse("stop every node", r.from...)
 		}
 		r.Stop()
 
-		const counts = `[erased_events,canceled_deliveries,endpoints.#,events,pending_deliveries,republished_events]`
-		r.carry("--dry-run", counts, `[2,1,1,2,1,1]`)
-		r.carry("--skip endpoints,events,erasures", counts, `[0,1,0,0,0,0]`)
-		r.carry("", counts, `[2,0,1,2,1,1]`)
-		r.carry("", counts, `[0,0,0,0,0,1]`)
+		const counts = `[erased_events,canceled_deliveries,endpoints.#,events,pending_deliveries,republished_events,offboarded_endpoints]`
+		r.carry("--dry-run", counts, `[2,2,1,3,1,2,1]`)
+		r.carry("--skip endpoints,events,erasures", counts, `[0,2,0,0,0,0,1]`)
+		r.carry("", counts, `[2,0,1,3,1,2,0]`)
+		r.carry("", counts, `[0,0,0,0,0,2,0]`)
 		r.carry("", `other_changes.#.action`, `["tenant.put","tenant.offboard","tenant.delete"]`)
 
 		r.Start()
-		if event := r.Call("GET", "/v1/events/deleted", ""); strings.Contains(event.Raw, "private") {
-			t.Errorf("the deleted tenant's event is back: %s", event.Raw)
-		}
 		r.Call("PATCH", "/v1/webhooks/"+acme, `{"paused":false}`)
 		resume(t, r.Node)
 		r.publish("acme", "last")
-		r.expectSent(1, "old", "new", "republished", "newest", "last")
+		r.expectSent(1, "old", "republished", "new", "newest", "last")
 
 		r.Stop()
 		r.refuse("is not paused", r.from...)
+		r.Start()
+		r.Call("POST", "/v1/pause", "")
+		r.Stop()
+		r.refuse("after an earlier restore", r.from...)
 	})
 }
 
@@ -182,7 +185,7 @@ func TestACarriedMessageKeepsItsUniqueKeys(t *testing.T) {
 	})
 }
 
-func TestACarryOverRevokesEvenTheLastAdminKey(t *testing.T) {
+func TestACarryOverRevokesEvenTheLastAdminKeyAndKeepsTheLongerRetention(t *testing.T) {
 	t.Parallel()
 	r := newRestoration(t, "")
 	first := r.Call("GET", "/v1/keys", "").Get("items.0.id").Str
@@ -191,12 +194,20 @@ func TestACarryOverRevokesEvenTheLastAdminKey(t *testing.T) {
 	_, _, err := r.Request(second, "DELETE", "/v1/keys/"+first, "")
 	check(t, err)
 	r.Stop()
+	r.Args = append(r.Args, "--retain", "90d")
+	r.Start()
+	r.Stop()
+	r.Args = r.Args[:len(r.Args)-2]
 	r.restore()
+	r.refuse("is itself a backup", "--from", filepath.Join(r.files.dir, "backup.db"))
+	r.refuse("that is the restored store", "--from", r.Data)
 	if stderr := r.carry("", `[revoked_keys,other_changes.#.action]`, `[1,["key.create"]]`); !strings.Contains(stderr, "recover-admin-key") {
 		t.Errorf("the command said %q, want it to name recover-admin-key", stderr)
 	}
 	r.refuse("no store at", "--from", filepath.Join(r.Data, "missing.db"))
 	r.refuse("is not one of", append(r.from, "--skip", "keys")...)
+	r.Start()
+	testkit.WaitFor(t, patience, "the longer retention period", func() bool { return strings.Count(r.Log.String(), `"retain":"90d"`) == 2 })
 }
 
 func TestACarryOverCopiesEnqueuedEventsAndRefusesAnotherStore(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -109,4 +110,35 @@ func lacking[T any](ctx context.Context, id string, source, target func(context.
 		return nil, nil
 	}
 	return found, err
+}
+
+// deleteOffboarded deletes the endpoints that have ended with their tenant's access.
+func (c *carryOver) deleteOffboarded(ctx context.Context) error {
+	changes, err := c.carrier.Changes(ctx)
+	if err != nil {
+		return err
+	}
+	ended := map[string]time.Time{}
+	for _, a := range changes {
+		if a.Action == "tenant.offboard" || a.Action == "tenant.delete" {
+			ended[a.Tenant] = a.At
+		}
+	}
+	endpoints, _, err := c.copier.target.Changes(ctx, 0)
+	if err != nil {
+		return err
+	}
+	for _, ep := range endpoints {
+		if ep.Deleted || !ep.CreatedAt.Before(ended[ep.Tenant]) {
+			continue
+		}
+		c.out.OffboardedEndpoints++
+		if c.req.DryRun {
+			continue
+		}
+		if err := c.copier.target.DeleteEndpoint(ctx, ep.ID, &surehook.AuditEntry{Actor: carryActor, Action: "webhook.delete", Target: ep.ID, Tenant: ep.Tenant}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -6,8 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
@@ -39,10 +42,16 @@ var carriedActions = map[string][]string{
 }
 
 // passingActions changed nothing that a restored store could need.
-var passingActions = []string{"installation.pause", "installation.resume", "installation.restore", "portal.open", "portal_link.create",
+var passingActions = []string{"installation.pause", "installation.resume", "installation.restore", carryAction, "portal.open", "portal_link.create",
 	"session.open", "session.close", "session.idle", "webhook.read_secret"}
 
-const carryActor = "carry-over"
+const (
+	carryActor  = "carry-over"
+	carryAction = "installation.carry_over"
+
+	// carryLease is short, because a command that was killed keeps the next one waiting for that long.
+	carryLease = 15 * time.Second
+)
 
 // CarryRequest is the input of CarryOver.
 type CarryRequest struct {
@@ -56,14 +65,16 @@ type CarryRequest struct {
 
 // Carried is what CarryOver did, or would do in a dry run.
 type Carried struct {
-	RevokedKeys        int      `json:"revoked_keys"`
-	EndedSessions      int      `json:"ended_sessions"`
-	ErasedEvents       int      `json:"erased_events"`
-	CanceledDeliveries int      `json:"canceled_deliveries"`
-	Endpoints          []string `json:"endpoints"`
-	Events             int      `json:"events"`
-	PendingDeliveries  int      `json:"pending_deliveries"`
-	RepublishedEvents  int      `json:"republished_events"`
+	LastChange          time.Time `json:"last_change_at"` // of the replaced store
+	RevokedKeys         int       `json:"revoked_keys"`
+	EndedSessions       int       `json:"ended_sessions"`
+	OffboardedEndpoints int       `json:"offboarded_endpoints"`
+	ErasedEvents        int       `json:"erased_events"`
+	CanceledDeliveries  int       `json:"canceled_deliveries"`
+	Endpoints           []string  `json:"endpoints,omitzero"`
+	Events              int       `json:"events"`
+	PendingDeliveries   int       `json:"pending_deliveries"`
+	RepublishedEvents   int       `json:"republished_events"`
 
 	RefusedEvents []*surehook.Event     `json:"-"` // see storage.CarriedEvents
 	OtherChanges  []surehook.AuditEntry `json:"-"` // that were not carried over, oldest first
@@ -74,7 +85,8 @@ type Carried struct {
 // restored one, which cfg names. It can be repeated, also after an error.
 func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Carried, err error) {
 	out.Endpoints = []string{}
-	source, err := openReplaced(ctx, req)
+	cfg.DatabaseLease = carryLease
+	source, err := openReplaced(ctx, cfg, req)
 	if err != nil {
 		return out, fmt.Errorf("the replaced store: %w", err)
 	}
@@ -95,17 +107,25 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 	if err != nil {
 		return out, err
 	}
+	out.LastChange = c.carrier.LastChange().UTC()
 	if caps.Cluster != nil && !req.DryRun {
-		if err := caps.Cluster.Alone(ctx); surehook.CodeOf(err) == surehook.Conflict {
-			return out, surehook.Errorf(surehook.Conflict, "a node is running on the restored store, or has just crashed; stop every node, and try again")
-		} else if err != nil {
+		if err := errors.Join(requireStopped(ctx, "replaced", source, 0), requireStopped(ctx, "restored", target, target.Lease().Epoch)); err != nil {
 			return out, err
 		}
 	}
 	return out, c.run(ctx)
 }
 
-func openReplaced(ctx context.Context, req CarryRequest) (surehook.Store, error) {
+// requireStopped fails if a store has a node other than this process. One on the replaced store would go on accepting events.
+func requireStopped(ctx context.Context, name string, store surehook.Store, own int64) error {
+	nodes, err := store.Nodes(ctx)
+	if err != nil || !slices.ContainsFunc(nodes, func(n surehook.Node) bool { return n.Epoch != own && !n.Lost }) {
+		return err
+	}
+	return surehook.Errorf(surehook.Conflict, "a node has a lease on the %s store; stop every node, or wait up to two minutes if one has crashed", name)
+}
+
+func openReplaced(ctx context.Context, cfg config.Config, req CarryRequest) (surehook.Store, error) {
 	if req.Database == "" {
 		path, err := sourceFile(config.Config{}, "sqlite:"+req.File)
 		if err != nil {
@@ -114,12 +134,21 @@ func openReplaced(ctx context.Context, req CarryRequest) (surehook.Store, error)
 		if err := requireFile(path); err != nil {
 			return nil, err
 		}
+		if sameFile(path, filepath.Join(cfg.Data, StoreFile)) {
+			return nil, surehook.Errorf(surehook.Conflict, "that is the restored store; name the file that the restore has kept")
+		}
 		return sqlite.Open(ctx, path, sqlite.Options{})
 	}
 	if err := requireStore(ctx, config.Config{Database: req.Database, DatabaseSchema: req.Schema}); err != nil {
 		return nil, err
 	}
 	return postgres.OpenReplaced(ctx, req.Database, postgres.Options{Schema: req.Schema})
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // carryOver is one run of CarryOver.
@@ -134,6 +163,9 @@ type carryOver struct {
 func (c *carryOver) skips(kind string) bool { return slices.Contains(c.req.Skip, kind) }
 
 func (c *carryOver) run(ctx context.Context) error {
+	if err := c.carrier.Periods(ctx); err != nil {
+		return fmt.Errorf("carrying over the retention periods: %w", err)
+	}
 	for _, c.kind = range CarryKinds {
 		if err := c.step(ctx); err != nil {
 			return fmt.Errorf("carrying over the %s: %w", c.kind, err)
@@ -158,7 +190,7 @@ func (c *carryOver) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.carrier.Audit(ctx, &surehook.AuditEntry{Actor: carryActor, Action: "installation.carry_over", Details: string(details)})
+	return c.carrier.Audit(ctx, &surehook.AuditEntry{Actor: carryActor, Action: carryAction, Details: string(details)}, len(c.req.Skip)+len(c.out.RefusedEvents) == 0)
 }
 
 func (c *carryOver) step(ctx context.Context) (err error) {
@@ -170,9 +202,7 @@ func (c *carryOver) step(ctx context.Context) (err error) {
 		return err
 	case c.skips(c.kind):
 	case c.kind == CarryRevocations:
-		if out.RevokedKeys, out.EndedSessions, err = c.carrier.Revocations(ctx); err == nil {
-			out.NoAdminKey, err = lacksAdminKey(ctx, c.copier.target)
-		}
+		err = c.revoke(ctx)
 	case c.kind == CarryErasures:
 		out.ErasedEvents, err = c.carrier.Erasures(ctx)
 	case c.kind == CarryCancellations:
@@ -181,6 +211,16 @@ func (c *carryOver) step(ctx context.Context) (err error) {
 		err = c.copyEndpoints(ctx)
 	}
 	return err
+}
+
+func (c *carryOver) revoke(ctx context.Context) (err error) {
+	if c.out.RevokedKeys, c.out.EndedSessions, err = c.carrier.Revocations(ctx); err != nil {
+		return err
+	}
+	if c.out.NoAdminKey, err = lacksAdminKey(ctx, c.copier.target); err != nil {
+		return err
+	}
+	return c.deleteOffboarded(ctx)
 }
 
 // covers reports whether the operator has nothing left to do about an audit entry.

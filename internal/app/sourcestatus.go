@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/source"
 )
 
@@ -21,7 +22,7 @@ func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Eng
 		tracker.Stop(ctx)
 		return nil
 	})
-	m.registry.MustRegister(sourceMetrics{tracker})
+	m.registry.MustRegister(sourceMetrics{tracker: tracker, watchPause: engineparts.Of(e).WatchPause})
 	return tracker
 }
 
@@ -45,7 +46,10 @@ var (
 )
 
 // sourceMetrics collects the statuses of this node's sources, and the outbox sources that no node runs.
-type sourceMetrics struct{ tracker *source.Tracker }
+type sourceMetrics struct {
+	tracker    *source.Tracker
+	watchPause func() (*storage.Pause, <-chan struct{})
+}
 
 // Describe implements prometheus.Collector.
 func (sourceMetrics) Describe(out chan<- *prometheus.Desc) {
@@ -67,6 +71,9 @@ func oneIfEqual[T comparable](a, b T) float64 {
 
 // Collect implements prometheus.Collector.
 func (m sourceMetrics) Collect(out chan<- prometheus.Metric) {
+	if pause, _ := m.watchPause(); pause != nil && pause.Restored {
+		return // the sources are not read on purpose, and must raise no alert
+	}
 	for _, name := range m.tracker.Unread() {
 		out <- prometheus.MustNewConstMetric(sourceFailureMetric, prometheus.GaugeValue, 1, name, string(source.ReasonStopped))
 	}

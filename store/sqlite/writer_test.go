@@ -58,7 +58,12 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 	for _, a := range slices.Delete(appended, bad, bad+1) {
 		outcomes = append(outcomes, success(a.EventKey, a.Deliveries[0]))
 	}
+	id := outcomes[2*bad].Attempt.ID
 	outcomes[2*bad].Attempt.ID = "invalid"
+	if _, err := s.Record(t.Context(), outcomes, nil); err == nil {
+		t.Fatal("an invalid attempt was accepted")
+	}
+	outcomes[2*bad].Attempt.ID = id
 	if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
 		t.Fatal(err)
 	}

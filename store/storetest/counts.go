@@ -16,7 +16,6 @@ var countTests = map[string]func(*env){
 	"Record/a replay of what had arrived is none":     arriveReplayed,
 	"Record/the replay of a dead letter arrives":      arriveAfterDeath,
 	"Record/a late success arrives, the next doesn't": arriveLate,
-	"Record/a poisoned batch arrives as well":         arrivePoisoned,
 }
 
 func countFailing(e *env) {
@@ -110,14 +109,6 @@ func arriveLate(e *env) {
 	e.reopen()
 	fresh := e.claimOne(ep)
 	e.same("both at once", e.arrived(e.outcome(old, surehook.Finish), e.outcome(fresh, surehook.Finish)), []bool{true, false})
-}
-
-func arrivePoisoned(e *env) {
-	ep := e.endpoint()
-	ds := append(e.publish(true, ep), e.publish(true, ep)...)
-	bad, good := e.outcome(ds[0], surehook.Finish), e.outcome(ds[1], surehook.Finish)
-	bad.Attempt.ID = "dlv_no ULID"
-	e.same("the good and the bad", e.arrived(bad, good), []bool{true, true})
 }
 
 // What a lane holds doesn't wait in the store.

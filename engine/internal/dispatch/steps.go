@@ -127,7 +127,7 @@ func (s *steps) settle(o *result, got claim.StepResult, recalls int64) {
 		d.arrived(Arrival{Attempt: o.Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
 		d.recorder.mu.Unlock()
 	}
-	if got.Waiting || !o.Arrived && !o.Skipped { // the sequence of a canceled delivery has waited for this outcome
+	if got.Waiting || got.Next == nil && !o.Arrived && !o.Skipped { // the sequence of a canceled delivery has waited for this outcome
 		o.lane.freed()
 	}
 	if got.Next == nil {

@@ -15,7 +15,7 @@ import (
 // Omitted stands for a retention period that the node does not name. The store's period applies.
 const Omitted = -1
 
-const periodsSetting = "retention_periods"
+const periodsSetting = storage.PeriodsSetting
 
 // periods has the retention periods that last applied in a store, by the flag's name. Zero means
 // forever. A period is missing if it is unknown, and nothing is then deleted until a node names it.

@@ -60,6 +60,9 @@ it, also after an error. The restored store stays paused until you run surehook 
 		}
 		carried, err := app.CarryOver(ctx, cfg, req)
 		progress.End()
+		if err != nil && ctx.Err() != nil {
+			return kit.Fail(kit.ExitFailed, "run the command again to continue", "interrupted")
+		}
 		if err != nil {
 			return carryFailure(err)
 		}
@@ -102,7 +105,7 @@ func carryFailure(err error) error {
 	case surehook.Unavailable:
 		return kit.Fail(kit.ExitUnavailable, "run the command again to continue", "%w", err)
 	}
-	return kit.Fail(kit.ExitFailed, "the restored store stays paused; correct the cause, and run the command again", "%w", err)
+	return kit.Fail(kit.ExitFailed, "", "%w", err)
 }
 
 // auditedChange is an entry of the replaced store's audit log, with the names that the API uses.
@@ -145,9 +148,9 @@ func printCarried(c *kit.CLI, req app.CarryRequest, carried app.Carried) (err er
 		return err
 	}
 	for _, e := range refused {
-		c.Say("the event %s of the tenant %q conflicts with one that was accepted after the restore", e.ID, e.TenantID)
+		c.Say("the event %s of the tenant %q conflicts with another event of the restored store", e.ID, e.TenantID)
 	}
-	return kit.Fail(kit.ExitFailed, "publish them again, or restore the backup again and carry over before you start a server",
+	return kit.Fail(kit.ExitFailed, "keep the replaced store, and publish them again with new IDs",
 		"%s not carried over", kit.Plural(len(refused), "event was", "events were"))
 }
 
@@ -157,7 +160,8 @@ func printCounts(out *kit.Output, req app.CarryRequest, c app.Carried) error {
 		events += fmt.Sprintf("; %d more had been published again since the restore", c.RepublishedEvents)
 	}
 	counts := map[string]string{
-		app.CarryRevocations:   kit.Plural(c.RevokedKeys, "API key", "API keys") + ", " + kit.Plural(c.EndedSessions, "session", "sessions"),
+		app.CarryRevocations: kit.Plural(c.RevokedKeys, "API key", "API keys") + ", " + kit.Plural(c.EndedSessions, "session", "sessions") + ", " +
+			kit.Plural(c.OffboardedEndpoints, "offboarded endpoint", "offboarded endpoints"),
 		app.CarryErasures:      kit.Plural(c.ErasedEvents, "event", "events"),
 		app.CarryCancellations: kit.Plural(c.CanceledDeliveries, "delivery", "deliveries"),
 		app.CarryEndpoints:     kit.Plural(len(c.Endpoints), "new endpoint", "new endpoints"),
@@ -170,10 +174,10 @@ func printCounts(out *kit.Output, req app.CarryRequest, c app.Carried) error {
 		}
 		fields = append(fields, kind, counts[kind])
 	}
-	if req.DryRun {
-		out.Line("dry run: this would be carried over")
+	if until := kit.Clock(c.LastChange); req.DryRun {
+		out.Line("dry run: this would be carried over from a store that was last changed at %s", until)
 	} else {
-		out.Line("carried over; start the server, and then run surehook resume")
+		out.Line("carried over from a store that was last changed at %s; if it is the store that was last in use, start the server and run surehook resume", until)
 	}
 	return out.Fields(fields...)
 }

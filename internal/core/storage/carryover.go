@@ -2,15 +2,19 @@ package storage
 
 import (
 	"context"
+	"time"
 
 	"github.com/surehook/surehook"
 )
 
+// PeriodsSetting has the retention periods in nanoseconds, as a JSON object by flag. Zero means forever, and a missing period is unknown.
+const PeriodsSetting = "retention_periods"
+
 // CarryOver brings a restored store up to date from the store that it replaces. See docs/adr/0054-pause-and-restore.md.
 type CarryOver interface {
 	// From fails unless this store is paused, and both are the same store at different times.
-	// No node may run on this store until the work is done. The source is only read.
-	From(ctx context.Context, source CarryOver, opt CarryOptions) (Carrier, error)
+	// No node may run on this store until the work is done. source is the other store's CarryOver, and is only read.
+	From(ctx context.Context, source any, opt CarryOptions) (Carrier, error)
 }
 
 // CarryOptions configures a Carrier.
@@ -22,6 +26,10 @@ type CarryOptions struct {
 
 // Carrier has the steps of a carry-over. Each does only what is left to do, so it can be repeated.
 type Carrier interface {
+	// LastChange returns the time of the source's newest event or audit entry.
+	LastChange() time.Time
+	// Periods raises each retention period to the source's. A shorter one may be the reason for the restore.
+	Periods(ctx context.Context) error
 	// Revocations revokes API keys, even the last admin key, and ends sessions, portal links and app tokens.
 	Revocations(ctx context.Context) (keys, sessions int, err error)
 	// Erasures returns the number of events that it has erased.
@@ -33,8 +41,8 @@ type Carrier interface {
 	Events(ctx context.Context, all bool) (CarriedEvents, error)
 	// Changes returns the source's audit entries that this store lacks, oldest first.
 	Changes(ctx context.Context) ([]surehook.AuditEntry, error)
-	// Audit records the carry-over.
-	Audit(ctx context.Context, a *surehook.AuditEntry) error
+	// Audit records the carry-over. After a complete one, From refuses the same source in any later pause.
+	Audit(ctx context.Context, a *surehook.AuditEntry, complete bool) error
 }
 
 // CarriedEvents is the result of Carrier.Events.

@@ -354,7 +354,7 @@ var withoutRule = []string{
 	"AccessChanged", "ForgetDefault", "ForgetKeys",
 	// They are for the server itself, and for the sources that the operator declared.
 	"BudgetStats", "Close", "EndWaits", "NodeProblems", "Ready", "ShareProblems",
-	"NewBypass", "PublishFromSource", "SaveSourceBookmark", "SourceBookmark", "StoreIncarnation", "OutboxRoles",
+	"NewBypass", "PublishFromSource", "SaveSourceBookmark", "SourceBookmark", "StoreIncarnation", "OutboxRole", "ChangeOutboxRole", "HasEndpoint",
 }
 
 func TestEveryUseCaseIsInTheAccessTable(t *testing.T) {

@@ -14,7 +14,7 @@ const maxPortalPage = 2000
 
 // portalPages matches the paths of whole pages, but not of downloads or parts of pages.
 var portalPages = regexp.MustCompile(`^/(|dead-letters|(endpoints|events|event-types|replays|sentinels|sessions)(/[^/]+)?` +
-	`|endpoints/[^/]+/(edit|test|expressions|authentication|undelivered|events/[^/]+/attempts/[^/]+))$`)
+	`|events/cancel/deliveries|endpoints/[^/]+/(edit|test|expressions|authentication|undelivered|events/[^/]+/attempts/[^/]+))$`)
 
 // svixMessages matches Svix's name for the events section.
 var svixMessages = regexp.MustCompile(`^/messages(/|$)`)

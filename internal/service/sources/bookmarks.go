@@ -26,8 +26,20 @@ func (s *Intake) StoreIncarnation() (incarnation int64, shared bool) {
 	return s.caps.Cluster.Incarnation(), true
 }
 
-// OutboxRoles returns what says whether this store reads an outbox table.
-func (s *Intake) OutboxRoles() storage.OutboxRoles { return s.caps.Sources }
+// OutboxRole returns this store's role at an outbox table.
+func (s *Intake) OutboxRole(ctx context.Context, table storage.OutboxRef) (storage.OutboxRole, error) {
+	return s.caps.Sources.OutboxRole(ctx, table)
+}
+
+// ChangeOutboxRole changes that role if it is still from, and returns the result.
+func (s *Intake) ChangeOutboxRole(ctx context.Context, table storage.OutboxRef, from, to storage.OutboxRole) (storage.OutboxRole, error) {
+	return s.caps.Sources.ChangeOutboxRole(ctx, table, from, to)
+}
+
+// HasEndpoint reports whether the store has any endpoint.
+func (s *Intake) HasEndpoint(ctx context.Context) (bool, error) {
+	return s.caps.Sources.HasEndpoint(ctx)
+}
 
 // SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.
 func (s *Intake) SaveSourceBookmark(ctx context.Context, name string, value []byte, overwrite bool) error {

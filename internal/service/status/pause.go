@@ -16,7 +16,7 @@ import (
 
 const (
 	pausedSummary  = "Surehook is paused: it accepts events, but sends nothing."
-	restoredRemedy = `Bring the store up to date with "surehook carry-over", and then run "surehook resume". Never resume a rehearsal.`
+	restoredRemedy = `Run "surehook carry-over" if you have not yet, and then run "surehook resume". Never resume a rehearsal.`
 )
 
 // PauseView is the pause of the whole installation.

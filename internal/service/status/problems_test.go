@@ -16,7 +16,7 @@ func TestEveryProblemCodeHasARunbookSection(t *testing.T) {
 	}
 	codes := append([]string{ProblemSourceFailing, ProblemRefusalsAtRisk, ProblemOutboxRowsRefused}, NodeProblemCodes...)
 	field, _ := reflect.TypeFor[ServerProblem]().FieldByName("Code")
-	described := regexp.MustCompile(`[a-z]+(?:_[a-z]+)+`).FindAllString(field.Tag.Get("doc"), -1)
+	described := regexp.MustCompile(`paused|[a-z]+(?:_[a-z]+)+`).FindAllString(field.Tag.Get("doc"), -1)
 	slices.Sort(codes)
 	slices.Sort(described)
 	if !slices.Equal(codes, described) {

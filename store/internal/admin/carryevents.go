@@ -17,6 +17,9 @@ import (
 // carryBatch is the number of events whose data one transaction copies or erases.
 const carryBatch = 100
 
+// historyTables say what has become of an event's deliveries.
+var historyTables = []string{"attempts", "dead_letters", "cancellations"}
+
 // Rows is some rows of a table exactly as they are stored. Only a store of the same kind and format can take them.
 type Rows struct {
 	Table   string
@@ -59,8 +62,7 @@ type eventCopier struct {
 	*carrier
 	endpoints, live map[int64]int64    // see endpointKeys
 	all             bool               // see Carrier.Events
-	republished     map[eventName]bool // the events that the target has accepted since the restore
-	enqueued        map[eventName]bool // those in its outbox
+	enqueued        map[eventName]bool // the events in the target's outbox
 	out             storage.CarriedEvents
 }
 
@@ -69,7 +71,7 @@ type eventName struct{ tenant, id string }
 type ownerName struct{ tenant, owner string }
 
 func (c *carrier) Events(ctx context.Context, all bool) (storage.CarriedEvents, error) {
-	ec := &eventCopier{carrier: c, all: all, republished: map[eventName]bool{}, enqueued: map[eventName]bool{}}
+	ec := &eventCopier{carrier: c, all: all, enqueued: map[eventName]bool{}}
 	err := ec.run(ctx)
 	return ec.out, err
 }
@@ -104,10 +106,10 @@ func (ec *eventCopier) run(ctx context.Context) error {
 func (ec *eventCopier) copyMissing(ctx context.Context, pairs []eventPair) error {
 	var missing []*surehook.Event
 	for _, p := range pairs {
-		switch name := (eventName{p.own.Tenant, p.own.ID}); {
-		case p.other != nil, !ec.all && !ec.enqueued[name]:
-		case ec.republished[name]:
+		switch {
+		case p.other != nil && p.other.Key != p.own.Key:
 			ec.out.Existing++
+		case p.other != nil, !ec.all && !ec.enqueued[eventName{p.own.Tenant, p.own.ID}]:
 		default:
 			missing = append(missing, p.own)
 		}
@@ -135,28 +137,16 @@ func (ec *eventCopier) keptRange(ctx context.Context) (KeyRange, error) {
 	})
 }
 
-// makeRoom finds the events that the target has accepted since the restore. It moves those with an
-// owner behind the source's events of that owner, whose sequence numbers they have taken.
+// makeRoom renumbers the events that the target has accepted since the restore. They follow the source's
+// events of their owner, whose sequence numbers they have taken. A republished one gets its first number back.
 func (ec *eventCopier) makeRoom(ctx context.Context) error {
-	newest, err := ec.source.Store.ListEvents(ctx, surehook.EventFilter{}, surehook.Page{Limit: 1})
-	if err != nil || len(newest) == 0 {
-		return err
-	}
 	owned := map[ownerName][]int64{}
 	first := map[ownerName]int64{}
-	err = compareEvents(ctx, ec.target.DB, ec.source.DB, KeyRange{newest[0].Key + 1, AllKeys.High}, Query{}, func(pairs []eventPair) error {
-		for _, p := range pairs {
-			e := p.own
-			ec.republished[eventName{e.Tenant, e.ID}] = true
-			if owner := (ownerName{e.Tenant, e.Owner}); e.Sequence != 0 {
-				owned[owner] = append(owned[owner], e.Key)
-				first[owner] = min(cmp.Or(first[owner], e.Sequence), e.Sequence)
-			}
+	for _, e := range ec.newer {
+		if owner := (ownerName{e.Tenant, e.Owner}); e.Sequence != 0 {
+			owned[owner] = append(owned[owner], e.Key)
+			first[owner] = min(cmp.Or(first[owner], e.Sequence), e.Sequence)
 		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
 	for owner, keys := range owned {
 		last, err := readValue(ctx, ec.source.DB, func(tx Tx) (int64, error) {
@@ -169,18 +159,51 @@ func (ec *eventCopier) makeRoom(ctx context.Context) error {
 			return err
 		}
 	}
+	for _, r := range ec.republished {
+		shift := r.original.Sequence - r.again.Sequence
+		if shift == 0 || r.original.Sequence == 0 || r.again.Sequence == 0 || r.original.Owner != r.again.Owner {
+			continue
+		}
+		if err := ec.write(ctx, func(tx Tx) error {
+			return shiftSequence(tx, ownerName{r.again.Tenant, r.again.Owner}, []int64{r.again.Key}, shift)
+		}); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// shiftSequence raises the sequence numbers of an owner's last events.
+// shiftSequence changes the sequence numbers of some of an owner's events.
 func shiftSequence(tx Tx, owner ownerName, events []int64, by int64) error {
 	if _, err := tx.Exec(`UPDATE surehook.events SET sequence = sequence + $2 WHERE key = ANY($1::bigint[])`, events, by); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`UPDATE surehook.pending SET sequence = sequence + $2 WHERE event_key = ANY($1::bigint[]) AND sequence <> 0`, events, by); err != nil {
+	// Another row may now be the first of its sequence, so all become due. Claims take only the first.
+	endpoints, err := queryKeys(tx, `UPDATE surehook.pending SET sequence = sequence + $2 WHERE event_key = ANY($1::bigint[]) AND sequence <> 0
+		RETURNING endpoint_key`, events, by)
+	if err != nil {
 		return err
 	}
-	_, err := tx.Exec(`UPDATE surehook.owners SET last = last + $3 WHERE tenant = $1 AND owner = $2`, owner.tenant, owner.owner, by)
+	now, err := tx.Now()
+	if err != nil {
+		return err
+	}
+	for _, endpoint := range slices.Compact(slices.Sorted(slices.Values(endpoints))) {
+		if err := tx.ReleaseParked(endpoint, now); err != nil {
+			return err
+		}
+	}
+	last, err := scalar[int64](tx, "event", `SELECT max(sequence) FROM surehook.events WHERE key = ANY($1::bigint[])`, events)
+	if err != nil {
+		return err
+	}
+	return raiseSequence(tx, owner, last)
+}
+
+// raiseSequence makes sure that an owner's next event gets a number above last.
+func raiseSequence(tx Tx, owner ownerName, last int64) error {
+	_, err := tx.Exec(`INSERT INTO surehook.owners (tenant, owner, last) VALUES ($1, $2, $3)
+		ON CONFLICT (tenant, owner) DO UPDATE SET last = $3 WHERE owners.last < $3`, owner.tenant, owner.owner, last)
 	return err
 }
 
@@ -250,7 +273,7 @@ func (ec *eventCopier) read(tx Tx, keys []int64) ([]Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, table := range []string{"attempts", "dead_letters", "cancellations"} {
+	for _, table := range historyTables {
 		rows, err := tx.ReadRows(table, `event_key = ANY($1::bigint[])`, keys)
 		if err != nil {
 			return nil, err
@@ -278,9 +301,7 @@ func insertEvents(tx Tx, batch []*surehook.Event, tables []Rows) error {
 		ids[e.Tenant] = append(ids[e.Tenant], e.ID)
 	}
 	for owner, sequence := range last {
-		_, err := tx.Exec(`INSERT INTO surehook.owners (tenant, owner, last) VALUES ($1, $2, $3)
-			ON CONFLICT (tenant, owner) DO UPDATE SET last = $3 WHERE owners.last < $3`, owner.tenant, owner.owner, sequence)
-		if err != nil {
+		if err := raiseSequence(tx, owner, sequence); err != nil {
 			return err
 		}
 	}

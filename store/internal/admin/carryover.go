@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -27,34 +28,12 @@ type carrier struct {
 	source, target CarryOver
 	opt            storage.CarryOptions
 	pausedAt       time.Time
-}
+	lastChange     time.Time // of the source
 
-// From implements storage.CarryOver.
-func (c CarryOver) From(ctx context.Context, source storage.CarryOver, opt storage.CarryOptions) (storage.Carrier, error) {
-	from, _ := source.(CarryOver)
-	var identities [2]string
-	for i, side := range []CarryOver{c, from} {
-		var err error
-		identities[i], err = readValue(ctx, side.DB, func(tx Tx) (string, error) { return scalar[string](tx, "identity", side.Identity) })
-		if err != nil {
-			return nil, err
-		}
-	}
-	if identities[0] != identities[1] {
-		return nil, surehook.Errorf(surehook.Conflict, "the backup was not taken of that store; name the store that the restore has replaced")
-	}
-	pause, err := readValue(ctx, c.DB, readPause)
-	if err != nil {
-		return nil, err
-	}
-	if pause == nil {
-		return nil, surehook.Errorf(surehook.Conflict, "the store to bring up to date is not paused, as a restored store would be; "+
-			"check that you have not swapped the two stores, and otherwise run surehook pause on it first")
-	}
-	if opt.Progress == nil {
-		opt.Progress = func(int) {}
-	}
-	return &carrier{source: from, target: c, opt: opt, pausedAt: pause.Since}, nil
+	// The events that the target has accepted since the restore. Those that the source has
+	// too, under another key, are in republished by that key.
+	newer       []*surehook.Event
+	republished map[int64]republishedEvent
 }
 
 // write changes the target, except in a dry run.
@@ -65,7 +44,37 @@ func (c *carrier) write(ctx context.Context, f func(Tx) error) error {
 	return c.target.DB.Write(ctx, f)
 }
 
-func (c *carrier) Audit(ctx context.Context, a *surehook.AuditEntry) error {
+func (c *carrier) LastChange() time.Time { return c.lastChange }
+
+func (c *carrier) Periods(ctx context.Context) error {
+	var sides [2]map[string]int64
+	for i, side := range []CarryOver{c.source, c.target} {
+		text, err := side.Store.Setting(ctx, storage.PeriodsSetting)
+		if err != nil && !isNotFound(err) {
+			return err
+		}
+		_ = json.Unmarshal(text, &sides[i]) // a missing or damaged period is unknown
+	}
+	source, target := sides[0], sides[1]
+	if source == nil {
+		return nil
+	}
+	for flag, period := range target {
+		if other, known := source[flag]; known && other != 0 && (period == 0 || period > other) {
+			source[flag] = period
+		}
+	}
+	text, err := json.Marshal(source)
+	if err != nil {
+		return err
+	}
+	return c.write(ctx, func(tx Tx) error { return writeSetting(tx, storage.PeriodsSetting, text) })
+}
+
+func (c *carrier) Audit(ctx context.Context, a *surehook.AuditEntry, complete bool) error {
+	if complete {
+		a.Target = c.sourceName()
+	}
 	return c.write(ctx, func(tx Tx) error { return Audit(tx, a) })
 }
 
@@ -114,10 +123,15 @@ func eventsFrom(tx HistoryTx, keys KeyRange, where Query, n int) (page []*sureho
 	return page, err
 }
 
-// eachSourcePage is compareEvents for the source's events, with progress.
+// eachSourcePage is compareEvents for the source's events, with progress. It also pairs the republished events.
 func (c *carrier) eachSourcePage(ctx context.Context, keys KeyRange, f func([]eventPair) error) error {
 	examined := 0
 	return compareEvents(ctx, c.source.DB, c.target.DB, keys, Query{}, func(pairs []eventPair) error {
+		for i, p := range pairs {
+			if p.other == nil {
+				pairs[i].other = c.republished[p.own.Key].again
+			}
+		}
 		examined += len(pairs)
 		c.opt.Progress(examined)
 		return f(pairs)

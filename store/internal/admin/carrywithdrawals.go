@@ -87,10 +87,10 @@ func (c *carrier) Erasures(ctx context.Context) (erased int, err error) {
 				continue
 			}
 			if !p.other.Erased {
-				data = append(data, p.own.Key)
+				data = append(data, p.other.Key)
 			}
 			if hasLabels(p.other) && !hasLabels(p.own) {
-				labels = append(labels, p.own.Key)
+				labels = append(labels, p.other.Key)
 			}
 		}
 		erased += len(data)
@@ -159,7 +159,10 @@ func (c *carrier) repeatErasure(ctx context.Context, a *surehook.AuditEntry, era
 				data, erased[p.own.Key] = append(data, p.own.Key), true
 			}
 		}
-		return c.erase(ctx, data, labels)
+		if err := c.erase(ctx, data, labels); err != nil || len(labels) == 0 {
+			return err
+		}
+		return c.write(ctx, func(tx Tx) error { return deleteErased(tx, labels) })
 	})
 	if err != nil || c.opt.DryRun {
 		return err
@@ -172,6 +175,25 @@ func (c *carrier) repeatErasure(ctx context.Context, a *surehook.AuditEntry, era
 		return err
 	}
 	return c.target.Deletion.EraseRemains(ctx, a.Tenant)
+}
+
+// deleteErased deletes erased events with their history, so that their IDs can be used again.
+// An event with a delivery that a node has claimed stays.
+func deleteErased(tx Tx, events []int64) error {
+	claimed, err := queryKeys(tx, `SELECT event_key FROM surehook.pending WHERE event_key = ANY($1::bigint[])`, events)
+	if err != nil {
+		return err
+	}
+	events = slices.DeleteFunc(slices.Clone(events), func(key int64) bool { return slices.Contains(claimed, key) })
+	if len(events) == 0 {
+		return nil
+	}
+	for _, table := range historyTables {
+		if _, err := tx.Exec(`DELETE FROM surehook.`+table+` WHERE event_key = ANY($1::bigint[])`, events); err != nil {
+			return err
+		}
+	}
+	return tx.DeleteEvents(events)
 }
 
 func (c *carrier) Cancellations(ctx context.Context) (canceled int, err error) {
@@ -194,7 +216,7 @@ func (c *carrier) Cancellations(ctx context.Context) (canceled int, err error) {
 			if p.own.CanceledAt.IsZero() || !p.other.CanceledAt.IsZero() {
 				continue
 			}
-			if err := exec(ctx, c.target.DB, `UPDATE surehook.events SET canceled_at = $2 WHERE key = $1`, p.own.Key, p.own.CanceledAt); err != nil {
+			if err := exec(ctx, c.target.DB, `UPDATE surehook.events SET canceled_at = $2 WHERE key = $1`, p.other.Key, p.own.CanceledAt); err != nil {
 				return err
 			}
 		}
@@ -205,29 +227,31 @@ func (c *carrier) Cancellations(ctx context.Context) (canceled int, err error) {
 
 // canceledDeliveries returns the target's pending deliveries that the source has canceled, by themselves or with their event.
 func (c *carrier) canceledDeliveries(ctx context.Context, pairs []eventPair, endpoints map[int64]int64) (targets []storage.CancelTarget, err error) {
-	pending, err := pendingOf(ctx, c.target.DB, keysOf(pairs, func(p eventPair) int64 { return p.own.Key }))
+	pending, err := pendingOf(ctx, c.target.DB, keysOf(pairs, func(p eventPair) int64 { return p.other.Key }))
 	if err != nil || len(pending) == 0 {
 		return nil, err
 	}
 	wholeEvent := map[int64]bool{}
+	inTarget := map[int64]int64{} // the events' keys
 	for _, p := range pairs {
-		wholeEvent[p.own.Key] = !p.own.CanceledAt.IsZero()
+		wholeEvent[p.other.Key] = !p.own.CanceledAt.IsZero()
+		inTarget[p.own.Key] = p.other.Key
 	}
-	events := slices.Compact(keysOf(pending, func(d storage.DeliveryKey) int64 { return d.Event }))
+	events := keysOf(pairs, func(p eventPair) int64 { return p.own.Key })
 	single, err := c.source.Cancellations.Among(ctx, events)
 	if err != nil {
 		return nil, err
 	}
 	canceled := map[storage.DeliveryKey]bool{}
 	for _, d := range single {
-		canceled[storage.DeliveryKey{Event: d.Event, Endpoint: endpoints[d.Endpoint]}] = true
+		canceled[storage.DeliveryKey{Event: inTarget[d.Event], Endpoint: endpoints[d.Endpoint]}] = true
 	}
 	deadAttempt, err := readHistory(ctx, c.source.DB, func(tx HistoryTx) (map[storage.DeliveryKey]bool, error) {
 		found := map[storage.DeliveryKey]bool{}
 		l := Lookup{Table: "attempts", Events: events, Columns: `x.event_key, x.endpoint_key`}
 		l.Where.Add(`x.code = ?`, string(surehook.CanceledDelivery))
 		var event, endpoint int64
-		err := tx.QueryByEvent(l, []any{&event, &endpoint}, func() { found[storage.DeliveryKey{Event: event, Endpoint: endpoints[endpoint]}] = true })
+		err := tx.QueryByEvent(l, []any{&event, &endpoint}, func() { found[storage.DeliveryKey{Event: inTarget[event], Endpoint: endpoints[endpoint]}] = true })
 		return found, err
 	})
 	for _, d := range pending {

@@ -13,6 +13,9 @@ import (
 // PauseSetting holds a storage.Pause, and exists only during a pause. It also names the lock of that row.
 const PauseSetting = "pause"
 
+// restoreAction is audited when a store is found to be restored.
+const restoreAction = "installation.restore"
+
 // readPause returns nil if there is no pause. A damaged setting is a pause without details.
 func readPause(tx Tx) (*storage.Pause, error) {
 	value, err := ReadSetting(tx, PauseSetting)
@@ -65,7 +68,7 @@ func PauseRestored(tx Tx) error {
 	if err != nil {
 		return err
 	}
-	a := &surehook.AuditEntry{Actor: "system", Action: "installation.restore"}
+	a := &surehook.AuditEntry{Actor: "system", Action: restoreAction}
 	if pause == nil {
 		pause = &storage.Pause{By: a.Actor}
 	}

@@ -30,12 +30,12 @@ func admissionError(err error) error {
 
 // role returns the store's role, and an error if it is excluded.
 func (c *consumer) role(ctx context.Context) (storage.OutboxRole, error) {
-	return c.checkRole(c.opt.Intake.OutboxRoles().OutboxRole(ctx, c.opt.Source.OutboxRef()))
+	return c.checkRole(c.opt.Intake.OutboxRole(ctx, c.opt.Source.OutboxRef()))
 }
 
 // changeRole is role after a change, which has no effect if another node or an admin was first.
 func (c *consumer) changeRole(ctx context.Context, from, to storage.OutboxRole) (storage.OutboxRole, error) {
-	return c.checkRole(c.opt.Intake.OutboxRoles().ChangeOutboxRole(ctx, c.opt.Source.OutboxRef(), from, to))
+	return c.checkRole(c.opt.Intake.ChangeOutboxRole(ctx, c.opt.Source.OutboxRef(), from, to))
 }
 
 func (c *consumer) checkRole(role storage.OutboxRole, err error) (storage.OutboxRole, error) {
@@ -101,7 +101,7 @@ func (c *consumer) checkRivals(ctx context.Context, role storage.OutboxRole) (al
 
 // readyToStart reports whether a store that is not the reader yet has an endpoint.
 func (c *consumer) readyToStart(ctx context.Context) (bool, error) {
-	found, err := c.opt.Intake.OutboxRoles().HasEndpoint(ctx)
+	found, err := c.opt.Intake.HasEndpoint(ctx)
 	if err != nil {
 		return false, admissionError(err)
 	}
