@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -22,7 +23,7 @@ func TestNodeWithoutSourcesHasAMetricForAnUnreadOutbox(t *testing.T) {
 		tracker.Start(t.Context())
 		defer tracker.Stop(t.Context())
 		registry := prometheus.NewPedanticRegistry()
-		registry.MustRegister(sourceMetrics{tracker})
+		registry.MustRegister(sourceMetrics{tracker: tracker, watchPause: func() (*storage.Pause, <-chan struct{}) { return nil, nil }})
 
 		<-time.After(75 * time.Second)
 		families, err := registry.Gather()
