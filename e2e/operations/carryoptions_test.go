@@ -190,12 +190,12 @@ func TestACarryOverRevokesEvenTheLastAdminKeyAndKeepsTheLongerRetention(t *testi
 	r := newRestoration(t, "")
 	first := r.Call("GET", "/v1/keys", "").Get("items.0.id").Str
 	r.backUp()
-	second := r.Call("POST", "/v1/keys", `{"platform":true,"permissions":["admin"]}`).Get("key").Str
-	_, _, err := r.Request(second, "DELETE", "/v1/keys/"+first, "")
-	check(t, err)
 	r.Stop()
 	r.Args = append(r.Args, "--retain", "90d")
 	r.Start()
+	second := r.Call("POST", "/v1/keys", `{"platform":true,"permissions":["admin"]}`).Get("key").Str
+	_, _, err := r.Request(second, "DELETE", "/v1/keys/"+first, "")
+	check(t, err)
 	r.Stop()
 	r.Args = r.Args[:len(r.Args)-2]
 	r.restore()
@@ -206,8 +206,9 @@ func TestACarryOverRevokesEvenTheLastAdminKeyAndKeepsTheLongerRetention(t *testi
 	}
 	r.refuse("no store at", "--from", filepath.Join(r.Data, "missing.db"))
 	r.refuse("is not one of", append(r.from, "--skip", "keys")...)
-	r.Start()
-	testkit.WaitFor(t, patience, "the longer retention period", func() bool { return strings.Count(r.Log.String(), `"retain":"90d"`) == 2 })
+	before := len(r.Log.String())
+	r.Launch() // Start needs the revoked key
+	testkit.WaitFor(t, patience, "the longer retention period", func() bool { return strings.Contains(r.Log.String()[before:], `"retain":"90d"`) })
 }
 
 func TestACarryOverCopiesEnqueuedEventsAndRefusesAnotherStore(t *testing.T) {

@@ -109,7 +109,13 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 	}
 	out.LastChange = c.carrier.LastChange().UTC()
 	if caps.Cluster != nil && !req.DryRun {
-		if err := errors.Join(requireStopped(ctx, "replaced", source, 0), requireStopped(ctx, "restored", target, target.Lease().Epoch)); err != nil {
+		// No node can use a schema that was renamed, so the leases in it are stale.
+		if req.Database != cfg.Database {
+			if err := requireStopped(ctx, "replaced", source, 0); err != nil {
+				return out, err
+			}
+		}
+		if err := requireStopped(ctx, "restored", target, target.Lease().Epoch); err != nil {
 			return out, err
 		}
 	}

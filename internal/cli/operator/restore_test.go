@@ -65,6 +65,9 @@ func TestRestore(t *testing.T) {
 	}
 
 	s = clitest.Serve(t, data, nil)
+	if code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", "resume"); code != 0 {
+		t.Fatal(out, errs)
+	}
 	if id := <-arrived; id != "evt_before" {
 		t.Errorf("%s arrived", id)
 	}
@@ -74,7 +77,7 @@ func TestRestore(t *testing.T) {
 	}
 
 	data = t.TempDir()
-	if out := restore(0, "Rehearse a restore"); !strings.Contains(out, "master.key") || !strings.Contains(out, "same webhook-id") {
+	if out := restore(0, "surehook resume"); !strings.Contains(out, "master.key") {
 		t.Error("it doesn't say what to do:", out)
 	}
 	backup += ".nowhere"
