@@ -278,7 +278,11 @@ func cancelFromLane(t *testing.T, sender, canceler cancelScene) {
 }
 
 func TestALaneDoesNotSendItsCanceledDeliveries(t *testing.T) {
-	eachCancelScene(t, func(t *testing.T, s cancelScene) { cancelFromLane(t, s, s) })
+	t.Parallel()
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		s := newCancelScene(t, dsn, false)
+		cancelFromLane(t, s, s)
+	})
 }
 
 func TestAnotherNodeDoesNotSendItsCanceledDeliveries(t *testing.T) {

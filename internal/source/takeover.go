@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 
 	"github.com/surehook/surehook"
@@ -14,7 +15,7 @@ import (
 func (c *Config) OutboxRef() storage.OutboxRef {
 	o := c.Outbox
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", o.Database, o.Address, o.Name, o.Table.Schema, o.Table.Name))
-	return storage.OutboxRef{Source: c.Name, Address: fmt.Sprintf("%x", digest[:8])}
+	return storage.OutboxRef{Source: c.Name, Address: hex.EncodeToString(digest[:8])}
 }
 
 // TakeOver lets this store read a source's outbox table, whoever else does.

@@ -10,11 +10,11 @@ const sealPiece = 32 << 10
 
 // SealAnswer encrypts a response of any length that is stored for a repeat of its request.
 // OpenAnswer needs the same name.
-func (k *Keyring) SealAnswer(name string, plain []byte) ([]byte, error) {
+func (r *Keyring) SealAnswer(name string, plain []byte) ([]byte, error) {
 	var out []string
 	for i := 0; i == 0 || i*sealPiece < len(plain); i++ {
 		piece := plain[i*sealPiece : min((i+1)*sealPiece, len(plain))]
-		s, err := k.Seal("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), piece)
+		s, err := r.Seal("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), piece)
 		if err != nil {
 			return nil, err
 		}
@@ -24,10 +24,10 @@ func (k *Keyring) SealAnswer(name string, plain []byte) ([]byte, error) {
 }
 
 // OpenAnswer is the inverse of SealAnswer.
-func (k *Keyring) OpenAnswer(name string, sealed []byte) ([]byte, error) {
+func (r *Keyring) OpenAnswer(name string, sealed []byte) ([]byte, error) {
 	var out []byte
 	for i, s := range strings.Split(string(sealed), "\n") {
-		piece, err := k.Open("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), s)
+		piece, err := r.Open("idempotency", "answer", fmt.Sprintf("%s#%d", name, i), s)
 		if err != nil {
 			return nil, err
 		}
