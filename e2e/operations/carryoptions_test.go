@@ -216,16 +216,13 @@ func TestACarryOverCopiesEnqueuedEventsAndRefusesAnotherStore(t *testing.T) {
 	dsn := enginetest.Database(t)
 	r := newRestoration(t, dsn)
 	r.endpoint("acme", `,"ordering":"sequence"`)
-	enqueue := func(id string) {
-		column(t, dsn, `SELECT surehook.enqueue('a.b', '{}', tenant => 'acme', owner => 'o', id => '`+id+`')`)
-	}
 	r.Stop()
-	enqueue("routed-since")
+	r.enqueue("acme", "routed-since")
 	r.backUp()
 	r.Start()
 	r.expectSent(0, "routed-since")
 	r.Stop()
-	enqueue("enqueued")
+	r.enqueue("acme", "enqueued")
 	r.restore()
 
 	otherStore := pgserver.Database(t)

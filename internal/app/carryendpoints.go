@@ -70,6 +70,9 @@ func (c *carryOver) copyEndpoint(ctx context.Context, ep *surehook.Endpoint) err
 	if err != nil {
 		return err
 	}
+	if err := c.carrier.ReleaseUIDs(ctx, ep, tenant); err != nil {
+		return err
+	}
 	partner, err := lacking(ctx, cmp.Or(ep.Partner, cmp.Or(tenant, &surehook.Tenant{}).Partner), copier.source.Partner, copier.target.Partner)
 	if partner != nil {
 		err = copier.target.PutPartner(ctx, partner, false, copier.audit("partner.put", partner.ID))

@@ -75,6 +75,7 @@ type Carried struct {
 	Events              int       `json:"events"`
 	PendingDeliveries   int       `json:"pending_deliveries"`
 	RepublishedEvents   int       `json:"republished_events"`
+	NewerEvents         int       `json:"newer_events"` // see storage.CarriedEvents
 
 	RefusedEvents []*surehook.Event     `json:"-"` // see storage.CarriedEvents
 	OtherChanges  []surehook.AuditEntry `json:"-"` // that were not carried over, oldest first
@@ -205,6 +206,7 @@ func (c *carryOver) step(ctx context.Context) (err error) {
 	case c.kind == CarryEvents:
 		events, err := c.carrier.Events(ctx, !c.skips(c.kind))
 		out.Events, out.PendingDeliveries, out.RepublishedEvents, out.RefusedEvents = events.Events, events.Pending, events.Existing, events.Refused
+		out.NewerEvents = events.Newer
 		return err
 	case c.skips(c.kind):
 	case c.kind == CarryRevocations:

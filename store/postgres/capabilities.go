@@ -38,7 +38,8 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.PayloadExpiry = admin.PayloadExpiry{DB: adminDB{s}, End: payloadEndSQL, Ends: payloadEndsSQL}
 	c.Stepper = stepper{s}
 	c.Usage = admin.NewUsage(adminDB{s}, usageSQL)
-	c.CarryOver = admin.CarryOver{DB: adminDB{s}, Identity: `SELECT ` + storeID + `::text`, Store: s, Cancellations: c.Cancellations, Deletion: c.Deletion}
+	c.CarryOver = admin.CarryOver{DB: adminDB{s}, Identity: `SELECT ` + storeID + `::text`, Store: s, Cancellations: c.Cancellations, Deletion: c.Deletion,
+		EnqueueAgain: s.enqueueAgain}
 	return storage.BuiltIn{Store: s, Capabilities: c}
 }
 

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
@@ -46,4 +48,23 @@ func (s *Store) pauseIfRestored(ctx context.Context, tx pgx.Tx) error {
 		return err
 	}
 	return admin.PauseRestored(s.adminTx(ctx, tx))
+}
+
+// enqueueAgainSQL takes a JSON array of the IDs to leave alone. The lock keeps an application's next event
+// from overtaking the moved ones. With a new transaction ID, a row also reaches the newest endpoints.
+const enqueueAgainSQL = `DO $$ DECLARE event bigint; BEGIN
+	SET LOCAL lock_timeout = '10s';
+	LOCK TABLE surehook.outbox IN EXCLUSIVE MODE;
+	FOR event IN SELECT id FROM surehook.outbox EXCEPT SELECT value::bigint FROM json_array_elements_text('%s') ORDER BY 1 LOOP
+		UPDATE surehook.outbox SET id = DEFAULT, xid = DEFAULT WHERE id = event;
+	END LOOP;
+END $$`
+
+// enqueueAgain implements admin.CarryOver.EnqueueAgain.
+func (s *Store) enqueueAgain(ctx context.Context, except []int64) error {
+	ids, err := json.Marshal(append([]int64{}, except...))
+	if err != nil {
+		return err
+	}
+	return wrap(s.maintain(ctx, s.q(fmt.Sprintf(enqueueAgainSQL, ids))))
 }

@@ -141,6 +141,10 @@ func printCarried(c *kit.CLI, req app.CarryRequest, carried app.Carried) (err er
 	} else if err = printCounts(c.Out, req, carried); err == nil {
 		err = printChanges(c.Out, changes)
 	}
+	if carried.NewerEvents > 0 && len(carried.Endpoints) > 0 {
+		c.Say("the restored store has accepted %s without the new endpoints; replay the time since the restore to those endpoints",
+			kit.Plural(carried.NewerEvents, "event", "events"))
+	}
 	if carried.NoAdminKey {
 		c.Say("every admin key of the backup has been revoked; create one with surehook recover-admin-key")
 	}
@@ -155,7 +159,7 @@ func printCarried(c *kit.CLI, req app.CarryRequest, carried app.Carried) (err er
 }
 
 func printCounts(out *kit.Output, req app.CarryRequest, c app.Carried) error {
-	events := kit.Plural(c.Events, "new event", "new events") + ", with " + kit.Plural(c.PendingDeliveries, "pending delivery", "pending deliveries")
+	events := kit.Plural(c.Events, "new event", "new events") + ", " + kit.Plural(c.PendingDeliveries, "pending delivery", "pending deliveries")
 	if c.RepublishedEvents > 0 {
 		events += fmt.Sprintf("; %d more had been published again since the restore", c.RepublishedEvents)
 	}

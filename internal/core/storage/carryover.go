@@ -36,7 +36,9 @@ type Carrier interface {
 	Erasures(ctx context.Context) (int, error)
 	// Cancellations returns the number of deliveries that it has canceled.
 	Cancellations(ctx context.Context) (int, error)
-	// Events copies the events that this store lacks, with their deliveries to the endpoints that it has.
+	// ReleaseUIDs removes the uids of a new endpoint and of its new tenant, which may be nil, from their former holders.
+	ReleaseUIDs(ctx context.Context, ep *surehook.Endpoint, tenant *surehook.Tenant) error
+	// Events copies the events that this store lacks, and the pending deliveries to the endpoints that it has.
 	// Without all, it copies only those that this store has enqueued, and would otherwise send even if they were withdrawn.
 	Events(ctx context.Context, all bool) (CarriedEvents, error)
 	// Changes returns the source's audit entries that this store lacks, oldest first.
@@ -48,7 +50,9 @@ type Carrier interface {
 // CarriedEvents is the result of Carrier.Events.
 type CarriedEvents struct {
 	Events  int
-	Pending int // of their deliveries
+	Pending int // deliveries
+	// Newer counts the other events that this store has accepted since the restore.
+	Newer int
 	// Existing counts the events that were left out because they have been published again since the restore.
 	Existing int
 	// Refused has the events that conflict with others in this store, without their data.

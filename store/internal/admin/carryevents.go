@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -63,12 +62,11 @@ type eventCopier struct {
 	endpoints, live map[int64]int64    // see endpointKeys
 	all             bool               // see Carrier.Events
 	enqueued        map[eventName]bool // the events in the target's outbox
+	erased          erasures           // see laterErasures
 	out             storage.CarriedEvents
 }
 
 type eventName struct{ tenant, id string }
-
-type ownerName struct{ tenant, owner string }
 
 func (c *carrier) Events(ctx context.Context, all bool) (storage.CarriedEvents, error) {
 	ec := &eventCopier{carrier: c, all: all, enqueued: map[eventName]bool{}}
@@ -90,6 +88,9 @@ func (ec *eventCopier) run(ctx context.Context) error {
 	if ec.live, err = ec.endpointKeys(ctx, true); err != nil {
 		return err
 	}
+	if ec.erased, err = ec.laterErasures(ctx); err != nil {
+		return err
+	}
 	keys, err := ec.keptRange(ctx)
 	if err != nil {
 		return err
@@ -100,19 +101,30 @@ func (ec *eventCopier) run(ctx context.Context) error {
 	if err := ec.eachSourcePage(ctx, keys, func(pairs []eventPair) error { return ec.copyMissing(ctx, pairs) }); err != nil || !ec.all {
 		return err
 	}
+	ec.out.Newer = len(ec.newer)
+	if err := ec.queueNewerLast(ctx); err != nil {
+		return err
+	}
 	return ec.copyOutbox(ctx)
 }
 
 func (ec *eventCopier) copyMissing(ctx context.Context, pairs []eventPair) error {
 	var missing []*surehook.Event
+	shared := map[int64]int64{} // the target's keys, by the source's
 	for _, p := range pairs {
-		switch {
-		case p.other != nil && p.other.Key != p.own.Key:
-			ec.out.Existing++
-		case p.other != nil, !ec.all && !ec.enqueued[eventName{p.own.Tenant, p.own.ID}]:
-		default:
-			missing = append(missing, p.own)
+		switch e := p.own; {
+		case p.other != nil:
+			shared[e.Key] = p.other.Key
+			if p.other.Key != e.Key {
+				ec.out.Existing++
+			}
+		case ec.erased.cover(e.Tenant, e.Identity, e.CreatedAt):
+		case ec.all || ec.enqueued[eventName{e.Tenant, e.ID}]:
+			missing = append(missing, e)
 		}
+	}
+	if err := ec.queueAgain(ctx, shared); err != nil {
+		return err
 	}
 	for batch := range slices.Chunk(missing, carryBatch) {
 		if err := ec.copyOrSplit(ctx, batch); err != nil {
@@ -120,6 +132,57 @@ func (ec *eventCopier) copyMissing(ctx context.Context, pairs []eventPair) error
 		}
 	}
 	return nil
+}
+
+// queueAgain adds the source's pending deliveries of events that the target has already. They are
+// replays since the backup, and deliveries to endpoints that an earlier carry-over has left out.
+func (ec *eventCopier) queueAgain(ctx context.Context, shared map[int64]int64) error {
+	if !ec.all || len(shared) == 0 {
+		return nil
+	}
+	wanted, err := pendingOf(ctx, ec.source.DB, slices.Collect(maps.Keys(shared)))
+	if err != nil || len(wanted) == 0 {
+		return err
+	}
+	pending, err := pendingOf(ctx, ec.target.DB, slices.Collect(maps.Values(shared)))
+	if err != nil {
+		return err
+	}
+	queued := map[storage.DeliveryKey]bool{}
+	for _, d := range pending {
+		queued[d] = true
+	}
+	var missing []storage.DeliveryKey
+	for _, d := range wanted {
+		if d.Event = shared[d.Event]; !queued[storage.DeliveryKey{Event: d.Event, Endpoint: ec.live[d.Endpoint]}] {
+			missing = append(missing, d)
+		}
+	}
+	if ec.opt.DryRun || len(missing) == 0 {
+		ec.out.Pending += len(missing)
+		return nil
+	}
+	n, err := writeValue(ctx, ec.target.DB, func(tx Tx) (int, error) { return ec.queue(tx, missing) })
+	ec.out.Pending += n
+	return err
+}
+
+// queue makes deliveries pending, and returns their number. They have the source's keys of the endpoints.
+func (ec *eventCopier) queue(tx Tx, deliveries []storage.DeliveryKey) (queued int, err error) {
+	queues := map[int64][]int64{}
+	for _, d := range deliveries {
+		if endpoint, found := ec.live[d.Endpoint]; found {
+			queues[endpoint] = append(queues[endpoint], d.Event)
+		}
+	}
+	for _, endpoint := range slices.Sorted(maps.Keys(queues)) {
+		n, err := tx.Requeue(endpoint, queues[endpoint], false)
+		if err != nil {
+			return 0, err
+		}
+		queued += int(n)
+	}
+	return queued, nil
 }
 
 // keptRange returns the source's keys, except those of events that retention has deleted from the target.
@@ -135,76 +198,6 @@ func (ec *eventCopier) keptRange(ctx context.Context) (KeyRange, error) {
 		}
 		return keysAround(tx, oldest[0].CreatedAt, time.Time{}, clockSlack)
 	})
-}
-
-// makeRoom renumbers the events that the target has accepted since the restore. They follow the source's
-// events of their owner, whose sequence numbers they have taken. A republished one gets its first number back.
-func (ec *eventCopier) makeRoom(ctx context.Context) error {
-	owned := map[ownerName][]int64{}
-	first := map[ownerName]int64{}
-	for _, e := range ec.newer {
-		if owner := (ownerName{e.Tenant, e.Owner}); e.Sequence != 0 {
-			owned[owner] = append(owned[owner], e.Key)
-			first[owner] = min(cmp.Or(first[owner], e.Sequence), e.Sequence)
-		}
-	}
-	for owner, keys := range owned {
-		last, err := readValue(ctx, ec.source.DB, func(tx Tx) (int64, error) {
-			return scalar[int64](tx, "owner", `SELECT coalesce(max(last), 0) FROM surehook.owners WHERE tenant = $1 AND owner = $2`, owner.tenant, owner.owner)
-		})
-		if shift := last - first[owner] + 1; err == nil && shift > 0 {
-			err = ec.write(ctx, func(tx Tx) error { return shiftSequence(tx, owner, keys, shift) })
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, r := range ec.republished {
-		shift := r.original.Sequence - r.again.Sequence
-		if shift == 0 || r.original.Sequence == 0 || r.again.Sequence == 0 || r.original.Owner != r.again.Owner {
-			continue
-		}
-		if err := ec.write(ctx, func(tx Tx) error {
-			return shiftSequence(tx, ownerName{r.again.Tenant, r.again.Owner}, []int64{r.again.Key}, shift)
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// shiftSequence changes the sequence numbers of some of an owner's events.
-func shiftSequence(tx Tx, owner ownerName, events []int64, by int64) error {
-	if _, err := tx.Exec(`UPDATE surehook.events SET sequence = sequence + $2 WHERE key = ANY($1::bigint[])`, events, by); err != nil {
-		return err
-	}
-	// Another row may now be the first of its sequence, so all become due. Claims take only the first.
-	endpoints, err := queryKeys(tx, `UPDATE surehook.pending SET sequence = sequence + $2 WHERE event_key = ANY($1::bigint[]) AND sequence <> 0
-		RETURNING endpoint_key`, events, by)
-	if err != nil {
-		return err
-	}
-	now, err := tx.Now()
-	if err != nil {
-		return err
-	}
-	for _, endpoint := range slices.Compact(slices.Sorted(slices.Values(endpoints))) {
-		if err := tx.ReleaseParked(endpoint, now); err != nil {
-			return err
-		}
-	}
-	last, err := scalar[int64](tx, "event", `SELECT max(sequence) FROM surehook.events WHERE key = ANY($1::bigint[])`, events)
-	if err != nil {
-		return err
-	}
-	return raiseSequence(tx, owner, last)
-}
-
-// raiseSequence makes sure that an owner's next event gets a number above last.
-func raiseSequence(tx Tx, owner ownerName, last int64) error {
-	_, err := tx.Exec(`INSERT INTO surehook.owners (tenant, owner, last) VALUES ($1, $2, $3)
-		ON CONFLICT (tenant, owner) DO UPDATE SET last = $3 WHERE owners.last < $3`, owner.tenant, owner.owner, last)
-	return err
 }
 
 // copyOrSplit copies events, so that one that the target refuses does not keep the others out.
@@ -242,24 +235,11 @@ func (ec *eventCopier) copy(ctx context.Context, batch []*surehook.Event) error 
 	if err != nil {
 		return err
 	}
-	queues := map[int64][]int64{}
-	for _, d := range pending {
-		if endpoint, found := ec.live[d.Endpoint]; found {
-			queues[endpoint] = append(queues[endpoint], d.Event)
-		}
-	}
-	queued, err := writeValue(ctx, ec.target.DB, func(tx Tx) (queued int, err error) {
+	queued, err := writeValue(ctx, ec.target.DB, func(tx Tx) (int, error) {
 		if err := insertEvents(tx, batch, tables); err != nil {
 			return 0, err
 		}
-		for _, endpoint := range slices.Sorted(maps.Keys(queues)) {
-			n, err := tx.Requeue(endpoint, queues[endpoint], false)
-			if err != nil {
-				return 0, err
-			}
-			queued += int(n)
-		}
-		return queued, nil
+		return ec.queue(tx, pending)
 	})
 	if err == nil {
 		ec.out.Events += len(batch)
@@ -309,50 +289,6 @@ func insertEvents(tx Tx, batch []*surehook.Event, tables []Rows) error {
 		if _, err := tx.Exec(`DELETE FROM surehook.outbox WHERE tenant IN (`+TenantNamesSQL(`$1`)+`) AND event_id = ANY($2::text[])`, tenant, ids); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// enqueuedEvent is a row of the outbox.
-type enqueuedEvent struct {
-	eventName
-	row int64
-}
-
-func listEnqueued(tx Tx) (all []enqueuedEvent, err error) {
-	var e enqueuedEvent
-	err = tx.Query(`SELECT id, tenant, event_id FROM surehook.outbox ORDER BY id`, nil, []any{&e.row, &e.tenant, &e.id}, func() { all = append(all, e) })
-	return all, err
-}
-
-// copyOutbox copies the events that the source had accepted, but not routed yet.
-func (ec *eventCopier) copyOutbox(ctx context.Context) error {
-	enqueued, err := readValue(ctx, ec.source.DB, listEnqueued)
-	if err != nil {
-		return err
-	}
-	var missing []int64
-	for _, e := range enqueued {
-		if ec.enqueued[e.eventName] {
-			continue
-		}
-		_, err := storage.AllowDamaged(ec.target.Store.Event(ctx, &e.tenant, e.id))
-		if isNotFound(err) {
-			missing = append(missing, e.row)
-		} else if err != nil {
-			return err
-		}
-	}
-	for batch := range slices.Chunk(missing, carryBatch) {
-		rows, err := readValue(ctx, ec.source.DB, func(tx Tx) (Rows, error) { return tx.ReadRows("outbox", `id = ANY($1::bigint[]) ORDER BY id`, batch) })
-		if err != nil {
-			return err
-		}
-		rows = rows.without("id", "xid")
-		if err := ec.write(ctx, func(tx Tx) error { return tx.InsertRows(rows) }); err != nil {
-			return err
-		}
-		ec.out.Events += len(batch)
 	}
 	return nil
 }

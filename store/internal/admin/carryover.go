@@ -21,6 +21,9 @@ type CarryOver struct {
 	Store         surehook.Store
 	Cancellations storage.Cancellations
 	Deletion      storage.Deletion
+	// EnqueueAgain moves all outbox rows but some to the end, as if they were enqueued now. It is nil
+	// on SQLite, where no application enqueues while the store is closed.
+	EnqueueAgain func(ctx context.Context, except []int64) error
 }
 
 // carrier implements storage.Carrier. A row that both stores have has the same key in both.
@@ -69,6 +72,17 @@ func (c *carrier) Periods(ctx context.Context) error {
 		return err
 	}
 	return c.write(ctx, func(tx Tx) error { return writeSetting(tx, storage.PeriodsSetting, text) })
+}
+
+func (c *carrier) ReleaseUIDs(ctx context.Context, ep *surehook.Endpoint, tenant *surehook.Tenant) error {
+	return c.write(ctx, func(tx Tx) error {
+		_, err := tx.Exec(`UPDATE surehook.endpoints SET uid = '' WHERE uid = $1 AND uid <> '' AND tenant = $2 AND partner = $3 AND deleted = false`,
+			ep.UID, ep.Tenant, ep.Partner)
+		if err == nil && tenant != nil {
+			_, err = tx.Exec(`UPDATE surehook.tenants SET uid = '' WHERE uid = $1 AND uid <> ''`, tenant.UID)
+		}
+		return err
+	})
 }
 
 func (c *carrier) Audit(ctx context.Context, a *surehook.AuditEntry, complete bool) error {

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -35,8 +34,10 @@ func (c *carrier) Revocations(ctx context.Context) (keys, sessions int, err erro
 			return 0, 0, err
 		}
 	}
-	sessions, err = c.endSessions(ctx)
-	return len(live), sessions, err
+	if sessions, err = c.endSessions(ctx); err != nil {
+		return 0, 0, err
+	}
+	return len(live), sessions, c.passOnOffboardings(ctx)
 }
 
 // endSessions makes the backup's sessions expire no later than in the source, where an ended one has no row.
@@ -105,7 +106,7 @@ func (c *carrier) Erasures(ctx context.Context) (erased int, err error) {
 	}
 	counted := map[int64]bool{} // a dry run meets an event again for each entry of its tenant
 	for _, a := range changes {
-		if err := c.repeatErasure(ctx, &a, counted); err != nil {
+		if err := c.repeatErasure(ctx, a, counted); err != nil {
 			return erased, err
 		}
 	}
@@ -137,21 +138,38 @@ func (c *carrier) erase(ctx context.Context, data, labels []int64) error {
 
 // repeatErasure does the parts of an audited erasure that the source's events do not show. Only the audit
 // log tells the events that it has deleted from those that retention has, which a restore should bring back.
-func (c *carrier) repeatErasure(ctx context.Context, a *surehook.AuditEntry, erased map[int64]bool) error {
-	sources := eventSources{c.target.DB}
-	if a.Action == "event.erase" && a.Details == storage.ErasedByIdentity && a.Target != "" && !c.opt.DryRun {
-		return sources.NoteErasedIdentity(ctx, a.Tenant, a.Target)
-	}
-	wholeTenant := a.Action == "tenant.delete" || a.Action == "event.erase" && strings.HasPrefix(a.Details, `{"by":"tenant"`)
-	if !wholeTenant {
+func (c *carrier) repeatErasure(ctx context.Context, a surehook.AuditEntry, erased map[int64]bool) (err error) {
+	scope, ok := scopeOf(&a)
+	switch {
+	case !ok:
 		return nil
+	case scope.identity == "":
+		err = c.eraseTenant(ctx, &a, erased)
+	case !c.opt.DryRun:
+		err = eventSources{c.target.DB}.NoteErasedIdentity(ctx, scope.tenant, scope.identity)
 	}
+	if err != nil {
+		return err
+	}
+	if a.Action == deleteTenantAction {
+		a.Action, a.Details = eraseAction, `{"by":"tenant","delete":true}`
+	}
+	return c.passOn(ctx, a)
+}
+
+// eraseTenant deletes the tenant's earlier events that the source lacks.
+func (c *carrier) eraseTenant(ctx context.Context, a *surehook.AuditEntry, erased map[int64]bool) error {
+	again := map[int64]bool{}
+	for _, r := range c.republished {
+		again[r.again.Key] = true
+	}
+	// An event from the backup's outbox was created when a node routed it, which may be after the restore.
 	var before Query
-	before.Add(`e.tenant = ? AND e.tenant <> '' AND e.created_at <= ?`, a.Tenant, a.At)
+	before.Add(`e.tenant = ? AND e.tenant <> '' AND (e.created_at <= ? OR e.occurred_at <= ?)`, a.Tenant, a.At, a.At)
 	err := compareEvents(ctx, c.target.DB, c.source.DB, AllKeys, before, func(pairs []eventPair) error {
 		var data, labels []int64
 		for _, p := range pairs {
-			if p.other != nil {
+			if p.other != nil || again[p.own.Key] {
 				continue
 			}
 			labels = append(labels, p.own.Key)
@@ -167,11 +185,12 @@ func (c *carrier) repeatErasure(ctx context.Context, a *surehook.AuditEntry, era
 	if err != nil || c.opt.DryRun {
 		return err
 	}
+	c.newer = slices.DeleteFunc(c.newer, func(e *surehook.Event) bool { return erased[e.Key] })
 	err = exec(ctx, c.target.DB, `DELETE FROM surehook.outbox WHERE tenant IN (`+TenantNamesSQL(`$1`)+`) AND occurred_at <= $2`, a.Tenant, a.At)
 	if err != nil {
 		return err
 	}
-	if err := sources.EraseRefusals(ctx, a.Tenant); err != nil {
+	if err := (eventSources{c.target.DB}).EraseRefusals(ctx, a.Tenant); err != nil {
 		return err
 	}
 	return c.target.Deletion.EraseRemains(ctx, a.Tenant)
