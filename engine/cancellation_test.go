@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/store/postgres"
 )
 
 // cancelScene is an engine with the helpers of the tests of cancellations.
@@ -288,7 +289,12 @@ func TestALaneDoesNotSendItsCanceledDeliveries(t *testing.T) {
 func TestAnotherNodeDoesNotSendItsCanceledDeliveries(t *testing.T) {
 	t.Parallel()
 	dsn := pgserver.Database(t)
-	cancelFromLane(t, newCancelScene(t, dsn, false), newCancelScene(t, dsn, true))
+	store, err := postgres.Open(t.Context(), dsn, postgres.Options{APIOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	cancelFromLane(t, newCancelScene(t, dsn, false), cancelScene{enginetest.Start(t, engine.Options{Store: store, APIOnly: true}), t})
 }
 
 func TestAnOrderedEndpointContinuesAfterACanceledRetry(t *testing.T) {

@@ -20,7 +20,9 @@ const (
 		FROM surehook.counters WHERE name = 'origin'`
 
 	recordOrigin = `DROP VIEW IF EXISTS surehook.origin;
+		` + setSchemaRole + `;
 		CREATE VIEW surehook.origin AS SELECT;
+		SET LOCAL role TO DEFAULT;
 		DELETE FROM surehook.counters WHERE name = 'origin';
 		INSERT INTO surehook.counters (name, value) VALUES ('origin', to_regclass('surehook.origin')::oid::bigint)`
 )

@@ -32,7 +32,7 @@ const (
 		FROM (SELECT n.oid, n.nspname, CASE WHEN n.nspowner = 'pg_database_owner'::regrole THEN d.datdba ELSE n.nspowner END AS owner
 			FROM pg_catalog.pg_namespace n, pg_catalog.pg_database d WHERE n.nspname = $1 AND d.datname = current_database()) s,
 		LATERAL (SELECT relname AS name, relowner AS owner, format('TABLE IF EXISTS %I.%I', s.nspname, relname) AS target, relname = 'schema_versions' AS last
-				FROM pg_catalog.pg_class WHERE relnamespace = s.oid AND relkind IN ('r', 'p', 'S')
+				FROM pg_catalog.pg_class WHERE relnamespace = s.oid AND relkind IN ('r', 'p', 'S', 'v')
 			UNION ALL SELECT proname, proowner, format('FUNCTION %I.%I(%s)', s.nspname, proname, pg_get_function_identity_arguments(oid)), true
 				FROM pg_catalog.pg_proc WHERE pronamespace = s.oid) o
 		WHERE o.owner <> s.owner AND o.name ~ $2 AND pg_has_role(s.owner, 'USAGE') AND pg_has_role(s.owner, ` + setRolePrivilege + `)
@@ -101,7 +101,7 @@ var createdObject = regexp.MustCompile(`CREATE (?:TABLE|SEQUENCE|FUNCTION) sureh
 
 // objectNames returns a pattern for the store's own objects. A schema such as public has others too.
 func objectNames() (string, error) {
-	names := []string{"schema_versions", workReserve, crashReserve, partitionNames}
+	names := []string{"schema_versions", "origin", workReserve, crashReserve, partitionNames}
 	files, err := fs.Glob(migrations, "migrations/*.sql")
 	if err != nil {
 		return "", err
