@@ -24,8 +24,8 @@ type cancelScene struct {
 	t *testing.T
 }
 
-func newCancelScene(t *testing.T, dsn string, apiOnly bool) cancelScene {
-	return cancelScene{enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), AllowHTTP: true, APIOnly: apiOnly}), t}
+func newCancelScene(t *testing.T, dsn string) cancelScene {
+	return cancelScene{enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), AllowHTTP: true}), t}
 }
 
 func (s cancelScene) check(err error) {
@@ -115,7 +115,7 @@ var cancelPaused = surehook.Limits{Paused: true}
 func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		url := receivertest.New(t, nil).URL
 		acme := s.endpoint(engine.Webhook{URL: url, Limits: cancelPaused})
 		other := s.endpoint(engine.Webhook{URL: url, Tenant: "other", Limits: cancelPaused})
@@ -164,7 +164,7 @@ func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
 func TestOnlyAReplayThatNamesItSendsACanceledDelivery(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		receiver := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 			if n == 2 {
 				return receivertest.Answer{Status: 500}
@@ -216,7 +216,7 @@ func TestARequestInFlightDecidesItsCanceledDelivery(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			enginetest.EachStore(t, func(t *testing.T, dsn string) {
-				s := newCancelScene(t, dsn, false)
+				s := newCancelScene(t, dsn)
 				gate := make(chan struct{})
 				receiver := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 					if n == 1 {
@@ -281,7 +281,7 @@ func cancelFromLane(t *testing.T, sender, canceler cancelScene) {
 func TestALaneDoesNotSendItsCanceledDeliveries(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		cancelFromLane(t, s, s)
 	})
 }
@@ -294,13 +294,13 @@ func TestAnotherNodeDoesNotSendItsCanceledDeliveries(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	cancelFromLane(t, newCancelScene(t, dsn, false), cancelScene{enginetest.Start(t, engine.Options{Store: store, APIOnly: true}), t})
+	cancelFromLane(t, newCancelScene(t, dsn), cancelScene{enginetest.Start(t, engine.Options{Store: store, APIOnly: true}), t})
 }
 
 func TestAnOrderedEndpointContinuesAfterACanceledRetry(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		receiver := receivertest.New(t, func(_ int, r receivertest.Request) receivertest.Answer {
 			if r.ID() == "wrong-1" {
 				return receivertest.Answer{Status: 500}
@@ -322,7 +322,7 @@ func TestAnOrderedEndpointContinuesAfterACanceledRetry(t *testing.T) {
 func TestABatchLeavesOutCanceledDeliveries(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		receiver := receivertest.New(t, nil)
 		ep := s.endpoint(engine.Webhook{URL: receiver.URL, Batch: surehook.Batch{MaxEvents: 3, MaxWait: time.Minute}})
 		s.publish("acme", "good-1", "wrong-1")
@@ -338,7 +338,7 @@ func TestABatchLeavesOutCanceledDeliveries(t *testing.T) {
 func TestACancellationCoversInboxesAndScheduledEvents(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		ep := s.endpoint(engine.Webhook{Pull: true})
 		pull := func() (ids []string) {
 			page, err := s.Pull(t.Context(), ep.ID, engine.PullRequest{})
@@ -365,7 +365,7 @@ func TestACancellationCoversInboxesAndScheduledEvents(t *testing.T) {
 func TestUnsubscribedSelectsDeliveriesThatNoLongerMatch(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		receiver := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 500} })
 		ep := s.endpoint(engine.Webhook{URL: receiver.URL, Limits: surehook.Limits{Waits: []time.Duration{time.Hour}}})
 		s.publish("acme", "paid-1", "sent-1")
@@ -386,7 +386,7 @@ func TestUnsubscribedSelectsDeliveriesThatNoLongerMatch(t *testing.T) {
 func TestPylotaAndSentinelProfilesReportACanceledDeliveryAsDead(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		for _, profile := range []string{"pylota", "sentinel"} {
 			ep := s.endpoint(engine.Webhook{URL: receivertest.New(t, nil).URL, Tenant: profile, Profile: profile, Limits: cancelPaused})
 			s.publish(profile, "wrong-"+profile)
@@ -404,7 +404,7 @@ func TestPylotaAndSentinelProfilesReportACanceledDeliveryAsDead(t *testing.T) {
 func TestACancellationPagesThroughEveryEndpoint(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		for range 3 {
 			s.endpoint(engine.Webhook{Pull: true})
 		}
@@ -437,7 +437,7 @@ func TestACancellationPagesThroughEveryEndpoint(t *testing.T) {
 func TestCancellationsAreDeletedWithTheirEvents(t *testing.T) {
 	t.Parallel()
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		s := newCancelScene(t, dsn, false)
+		s := newCancelScene(t, dsn)
 		var keys []int64
 		for _, tenant := range []string{"acme", "other"} {
 			s.endpoint(engine.Webhook{Pull: true, Tenant: tenant})
