@@ -94,6 +94,7 @@ var costliestArguments = []struct {
 	{`^POST /portal/endpoints/\{id}/replay$`, []string{"since=<since>"}},
 	{`^POST /portal/events/\{id}/replay$`, []string{"webhook_id=<endpoint>"}},
 	{`^POST /portal/dead-letters$`, []string{"action=replay&all=yes"}},
+	{`^POST /portal/events/cancel/deliveries$`, []string{"sure=yes?type=absent"}},
 	{`^POST /portal/.*/authentication$`, []string{"setting=oauth2&remove=1&sure=yes"}},
 	{`^POST /portal/`, []string{"url=<receiver>&other_types=unused&overlap_hours=1&secret=<secret>&sure=yes"}},
 }

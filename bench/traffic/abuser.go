@@ -232,8 +232,10 @@ func (a *abuser) prepare(c call) request {
 	case c.method == http.MethodGet:
 		q.url += "?" + arguments
 	case strings.HasPrefix(c.route, "/portal"):
+		fields, query, _ := strings.Cut(arguments, "?") // some forms have their selection in the URL
+		q.url += "?" + query
 		q.header = formHeader()
-		q.body = []byte(arguments + "&form=" + a.values["form"])
+		q.body = []byte(fields + "&form=" + a.values["form"])
 	default:
 		q.body = []byte(arguments)
 	}

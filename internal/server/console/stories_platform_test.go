@@ -137,7 +137,7 @@ func TestBrowserASuspendedPartner(t *testing.T) {
 		b.open("/console/endpoints/" + hook)
 		b.see("This endpoint’s partner is suspended")
 		b.menu("System")
-		b.see("1 (paused endpoints, suspended partners")
+		b.see("1 (pauses, suspended partners")
 		if n := len(r.Requests()); n != 0 {
 			t.Errorf("%d requests were sent", n)
 		}
