@@ -235,6 +235,10 @@ func (f *filled) publish(t *testing.T, e *engine.Engine, events int) {
 			return len(as) > 0
 		})
 	}
+	last, err := e.Store().Event(t.Context(), new("t2"), "one-5")
+	f.must(t, err)
+	_, err = e.CancelDeliveries(t.Context(), engine.CancelRequest{EventKeys: []int64{last.Key}, WebhookID: f.ids["ordered"]}, engine.Actor{})
+	f.must(t, err)
 }
 
 func (f *filled) key(t *testing.T, e *engine.Engine, name string) int64 {

@@ -296,7 +296,7 @@ func TestNothingIsForgotten(t *testing.T) {
 		t.Errorf("PostgreSQL has no %v", known)
 	}
 	// Attempts whose events are gone go with their day's partition.
-	known = moved("mail_notices.id", "outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
+	known = moved("cancellations.order_key", "cancellations.owner", "mail_notices.id", "outbox.id", "outbox.refused", "outbox.refused_at", "outbox.retry_at", "pending.owner", "events.hash", "orphans.event_key", "orphans.at",
 		"events.original_size",                      // the data is moved uncompressed
 		"request_key_log.key", "request_key_log.id") // moved as message_keys
 	for _, c := range sqliteColumns(t, small(t)) {
