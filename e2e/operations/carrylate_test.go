@@ -20,6 +20,12 @@ func (r *restoration) enqueue(tenant, id string) {
 	column(r.t, r.dsn, fmt.Sprintf(`SELECT surehook.enqueue('a.b', '{}', tenant => '%s', owner => 'o', id => '%s')`, tenant, id))
 }
 
+// awaitRouted waits until the store's only event has left the outbox.
+func (r *restoration) awaitRouted() {
+	r.t.Helper()
+	testkit.WaitFor(r.t, patience, "the event to be routed", func() bool { return r.Call("GET", "/v1/events", "").Get("items.#").Int() == 1 })
+}
+
 func (r *restoration) expectList(path, members, want string) {
 	r.t.Helper()
 	if got := r.Call("GET", path, "").Get("items.#." + members).Raw; got != want {
@@ -83,11 +89,29 @@ func TestAnEnqueuedEventStaysDeletedIfANodeRoutesItBeforeTheCarryOver(t *testing
 	r.Stop()
 	r.restore()
 	r.Start()
-	testkit.WaitFor(t, patience, "the event to be routed", func() bool { return r.Call("GET", "/v1/events", "").Get("items.#").Int() == 1 })
+	r.awaitRouted()
 	r.Stop()
 	r.carry("", "erased_events", "1")
 	r.Start()
 	r.expectList("/v1/events", "id", `[]`)
+}
+
+func TestAnEventThatWasEnqueuedWithItsTenantsUIDStaysCanceled(t *testing.T) {
+	t.Parallel()
+	r := newRestoration(t, enginetest.Database(t))
+	r.Call("POST", "/api/v1/app", `{"name":"Acme","uid":"acme"}`)
+	r.pausedEndpoint("acme", "")
+	r.Stop()
+	r.enqueue("acme", "canceled")
+	r.backUp()
+	r.Start()
+	r.awaitRouted()
+	r.Call("POST", "/v1/deliveries/cancel", `{"ids":["canceled"]}`)
+	r.Stop()
+	r.restore()
+	r.carry("--skip events", "events", "1")
+	r.Start()
+	r.expectList("/v1/events?status=canceled", "id", `["canceled"]`)
 }
 
 func TestEventsThatAreEnqueuedDuringARestoreKeepTheirOrderAndReachNewEndpoints(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// enqueuedEvent is a row of the outbox.
+// enqueuedEvent is a row of the outbox. It has its tenant's ID, even if the row has the uid.
 type enqueuedEvent struct {
 	eventName
 	row        int64
@@ -18,7 +18,7 @@ type enqueuedEvent struct {
 
 func listEnqueued(tx Tx) (all []enqueuedEvent, err error) {
 	var e enqueuedEvent
-	err = tx.Query(`SELECT id, tenant, event_id, identity, occurred_at FROM surehook.outbox ORDER BY id`, nil,
+	err = tx.Query(`SELECT b.id, `+TenantIDSQL(`b.tenant`)+`, b.event_id, b.identity, b.occurred_at FROM surehook.outbox b ORDER BY b.id`, nil,
 		[]any{&e.row, &e.tenant, &e.id, &e.identity, &e.occurredAt}, func() { all = append(all, e) })
 	return all, err
 }
