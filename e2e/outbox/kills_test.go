@@ -40,7 +40,8 @@ func TestEachCommittedOrderHasOneEventThroughKills(t *testing.T) {
 		return
 	}
 	testkit.Slow(t)
-	t.Parallel()
+	// The scenarios keep all cores busy, so they do not run in parallel with the other tests,
+	// whose servers would miss their own time limits.
 	for _, kind := range outboxtest.Kinds {
 		for _, store := range []string{sqlite, postgres} {
 			t.Run(fmt.Sprint(kind, " with a ", store, " store"), func(t *testing.T) {
