@@ -161,7 +161,7 @@ func (im *importer) change(ep *surehook.Endpoint, p checkedPatch, row enginepart
 		return err
 	}
 	if !wasUntested && endpointstate.Of(ep).Has(endpointstate.Untested) {
-		return surehook.Errorf(surehook.Conflict, "this change would disable the endpoint until a test passes; make it with webhooks update")
+		return surehook.Errorf(surehook.Conflict, "this change would disable the endpoint until a test passes; make it with endpoints update")
 	}
 	if err := im.replaceSecret(ep, &was, row); err != nil {
 		return err

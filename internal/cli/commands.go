@@ -55,7 +55,6 @@ func clientCmds(c *kit.CLI) []*cobra.Command {
 		status.ResumeCmd(c),
 		events.Cmd(c),
 		with(endpoints.Cmd(c), migration.EndpointImportCmd(c)),
-		with(endpoints.WebhooksCmd(c), migration.EndpointImportCmd(c)),
 		with(customprofiles.Cmd(c), receiving.ProfileCompareCmd(c)),
 		deliveries.PullCmd(c),
 		receiving.ForwardCmd(c),

@@ -17,7 +17,7 @@ func TestCommandsAreDocumented(t *testing.T) {
 	table.WriteString("| Command | Description |\n|---|---|\n")
 	for _, command := range root(new(kit.CLI)).Commands() {
 		description := command.Short
-		if command.HasSubCommands() && command.Name() != "webhooks" { // it repeats endpoints
+		if command.HasSubCommands() {
 			description += ": " + strings.Join(subcommandNames(command, ""), ", ")
 		}
 		fmt.Fprintf(&table, "| `%s` | %s |\n", command.Name(), description)

@@ -17,17 +17,10 @@ var readOnlyCommands = []string{"list", "get", "export", "status", "attempts", "
 // serverCommands take settings, whose empty values config.Load checks.
 var serverCommands = []string{"serve", "relay"}
 
-var (
-	emptyOnEndpointCreate = []string{"description", "profile", "envelope", "ordering", "waits", "signature"}
-	emptyOnEndpointUpdate = []string{"description", "profile", "envelope", "ordering", "waits"}
-)
-
 // mayBeEmpty lists the flags for which an empty value clears a field or means its default.
 var mayBeEmpty = map[string][]string{
-	"endpoints create":   emptyOnEndpointCreate,
-	"webhooks create":    emptyOnEndpointCreate,
-	"endpoints update":   emptyOnEndpointUpdate,
-	"webhooks update":    emptyOnEndpointUpdate,
+	"endpoints create":   {"description", "profile", "envelope", "ordering", "waits", "signature"},
+	"endpoints update":   {"description", "profile", "envelope", "ordering", "waits"},
 	"events publish":     {"id", "owner", "occurred-at", "data"}, // empty data has its own error
 	"event-types put":    {"description", "example", "example-header", "schema", "requires"},
 	"event-types import": {"data-path"},

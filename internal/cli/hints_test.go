@@ -20,7 +20,7 @@ func TestErrorsSuggestAFix(t *testing.T) {
 	withTLS, withoutTLS := httptest.NewTLSServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
 	defer withTLS.Close()
 	defer withoutTLS.Close()
-	const list = "webhooks list --server "
+	const list = "endpoints list --server "
 	for _, tc := range []struct {
 		name, args, want string
 		code             int

@@ -45,10 +45,10 @@ func TestPastedValuesAndWindowsFiles(t *testing.T) {
 		expect("--server to "+base+"\n", "", "events", "list", "--server", base+path)
 		expect("--server to "+base+"\n", "", "keys", "revoke", "x", "--server", base+path)
 	}
-	expect("a.b, c.d, e.f\n", "", "webhooks", "create", "--platform", "--pull", "--type", "a.b , c.d\r\ne.f")
+	expect("a.b, c.d, e.f\n", "", "endpoints", "create", "--platform", "--pull", "--type", "a.b , c.d\r\ne.f")
 	expect("a.b", "", "events", "list", "--tenant", "")
 	expect("argument 1 is empty", "", "events", "erase", "", "--tenant", "a", "--yes")
-	expect("nothing was changed\n", "", "webhooks", "create", "http://127.0.0.1:1/a#b")
+	expect("nothing was changed\n", "", "endpoints", "create", "http://127.0.0.1:1/a#b")
 	expect("name     Acme\n         Globex\n", "", "tenants", "put", "a", "--name", "Acme\nGlobex")
 	expect(`Acme\nGlobex`, "", "tenants", "list")
 }

@@ -43,7 +43,6 @@ func (d *deadFlags) add(cc *cobra.Command) {
 	cc.Flags().StringVar(&d.f.TenantID, "tenant", "", "filter by tenant")
 	cc.Flags().Var(&d.since, "since", "failed at or after this time, date or duration ago (24h)")
 	cc.Flags().Var(&d.until, "until", "failed before this time, date or duration ago")
-	kit.EndpointAlias(cc)
 	cc.MarkFlagsMutuallyExclusive("endpoint", "subscriber")
 }
 

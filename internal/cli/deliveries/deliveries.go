@@ -71,14 +71,17 @@ survives restarts. --wait shows the job's progress until it finishes.`,
 	fl.Var(&f.since, "since", "events that occurred at or after this time, date or duration ago (24h)")
 	fl.Var(&f.until, "until", "events that occurred before this time (default now)")
 	fl.Var(&f.accepted, "accepted-since", "events that were accepted at or after this time, whenever they occurred")
-	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (failed deliveries, which have no retries left), retrying (the last attempt failed; its older name is failed), succeeded (at least once) or undelivered (pending, failed or skipped; takes no time range)")
+	fl.StringVar(&f.in.Status, "status", "", "filter by result: missed (neither delivered nor pending), dead (failed deliveries, which have no retries left), retrying (the last attempt failed), succeeded (at least once) or undelivered (pending, failed or skipped; takes no time range)")
 	fl.BoolVar(&f.in.Background, "background", false, "run as a background job, with no limit on events")
 	fl.BoolVar(&f.wait, "wait", false, "run as a background job and wait until it has queued all deliveries")
-	kit.Offer(cc, "status", "missed", "dead", "retrying", "failed", "succeeded", "undelivered")
+	kit.Offer(cc, "status", replayStatuses...)
 	return cc
 }
 
-func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f replayFlags) error {
+func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f replayFlags) (err error) {
+	if f.in.Status, err = replayStatus(f.in.Status); err != nil {
+		return err
+	}
 	for _, t := range []struct {
 		from *kit.When
 		to   **time.Time
@@ -96,7 +99,6 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 			return err
 		}
 	}
-	f.in.Status = replayStatus(c, f.in.Status)
 	f.in.Background = f.in.Background || f.wait
 	q, err := api.Replay(ctx, id, f.in)
 	if err != nil {
@@ -204,7 +206,6 @@ func ReplaysCmd(c *kit.CLI) *cobra.Command {
 		}),
 	}
 	all.Flags().StringVar(&hook, "endpoint", "", "filter by endpoint ID")
-	kit.EndpointAlias(all)
 	one := func(use, short string, do func(context.Context, *client.Client, string) error) *cobra.Command {
 		return &cobra.Command{Use: use + " ID", Short: short, Args: kit.Exactly("ID"),
 			RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error { return do(ctx, api, args[0]) })}
@@ -252,7 +253,6 @@ func Cmd(c *kit.CLI) *cobra.Command {
 	cc.MarkFlagsMutuallyExclusive("endpoint", "event")
 	cc.MarkFlagsMutuallyExclusive("status", "event")
 	cc.MarkFlagsMutuallyExclusive("endpoint", "tenant")
-	kit.EndpointAlias(cc)
 	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "canceled")
 	kit.LimitFlag(cc, &limit, 50)
 	return cc

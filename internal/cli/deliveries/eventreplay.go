@@ -52,7 +52,6 @@ the event, and the exit code is not 0.`,
 	}
 	cc.Flags().StringVar(&tenant, "tenant", "", "the event's tenant, if several tenants use its ID")
 	cc.Flags().StringSliceVar(&endpoints, "endpoint", nil, "IDs of the endpoints to send it to (default: those with a delivery)")
-	kit.EndpointAlias(cc)
 	return cc
 }
 

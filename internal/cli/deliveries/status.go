@@ -2,6 +2,7 @@ package deliveries
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/surehook/surehook/client"
@@ -57,16 +58,23 @@ func attemptStatus(status string) kit.Cell {
 	return cell
 }
 
-// replayStatus returns the API's value for the --status of a replay. In the API, failed selects
-// deliveries by their last attempt, and the flag keeps that meaning.
-func replayStatus(c *kit.CLI, status string) string {
-	switch status {
-	case "retrying":
-		return "failed"
-	case "failed":
-		c.Say("note: --status failed is the older name of --status retrying. For failed deliveries, which have no retries left, use --status dead.")
+// replayStatuses lists the values of a replay's --status.
+var replayStatuses = []string{"missed", "dead", "retrying", "succeeded", "undelivered"}
+
+// replayStatus returns the API's value for the --status of a replay. The API's failed selects
+// retrying deliveries, but the lists use that word for dead ones, so the flag refuses it.
+func replayStatus(status string) (string, error) {
+	switch {
+	case status == "retrying":
+		return "failed", nil
+	case status == "" || slices.Contains(replayStatuses, status):
+		return status, nil
 	}
-	return status
+	hint := ""
+	if strings.EqualFold(status, "failed") {
+		hint = "use --status dead for deliveries that have no retries left, or --status retrying for those that have"
+	}
+	return "", kit.Fail(kit.ExitUsage, hint, "--status must be one of %s", strings.Join(replayStatuses, ", "))
 }
 
 // failedDeliveries returns a count with its noun.

@@ -1,3 +1,3 @@
-// Package endpoints has the endpoints command and its synonym webhooks, which create,
+// Package endpoints has the endpoints command, whose subcommands create,
 // change, test and inspect endpoints.
 package endpoints

@@ -48,9 +48,9 @@ func TestATextSecretReachesTheServerUnchanged(t *testing.T) {
 		" whsec_AAAA \r\n  \r\n": "whsec_AAAA",
 	} {
 		for _, command := range []string{
-			"webhooks create https://example.com --secret-file -",
-			"webhooks create https://example.com --secondary-signature github --secondary-secret-file -",
-			"webhooks rotate-secret whk_1 --secret-file -",
+			"endpoints create https://example.com --secret-file -",
+			"endpoints create https://example.com --secondary-signature github --secondary-secret-file -",
+			"endpoints rotate-secret whk_1 --secret-file -",
 		} {
 			sent := sentBy(t, file, command)
 			if got := sent.Secret + sent.Secondary.Secret; got != want {

@@ -140,11 +140,11 @@ var settingRoutes = map[string]func(*settingTrial) string{
 		if !isURL {
 			args += " " + x.url
 		}
-		x.run("webhooks create --platform " + args)
+		x.run("endpoints create --platform " + args)
 		return x.only()
 	},
 	"flags-patch-update": func(x *settingTrial) string {
-		x.run("webhooks update " + x.plain() + " " + x.flags)
+		x.run("endpoints update " + x.plain() + " " + x.flags)
 		return x.only()
 	},
 	"apply-create": func(x *settingTrial) string { return x.applySetting() },

@@ -46,7 +46,7 @@ func TestWebhooksCheck(t *testing.T) {
 		"--tenant misspelled":    {kit.ExitFailed, "no enabled endpoint"},
 		"whk_unknown":            {kit.ExitNotFound, ""},
 	} {
-		code, out, errs := clitest.Run(t, env, "", strings.Fields("webhooks check "+flags)...)
+		code, out, errs := clitest.Run(t, env, "", strings.Fields("endpoints check "+flags)...)
 		if code != want.code || !strings.Contains(out+errs, want.text) {
 			t.Errorf("%q: got exit code %d and\n%s%s\nwant %+v", flags, code, out, errs, want)
 		}

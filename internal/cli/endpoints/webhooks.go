@@ -21,17 +21,7 @@ import (
 
 // Cmd returns the endpoints command.
 func Cmd(c *kit.CLI) *cobra.Command {
-	return endpointGroup(c, "endpoints", "Manage endpoints, the URLs that receive events")
-}
-
-// WebhooksCmd returns the endpoints command under the name webhooks. It is a command instead of
-// an alias, so that the help and the completions list it.
-func WebhooksCmd(c *kit.CLI) *cobra.Command {
-	return endpointGroup(c, "webhooks", "The same as endpoints, named after the API's /v1/webhooks")
-}
-
-func endpointGroup(c *kit.CLI, name, short string) *cobra.Command {
-	hooks := &cobra.Command{Use: name, Short: short, RunE: kit.Group}
+	hooks := &cobra.Command{Use: "endpoints", Short: "Manage endpoints, the URLs that receive events", RunE: kit.Group}
 	hooks.AddCommand(hookCreateCmd(c), hookListCmd(c), hookGetCmd(c), hookUpdateCmd(c), hookDeleteCmd(c), hookRotateCmd(c),
 		hookPauseCmd(c), hookResumeCmd(c), hookTestCmd(c), hookCheckCmd(c), hookPreviewCmd(c), deliveries.EndpointReplayCmd(c), deliveries.EndpointAttemptsCmd(c), deliveries.EndpointStatsCmd(c), hookConcurrencyCmd(c),
 		hookDestinationSetupCmd(c))

@@ -14,7 +14,7 @@ func TestATestCarriesEventHeaders(t *testing.T) {
 		f := clitest.NewApplyFixture(t, dsn)
 		receiver := receivertest.New(t, nil)
 		f.Run("uid,tenant_id,url\n1,acme,"+receiver.URL, "", 0)
-		test := "webhooks test " + f.Endpoint("acme", "1").ID + " --type a.b "
+		test := "endpoints test " + f.Endpoint("acme", "1").ID + " --type a.b "
 		expect := func(flags, want string) {
 			t.Helper()
 			before := len(receiver.Requests())

@@ -35,7 +35,6 @@ an event cannot be replayed.`,
 	f.Var(&until, "until", "accepted before this time, date or duration ago")
 	f.BoolVar(&in.Unsubscribed, "unsubscribed", false, "with --endpoint: only deliveries that it no longer subscribes to")
 	f.BoolVar(&in.DryRun, "dry-run", false, "count the deliveries, and change nothing")
-	kit.EndpointAlias(cc)
 	cc.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		in.Since, in.Until = since.Time, until.Time
 		if len(args) > 0 { // the server refuses an empty list

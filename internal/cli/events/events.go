@@ -75,7 +75,6 @@ positions then count events, and an event that spans lines loses its indentation
 	publish.MarkFlagsMutuallyExclusive("terminal", "deliver-at") // sentinels ignore scheduled events
 	publish.MarkFlagsMutuallyExclusive("terminal", "endpoint")
 	publish.MarkFlagsMutuallyExclusive("terminal", "header") // a terminal event is a CloudEvent
-	kit.EndpointAlias(publish)
 	c.GroupFlags(publish, "tenant type data id lines",
 		kit.Flags("Routing and order", "platform endpoint webhook subject identity owner terminal"),
 		kit.Flags("Times and headers", "deliver-at occurred-at header"))
@@ -180,7 +179,6 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "accepted before this time, date or duration ago")
 	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "scheduled", "canceled")
-	kit.EndpointAlias(cc)
 	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }

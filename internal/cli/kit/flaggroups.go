@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/surehook/surehook/internal/config"
 )
@@ -47,18 +46,3 @@ func (c *CLI) GroupFlags(cc *cobra.Command, common string, groups ...FlagGroup) 
 
 // FlagGroups returns the groups given to GroupFlags, the common flags first, or nil.
 func (c *CLI) FlagGroups(cc *cobra.Command) []FlagGroup { return c.flagGroups[cc] }
-
-// EndpointAlias adds --webhook to a command, as the older name of its --endpoint flag.
-func EndpointAlias(cc *cobra.Command) {
-	cc.Flags().Var(alias{cc.Flags(), "endpoint"}, "webhook", "older name of --endpoint")
-}
-
-// alias is a flag value that sets another flag, which then counts as given.
-type alias struct {
-	flags  *pflag.FlagSet
-	target string
-}
-
-func (a alias) String() string     { return "" }
-func (a alias) Type() string       { return "string" }
-func (a alias) Set(s string) error { return a.flags.Set(a.target, s) }

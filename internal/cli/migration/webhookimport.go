@@ -27,7 +27,7 @@ const (
 	maxPipedImport = 64 << 20
 )
 
-// webhookImport is one run of webhooks import.
+// webhookImport is one run of endpoints import.
 type webhookImport struct {
 	file    endpointfile.Options
 	request client.WebhookImport // without its endpoints

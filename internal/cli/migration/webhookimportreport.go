@@ -58,7 +58,7 @@ type secretHolder struct {
 	owner string
 }
 
-// importReport prints the results of webhooks import.
+// importReport prints the results of endpoints import.
 type importReport struct {
 	c           *kit.CLI
 	dryRun      bool

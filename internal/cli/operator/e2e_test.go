@@ -119,13 +119,13 @@ func TestNoSecretLeaks(t *testing.T) {
 	var hooks []string
 	for _, path := range []string{"/planted-path?token=planted-query", "/broken/planted-path?token=planted-query"} {
 		var made struct{ ID, Secret string }
-		if err := json.Unmarshal([]byte(cli("webhooks", "create", "--platform", receiver.URL+path, "--json")), &made); err != nil || made.Secret == "" {
+		if err := json.Unmarshal([]byte(cli("endpoints", "create", "--platform", receiver.URL+path, "--json")), &made); err != nil || made.Secret == "" {
 			t.Fatal(err)
 		}
 		hooks = append(hooks, made.Secret)
-		cli("webhooks", "get", made.ID, "--json")
+		cli("endpoints", "get", made.ID, "--json")
 		var rotated struct{ Secret string }
-		if err := json.Unmarshal([]byte(cli("webhooks", "rotate-secret", made.ID, "--json")), &rotated); err != nil {
+		if err := json.Unmarshal([]byte(cli("endpoints", "rotate-secret", made.ID, "--json")), &rotated); err != nil {
 			t.Fatal(err)
 		}
 		hooks = append(hooks, rotated.Secret)
@@ -134,7 +134,7 @@ func TestNoSecretLeaks(t *testing.T) {
 	for range 3 { // two deliveries and the notice of the 410
 		<-done
 	}
-	cli("webhooks", "list", "--json")
+	cli("endpoints", "list", "--json")
 	cli("dead-letters", "list", "--json")
 	cli("keys", "list", "--json")
 	if code := s.Stop(syscall.SIGTERM); code != 0 {
@@ -183,7 +183,7 @@ func TestANodeWithoutTheAPISaysSo(t *testing.T) {
 	if code, v := s.Post(clitest.AdminKey, "/v1/events", `{}`); code != http.StatusNotFound || v["code"] != "not_found" || v["request_id"] == nil {
 		t.Error(code, v)
 	}
-	code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", "webhooks", "list")
+	code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + s.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", "endpoints", "list")
 	if code != kit.ExitNotFound || out != "" || !strings.Contains(errs, "this node does not serve the API") {
 		t.Error(code, out, errs)
 	}

@@ -121,7 +121,7 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	a.run("tenants", "put", "acme", "--name", "Acme")
 	rotated := a.create(client.WebhookInput{URL: r.URL + "/rotated?token=t0ken", Secret: movedSecret, Limits: limits,
 		Headers: map[string]string{"X-Token": "h3ader"}, BasicAuth: &client.BasicAuth{Username: "u", Password: "p"}})
-	a.run("webhooks", "rotate-secret", rotated.ID, "--overlap", "1h")
+	a.run("endpoints", "rotate-secret", rotated.ID, "--overlap", "1h")
 	a.create(client.WebhookInput{URL: r.URL + "/custom", Profile: "acme-v1", Secret: "old secret", Limits: limits})
 	asymmetric := a.create(client.WebhookInput{URL: r.URL + "/asymmetric", Signature: "v1a", Limits: limits})
 	a.run("events", "publish", "--tenant", "acme", "--type", "order.paid", "--data", `{"order": "A-17"}`)
@@ -146,7 +146,7 @@ func TestMovingATenantAsTheManualSays(t *testing.T) {
 	if got := moved["/custom"].Get("X-Acme-Signature"); got != hex.EncodeToString(mac.Sum(nil)) {
 		t.Errorf("the custom signature is %q", got)
 	}
-	if !strings.Contains(b.run("tenants", "get", "acme"), "Acme") || !strings.Contains(b.run("webhooks", "get", rotated.ID), "/rotated") {
+	if !strings.Contains(b.run("tenants", "get", "acme"), "Acme") || !strings.Contains(b.run("endpoints", "get", rotated.ID), "/rotated") {
 		t.Error("the tenant's entry or an endpoint's ID was lost")
 	}
 }
@@ -197,11 +197,11 @@ func TestCopyingATenantChangesNothingThatTheTargetHas(t *testing.T) {
 	if result, _, message := a.copyTo(b, "acme"); !slices.Equal(result.Copied, []string{first.ID, second.ID}) {
 		t.Fatal(message)
 	}
-	b.run("webhooks", "update", second.ID, "--description", "edited")
+	b.run("endpoints", "update", second.ID, "--description", "edited")
 	if result, _, message := a.copyTo(b, "acme"); len(result.Copied) != 0 || len(result.Existing) != 2 {
 		t.Error(message)
 	}
-	if !strings.Contains(b.run("webhooks", "get", second.ID), "edited") {
+	if !strings.Contains(b.run("endpoints", "get", second.ID), "edited") {
 		t.Error("a repeated copy has undone a change")
 	}
 	writeTestFile(t, filepath.Join(dir, "b.key"), base64.StdEncoding.EncodeToString(make([]byte, 32)))

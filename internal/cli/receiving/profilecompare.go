@@ -79,7 +79,6 @@ every listed tenant must also be ready. --only-tenant limits both to one tenant.
 	f.BoolVar(&requireReady, "require-ready", false, "exit with 1 unless every listed tenant is ready to switch")
 	cc.MarkFlagsMutuallyExclusive("endpoint", "tenant", "only-tenant")
 	cc.MarkFlagsMutuallyExclusive("endpoint", "uid", "only-tenant")
-	kit.EndpointAlias(cc)
 	c.GroupFlags(cc, "profile tenant uid endpoint require-ready",
 		kit.Flags("Identifying requests", "only-tenant type type-field webhook"),
 		kit.Flags("Accepted differences", "ignore-header event-header accept-unsigned"))

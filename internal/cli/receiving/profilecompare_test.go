@@ -132,11 +132,11 @@ func findEachEndpoint(m *migration) {
 	ambiguous := oldRecord(m.T, "a", listener, "/hook", "secret-a1")
 	m.expect(ambiguous, "profiles compare - --json", kit.ExitOK, first, "tenant and path and signature")
 	m.expect(oldRecord(m.T, "a", listener, "/hook", "secret-b1"), "profiles compare -", kit.ExitFailed, "several endpoints have this tenant and path")
-	m.expect(ambiguous, "profiles compare - --webhook "+first, kit.ExitOK)
+	m.expect(ambiguous, "profiles compare - --endpoint "+first, kit.ExitOK)
 	m.expect(ambiguous, "profiles compare - --tenant a --uid one", kit.ExitOK)
 	m.expect(ambiguous, "profiles compare - --tenant a --uid two", kit.ExitFailed, "the signature in X-Signature does not match")
 	m.expect(ambiguous, "profiles compare - --tenant a --uid three", kit.ExitFailed, "no endpoint that receives webhooks has this tenant and uid")
-	m.expect(ambiguous, "profiles compare - --webhook whk_none", kit.ExitNotFound)
+	m.expect(ambiguous, "profiles compare - --endpoint whk_none", kit.ExitNotFound)
 	m.expect(oldRecord(m.T, "c", listener, "/other", "secret-c"), "profiles compare -", kit.ExitFailed, "no endpoint that receives webhooks has this path")
 }
 

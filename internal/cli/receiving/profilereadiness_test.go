@@ -193,7 +193,7 @@ func TestReadinessCoversEverySecretOfTheOldSender(t *testing.T) {
 	m.expect(signed("secret-2"), command+" --accept-unsigned", kit.ExitFailed, "does not match")
 	m.expect(signed("secret-1", "secret-2"), command, kit.ExitFailed, "1 matching", "a secret that Surehook lacks")
 
-	code, out, stderr := clitest.Run(t, m.environ, "", "webhooks", "rotate-secret", id, "--json")
+	code, out, stderr := clitest.Run(t, m.environ, "", "endpoints", "rotate-secret", id, "--json")
 	if code != kit.ExitOK {
 		t.Fatalf("exit code %d, want a rotation: %s", code, stderr)
 	}
@@ -225,7 +225,7 @@ func TestTheSignatureDecidesAmongManyEndpoints(t *testing.T) {
 	for i := range 2001 {
 		rows = append(rows, fmt.Sprintf("u,t%d,%s/webhook,secret-%d", i, unusedOrigin, i))
 	}
-	m.expect("", "webhooks import "+tempFile(t, "all.csv", strings.Join(rows, "\n")), kit.ExitOK)
+	m.expect("", "endpoints import "+tempFile(t, "all.csv", strings.Join(rows, "\n")), kit.ExitOK)
 	large := `{"meta":{"topic":"order.paid"},"text":"` + strings.Repeat("a", 250<<10) + `"}`
 	recording := m.topicRecord("/webhook", large, "secret-7") + m.topicRecord("/webhook", paidBody, "secret-2000")
 	out := m.expect(recording, compareTopic+" --json", kit.ExitOK)

@@ -21,7 +21,7 @@ import (
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
-// declarations registers the routes behind surehook apply, export, event-types import and webhooks import.
+// declarations registers the routes behind surehook apply, export, event-types import and endpoints import.
 func (s *server) declarations() {
 	raw(s, op{method: "POST", path: "/v1/event-types/import", spec: operation.ImportEventTypes, tag: "Event types", status: http.StatusOK, summary: "Import event types",
 		about:   "Creates and updates up to 5,000 event types in one transaction, and reports the effect on receivers and publishers. The body may have 64 MiB.",

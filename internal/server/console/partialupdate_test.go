@@ -7,7 +7,7 @@ func TestAdminFormsChangeOnlyEditedFields(t *testing.T) {
 	s.rest("PUT", "/v1/tenants/t", `{"partner_id":"p","events_days":365}`)
 	s.rest("PUT", "/v1/partners/p", `{"status":"suspended"}`)
 	b := s.signIn(adminKey)
-	b.sees(b.get("/console/tenants?change=t"), 200, `name="old_partner_id" value="p"`)
+	b.sees(b.get("/console/tenants/t"), 200, `name="old_partner_id" value="p"`)
 	b.post("/console/tenants", "id", "t", "old_id", "t", "name", "n", "partner_id", "", "events_days", "")
 	if got := s.rest("GET", "/v1/tenants/t", ""); got["name"] != "n" || got["partner_id"] != "p" || got["events_days"] != 365.0 {
 		t.Errorf("renamed: %v", got)

@@ -119,9 +119,9 @@ func TestFormsSaveMetadataAndSuccessStatuses(t *testing.T) {
 	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "302 409", "metadata", `{"a":"b"}`, "preset", "teams"), 200, "2xx, 302, 409", "a: b", "Built by a")
 	b.post("/console/tenants", "id", "t", "metadata", `{"plan":"gold"}`)
 	b.post("/console/tenants", "id", "t", "old_id", "t", "name", "T", "metadata", "")
-	b.sees(b.get("/console/tenants?change=t"), 200, "gold")
+	b.sees(b.get("/console/tenants/t"), 200, "gold")
 	b.post("/console/tenants", "id", "t", "old_id", "t", "old_metadata", `{"plan":"gold"}`, "metadata", "")
-	b.get("/console/tenants?change=t")
+	b.get("/console/tenants/t")
 	b.omits("gold")
 }
 

@@ -60,7 +60,7 @@ func (f *ImportFixture) Check(err error) {
 func (f *ImportFixture) Run(file, flags string, code int, want ...string) (stdout string) {
 	f.T.Helper()
 	var out, errs bytes.Buffer
-	got := cli.Main(f.T.Context(), cli.Env{Args: strings.Fields("webhooks import - " + flags), Stdin: strings.NewReader(file), Stdout: &out, Stderr: &errs,
+	got := cli.Main(f.T.Context(), cli.Env{Args: strings.Fields("endpoints import - " + flags), Stdin: strings.NewReader(file), Stdout: &out, Stderr: &errs,
 		Environ: []string{"SUREHOOK_URL=" + f.url, "SUREHOOK_KEY=" + f.key}})
 	all := out.String() + errs.String()
 	if got != code || strings.Contains(all, "HUSH") || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(all, text) }) {

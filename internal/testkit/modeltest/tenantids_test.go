@@ -20,7 +20,7 @@ func (w *world) command(args ...string) (result gjson.Result, stderr string) {
 func TestEveryTenantThatCanBeCreatedCanBeManaged(t *testing.T) {
 	w := newWorld(t, "", *firstSeed)
 	for _, id := range []string{".", "..", "...", "/", "//", "/a", "a/", "a/../b", "%2e%2e", "%", "?#", `\`, "+"} {
-		w.command("webhooks", "create", w.receiver.url+"/0", "--tenant", id)
+		w.command("endpoints", "create", w.receiver.url+"/0", "--tenant", id)
 		w.admin.call("POST", "/v1/events", `{"type":"a","tenant_id":%q,"data":1}`, id)
 		w.command("tenants", "put", id, "--status", "suspended")
 		if got, _ := w.command("tenants", "get", id); got.Get("id").Str != id || got.Get("status").Str != "suspended" {
@@ -46,7 +46,7 @@ func TestCreatingAnEndpointWarnsOfItsEnvelope(t *testing.T) {
 
 		"--tenant acme --profile svix --envelope standard": "receives the payload envelope",
 	} {
-		_, stderr := w.command(append([]string{"webhooks", "create", w.receiver.url + "/0"}, strings.Fields(flags)...)...)
+		_, stderr := w.command(append([]string{"endpoints", "create", w.receiver.url + "/0"}, strings.Fields(flags)...)...)
 		if warns := strings.Contains(strings.ToLower(stderr), "warning"); warns != (want != "") || !strings.Contains(stderr, want) {
 			t.Errorf("%s: got %q, want the warning %q", flags, stderr, want)
 		}

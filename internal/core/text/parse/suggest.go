@@ -30,6 +30,8 @@ var synonyms = map[string][]string{
 	"body":      {"data"},
 	"endpoint":  {"webhook"},
 	"endpoints": {"webhooks"},
+	"webhook":   {"endpoint"},
+	"webhooks":  {"endpoints"},
 	"health":    {"status"},
 
 	"failed-deliveries": {"dead-letters"},

@@ -27,9 +27,6 @@ type tenantsPage struct {
 }
 
 func list(v *session.Visit) error {
-	if id := v.Query("change"); id != "" { // the address of the edit form in earlier releases
-		return v.Redirect(layout.TenantPath(id) + "#settings")
-	}
 	if v.Query("show") == "troubled" {
 		return showTroubled(v)
 	}
