@@ -238,11 +238,6 @@ type Limits struct {
 	// MaxWait bounds each retry delay, jitter included: 1 ms to 24 h.
 	MaxWait time.Duration
 
-	// LegacyConcurrency is set by the stores on an endpoint that was saved without a
-	// cap before concurrency became adaptive. Its Concurrency reads as 8, the default
-	// at that time, until an update sets or removes the cap explicitly.
-	LegacyConcurrency bool
-
 	// InitialConcurrency is how many requests a burst starts with, over all nodes: 1 to 1,024,
 	// and not above Concurrency. Zero starts with the cap if there is one, and otherwise with 32,
 	// or with 1 if the profile has a fixed schedule or serial retries.

@@ -83,7 +83,7 @@ type WebhookPatch struct {
 	Paused      *bool              `json:"paused,omitempty"` // nothing but tests is sent while it is, and what is for it waits
 
 	// Concurrency sets the cap on requests in flight and keeps the other limits. Zero
-	// removes the cap, including a legacy one, so that the server's default applies.
+	// removes the cap, so that the server's default applies.
 	Concurrency *int `json:"concurrency,omitempty"`
 
 	Filter             *string             `json:"filter,omitempty"`            // CEL expression that selects events
@@ -148,7 +148,6 @@ type Webhook struct {
 	Secret              string            `json:"secret,omitempty"`
 
 	AdaptiveConcurrency bool `json:"adaptive_concurrency"` // Effective.Concurrency is then a nominal 8; Lane has the current one
-	LegacyConcurrency   bool `json:"legacy_concurrency"`   // the endpoint keeps the former default cap of 8
 
 	MaxOverlapHours *float64 `json:"max_overlap_hours,omitempty"` // the longest overlap of a rotation; nil from an older server
 

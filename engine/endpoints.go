@@ -84,7 +84,7 @@ func (e *Engine) CheckWebhook(ctx context.Context, w Webhook) (limit int, err er
 //
 // Unlike CreateWebhook and UpdateWebhook, it trusts the URL: a new one needs no test, and its
 // name is not resolved before the first attempt. A destination that moves is still held until
-// a test passes, and a new scheme, host or port needs the credentials' secrets in w. A legacy concurrency cap stays unless w sets a cap; Patch.Concurrency removes it.
+// a test passes, and a new scheme, host or port needs the credentials' secrets in w.
 func (e *Engine) Declare(ctx context.Context, id string, w Webhook, by Actor) (*surehook.Endpoint, error) {
 	return e.editor.Declare(ctx, id, w, by)
 }
@@ -133,8 +133,7 @@ type Patch struct {
 	// It may be called more than once.
 	MergeLimits func(stored surehook.Limits) surehook.Limits
 
-	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap,
-	// including a legacy one, which Limits without a Concurrency leaves in place.
+	// Concurrency sets the cap alone, after Limits is applied. Zero removes the cap.
 	// Without Limits, a cap below the endpoint's InitialConcurrency lowers that too.
 	Concurrency *int
 

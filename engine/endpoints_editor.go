@@ -339,7 +339,7 @@ func (ed *editor) redeclare(ctx context.Context, was, want *surehook.Endpoint, w
 	if err != nil {
 		return nil, err
 	}
-	want.Limits = keepLegacyCap(was.Limits, w.Limits)
+	want.Limits = w.Limits
 	sameSecret := w.Secret == "" || ed.secrets.IsCurrent(was, raw)
 	if sameSecret && endpointsettings.MatchesDeclaration(was, want) {
 		return was, nil

@@ -39,29 +39,17 @@ func (p *Patch) limits(stored surehook.Limits) surehook.Limits {
 		next = new(p.MergeLimits(stored))
 	}
 	if next != nil {
-		l = keepLegacyCap(stored, *next)
+		l = *next
 		l.Paused = stored.Paused
 	}
 	set(&l.Paused, p.Paused)
 	if p.Concurrency != nil {
-		l.Concurrency, l.LegacyConcurrency = *p.Concurrency, false
+		l.Concurrency = *p.Concurrency
 	}
 	if next == nil && l.Concurrency > 0 { // an earlier choice must not prevent a lower cap
 		l.InitialConcurrency = min(l.InitialConcurrency, l.Concurrency)
 	}
 	return l
-}
-
-// keepLegacyCap carries a legacy cap over to the limits that replace stored, unless
-// they choose a cap. Programs written before adaptive concurrency omit the cap and
-// expect 8.
-func keepLegacyCap(stored, next surehook.Limits) surehook.Limits {
-	copied := next.LegacyConcurrency && next.Concurrency == stored.Concurrency
-	next.LegacyConcurrency = stored.LegacyConcurrency && (next.Concurrency == 0 || copied)
-	if next.LegacyConcurrency {
-		next.Concurrency = stored.Concurrency
-	}
-	return next
 }
 
 func (p *Patch) mergeHeaders(ep *surehook.Endpoint) error {

@@ -4,25 +4,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-func TestLegacyCapStaysUntilTheFileSetsConcurrency(t *testing.T) {
+func TestTheFileSetsAndRemovesTheCap(t *testing.T) {
 	url := receivertest.New(t, nil).URL
 	r, _, store := open(t, url)
 	s := &config.Subscriber{ID: "siem", URL: url, Retry: config.Retry{BaseDelay: time.Second, MaxDelay: time.Second}}
-	if _, err := store.UpdateEndpoint(t.Context(), s.Hook(1), func(ep *surehook.Endpoint) error {
-		ep.Limits.Concurrency, ep.Limits.LegacyConcurrency = 8, true
-		return nil
-	}, nil); err != nil {
-		t.Fatal(err)
-	}
 	for i, step := range []struct {
 		file *int
 		want int
-	}{{nil, 8}, {new(0), 0}, {new(3), 3}, {nil, 0}} {
+	}{{new(8), 8}, {new(0), 0}, {new(3), 3}, {nil, 0}} {
 		s.Concurrency = step.file
 		if err := r.declareEndpoint(t.Context(), s, 1); err != nil {
 			t.Fatal(err)

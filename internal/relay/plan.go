@@ -64,17 +64,13 @@ func (r *Relay) declare(ctx context.Context, c *config.Config, p *plan) error {
 	return nil
 }
 
-// declareEndpoint creates or updates one endpoint of a subscriber. A legacy
-// concurrency cap stays until the file sets the subscriber's concurrency.
+// declareEndpoint creates or updates one endpoint of a subscriber.
 func (r *Relay) declareEndpoint(ctx context.Context, s *config.Subscriber, major int) error {
 	w := webhook(s, major)
 	if s.Concurrency != nil {
 		w.Limits.Concurrency = *s.Concurrency
 	}
-	ep, err := r.opt.Engine.Declare(ctx, s.Hook(major), w, by)
-	if err == nil && ep.Limits.LegacyConcurrency && s.Concurrency != nil {
-		_, err = r.opt.Engine.UpdateWebhook(ctx, ep.ID, engine.Patch{Concurrency: s.Concurrency}, by)
-	}
+	_, err := r.opt.Engine.Declare(ctx, s.Hook(major), w, by)
 	return err
 }
 

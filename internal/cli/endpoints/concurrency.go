@@ -14,12 +14,8 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// concurrencyFlag is the value of --concurrency. Both "0" and "adaptive" remove a
-// chosen cap, but only "adaptive" removes a legacy cap.
-type concurrencyFlag struct {
-	limit    int
-	adaptive bool
-}
+// concurrencyFlag is the value of --concurrency. Both "0" and "adaptive" remove the cap.
+type concurrencyFlag struct{ limit int }
 
 func (f *concurrencyFlag) String() string { return strconv.Itoa(f.limit) }
 
@@ -28,7 +24,7 @@ func (f *concurrencyFlag) Type() string { return "adaptive|n" }
 // Set implements pflag.Value.
 func (f *concurrencyFlag) Set(s string) (err error) {
 	s = strings.ToLower(parse.Trim(s))
-	*f = concurrencyFlag{adaptive: s == "adaptive"}
+	f.limit = 0
 	if s != "0" {
 		f.limit, err = config.ParseConcurrency(s)
 	}
@@ -40,8 +36,6 @@ func describeConcurrency(w client.Webhook) string {
 	switch {
 	case w.AdaptiveConcurrency:
 		return "adaptive"
-	case w.LegacyConcurrency:
-		return n + " (former default)"
 	case w.Limits.Concurrency == 0:
 		return n + " (default)"
 	}
@@ -57,10 +51,9 @@ func hookConcurrencyCmd(c *kit.CLI) *cobra.Command {
 cap over all nodes. "adaptive" or 0 removes the cap, so that the limit follows the receiver's
 capacity unless the server has a fixed --default-concurrency.
 
-Endpoints created before adaptive concurrency keep a cap of 8 until they are switched.
 --all skips pull endpoints, and keeps explicitly set caps unless --overwrite is given.
 If the command is interrupted, run it again.`,
-		Example: "  surehook endpoints concurrency adaptive --all\n  surehook endpoints concurrency 4 whk_…",
+		Example: "  surehook endpoints concurrency adaptive --all --overwrite\n  surehook endpoints concurrency 4 whk_…",
 	}
 	cc.Flags().BoolVar(&all, "all", false, "change every endpoint that has no explicitly set cap")
 	cc.Flags().BoolVar(&overwrite, "overwrite", false, "with --all: also replace explicitly set caps")
@@ -99,7 +92,7 @@ func endpointsToSwitch(ctx context.Context, c *kit.CLI, api *client.Client, limi
 		switch {
 		case err != nil:
 			return nil, err
-		case w.Target == "pull", w.Limits.Concurrency == limit && !w.LegacyConcurrency:
+		case w.Target == "pull", w.Limits.Concurrency == limit:
 		case w.Limits.Concurrency > 0 && !overwrite:
 			kept++
 		default:

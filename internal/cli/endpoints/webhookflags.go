@@ -152,9 +152,6 @@ func (h *hookFlags) patch(f *pflag.FlagSet) (p client.WebhookPatch, err error) {
 			*l.to = l.from
 		}
 	}
-	if h.concurrency.adaptive {
-		p.Concurrency = new(0)
-	}
 	if f.Changed("header") {
 		headers, err := h.headersOf()
 		if err != nil {

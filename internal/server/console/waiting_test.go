@@ -3,7 +3,6 @@ package console_test
 import (
 	"testing"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -29,26 +28,6 @@ func TestBrowserShowsLimitAndWaitingReason(t *testing.T) {
 	}
 	s.rest("PATCH", "/v1/webhooks/"+hook, `{"concurrency":0}`)
 	portal.sees(portal.get("/portal/endpoints/"+hook+"?tab=settings"), 200, "Automatic; the current limit is")
-}
-
-func TestFormKeepsALegacyCapUntilItIsCleared(t *testing.T) {
-	s := lite(t)
-	url := receivertest.New(t, nil).URL + "/in"
-	hook := s.hook(`{"url":"` + url + `"}`)
-	if _, err := s.store.UpdateEndpoint(t.Context(), hook, func(ep *surehook.Endpoint) error {
-		ep.Limits = surehook.Limits{Concurrency: 8, LegacyConcurrency: true}
-		return nil
-	}, nil); err != nil {
-		t.Fatal(err)
-	}
-	b := s.signIn(adminKey)
-	for _, step := range [][2]string{{"8", "legacy_concurrency"}, {"", "adaptive_concurrency"}} {
-		b.sees(b.get("/console/endpoints/"+hook+"/edit"), 200, `name="concurrency" inputmode="numeric" value="8"`)
-		b.editEndpoint("/console/endpoints/"+hook).submit("concurrency", step[0])
-		if w := s.rest("GET", "/v1/webhooks/"+hook, ""); w[step[1]] != true {
-			t.Errorf("after saving %q, want %s: %v", step[0], step[1], w)
-		}
-	}
 }
 
 func TestFormEditsTheInitialConcurrency(t *testing.T) {

@@ -28,10 +28,7 @@ func (s *Service) viewWebhook(c *access.Principal, e *surehook.Endpoint) Webhook
 		PreviousSecretUntil: apitypes.Timestamp(e.Secrets.PreviousUntil), CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
 	endpointsettings.Copy(&v, c.Readable(e))
 	v.Envelope = string(engine.Envelope(e))
-	v.Adaptive, v.Legacy = s.e.Adaptive(e), e.Limits.LegacyConcurrency
-	if v.Legacy {
-		v.Limits.Concurrency = 0 // a client that sends these limits back must not turn the cap into a chosen one
-	}
+	v.Adaptive = s.e.Adaptive(e)
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.EditsEndpoints())
 	v.setMethod(e)
 	v.Batch = viewBatch(e.Batch)

@@ -110,9 +110,6 @@ func keptDestination(ep *surehook.Endpoint, b *WebhookPatch) DestinationInput {
 // mergeLimits returns an endpoint's limits with the members that the patch names.
 func (b *WebhookPatch) mergeLimits(stored surehook.Limits) surehook.Limits {
 	kept := viewLimits(stored)
-	if stored.LegacyConcurrency {
-		kept.Concurrency = 0 // it must not become a chosen cap
-	}
 	limit := b.Limits.Value.Concurrency
 	if b.Concurrency != nil {
 		limit = *b.Concurrency

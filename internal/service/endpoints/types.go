@@ -19,7 +19,7 @@ type Limits struct {
 	Attempts      int     `json:"attempts,omitempty" minimum:"0" maximum:"100" doc:"The maximum number of attempts per delivery, including the first."`
 	TimeoutMS     int64   `json:"timeout_ms,omitempty" minimum:"0" maximum:"60000" doc:"The timeout of one attempt in milliseconds, at least 100."`
 	RatePerSecond float64 `json:"rate_per_second,omitempty" minimum:"0" doc:"The maximum number of requests per second, up to 100,000."`
-	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. With 0, the server's default applies, which is normally adaptive. An existing legacy limit is kept."`
+	Concurrency   int     `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"The maximum number of concurrent requests across all nodes. With 0, the server's default applies, which is normally adaptive."`
 
 	InitialConcurrency int `json:"initial_concurrency,omitempty" minimum:"0" maximum:"1024" doc:"The number of concurrent requests with which a burst starts, across all nodes. It must not exceed concurrency. With 0, a burst starts with the cap if there is one, and otherwise with 32, or with 1 if the profile has a fixed retry schedule."`
 }
@@ -93,7 +93,7 @@ type WebhookPatch struct {
 	Ordering    *string                              `json:"ordering,omitempty" enum:"none,sequence" doc:"The delivery order. Changing it to sequence affects only events accepted afterward."`
 	Enabled     *bool                                `json:"enabled,omitempty" doc:"Enables or disables the endpoint. Enabling it resets the failure count."`
 	Paused      *bool                                `json:"paused,omitempty" doc:"Pauses or resumes the endpoint. While it is paused, deliveries stay pending and only tests are sent."`
-	Concurrency *int                                 `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap, including a legacy one."`
+	Concurrency *int                                 `json:"concurrency,omitempty" minimum:"0" maximum:"256" doc:"Sets limits.concurrency and keeps the other limits, but lowers a higher limits.initial_concurrency to it. 0 removes the cap."`
 
 	DeliveryPatch
 	OAuth2             apitypes.Optional[OAuth2Input]             `json:"oauth2,omitempty" required:"false" doc:"Sends a bearer token from the OAuth 2.0 client credentials grant. Omitted members are kept. Null removes it."`
@@ -141,7 +141,6 @@ type WebhookView struct {
 	Limits              Limits              `json:"limits" doc:"The limits set on this endpoint."`
 	Effective           Limits              `json:"effective_limits" doc:"The limits in effect, including the profile's defaults."`
 	Adaptive            bool                `json:"adaptive_concurrency" doc:"Whether concurrency adapts to the receiver's capacity. If so, effective_limits.concurrency is a nominal 8, and the endpoint's lane has the current limit."`
-	Legacy              bool                `json:"legacy_concurrency" doc:"Whether the endpoint predates adaptive concurrency and keeps the former default limit of 8."`
 	Ordering            string              `json:"ordering" enum:"none,sequence" doc:"The delivery order: none or sequence."`
 	Enabled             bool                `json:"enabled" doc:"Whether the endpoint receives new events."`
 	Paused              bool                `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
@@ -234,9 +233,6 @@ func InputOf(c *access.Principal, ep *surehook.Endpoint) WebhookInput {
 	w.Batch = viewBatch(ep.Batch)
 	w.URL, w.Headers = credential.Display(ep.URL, ep.Headers, false)
 	limits := viewLimits(ep.Limits)
-	if ep.Limits.LegacyConcurrency {
-		limits.Concurrency = 0 // a file that names the cap would make it a chosen one
-	}
 	if !reflect.ValueOf(limits).IsZero() {
 		w.Limits = &limits
 	}

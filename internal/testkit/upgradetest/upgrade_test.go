@@ -38,6 +38,9 @@ func compare(t *testing.T, path string, got, want any) {
 			if name == "waiting_reason" { // it depends on the time and the running nodes
 				continue
 			}
+			if name == "legacy_concurrency" { // a migration has replaced it with limits.concurrency
+				continue
+			}
 			compare(t, path+"."+name, fields[name], value)
 		}
 	case []any:
@@ -87,25 +90,24 @@ func TestStoredEventsAreDelivered(t *testing.T) {
 	})
 }
 
-func TestEndpointsKeepTheirCapUntilSwitched(t *testing.T) {
+func TestTheFormerDefaultCapBecomesAnExplicitOne(t *testing.T) {
 	eachUpgrade(t, firstRelease, engine.Options{APIOnly: true}, func(t *testing.T, s *server) {
 		for _, step := range []struct {
-			endpoint, patch  string
-			legacy, adaptive bool
+			endpoint, patch string
+			limit           any // limits.concurrency
+			adaptive        bool
 		}{
-			{"ok", `{"description":"renamed","paused":true}`, true, false},
-			{"ok", `{"limits":{"attempts":3}}`, true, false},
-			{"ok", `{"limits":{"concurrency":0}}`, true, false},
-			{"ok", `{"limits":null}`, true, false},
-			{"ok", `{"concurrency":0}`, false, true},
-			{"ok", `{"limits":{"attempts":3}}`, false, true},
-			{"dead", `{"limits":{"concurrency":8}}`, false, false},
-			{"paused", `{"description":"has a chosen cap of 8"}`, false, false},
-			{"pull", `{"description":"has no cap"}`, false, false},
+			{"ok", `{"description":"renamed","paused":true}`, 8.0, false},
+			{"ok", `{"limits":{"attempts":3}}`, 8.0, false},
+			{"ok", `{"concurrency":0}`, nil, true},
+			{"ok", `{"limits":{"attempts":3}}`, nil, true},
+			{"dead", `{"limits":{"concurrency":0}}`, nil, true},
+			{"paused", `{"description":"has a chosen cap of 8"}`, 8.0, false},
+			{"pull", `{"description":"has no cap"}`, nil, false},
 		} {
 			s.call(t, "PATCH", s.webhook(step.endpoint), step.patch)
 			compare(t, step.endpoint+" after "+step.patch, s.call(t, "GET", s.webhook(step.endpoint), ""), map[string]any{
-				"legacy_concurrency": step.legacy, "adaptive_concurrency": step.adaptive, "effective_limits": map[string]any{"concurrency": 8.0}})
+				"limits": map[string]any{"concurrency": step.limit}, "adaptive_concurrency": step.adaptive, "effective_limits": map[string]any{"concurrency": 8.0}})
 		}
 	})
 }

@@ -144,9 +144,8 @@ type limits struct {
 	MaxWait     int64   `json:"max_wait,omitempty"`
 	Initial     int     `json:"initial_concurrency,omitempty"`
 
-	// Adaptive marks a missing Concurrency as intended. Versions without adaptive
-	// concurrency never write it, so their rows are recognized without a migration,
-	// even those written during a rolling upgrade.
+	// Adaptive marks a missing Concurrency as intended. A node of 1.3 reads a row that has
+	// neither as capped at unmarkedConcurrency, and can still write such a row.
 	Adaptive bool `json:"adaptive,omitempty"`
 
 	// Hold is set while a background replay holds the endpoint. Paused is then true, for
@@ -158,8 +157,8 @@ type hold struct {
 	Paused bool `json:"own_pause,omitempty"`
 }
 
-// legacyConcurrency was the default cap before concurrency became adaptive.
-const legacyConcurrency = 8
+// unmarkedConcurrency was the default cap before concurrency became adaptive.
+const unmarkedConcurrency = 8
 
 // EndpointLimits returns the stored form of an endpoint's Limits and Recovering. It fails
 // if the rate is not a number.
@@ -173,9 +172,6 @@ func EndpointLimits(e *surehook.Endpoint) (string, error) {
 		out.Paused = true
 		out.Hold = &hold{Paused: l.Paused}
 	}
-	if l.LegacyConcurrency && l.Concurrency == legacyConcurrency {
-		out.Concurrency = 0
-	}
 	for _, w := range l.Waits {
 		out.Waits = append(out.Waits, w.Milliseconds())
 	}
@@ -183,7 +179,7 @@ func EndpointLimits(e *surehook.Endpoint) (string, error) {
 	return string(b), err
 }
 
-// ParseLimits is Limits backwards. A pulled endpoint never gets the legacy cap.
+// ParseLimits is Limits backwards. A pulled endpoint never gets unmarkedConcurrency.
 func ParseLimits[T string | []byte](raw T, pulled bool) (surehook.Limits, error) {
 	l, _, err := parseLimits([]byte(raw), pulled)
 	return l, err
@@ -207,7 +203,7 @@ func parseLimits(raw []byte, pulled bool) (_ surehook.Limits, recovering bool, _
 	out.MaxWait = time.Duration(in.MaxWait) * time.Millisecond
 	out.InitialConcurrency = in.Initial
 	if in.Concurrency == 0 && !in.Adaptive && !pulled {
-		out.Concurrency, out.LegacyConcurrency = legacyConcurrency, true
+		out.Concurrency = unmarkedConcurrency
 	}
 	for _, w := range in.Waits {
 		out.Waits = append(out.Waits, time.Duration(w)*time.Millisecond)

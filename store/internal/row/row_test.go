@@ -82,3 +82,15 @@ func TestBuckets(t *testing.T) {
 func formatLimits(l surehook.Limits) (string, error) {
 	return EndpointLimits(&surehook.Endpoint{Limits: l})
 }
+
+// Both releases of a rolling upgrade must read the same cap from each other's rows.
+func TestAMissingCapIsAdaptiveOnlyWithItsMark(t *testing.T) {
+	if text, err := formatLimits(surehook.Limits{}); err != nil || text != `{"adaptive":true}` {
+		t.Errorf("limits without a cap are stored as %s, %v; want the mark", text, err)
+	}
+	for text, want := range map[string]int{`{}`: 8, `{"attempts":3}`: 8, `{"adaptive":true}`: 0, `{"concurrency":2}`: 2} {
+		if got, err := ParseLimits(text, false); err != nil || got.Concurrency != want {
+			t.Errorf("%s has the cap %d, %v; want %d", text, got.Concurrency, err, want)
+		}
+	}
+}

@@ -103,7 +103,6 @@ var table = withGoNames([]Setting{
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Timeout }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Rate }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.Concurrency }},
-	{name: "limits", field: func(e *endpoint) any { return &e.Limits.LegacyConcurrency }},
 	{name: "limits", field: func(e *endpoint) any { return &e.Limits.MaxWait }},
 	{
 		name: "limits", field: func(e *endpoint) any { return &e.Limits.InitialConcurrency },

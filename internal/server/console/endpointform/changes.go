@@ -42,9 +42,6 @@ func storedFields(e display.Endpoint) map[string]string {
 		"region": d.Region, "auth": d.Auth, "role_arn": d.RoleARN, "event_bus": d.EventBus, "source": d.Source,
 		"batch_max_events": "", "batch_max_wait_ms": "",
 	}
-	if e.Legacy {
-		fields["concurrency"] = strconv.Itoa(e.Effective.Concurrency)
-	}
 	if b := e.Batch; b != nil {
 		fields["batch_max_events"], fields["batch_max_wait_ms"] = strconv.Itoa(*b.MaxEvents), strconv.Itoa(*b.MaxWaitMS)
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
@@ -150,7 +149,7 @@ func save(v *session.Visit) error {
 		in.URL = nil // the form may show it partly masked, and an unchanged URL needs no test
 	}
 	if in.Limits.Set && v.Allows(access.FeatureLimits) {
-		f.keepStoredLimits(e, &in)
+		in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form has no field for them
 	}
 	saved, err := session.Call(v, v.Service.Endpoints.UpdateWebhook, endpoints.UpdateWebhookRequest{ByWebhook: v.ByWebhook(), Body: in})
 	if err != nil {
@@ -162,20 +161,6 @@ func save(v *session.Visit) error {
 	p := endpointpages.Page{Saved: true, Unsubscribed: saved.Unsubscribed}
 	endpointpages.TestSaved(v, &p)
 	return endpointpages.Render(v, http.StatusOK, p)
-}
-
-// keepStoredLimits adjusts a patch for the limits that the form's fields cannot express.
-func (f endpointForm) keepStoredLimits(e display.Endpoint, in *endpoints.WebhookPatch) {
-	in.Limits.Value.WaitsMS = e.Limits.WaitsMS // the form has no field for them
-	if !e.Legacy {
-		return
-	}
-	switch f.Requests {
-	case strconv.Itoa(e.Effective.Concurrency):
-		in.Limits.Value.Concurrency = 0 // unchanged, so it does not become a chosen cap
-	case "", "0":
-		in.Concurrency = new(0)
-	}
 }
 
 func showNew(v *session.Visit) error {
