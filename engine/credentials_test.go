@@ -12,7 +12,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -137,32 +136,6 @@ func TestStartSealsExistingCredentials(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestSealingWaitsForOldNodesAndThenExcludesThem(t *testing.T) {
-	testkit.NeedsPostgres(t)
-	const registerOldNode = `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
-		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '' FROM surehook.clock() ms`
-	dsn := enginetest.Database(t)
-	b := prepare(t)
-	b.dsn = dsn
-	b.sql(registerOldNode)
-	b.open()
-	r := receivertest.New(t, nil)
-	b.hook(r, withCredentials)
-	if b.clearTextCopies() == 0 || !strings.Contains(b.logs.String(), "older release") {
-		t.Fatalf("sealed while an old node runs, or not logged:\n%s", b.logs)
-	}
-	b.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
-	b.until("credentials are sealed", func() bool { return b.clearTextCopies() == 0 })
-	b.requireDeliveryWithCredentials(r)
-
-	conn, err := pgx.Connect(t.Context(), dsn)
-	b.require(err)
-	if _, err := conn.Exec(t.Context(), registerOldNode); err == nil || !strings.Contains(err.Error(), "upgrade this node") {
-		t.Errorf("registering an old node: %v", err)
-	}
-	b.require(conn.Close(t.Context()))
 }
 
 func TestCredentialsUnderALostKeyAreNotSentAndCanBeReplaced(t *testing.T) {

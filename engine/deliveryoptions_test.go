@@ -9,11 +9,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -158,57 +156,4 @@ func TestAStoredPylotaEndpointKeepsSendingJSON(t *testing.T) {
 			x.Errorf("%s: %s", got.Get("Content-Type"), got.Body)
 		}
 	})
-}
-
-func TestDeliveryOptionsWaitForOldNodes(t *testing.T) {
-	testkit.NeedsPostgres(t)
-	dsn := enginetest.Database(t) // first, so that it outlives the engine
-	s := scriptedBed{prepare(t)}
-	s.dsn = dsn
-	s.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '', 2 FROM surehook.clock() ms`)
-	s.open()
-	update := func(id string, p engine.Patch) error {
-		_, err := s.UpdateWebhook(t.Context(), id, p, engine.Actor{})
-		return err
-	}
-	patches := []engine.Patch{{Method: new("PUT")}, {Batch: &surehook.Batch{MaxEvents: 2, MaxWait: time.Second}},
-		{Headers: new(contentTypeHeader("text/plain"))}, {SecondarySignature: timestampedSignature()},
-		{Limits: &surehook.Limits{InitialConcurrency: 64}}}
-	ep := s.create(engine.Webhook{Transform: `"a"`})
-	for _, p := range patches {
-		s.equal(surehook.CodeOf(update(ep.ID, p)), surehook.Conflict)
-	}
-
-	// The earlier release stored a transform with this header.
-	stored := s.create(engine.Webhook{Headers: contentTypeHeader("text/plain")})
-	s.sql(`UPDATE surehook.endpoints SET transform_expr = '"a"' WHERE id = '` + stored.ID + `'`)
-	s.ok(update(stored.ID, engine.Patch{Paused: new(true)}))
-	s.equal(surehook.CodeOf(update(stored.ID, patches[0])), surehook.Conflict)
-
-	s.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
-	for _, p := range patches {
-		s.ok(update(s.create(engine.Webhook{Transform: `"a"`}).ID, p))
-	}
-}
-
-func TestRequestTransformsAndDeleteWaitForOldNodes(t *testing.T) {
-	testkit.NeedsPostgres(t)
-	dsn := enginetest.Database(t) // first, so that it outlives the engine
-	s := scriptedBed{prepare(t)}
-	s.dsn = dsn
-	s.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '', 5 FROM surehook.clock() ms`)
-	s.open()
-	ep := s.create(engine.Webhook{Method: "PUT"})
-	patches := []engine.Patch{{Method: new("DELETE")}, {RequestTransform: new(`{"path": [event.id]}`)}}
-	for _, p := range patches {
-		_, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{})
-		s.equal(surehook.CodeOf(err), surehook.Conflict)
-	}
-	s.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
-	for _, p := range patches {
-		_, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{})
-		s.ok(err)
-	}
 }

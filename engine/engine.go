@@ -125,7 +125,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
-	e.credentials.SealExisting(ctx, e.caps.Credentials, e.gate)
+	e.credentials.SealExisting(ctx, e.caps.Credentials)
 	// Tenants may have been written directly to the store since an earlier load.
 	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)

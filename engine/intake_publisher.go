@@ -109,10 +109,9 @@ func (pb *publisher) accept(ctx context.Context, mode validation, events []sureh
 	good = make([]*surehook.Event, 0, len(events))
 	where = make([]int, 0, len(events))
 	now := pb.now()
-	var guard intake.FieldGuard
 	for i := range events {
 		ev := events[i]
-		if err := pb.rules.Accept(ctx, &ev, now, &guard); err != nil {
+		if err := pb.rules.Accept(&ev, now); err != nil {
 			receipts[i].Err = err
 			continue
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/engine/internal/fanout"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -187,33 +186,4 @@ func TestOperationalEventsAreDeliveredAndCannotBePublished(t *testing.T) {
 				EXCEPTION WHEN invalid_parameter_value THEN END $$`)
 		}
 	})
-}
-
-func TestNewSettingsAreRefusedWhileAnOldNodeIsRegistered(t *testing.T) {
-	testkit.NeedsPostgres(t)
-	dsn := enginetest.Database(t)
-	s := scriptedBed{prepare(t)}
-	s.dsn = dsn
-	s.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place)
-		SELECT nextval('surehook.epochs'), 'old', false, ms, ms + 300000, '' FROM surehook.clock() ms`)
-	s.open()
-	ep := s.create(engine.Webhook{Metadata: map[string]string{"plan": "free"}})
-	patches := map[string]engine.Patch{
-		"filter": {Filter: new("true")}, "transform": {Transform: new("event.data")},
-		"success_statuses": {SuccessStatuses: &[]int{409}}, "operational events": {EventTypes: new(allOperational())},
-	}
-	for name, p := range patches {
-		if _, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{}); err == nil || !strings.Contains(err.Error(), name+" cannot be used while") {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	_, _, err := s.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: ep.URL,
-		Credentials: surehook.Credentials{BasicAuth: &surehook.BasicAuth{Username: "u", Password: "p"}}}, engine.Actor{})
-	s.equal(surehook.CodeOf(err), surehook.Conflict)
-	s.equal(s.endpoint(ep.ID).Version, ep.Version)
-	s.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
-	for _, p := range patches {
-		_, err := s.UpdateWebhook(t.Context(), ep.ID, p, engine.Actor{})
-		s.ok(err)
-	}
 }

@@ -86,12 +86,11 @@ func TestAnUnknownRetentionKeepsEventsUntilItsNodeIsForgotten(t *testing.T) {
 	b.opt.Retain = 90 * day
 	b.restart()
 	b.leap(45 * day)
-	b.sql(`INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		SELECT nextval('surehook.epochs'), 'old', true, ms, ms + 300000, '', 8 FROM surehook.clock() ms`)
+	const stopped = `[{"name":"old","lease":{"epoch":999999},"limits":{"retain":0},"settings":{"retain":"unknown (an earlier release)"}}]`
+	b.sql(`UPDATE surehook.settings SET value = convert_to((convert_from(value, 'UTF8')::jsonb || '` + stopped + `')::text, 'UTF8') WHERE name = 'nodes'`)
 	if got, want := b.differences(), "unknown (an earlier release) on node old"; !strings.Contains(got, want) {
 		t.Errorf("the differences are %q, want %q", got, want)
 	}
-	b.sql(`DELETE FROM surehook.nodes WHERE name = 'old'`)
 	b.opt.Retain = 30 * day
 	b.restart()
 	b.prune()

@@ -148,11 +148,3 @@ func TestANarrowedSubscriptionLosesItsPendingDeliveries(t *testing.T) {
 		}
 	})
 }
-
-func TestSubscriptionsWaitForOlderNodes(t *testing.T) {
-	b := startOn(t, enginetest.Database(t))
-	b.sql(`UPDATE surehook.nodes SET format = 8`)
-	if _, err := b.trySubscribe(receivertest.New(t, passing(nil)), time.Hour); surehook.CodeOf(err) != surehook.Conflict {
-		t.Errorf("subscribing beside a node of 1.1.0 returned %v, want a conflict", err)
-	}
-}

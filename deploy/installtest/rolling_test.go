@@ -5,12 +5,7 @@ package installtest
 import (
 	"bytes"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
 	"io"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,23 +13,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 const (
 	rollingAdminKey = "rolling-upgrade-admin-key"
 	rollingTimeout  = 3 * time.Minute
 
-	firstRelease            = "f8126b0" // 0.1.0
-	lastUncompressedRelease = "d9fcbe2" // 1.0.0
-	lastReleaseBeforeOutbox = "809df73" // 1.1.0
-	previousRelease         = "7e21bdc" // 1.3.0
+	previousRelease = "7e21bdc" // 1.3.0
 
-	compressedEvents = `surehook.events WHERE original_size > 0`
-	pendingRetries   = `surehook.pending WHERE attempt > 0`
+	pendingRetries = `surehook.pending WHERE attempt > 0`
 )
 
 // buildRelease does not use -trimpath, so that the release shares its compiled dependencies with the tests.
@@ -94,16 +83,10 @@ func (n *rollingNode) stop(t *testing.T) {
 	must(t, n.process.Process.Signal(syscall.SIGTERM))
 	must(t, n.process.Wait())
 	for line := range strings.Lines(n.log.String()) {
-		if strings.Contains(line, `"level":"ERROR"`) && !reportsAnOlderNode(line) {
+		if strings.Contains(line, `"level":"ERROR"`) {
 			t.Errorf("the node at %s logged an error: %s", n.address, line)
 		}
 	}
-}
-
-// reportsAnOlderNode recognizes the problem that the upgrade notes announce: a new node
-// does not know an older one's retention period.
-func reportsAnOlderNode(line string) bool {
-	return strings.Contains(line, `"problem":"settings_differ"`) && strings.Contains(line, "unknown (an earlier release)")
 }
 
 // replace restarts the node with a program.
@@ -116,50 +99,13 @@ func (n *rollingNode) replace(t *testing.T, program string) {
 func TestRollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	installTier(t)
 	const events = 2000
-	c := startRollingCluster(t, buildRelease(t, firstRelease), 0)
+	c := startRollingCluster(t, buildRelease(t, previousRelease), 0)
 	for _, n := range c.nodes {
 		c.publishMore(t, events)
 		n.replace(t, binary)
 	}
 	c.publishMore(t, events)
 	c.finish(t)
-}
-
-func TestRollingUpgradeAdoptsCompressionAndProfilesAfterTheLastOldNode(t *testing.T) {
-	installTier(t)
-	const events = 200
-	old := buildRelease(t, lastUncompressedRelease)
-	c := startRollingCluster(t, old, 50*time.Millisecond)
-	first := c.nodes[0]
-	second := c.nodes[1]
-	c.publishMore(t, events)
-	testkit.WaitFor(t, rollingTimeout, "a retry is pending", func() bool { return c.count(t, pendingRetries) > 0 })
-
-	first.replace(t, binary)
-	c.publishMore(t, events)
-	err := putProfile(t, first)
-	if p, ok := errors.AsType[*client.Problem](err); !ok || p.Status != http.StatusConflict {
-		t.Errorf("storing a profile beside an old node: got %v, want 409", err)
-	}
-	wantError(t, err, "older release")
-	c.publishMore(t, events)
-	checkReads(t, c, second)
-	if n := c.count(t, compressedEvents); n > 0 {
-		t.Errorf("%d events were compressed beside an old node", n)
-	}
-
-	second.replace(t, binary)
-	testkit.WaitFor(t, rollingTimeout, "both nodes compress", func() bool { return compresses(t, c, first) && compresses(t, c, second) })
-	c.publishMore(t, events)
-	must(t, putProfile(t, first))
-	checkProfile(t, c, second)
-	checkReads(t, c, first)
-	c.finish(t)
-	if n := c.count(t, compressedEvents); n < events {
-		t.Errorf("%d events were compressed, want at least %d", n, events)
-	}
-
-	checkNoReturn(t, c, old)
 }
 
 // checkNoReturn stops the cluster, and expects an earlier release to refuse its store.
@@ -195,41 +141,4 @@ func checkReads(t *testing.T, c *rollingCluster, n *rollingNode) {
 		}
 	}
 	t.Error("the list of events ended early")
-}
-
-func publishOne(t *testing.T, c *rollingCluster, n *rollingNode) string {
-	t.Helper()
-	receipt, err := n.api.Publish(t.Context(), client.Event{Type: payloadType(0), Data: c.payloads[0]})
-	must(t, err)
-	c.accepted.Store(receipt.ID, payloadType(0))
-	return receipt.ID
-}
-
-func compresses(t *testing.T, c *rollingCluster, n *rollingNode) bool {
-	return c.count(t, compressedEvents+` AND octet_length(data) < original_size AND id = $1`, publishOne(t, c, n)) > 0
-}
-
-func putProfile(t *testing.T, n *rollingNode) error {
-	_, err := n.api.Profiles().Put(t.Context(), "acme", client.ProfileInput{ProfileDefinition: surehook.ProfileDefinition{
-		Envelope:   "payload",
-		Signatures: []surehook.ProfileSignature{{Header: "X-Acme-Signature", Value: "sha256={signature}"}},
-	}})
-	return err
-}
-
-func checkProfile(t *testing.T, c *rollingCluster, n *rollingNode) {
-	t.Helper()
-	receiver := receivertest.New(t, nil)
-	hook, err := n.api.CreateWebhook(t.Context(), client.WebhookInput{Platform: true, URL: receiver.URL, Profile: "acme", EventTypes: []string{payloadType(0)}})
-	must(t, err)
-	publishOne(t, c, n)
-	request := receiver.Wait(t, 1)[0]
-	mac := hmac.New(sha256.New, []byte(hook.Secret))
-	mac.Write(c.payloads[0])
-	if got, want := request.Get("X-Acme-Signature"), "sha256="+hex.EncodeToString(mac.Sum(nil)); got != want {
-		t.Errorf("got the signature %q, want %q", got, want)
-	}
-	if !bytes.Equal(request.Body, c.payloads[0]) {
-		t.Errorf("the custom profile sent the wrong body: %.100q", request.Body)
-	}
 }

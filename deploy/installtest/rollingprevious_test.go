@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -21,7 +22,10 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-const orderType = "order.paid"
+const (
+	orderType  = "order.paid"
+	shopTenant = "acme"
+)
 
 func TestRollingUpgradeKeepsAnOutboxTableASubscriptionAndARelayBacklog(t *testing.T) {
 	installTier(t)
@@ -71,9 +75,7 @@ func TestRollingUpgradeKeepsAnOutboxTableASubscriptionAndARelayBacklog(t *testin
 			return err == nil && len(problems) == 0
 		})
 	}
-	for _, n := range c.nodes {
-		n.stop(t)
-	}
+	checkNoReturn(t, c, old)
 }
 
 // shop is an application that commits orders to the outbox table in its own database.
@@ -100,13 +102,13 @@ func startShop(t *testing.T, c *rollingCluster, program string) *shop {
 	first := c.nodes[0]
 	_, err = first.api.PutEventType(t.Context(), client.EventType{Name: orderType})
 	must(t, err)
-	_, err = first.api.CreateWebhook(t.Context(), client.WebhookInput{TenantID: adoptingTenant, URL: s.endpoint.URL})
+	_, err = first.api.CreateWebhook(t.Context(), client.WebhookInput{TenantID: shopTenant, URL: s.endpoint.URL})
 	must(t, err)
 	must(t, subscribe(t, first, orderType, s.agent.URL))
 
 	// The rows have no event ID, so both releases must derive the same ID from a row.
 	s.orders = startMarkerStream(t, func(marker string) error {
-		event := fmt.Sprintf(`{"type":%q,"tenant_id":%q,"data":{"order":%q}}`, orderType, adoptingTenant, marker)
+		event := fmt.Sprintf(`{"type":%q,"tenant_id":%q,"data":{"order":%q}}`, orderType, shopTenant, marker)
 		_, err := db.Exec(t.Context(), `INSERT INTO surehook_outbox (event) VALUES ($1)`, event)
 		return err
 	})
@@ -198,4 +200,23 @@ func (n *rollingNode) metrics(t *testing.T) string {
 	body, err := io.ReadAll(response.Body)
 	must(t, errors.Join(err, response.Body.Close()))
 	return string(body)
+}
+
+// subscribe creates an agent's MCP subscription through a node, or renews it.
+func subscribe(t *testing.T, n *rollingNode, eventType, url string) error {
+	params := fmt.Appendf(nil, `{"name":%q,"delivery":{"mode":"webhook","url":%q,"secret":%q}}`, eventType, url, rollingSecret)
+	response, err := n.api.ForwardMCP(t.Context(), client.ForwardedMCPCall{TenantID: shopTenant, User: "agent",
+		MCPCall: client.MCPCall{Method: "events/subscribe", Params: params}})
+	if response.Error != nil {
+		return errors.New(response.Error.Message)
+	}
+	return err
+}
+
+func createOutboxTable(t *testing.T, db *pgxpool.Pool, program string) {
+	t.Helper()
+	schema, err := output(exec.CommandContext(t.Context(), program, "outbox", "schema", "postgres"))
+	must(t, err)
+	_, err = db.Exec(t.Context(), schema)
+	must(t, err)
 }

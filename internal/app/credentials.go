@@ -16,15 +16,14 @@ import (
 )
 
 // sealCredentials encrypts the credentials that an older release stored in clear
-// text. It leaves the work to the servers if the keys are not the store's, or if
-// older nodes are running.
+// text. It leaves the work to the servers if the keys are not the store's.
 func sealCredentials(ctx context.Context, store surehook.Store, credentials *credential.Store, keys *seal.Keyring) error {
 	err := keys.Check(ctx, store, false)
 	if err == nil {
 		credentials.SetKeys(keys)
 		_, err = credentials.SealExisting(ctx)
 	}
-	if errors.Is(err, seal.ErrOtherKey) || errors.Is(err, credential.ErrOldNodes) {
+	if errors.Is(err, seal.ErrOtherKey) {
 		return nil
 	}
 	return err

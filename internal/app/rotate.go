@@ -125,7 +125,6 @@ func prependKey(path string, keys [][]byte, entropy io.Reader) ([][]byte, error)
 }
 
 // checkOnlineKeys fails unless every running node already encrypts with the first key.
-// Nodes of earlier releases register no keys, and cannot be checked.
 func checkOnlineKeys(ctx context.Context, registry storage.NodeRegistry, keys [][]byte, fromEnv bool) error {
 	if !fromEnv && len(keys) == 1 {
 		return errOneKey

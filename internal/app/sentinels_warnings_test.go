@@ -4,11 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/config"
-	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 func TestANewWatchWarnsIfItMayWaitInVain(t *testing.T) {
@@ -56,29 +53,5 @@ func TestANewWatchWarnsIfItMayWaitInVain(t *testing.T) {
 		if c.want == "" || len(created.Warnings) != 1 || !strings.Contains(created.Warnings[0], c.want) {
 			t.Errorf("%s %v: got %q, want %q", c.subject, c.types, created.Warnings, c.want)
 		}
-	}
-}
-
-func TestAWatchOfFurtherActionsIsWarnedOfOlderNodes(t *testing.T) {
-	dsn := enginetest.Database(t)
-	s := newGitHubSite(t, "webhook", "github.com", func(c *config.Config) { c.Database = dsn })
-	_, err := s.Client.OpenSession(t.Context(), "s1", false)
-	s.check(err)
-	warned := func(types ...string) bool {
-		created, err := s.Client.Watch(t.Context(), client.SentinelInput{Subject: "github:acme/shop", Types: types, SessionID: "s1"})
-		s.check(err)
-		return strings.Contains(strings.Join(created.Warnings, " "), "1.1.0")
-	}
-	if warned("github.pull_request.*") {
-		t.Error("got a warning without an older node")
-	}
-	conn, err := pgx.Connect(t.Context(), dsn)
-	s.check(err)
-	defer func() { s.check(conn.Close(t.Context())) }()
-	_, err = conn.Exec(t.Context(), `INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		VALUES (999999, 'older', true, 0, surehook.clock() + 300000, '', 8)`)
-	s.check(err)
-	if !warned("github.pull_request.*") || warned() {
-		t.Error("beside an older node, want a warning for further actions and none for the default types")
 	}
 }

@@ -56,9 +56,6 @@ type Watch struct {
 	Partner  string // whose, with Tenant empty; both empty: the platform's
 	Terminal bool   // it ends with its subject: one that has ended already would be watched for ever
 	Handle   string // what Handle gave; not given to it
-
-	// FurtherActions is set for an Adviser if the watch asks for a type for which OnRequest holds.
-	FurtherActions bool
 }
 
 // Readiness is whether a provider can be used.

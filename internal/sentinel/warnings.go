@@ -25,14 +25,9 @@ func warnings(ctx context.Context, p Provider, ep *surehook.Endpoint) []string {
 	found := slices.Concat(subjectWarnings(ep.Sentinel.Match), typeWarnings(p.Slug(), ep.Sentinel.Match))
 	if adviser, ok := p.(Adviser); ok {
 		watch := Watch{Sentinel: ep.ID, Subjects: subjectsOf(ep.Sentinel.Match), Tenant: ep.Tenant, Partner: ep.Partner}
-		watch.FurtherActions = slices.ContainsFunc(ep.Sentinel.Match, asksForFurtherActions)
 		found = append(found, adviser.Warnings(ctx, watch)...)
 	}
 	return found
-}
-
-func asksForFurtherActions(c surehook.Clause) bool {
-	return len(c.Types) > 0 && slices.ContainsFunc(typeNames(requestedTypes), c.MatchesType)
 }
 
 var (

@@ -72,8 +72,6 @@ type adminTx struct {
 	ctx context.Context
 	tx  pgx.Tx
 	now int64 // 0 until it is read
-	// format is the newest data format known to be in use. It spares a batch a query per endpoint.
-	format int
 }
 
 func (s *Store) adminTx(ctx context.Context, tx pgx.Tx) *adminTx {
@@ -181,18 +179,7 @@ func (t *adminTx) Mistyped(int) bool { return false }
 
 func (t *adminTx) NoteDamage(d admin.Damage) { t.s.damage.Note(t.s.log, d) }
 
-// Seal leaves credentials in clear text while older nodes still have to read them,
-// and refuses settings that those nodes would ignore.
 func (t *adminTx) Seal(e *surehook.Endpoint) (*surehook.Endpoint, error) {
-	if err := t.requireFormat(e); err != nil {
-		return nil, err
-	}
-	if t.format < formatSealedCredentials {
-		if sealing, err := t.s.usesFormat(t.ctx, t.tx, formatSealedCredentials); err != nil || !sealing {
-			return e, err
-		}
-		t.format = formatSealedCredentials
-	}
 	return t.s.vault.Sealed(e)
 }
 

@@ -136,7 +136,7 @@ func (s *Store) Append(ctx context.Context, version int64, items []surehook.Appe
 	if err := s.reserve.admit(); err != nil {
 		return nil, err
 	}
-	encoded, err := encodeEvents(items, s.incarnation.Load().compresses.Load())
+	encoded, err := encodeEvents(items)
 	if err != nil {
 		return nil, wrap(err)
 	}

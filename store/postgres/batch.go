@@ -49,10 +49,9 @@ func (r *ref) needsNoKey() bool {
 	return r.state == queued || r.state == repeated || r.gone || r.job.changed
 }
 
-// storedData is the event's data as it may be stored in an incarnation, which can be a
-// later one than that in which it was compressed.
-func (r *ref) storedData(in *incarnation) compression.Stored {
-	if r.data.OriginalSize > 0 && in.compresses.Load() {
+// storedData is the event's data as it is stored.
+func (r *ref) storedData() compression.Stored {
+	if r.data.OriginalSize > 0 {
 		return r.data
 	}
 	return compression.Plain(r.item.Event.Data)
@@ -153,7 +152,7 @@ func (b *appendBatch) take(places []int, ms, config int64, me *int64, fresh func
 }
 
 // eventArgs are the lists of insertEvents; nil: there are none.
-func (b *appendBatch) eventArgs(in *incarnation) []any {
+func (b *appendBatch) eventArgs() []any {
 	n := len(b.refs)
 	key, sequence, occurred := make([]int64, 0, n), make([]int64, 0, n), make([]int64, 0, n)
 	data := make([][]byte, 0, n)
@@ -174,7 +173,7 @@ func (b *appendBatch) eventArgs(in *incarnation) []any {
 		for c, v := range [...]string{e.Tenant, e.ID, e.Type, e.Identity, row.Owner(e), row.List(e.Subjects), e.Trace, e.About, e.Partner, r.alias, e.APIVersion, message, requestKey} {
 			text[c] = append(text[c], v)
 		}
-		stored := r.storedData(in)
+		stored := r.storedData()
 		deliverAt = appendRare(deliverAt, len(key), millis(e.DeliverAt))
 		headers = appendRare(headers, len(key), row.EventHeaders(e))
 		webhookIDs = appendRare(webhookIDs, len(key), row.WebhookIDs(e))
@@ -299,7 +298,7 @@ func (s *Store) appendIn(ctx context.Context, tx *terseTx, epoch int64, b *appen
 		rest.Queue(s.q(`UPDATE surehook.owners w SET last = x.last FROM unnest($1::text[], $2::text[], $3::bigint[]) x(tenant, owner, last)
 			WHERE w.tenant = ANY(ARRAY[x.tenant]) AND w.owner = x.owner`), args...)
 	}
-	if args := b.eventArgs(tx.in); args != nil {
+	if args := b.eventArgs(); args != nil {
 		rest.Queue(s.q(insertEvents), append(args, b.ms)...)
 	}
 	s.queuePending(rest, b)

@@ -30,8 +30,6 @@ func (s *Store) capabilities() storage.BuiltIn {
 	c.Deletion = admin.Deletion{DB: adminDB{s}, Write: s.writeDeletion}
 	c.DueTimes = admin.DueTimes{DB: adminDB{s}, RecordedAt: fmt.Sprintf(`(x.key >> %d) + %d`, keyBits, keyEpoch)}
 	c.EventTenants = s.eventTenants
-	c.Schedule = guardedSchedule{c.Schedule, &formatGuard{store: s, format: formatScheduled, field: "deliver_at"}}
-	c.Addressing = guardedAddressing{c.Addressing, &formatGuard{store: s, format: formatAddressing, field: "webhook_ids"}}
 	c.Cluster = clusterMember{s, s.flusher}
 	c.Nodes = nodeRegistry{s}
 	c.Jobs = s.jobs.runner

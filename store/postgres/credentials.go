@@ -6,19 +6,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // sealExisting implements credential.Store.
 func (s *Store) sealExisting(ctx context.Context) (int, error) {
-	switch sealing, err := s.adoptFormat(ctx, formatSealedCredentials); {
-	case err != nil:
-		return 0, err
-	case !sealing:
-		return 0, credential.ErrOldNodes
-	}
 	total := 0
 	version, err := admin.UncheckedCredentials(ctx, adminDB{s}, func(page []*surehook.Endpoint) error {
 		sealed, err := s.sealEndpoints(ctx, page)

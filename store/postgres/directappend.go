@@ -199,7 +199,7 @@ func (s *Store) sendDirect(ctx context.Context, tx *terseTx, b *appendBatch, flo
 		send = tx.last
 	}
 	heads := b.markHeads()
-	batch.Queue(s.q(directSQL[kind]), append(args, b.rowArgs(tx.in)...)...).Query(result.scan)
+	batch.Queue(s.q(directSQL[kind]), append(args, b.rowArgs()...)...).Query(result.scan)
 	s.queueHeadChecks(batch, heads)
 	err := send(ctx, batch)
 	return result, err
@@ -212,7 +212,7 @@ func (b *appendBatch) guardArgs(in *incarnation, floor *periodFloor) []any {
 
 // rowArgs returns the parameters of directInserts. It marks the events as stored, with
 // provisional keys and epochs that take replaces.
-func (b *appendBatch) rowArgs(in *incarnation) []any {
+func (b *appendBatch) rowArgs() []any {
 	for i := range b.refs {
 		if r := &b.refs[i]; !r.needsNoKey() {
 			r.state = stored
@@ -224,7 +224,7 @@ func (b *appendBatch) rowArgs(in *incarnation) []any {
 	if pending == nil {
 		pending = make([]any, pendingParams)
 	}
-	return slices.Concat(pending, b.eventArgs(in))
+	return slices.Concat(pending, b.eventArgs())
 }
 
 // checkedArgs returns the first parameters of checkedSQL. It leaves out the events that repeat an

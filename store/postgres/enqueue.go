@@ -198,11 +198,6 @@ func (s Schema) refused(function string, err error) error {
 		return surehook.Errorf(surehook.InvalidRequest, "the database rejected the event").WithCause(err)
 	case "23503":
 		return surehook.Invalid("webhook_ids", "has a name that is not the ID or uid of an endpoint of the event's tenant").WithCause(err)
-	case "55000":
-		if function == "enqueue_to" {
-			return errOlderNode("webhook_ids").WithCause(err)
-		}
-		return errOlderNode("deliver_at").WithCause(err)
 	case "42501":
 		return surehook.Errorf(surehook.Forbidden, "this role may not add events; it needs USAGE on the schema %s and EXECUTE on its function %s", s, function).WithCause(err)
 	case "3F000", "42883":

@@ -1,11 +1,6 @@
 package postgres
 
 import (
-	"context"
-	"fmt"
-
-	"github.com/jackc/pgx/v5"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/row"
@@ -30,8 +25,7 @@ const (
 	eventStorage = `toast_tuple_target=` + inlineBytes
 )
 
-// storedAbout is NULL for a compressed event, which an older release cannot scan. A node of that release
-// that was frozen past its lease still serves reads, and would otherwise return the compressed bytes.
+// storedAbout is NULL for a compressed event, as releases 1.1 to 1.3 store it.
 const storedAbout = `CASE WHEN original_size > 0 THEN NULL ELSE coalesce(about, '') END`
 
 // dataTargets returns the destinations for eventData.
@@ -61,12 +55,12 @@ type encodedEvent struct {
 }
 
 // encodeEvents runs on the publisher's goroutine, so that a transaction does not wait for it.
-func encodeEvents(items []surehook.Append, compress bool) (encoded []encodedEvent, err error) {
+func encodeEvents(items []surehook.Append) (encoded []encodedEvent, err error) {
 	encoded = make([]encodedEvent, len(items))
 	for i := range items {
 		e := items[i].Event
 		encoded[i].hash = e.ContentHash()
-		if !compress || e.About != "" { // see storedAbout
+		if e.About != "" { // see storedAbout
 			continue
 		}
 		if encoded[i].data, err = compression.Compress(e.Data); err != nil {
@@ -74,47 +68,4 @@ func encodeEvents(items []surehook.Append, compress bool) (encoded []encodedEven
 		}
 	}
 	return encoded, nil
-}
-
-// startCompressing adopts the format of compressed events, unless an older node is registered.
-// It must be repeated in each incarnation, because a failover can lose the adoption.
-func (s *Store) startCompressing(ctx context.Context) error {
-	in := s.incarnation.Load()
-	if in.compresses.Load() {
-		return nil
-	}
-	inUse, err := s.adoptFormat(ctx, formatCompressedEvents)
-	if err != nil {
-		return err
-	}
-	waited := in.awaitsOlderNode.Swap(!inUse)
-	switch {
-	case inUse && waited:
-		s.log.Info("new events are now stored compressed")
-	case !inUse && !waited:
-		s.log.Info("new events are stored uncompressed while a node of an older release is registered")
-	}
-	in.compresses.Store(inUse)
-	return nil
-}
-
-// updateEventStorage gives eventStorage to the current and future partitions that an older release has created.
-func (s *Store) updateEventStorage(ctx context.Context) error {
-	err := withConnection(ctx, namedSession(s.connConfig(), "surehook partitions"), func(conn *pgx.Conn) error {
-		today := partition{"events", millis(s.clock.now()) / dayMs}
-		names, err := collect(ctx, conn, pgx.RowTo[string], s.q(`SELECT c.oid::regclass::text FROM pg_catalog.pg_inherits i
-			JOIN pg_catalog.pg_class c ON c.oid = i.inhrelid
-			WHERE i.inhparent = 'surehook.events'::regclass AND c.relname >= $1 AND NOT $2 = ANY(coalesce(c.reloptions, '{}'))`),
-			pgx.QueryExecModeExec, today.name(), eventStorage)
-		if err != nil {
-			return err
-		}
-		for _, name := range names {
-			if _, err := conn.Exec(ctx, fmt.Sprintf(`%s; ALTER TABLE %s SET (%s); COMMIT`, beginSchemaChange, name, eventStorage)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return wrap(err)
 }

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/internal/compression"
 )
 
@@ -35,24 +32,11 @@ func appendData(t *testing.T, s *Store, id string, data []byte, targets ...sureh
 	return e
 }
 
-// withOlderNode registers a node that cannot read compressed events, and returns the statement that removes it.
-func withOlderNode(t *testing.T, dsn string) (stop string) {
-	t.Helper()
-	exec(t, dsn, `UPDATE surehook.counters SET value = 0 WHERE name = 'format';
-		INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		VALUES (999999, 'older', false, 0, surehook.clock() + 300000, '', `+itoa(formatCompressedEvents-1)+`)`)
-	return `DELETE FROM surehook.nodes WHERE epoch = 999999`
-}
-
 // downgradeNodes makes the registered nodes read only the formats before the given one.
 func downgradeNodes(t *testing.T, dsn string, format int) {
 	t.Helper()
-	exec(t, dsn, `UPDATE surehook.counters SET value = 0 WHERE name = 'format'; UPDATE surehook.nodes SET format = `+itoa(int64(format-1)))
-}
-
-func isCompressed(t *testing.T, s *Store, e *surehook.Event) bool {
-	t.Helper()
-	return s.countRows(t, `surehook.events WHERE key = $1 AND data <> $2`, e.Key, e.Data) == 1
+	previous := itoa(int64(format - 1))
+	exec(t, dsn, `UPDATE surehook.counters SET value = `+previous+` WHERE name = 'format'; UPDATE surehook.nodes SET format = `+previous)
 }
 
 func TestEveryReaderReturnsTheOriginalData(t *testing.T) {
@@ -117,54 +101,8 @@ func TestBudgetsCountTheOriginalSize(t *testing.T) {
 	}
 }
 
-func TestCompressionStartsWhenTheLastOlderNodeHasStopped(t *testing.T) {
-	dsn := migrated(t)
-	stop := withOlderNode(t, dsn)
-	var log testkit.Buffer
-	s := reopenable(t, dsn, Options{Logger: loggingTo(&log)})()
-	must(t, s.startCompressing(t.Context())) // as each renewal does
-	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
-	early := appendData(t, s, "early", data)
-	if isCompressed(t, s, early) {
-		t.Error("an event was compressed beside an older node")
-	}
-	exec(t, dsn, stop)
-	s.renewSoon()
-	testkit.WaitFor(t, time.Minute, "compression", s.incarnation.Load().compresses.Load)
-	if !isCompressed(t, s, appendData(t, s, "late", data)) {
-		t.Error("an event was not compressed after the upgrade")
-	}
-	if read, err := s.EventByKey(t.Context(), early.Key); err != nil || !bytes.Equal(read.Data, data) {
-		t.Errorf("the earlier event has changed: %v", err)
-	}
-	for _, line := range []string{"stored uncompressed", "now stored compressed"} {
-		if n := strings.Count(log.String(), line); n != 1 {
-			t.Errorf("%q is logged %d times:\n%s", line, n, &log)
-		}
-	}
-}
-
-func TestCompressionStopsWhenARestoreLosesTheFormat(t *testing.T) {
-	dsn := migrated(t)
-	s := reopenable(t, dsn, Options{})()
-	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 10_000)
-	if !isCompressed(t, s, appendData(t, s, "first", data)) {
-		t.Error("a new installation's first event was not compressed")
-	}
-	withOlderNode(t, dsn)
-	exec(t, dsn, `VACUUM FULL surehook.counters`) // replaces the table's file, as a restore does
-	if isCompressed(t, s, appendData(t, s, "second", data)) {
-		t.Error("an event was compressed beside an older node")
-	}
-}
-
 func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
-	testkit.AvoidMidnight()
-	dsn := migrated(t)
-	today := partition{"events", time.Now().UnixMilli() / dayMs}
-	exec(t, dsn, `ALTER TABLE surehook.`+today.name()+` RESET (toast_tuple_target)`) // as an older release creates it
-	s := reopenable(t, dsn, Options{})()
-	must(t, s.updateEventStorage(t.Context()))
+	s := reopenable(t, migrated(t), Options{})()
 	r := rand.New(rand.NewPCG(1, 2))
 	const events = 200
 	original := 0
@@ -181,13 +119,10 @@ func TestCompressedDataDoesNotWidenTheRowsThatListsRead(t *testing.T) {
 	}
 }
 
-func TestAnOlderReleaseCannotReadACompressedEvent(t *testing.T) {
+func TestLargeEventsAreListedWithTheirSubjectEndpoint(t *testing.T) {
 	s := reopenable(t, migrated(t), Options{})()
 	data := bytes.Repeat([]byte("1"), 10_000)
-	var about string // as older releases scan it
-	if err := s.pool.QueryRow(t.Context(), `SELECT about FROM surehook.events WHERE key = $1`, appendData(t, s, "e", data).Key).Scan(&about); err == nil {
-		t.Error("an older release would return the compressed bytes")
-	}
+	appendData(t, s, "e", data)
 	notice := &surehook.Event{ID: "notice", Type: "a.b", About: "whk_1", Data: data}
 	if _, err := s.Append(t.Context(), 0, []surehook.Append{{Event: notice}}); err != nil {
 		t.Fatal(err)

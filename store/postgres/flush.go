@@ -12,8 +12,6 @@ import (
 
 const (
 	flushNotice = "flush"
-	// formatFlushRequests is the first format whose nodes ask the others to flush.
-	formatFlushRequests = formatCompressedEvents
 
 	flushWait      = 2 * time.Second // for a node that does not confirm
 	flushFirstPoll = 4 * time.Millisecond
@@ -51,14 +49,14 @@ func (f *flusher) wanted(shared bool) bool {
 	return !shared || f.hears.Load()
 }
 
-// renewed follows a renewal that stored delays in the node's row, and found the members m.
-func (f *flusher) renewed(epoch int64, delays bool, m members) {
-	if delays && !m.older {
+// renewed follows a renewal that stored delays in the node's row.
+func (f *flusher) renewed(epoch int64, delays bool) {
+	if delays {
 		f.announced.Store(epoch)
 		return
 	}
 	if f.announced.Swap(0) != 0 {
-		f.request(0) // an older node would not ask
+		f.request(0) // the others no longer ask this node
 	}
 }
 

@@ -66,23 +66,6 @@ func TestAFlushRequestGivesUpOnADeadNode(t *testing.T) {
 	}
 }
 
-func TestNoNodeDelaysWhileAnOlderOneIsRegistered(t *testing.T) {
-	dsn := migrated(t)
-	s := twoOn(t, dsn, Options{})[0]
-	awaitDelay(t, s, true)
-	flushes := countFlushes(s)
-	exec(t, dsn, `UPDATE surehook.counters SET value = 0 WHERE name = 'format';
-		INSERT INTO surehook.nodes (epoch, name, delivers, started_at, expires_at, place, format)
-		VALUES (999999, 'old', false, 0, surehook.clock() + 60000, '', `+itoa(formatFlushRequests-1)+`);
-		NOTIFY surehook, 'nodes'`)
-	testkit.WaitFor(t, time.Minute, "a flush", func() bool { return flushes.Load() > 0 })
-	if s.flusher.MayDelay() {
-		t.Error("the node still delays")
-	}
-	exec(t, dsn, `DELETE FROM surehook.nodes WHERE name = 'old'`)
-	awaitDelay(t, s, true)
-}
-
 func TestANodeWithoutNotificationsDelaysOnlyAlone(t *testing.T) {
 	dsn := migrated(t)
 	// Notifications are per database, so this listener gets none.

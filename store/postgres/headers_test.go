@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-func TestAnOlderNodeErasesHeadersToo(t *testing.T) {
+func TestClearingAnEventsDataErasesItsHeaders(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	_, version, err := o.s.Changes(t.Context(), 0)
 	if err != nil {

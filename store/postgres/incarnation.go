@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -27,9 +26,6 @@ type incarnation struct {
 	terseSettings string // terseLimits and byIndex
 
 	sameStore string // see identify; it follows the statements that begin a read
-
-	compresses      atomic.Bool // see startCompressing
-	awaitsOlderNode atomic.Bool // startCompressing has logged that it must wait
 
 	joinedAt   int64 // by the database's clock
 	firstEpoch int64 // of this node; its earlier epochs have lower numbers; 0 if it had none

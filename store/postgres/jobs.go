@@ -27,7 +27,6 @@ func (s *Store) addJobs() {
 	add, once := j.runner.Add, background.Once
 	add(background.Job{Name: "database locks", Every: lockCheckEvery, Run: once(notAtStart(s.checkLocks))})
 	add(background.Job{Name: "partitions", Every: partitionEvery, Run: once(notAtStart(s.ensurePartitions))})
-	add(background.Job{Name: "partition settings", Every: partitionEvery, Retry: partitionRetry, Run: once(s.updateEventStorage)})
 	add(background.Job{Name: "table ownership", Every: partitionEvery, Retry: partitionRetry, Run: once(notAtStart(s.transferPartitions))})
 	add(background.Job{Name: "stranded deliveries", Every: strandedScanPause, Retry: strandedScanPause, Limit: scanLimit,
 		Run: once(func(ctx context.Context) error { return s.releaseStranded(ctx, strandedPage) })})

@@ -18,7 +18,6 @@ type members struct {
 	shared bool
 
 	abstaining []int64 // see storage.Cluster
-	older      bool    // a node does not know flush requests
 }
 
 // equal compares the delivering nodes.
@@ -35,10 +34,9 @@ func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) 
 	var m members
 	var silent []int64
 	var epoch int64
-	var delivers, abstains, overdue, older bool
-	err := s.adminTx(ctx, tx).Query(`SELECT epoch, delivers, abstains, coalesce(silent_at <= ms, false), format < $1 FROM surehook.nodes, surehook.clock() ms
-		WHERE expires_at > ms ORDER BY epoch`, []any{formatFlushRequests}, []any{&epoch, &delivers, &abstains, &overdue, &older}, func() {
-		m.older = m.older || older
+	var delivers, abstains, overdue bool
+	err := s.adminTx(ctx, tx).Query(`SELECT epoch, delivers, abstains, coalesce(silent_at <= ms, false) FROM surehook.nodes, surehook.clock() ms
+		WHERE expires_at > ms ORDER BY epoch`, nil, []any{&epoch, &delivers, &abstains, &overdue}, func() {
 		if epoch != old.Epoch {
 			m.shared = true
 		}

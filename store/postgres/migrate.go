@@ -90,6 +90,10 @@ func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *sl
 				return nil
 			case transferErr != nil:
 				return migrationError(transferErr)
+			case current > 0:
+				if err := refuseOldNodes(ctx, cfg, schema); err != nil {
+					return err
+				}
 			}
 			// Each migration adds a row, whose ID may be taken in a copy of the store.
 			if _, err := tx.Exec(ctx, inSchema(versionIDs.advance(), pgx.Identifier{schema}.Sanitize())); err != nil {

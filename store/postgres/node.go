@@ -153,9 +153,6 @@ func (s *Store) renewLoop() {
 		if err == nil {
 			err = s.reap(s.ctx)
 		}
-		if err == nil {
-			err = s.startCompressing(s.ctx)
-		}
 		if sqlState(err) == lockNotAvailable {
 			s.locks.noteWait()
 			s.locks.leaseLocked.Store(true)
@@ -203,7 +200,7 @@ func (s *Store) renew(ctx context.Context) error {
 		return s.newEpoch(ctx, old.Epoch) // whoever ended it may have freed nothing
 	}
 	s.leased(old.Epoch, sent, found)
-	s.flusher.renewed(old.Epoch, delays, found)
+	s.flusher.renewed(old.Epoch, delays)
 	if !found.equal(old) {
 		s.watch.tell(surehook.Change{Rows: true}) // endpoints may have got another home
 	}

@@ -11,7 +11,6 @@ const (
 )
 
 // The counter "asleep" is markAsleep, or the negated epoch of the node that polls quickly.
-// Nodes of version 1.0.0 write 0 instead, which names no node.
 const (
 	keepMark   = 0
 	markAsleep = 1 // enqueue sends a notification

@@ -22,7 +22,8 @@ var partitioned = []string{"events", "attempts"}
 // partitionNames is a pattern for the names of their partitions.
 const partitionNames = `(events|attempts)_[0-9]{8}`
 
-// transferPartitions corrects the owner of the partitions that a node of an earlier release has created as its login.
+// transferPartitions corrects the owner of the partitions that a node of 1.2 has created as its login,
+// and repeats a transfer that failed at the start.
 func (s *Store) transferPartitions(ctx context.Context) error {
 	s.jobs.publications = s.warnOfPublications(ctx, s.jobs.publications)
 	return wrap(transferObjects(ctx, namedSession(s.connConfig(), "surehook ownership"), s.opt.Schema, s.log))

@@ -303,9 +303,6 @@ func (s *Store) start(ctx context.Context) error {
 	if err := s.reap(ctx); err != nil {
 		return err
 	}
-	if err := s.startCompressing(ctx); err != nil {
-		return err
-	}
 	s.reserve.start()
 	s.append = startAppender(s)
 	beat := s.openHeartbeat(ctx) // before any work, so that no silence goes unnoticed

@@ -61,16 +61,11 @@ func (r nodeRegistry) load(tx admin.Tx) (*storage.NodeList, error) {
 	}
 	own := r.s.Lease().Epoch
 	var lease storage.NodeLease
-	var name, place string
-	var older bool
-	err = tx.Query(`SELECT epoch, started_at, name, place, delivers AND format < $2 FROM surehook.nodes WHERE expires_at > $1`,
-		[]any{list.Now, formatNodeRegistry}, []any{&lease.Epoch, &lease.StartedAt, &name, &place, &older}, func() {
+	err = tx.Query(`SELECT epoch, started_at FROM surehook.nodes WHERE expires_at > $1`,
+		[]any{list.Now}, []any{&lease.Epoch, &lease.StartedAt}, func() {
 			list.Leases = append(list.Leases, lease)
-			switch {
-			case lease.Epoch == own:
+			if lease.Epoch == own {
 				list.Self.Lease = lease
-			case older:
-				list.Older = append(list.Older, storage.NodePlace{Lease: lease, Name: name, Directory: directoryOf(place)})
 			}
 		})
 	return list, err

@@ -16,35 +16,6 @@ func (o *outboxTest) enqueueAt(conn *pgx.Conn, id string, at time.Time) error {
 	})
 }
 
-func TestSchedulingIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
-	o := newOutboxTest(t, Options{})
-	schedule := o.s.capabilities().Capabilities.Schedule
-	later := time.Now().Add(time.Hour)
-	downgradeNodes(t, o.dsn, formatScheduled)
-	for _, err := range []error{schedule.Allow(t.Context()), o.enqueueAt(o.admin, "e", later)} {
-		if surehook.CodeOf(err) != surehook.Conflict {
-			t.Errorf("with an older node: %v", err)
-		}
-	}
-	if n := len(o.waiting()); n != 0 {
-		t.Errorf("%d events are in the outbox", n)
-	}
-	exec(t, o.dsn, `UPDATE surehook.nodes SET format = `+itoa(formatScheduled))
-	if err := o.enqueueAt(o.admin, "e", later); err != nil {
-		t.Fatal(err)
-	}
-	var format int
-	if err := o.admin.QueryRow(t.Context(), `SELECT value FROM surehook.counters WHERE name = 'format'`).Scan(&format); err != nil {
-		t.Fatal(err)
-	}
-	if format != formatScheduled {
-		t.Errorf("the format in use is %d", format)
-	}
-	if err := schedule.Allow(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestEnqueueAt(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	at := time.Now().Add(time.Hour).Truncate(time.Millisecond)

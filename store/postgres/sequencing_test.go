@@ -157,7 +157,7 @@ func appendBehind(t *testing.T, before, after string, items ...surehook.Append) 
 	other := connect(t, dsn)
 	_, err := other.Exec(t.Context(), `BEGIN; `+before)
 	must(t, err)
-	encoded, err := encodeEvents(items, false)
+	encoded, err := encodeEvents(items)
 	must(t, err)
 	jobs := []*appendJob{{items: items, encoded: encoded, out: make([]surehook.Appended, len(items))}}
 	var appendErr error

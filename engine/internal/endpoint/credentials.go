@@ -3,7 +3,6 @@ package endpoint
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
-	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
@@ -212,37 +210,19 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 	return nil
 }
 
-// sealRetryInterval is the time between attempts to seal existing credentials.
-const sealRetryInterval = 2 * time.Second
-
 // SealExisting gives the verified keyring to the store and encrypts credentials
-// that an older release stored in clear text. If that is not possible yet, as during
-// a rolling upgrade, it continues in the background.
-func (cr *Credentials) SealExisting(ctx context.Context, store *credential.Store, gate *lifecycle.Gate) {
+// that an older release stored in clear text. A failure does not prevent the start,
+// because those credentials still work.
+func (cr *Credentials) SealExisting(ctx context.Context, store *credential.Store) {
 	if store == nil {
 		return
 	}
 	store.SetKeys(cr.Keys)
-	var previous error
-	attempt := func(ctx context.Context) bool {
-		n, err := store.SealExisting(ctx)
-		if n > 0 {
-			cr.Log.Info("encrypted the stored endpoint credentials", "endpoints", n)
-		}
-		if err != nil && !errors.Is(err, previous) && ctx.Err() == nil {
-			cr.Log.Warn("cannot encrypt endpoint credentials yet; retrying", "error", err)
-		}
-		previous = err
-		return err == nil
+	n, err := store.SealExisting(ctx)
+	if n > 0 {
+		cr.Log.Info("encrypted the stored endpoint credentials", "endpoints", n)
 	}
-	if attempt(ctx) {
-		return
+	if err != nil && ctx.Err() == nil {
+		cr.Log.Warn("cannot encrypt the stored endpoint credentials; the next start tries again", "error", err)
 	}
-	gate.Go(func() {
-		for done := false; !done; done = attempt(gate.Context()) {
-			if lifecycle.Sleep(gate.Context(), sealRetryInterval) != nil {
-				return
-			}
-		}
-	})
 }

@@ -33,10 +33,6 @@ type Rules struct {
 	NewULID       func(time.Time) string
 }
 
-// FieldGuard lets the events of one request share the checks whether the store accepts
-// DeliverAt and WebhookIDs. The zero value is ready to use.
-type FieldGuard struct{ schedule, addressing sharedCheck }
-
 type sharedCheck struct {
 	asked bool
 	err   error
@@ -51,7 +47,7 @@ func (c *sharedCheck) run(ctx context.Context, check func(context.Context) error
 }
 
 // Accept validates an event that arrived at now, and fills in its defaults. It stores nothing.
-func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, guard *FieldGuard) error {
+func (r *Rules) Accept(ev *surehook.Event, now time.Time) error {
 	if !ev.DeliverAt.IsZero() {
 		now = r.StoreNow() // by a node's clock that is ahead, the event would be sent at once
 	}
@@ -62,11 +58,11 @@ func (r *Rules) Accept(ctx context.Context, ev *surehook.Event, now time.Time, g
 		return err
 	}
 	if ev.WebhookIDs != nil {
-		if err := guard.addressing.run(ctx, r.Capabilities.AllowAddressing); err != nil {
+		if err := r.Capabilities.AllowAddressing(); err != nil {
 			return err
 		}
 	}
-	return r.checkSchedule(ctx, guard, ev)
+	return r.checkSchedule(ev)
 }
 
 // FailInvalid validates an event whose publisher cannot be told of a refusal. If the type's schema
@@ -81,15 +77,12 @@ func (r *Rules) FailInvalid(ctx context.Context, ev *surehook.Event) error {
 	return nil
 }
 
-func (r *Rules) checkSchedule(ctx context.Context, g *FieldGuard, ev *surehook.Event) error {
+func (r *Rules) checkSchedule(ev *surehook.Event) error {
 	if ev.DeliverAt.IsZero() {
 		return nil
 	}
-	schedule, err := r.Capabilities.RequireSchedule()
-	if err != nil {
-		return err
-	}
-	return g.schedule.run(ctx, schedule.Allow)
+	_, err := r.Capabilities.RequireSchedule()
+	return err
 }
 
 // AcceptExample prepares an event as if it were published, but allows reserved types.

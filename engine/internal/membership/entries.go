@@ -44,19 +44,6 @@ func previousRun(list *storage.NodeList, self storage.NodeEntry) int {
 	return -1
 }
 
-// addUnknown stands in for the nodes of releases that register no retention period, and reports
-// whether it added any. They count like other nodes, with an unlimited period.
-func addUnknown(list *storage.NodeList) (changed bool) {
-	for _, place := range list.Older {
-		if !slices.ContainsFunc(list.Entries, func(e storage.NodeEntry) bool { return e.Lease == place.Lease }) {
-			register(list, storage.NodeEntry{NodePlace: place, Limits: map[string]int64{retainFlag: 0},
-				Settings: map[string]string{retainFlag: "unknown (an earlier release)"}})
-			changed = true
-		}
-	}
-	return changed
-}
-
 // noteAbsences records which nodes have stopped or returned, and reports whether any has.
 func noteAbsences(list *storage.NodeList) (changed bool) {
 	for i := range list.Entries {

@@ -216,9 +216,6 @@ func (m *Member) reconcile(list *storage.NodeList) (changed bool) {
 		list.Entries[i] = self
 		changed = true
 	}
-	if addUnknown(list) {
-		changed = true
-	}
 	if noteAbsences(list) {
 		changed = true
 	}

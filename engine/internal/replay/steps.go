@@ -28,7 +28,7 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 		return false, err
 	}
 	if r.State != surehook.ReplayRunning {
-		return false, j.releaseEnded(ctx, r)
+		return false, nil
 	}
 	from.Cursor = r.Cursor
 	if r.Error == storage.DamagedTask {
@@ -60,14 +60,6 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 	}
 	from.Cursor = step.cursor
 	return true, j.end(ctx, r, surehook.ReplayDone, "", from)
-}
-
-// releaseEnded ends the hold of a job that a node of 1.0.0 has canceled or failed.
-func (j *Jobs) releaseEnded(ctx context.Context, r *surehook.Replay) error {
-	if r.Status != storage.ReplayUndeliveredThenResume || r.State == surehook.ReplayDone {
-		return nil
-	}
-	return j.Abort(ctx, r, r.State, r.Error, nil)
 }
 
 // replayEndpoint returns a job's endpoint, or nil if it has none that queues events. It asks

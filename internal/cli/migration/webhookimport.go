@@ -41,7 +41,6 @@ type webhookImport struct {
 	batchSize int
 	planned   map[[2]string]int // in a dry run, the new endpoints of each tenant or partner
 	accepted  map[string]bool   // with --sync, the IDs of the rows' endpoints
-	oldServer bool              // a node of 1.1.0 has responded
 }
 
 // EndpointImportCmd returns the endpoints import command.
@@ -215,24 +214,6 @@ func (im *webhookImport) add(ctx context.Context, row endpointfile.Row) error {
 	return nil
 }
 
-// send imports a batch. Version 1.1.0 refuses the whole request if a row lists its empty cells,
-// so it gets the rows without them. It also refuses --sync, which could not work that way.
-func (im *webhookImport) send(ctx context.Context, request client.WebhookImport) ([]client.WebhookImportResult, error) {
-	results, err := im.api.ImportWebhooks(ctx, request)
-	p, ok := errors.AsType[*client.Problem](err)
-	if !ok || !slices.Contains(p.Errors, client.FieldError{Path: "empty", Message: "is not a known field"}) {
-		return results, err
-	}
-	if request.Update && !im.oldServer {
-		im.report.c.Warn("the server is older than 1.2.0, and does not check for replaced secrets or for credentials that move to another host")
-	}
-	im.oldServer = true
-	for i := range request.Endpoints {
-		request.Endpoints[i].Empty = nil
-	}
-	return im.api.ImportWebhooks(ctx, request)
-}
-
 // flush sends the queued rows and reports them.
 func (im *webhookImport) flush(ctx context.Context) (err error) {
 	request := im.request
@@ -243,7 +224,7 @@ func (im *webhookImport) flush(ctx context.Context) (err error) {
 	}
 	var results []client.WebhookImportResult
 	if len(request.Endpoints) > 0 {
-		if results, err = im.send(ctx, request); err != nil {
+		if results, err = im.api.ImportWebhooks(ctx, request); err != nil {
 			return err
 		}
 	}

@@ -190,7 +190,7 @@ func (run *comparisonRun) finish(ctx context.Context, requireReady bool) error {
 	report := run.report
 	tenants, err := report.readiness.finish(ctx, run.api, &run.input, report.onlyTenant)
 	if err != nil {
-		report.c.Warn("cannot tell which tenants are ready, which needs a server newer than 1.1.0: " + err.Error())
+		report.c.Warn("cannot tell which tenants are ready: " + err.Error())
 	}
 	report.summary.Tenants = tenants
 	report.summary.Ready = len(tenants) > 0 && countReady(tenants) == len(tenants)

@@ -133,7 +133,7 @@ func (line *comparedLine) obstacles() []client.Obstacle {
 	case len(line.Differences) > 0:
 		return append([]client.Obstacle{{Kind: "different", Message: line.Differences[0].Message}}, line.Obstacles...)
 	case len(line.Obstacles) == 0:
-		return []client.Obstacle{{Kind: "unchecked", Message: "a node of an older version compared the request", Hint: "upgrade all nodes"}}
+		return []client.Obstacle{{Kind: "unchecked", Message: "the server gave no reason why the request is not ready"}}
 	}
 	return line.Obstacles
 }

@@ -8,17 +8,15 @@ import (
 
 // Addressing is a store that keeps surehook.Event.WebhookIDs.
 type Addressing interface {
-	// Allow returns an error while a node that would ignore WebhookIDs is running.
-	Allow(ctx context.Context) error
 	// Resolve replaces each event's WebhookIDs with the sorted IDs of the endpoints that they
 	// name, which may be deleted. refusals[i] is set if events[i] has an unknown name.
 	Resolve(ctx context.Context, events []*surehook.Event) (refusals []error, err error)
 }
 
-// AllowAddressing is Addressing.Allow, and also fails for a custom store.
-func (c *Capabilities) AllowAddressing(ctx context.Context) error {
+// AllowAddressing fails for a custom store.
+func (c *Capabilities) AllowAddressing() error {
 	if c.Addressing == nil {
 		return surehook.Invalid("webhook_ids", "requires the SQLite or PostgreSQL store")
 	}
-	return c.Addressing.Allow(ctx)
+	return nil
 }

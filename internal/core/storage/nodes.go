@@ -23,8 +23,6 @@ type NodeList struct {
 	Now     time.Time   // by the database's clock
 
 	Damaged bool // the stored entries cannot be read
-	// Older lists the delivering nodes of releases that do not register.
-	Older []NodePlace
 	// TookOver is set if the caller has ended a lease of its data directory at its start.
 	// That was a crashed process, or a running one from which the directory was copied.
 	TookOver bool

@@ -9,8 +9,6 @@ import (
 
 // Schedule is a store that honors surehook.Event.DeliverAt.
 type Schedule interface {
-	// Allow returns an error while a node that would ignore DeliverAt is running.
-	Allow(ctx context.Context) error
 	// Cancel marks an event as canceled, removes its deliveries, and returns its CanceledAt.
 	// Repeating it changes nothing. It fails with Conflict if the event's time has come.
 	Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (time.Time, error)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -31,10 +30,6 @@ func (p Provider) Warnings(ctx context.Context, w sentinel.Watch) []string {
 	}
 	index := headIndex{settings: p.Repositories.engine.Store(), prefix: headsPrefix}
 	var found []string
-	if w.FurtherActions && p.Repositories.hasOlderNode(ctx) {
-		found = append(found, "A node of version 1.1.0 or earlier is running, and ignores webhooks for all but the default types. "+
-			"Until it is upgraded, the watch can miss events.")
-	}
 	for _, subject := range w.Subjects {
 		name, rest := splitSubject(subject)
 		number, err := strconv.Atoi(strings.TrimPrefix(rest, "#"))
@@ -51,14 +46,4 @@ func (p Provider) Warnings(ctx context.Context, w sentinel.Watch) []string {
 		}
 	}
 	return found
-}
-
-// hasOlderNode reports whether the cluster is known to have a node of 1.1.0 or earlier.
-func (r *Repositories) hasOlderNode(ctx context.Context) bool {
-	registry := engineparts.Of(r.engine).Capabilities.Nodes
-	if registry == nil {
-		return false
-	}
-	nodes, err := registry.ReadNodes(ctx)
-	return err == nil && len(nodes.Older) > 0
 }

@@ -10,15 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
-	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/postgres"
 )
 
 // latestAttempt waits for an attempt at an endpoint and returns its path.
@@ -183,25 +179,4 @@ func TestAttemptFiltersContinuePastTheScanLimit(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestErasureByAnOlderNodeRemovesResponseHeaders(t *testing.T) {
-	dsn := pgserver.Database(t)
-	store, err := postgres.Open(t.Context(), dsn, postgres.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := openOn(t, store)
-	hook := s.hook(`{"url":"` + echoReceiver(t, http.StatusNoContent, func() {}) + `"}`)
-	s.admin("POST", "/v1/webhooks/"+hook+"/test", "")
-	conn, err := pgx.Connect(t.Context(), dsn)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close(t.Context()) }()
-	var headers []byte
-	err = conn.QueryRow(t.Context(), `UPDATE surehook.attempts SET response = NULL WHERE response IS NOT NULL RETURNING response_record`).Scan(&headers)
-	if err != nil || headers != nil {
-		t.Errorf("headers %q, %v", headers, err)
-	}
 }

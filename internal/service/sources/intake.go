@@ -235,11 +235,6 @@ func (p sourcePublisher) validate(ctx context.Context, m SourceMessage, i int) e
 	if err := p.prepare(ctx, ev); err != nil {
 		return err
 	}
-	if ev.WebhookIDs != nil { // if the event must wait, the later ones of its batch must not pass it
-		if err := p.s.caps.AllowAddressing(ctx); err != nil {
-			return err
-		}
-	}
 	if len(m) == 1 {
 		return nil
 	}

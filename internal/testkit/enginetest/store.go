@@ -2,13 +2,10 @@ package enginetest
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/testkit"
@@ -47,16 +44,7 @@ func Database(t testing.TB) string {
 		if err != nil {
 			return err
 		}
-		if err := s.Close(); err != nil {
-			return err
-		}
-		conn, err := pgx.Connect(t.Context(), dsn)
-		if err != nil {
-			return err
-		}
-		// Opening the store has adopted the newest data format, so tests could register no older node.
-		_, err = conn.Exec(t.Context(), `UPDATE surehook.counters SET value = 0 WHERE name = 'format'`)
-		return errors.Join(err, conn.Close(t.Context()))
+		return s.Close()
 	})
 }
 

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	previousRelease = "809df73" // 1.1.0
+	previousRelease = "7e21bdc" // 1.3.0
 
 	// orderStall is the longest time without any request. It must be well below the minute
 	// after which a node's scan finds the deliveries that it has forgotten.

@@ -21,8 +21,6 @@ const idOfName = `
 // not know yet that a uid has moved to a new endpoint.
 type addressing struct{ db DB }
 
-func (addressing) Allow(context.Context) error { return nil }
-
 func (a addressing) Resolve(ctx context.Context, events []*surehook.Event) (refusals []error, err error) {
 	names := collectNames(events)
 	read := a.db.Read

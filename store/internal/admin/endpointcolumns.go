@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -84,21 +83,14 @@ func encodedLimits(e *surehook.Endpoint) Encoded {
 	}
 }
 
-// customProfileMarker precedes the success statuses of an endpoint with a custom profile, so that
-// 1.0.0 cannot read the row. The data format keeps that release from registering, but a node that
-// had only lost its lease still serves the API, and would send a test in the standard format.
+// customProfileMarker precedes the success statuses of an endpoint with a custom profile,
+// in rows that releases 1.1 to 1.3 have written.
 const customProfileMarker = "custom profile;"
 
 func encodedStatuses(e *surehook.Endpoint) Encoded {
 	plain := asJSON(&e.SuccessStatuses)
 	return Encoded{
-		Encode: func() (string, error) {
-			text, err := plain.Encode()
-			if profiles.IsCustom(e.Profile) {
-				text = customProfileMarker + text
-			}
-			return text, err
-		},
+		Encode: plain.Encode,
 		Decode: func(text string, null bool) error {
 			return plain.Decode(strings.TrimPrefix(text, customProfileMarker), null)
 		},

@@ -137,11 +137,12 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 func completeUpdate(tx Tx, old, e *surehook.Endpoint) (err error) {
 	// The store owns these fields.
 	e.Key, e.ID, e.Inbox, e.CreatedAt, e.Deleted = old.Key, old.ID, old.Inbox, old.CreatedAt, false
+	e.Recovering = old.Recovering
 	e.Version = old.Version + 1
 	if e.UpdatedAt, err = tx.Now(); err != nil {
 		return err
 	}
-	if err := cmp.Or(keepHold(tx, old, e), retireFilter(tx, old, e)); err != nil {
+	if err := retireFilter(tx, old, e); err != nil {
 		return err
 	}
 	if e.Sentinel == nil || old.Sentinel == nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -149,18 +148,7 @@ func requireUnused(tx Tx, name, consequence string) error {
 	return surehook.Errorf(surehook.Conflict, "endpoints use the profile %s (%d in total), so %s", name, n, consequence)
 }
 
-// requireProfileFormat refuses a profile that a running node would ignore or sign wrongly.
-func requireProfileFormat(tx Tx, p profiles.Profile) error {
-	if profiles.DecodesKey(p.Definition) || p.Uses(profiles.Path) || p.Uses(profiles.DeliveryID) {
-		return tx.RequireFormat(endpointsettings.FormatAddressing, "a profile with key, {path} or {delivery_id}")
-	}
-	return tx.RequireFormat(endpointsettings.FormatCustomProfiles, "a custom profile")
-}
-
 func writeProfile(tx Tx, p *profileRow, d *surehook.ProfileDefinition, a *surehook.AuditEntry) (err error) {
-	if err := requireProfileFormat(tx, profiles.New(p.Name, d)); err != nil {
-		return err
-	}
 	if p.UpdatedAt, err = tx.Now(); err != nil {
 		return err
 	}

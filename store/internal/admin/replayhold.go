@@ -55,12 +55,3 @@ func releaseHold(tx Tx, job *surehook.Replay) error {
 	pausedByJob := !end.UntilImplied && job.State == surehook.ReplayRunning
 	return updateHold(tx, job.EndpointKey, pausedByJob)
 }
-
-// keepHold carries a hold over an update of the endpoint, unless a node of 1.0.0 has ended the job.
-func keepHold(tx Tx, old, e *surehook.Endpoint) (err error) {
-	e.Recovering = false
-	if old.Recovering {
-		e.Recovering, err = hasHoldingReplay(tx, e.Key)
-	}
-	return err
-}

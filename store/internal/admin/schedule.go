@@ -11,9 +11,6 @@ import (
 // schedule implements storage.Schedule.
 type schedule struct{ db DB }
 
-// Allow has nothing to check. The PostgreSQL store overrides it.
-func (schedule) Allow(context.Context) error { return nil }
-
 func (s schedule) Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (canceledAt time.Time, err error) {
 	return writeValue(ctx, s.db, func(tx Tx) (time.Time, error) { return cancelEvent(tx, event, a) })
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
@@ -40,9 +39,6 @@ func (s subscriptions) Create(ctx context.Context, e *surehook.Endpoint, limit i
 			return err
 		}
 		if err := checkSubscriptionLimit(tx, subscriber, limit); err != nil {
-			return err
-		}
-		if err := tx.RequireFormat(endpointsettings.FormatSubscriptions, "an MCP subscription"); err != nil {
 			return err
 		}
 		return createEndpoint(tx, e, 0, a)

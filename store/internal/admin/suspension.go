@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -55,9 +54,7 @@ func recordSuspension(tx Tx, t *surehook.Tenant) error {
 	if err != nil {
 		return err
 	}
-	if t.IsSuspended() {
-		err = tx.RequireFormat(endpointsettings.FormatTenantSuspension, "a tenant's suspension")
-	} else {
+	if !t.IsSuspended() {
 		// The tenant could not keep its pull sessions alive, so their idle time starts now.
 		_, err = tx.Exec(`UPDATE surehook.pull_sessions SET seen_at = $2 WHERE tenant = $1 AND ended_at = 0 AND seen_at < $2`, t.ID, now)
 	}

@@ -149,7 +149,7 @@ type limits struct {
 	Adaptive bool `json:"adaptive,omitempty"`
 
 	// Hold is set while a background replay holds the endpoint. Paused is then true, for
-	// SQL and for nodes of 1.0.0, and Hold has the endpoint's own setting.
+	// SQL, and Hold has the endpoint's own setting.
 	Hold *hold `json:"hold,omitempty"`
 }
 

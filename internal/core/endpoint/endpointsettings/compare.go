@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/event/bodyformat"
 )
 
 func (s Setting) value(e *endpoint) reflect.Value { return reflect.ValueOf(s.field(e)).Elem() }
@@ -55,31 +54,6 @@ func ApplyDeclaration(e, declared *surehook.Endpoint) {
 			s.value(e).Set(s.value(declared))
 		}
 	}
-}
-
-// BodyFormat is the name that RequiredFormat returns for a body that is not JSON, if no
-// other setting needs that format. Earlier releases stored such endpoints too.
-const BodyFormat = "a transform with a Content-Type that is not JSON"
-
-// RequiredFormat returns the newest data format that an endpoint needs, and a setting
-// that needs it. The format is 0 if every release can read the endpoint.
-func RequiredFormat(e *surehook.Endpoint) (format int, name string) {
-	for _, s := range table {
-		if s.format > format && s.isSet(e) {
-			format = s.format
-			name = s.name
-		}
-		for _, v := range s.values {
-			if v.format > format && v.used(e) {
-				format = v.format
-				name = v.name
-			}
-		}
-	}
-	if FormatDeliveryOptions > format && bodyformat.Of(e).Kind != bodyformat.JSON {
-		return FormatDeliveryOptions, BodyFormat
-	}
-	return format, name
 }
 
 // Label returns a setting's name for people. An unknown name is returned as it is.

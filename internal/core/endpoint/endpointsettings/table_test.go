@@ -81,7 +81,7 @@ func withSetting(t *testing.T, s Setting) *surehook.Endpoint {
 	return e
 }
 
-func TestEachSettingIsAuditedDeclaredAndGuarded(t *testing.T) {
+func TestEachSettingIsAuditedAndDeclared(t *testing.T) {
 	for _, s := range table {
 		var e surehook.Endpoint
 		changed := withSetting(t, s)
@@ -96,15 +96,6 @@ func TestEachSettingIsAuditedDeclaredAndGuarded(t *testing.T) {
 		if copied := reflect.DeepEqual(&e, changed); copied == s.undeclared {
 			t.Errorf("%s: copied: %v", s.name, copied)
 		}
-		needed := s.format
-		for _, v := range s.values {
-			if v.used(changed) {
-				needed = max(needed, v.format)
-			}
-		}
-		if format, _ := RequiredFormat(changed); format != needed {
-			t.Errorf("%s: format %d", s.name, format)
-		}
 	}
 }
 
@@ -112,13 +103,6 @@ func TestEmptyListsAndMapsAreNoChange(t *testing.T) {
 	empty := &surehook.Endpoint{Subjects: []string{}, Headers: map[string]string{}}
 	if got := Changed(new(surehook.Endpoint), empty); len(got) > 0 {
 		t.Errorf("changed %q", got)
-	}
-}
-
-func TestTheNewestFormatIsRequired(t *testing.T) {
-	e := &surehook.Endpoint{Filter: "true", Credentials: surehook.Credentials{TLS: &surehook.ClientTLS{MaxVersion: "1.2"}}}
-	if format, name := RequiredFormat(e); format != FormatProviderOptions || name != "tls.max_version" {
-		t.Errorf("format %d for %s", format, name)
 	}
 }
 

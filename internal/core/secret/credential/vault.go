@@ -2,15 +2,11 @@ package credential
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync/atomic"
 
 	"github.com/surehook/surehook"
 )
-
-// ErrOldNodes means that sealing has to wait for nodes that cannot read sealed credentials.
-var ErrOldNodes = errors.New("nodes of an older release use this database")
 
 // Vault seals and opens credentials for a store. Until it has a keyring, values
 // pass through unchanged, whether they are sealed or not.
@@ -61,6 +57,6 @@ type Store struct {
 	*Vault
 
 	// SealExisting migrates all stored endpoints and returns the number that changed.
-	// It keeps their versions and modification times, and may return ErrOldNodes.
+	// It keeps their versions and modification times.
 	SealExisting func(ctx context.Context) (int, error)
 }
