@@ -62,7 +62,10 @@ func startNode(t *testing.T, database, program string, arguments ...string) *rol
 func (n *rollingNode) command(ctx context.Context, program string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, n.arguments...)
 	cmd.Args = append(cmd.Args, "--listen", n.address, "--data", n.data, "--log-level", "warn")
-	cmd.Env = []string{"SUREHOOK_DATABASE=" + n.database, "SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
+	cmd.Env = []string{"SUREHOOK_ADMIN_KEY=" + rollingAdminKey, "SUREHOOK_MASTER_KEY=" + strings.Repeat("Bw", 21) + "c="}
+	if n.database != "" {
+		cmd.Env = append(cmd.Env, "SUREHOOK_DATABASE="+n.database)
+	}
 	cmd.Env = append(cmd.Env, n.settings...)
 	return cmd
 }
