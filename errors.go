@@ -72,7 +72,3 @@ func CodeOf(err error) ErrorCode {
 	}
 	return Internal
 }
-
-// ErrConfigChanged is returned by Append when endpoints changed since the
-// caller matched: match again and repeat.
-var ErrConfigChanged = errors.New("surehook: endpoint configuration changed")

@@ -1,6 +1,8 @@
 package surehook
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"time"
 )
@@ -105,4 +107,31 @@ type EventTypeAttributes struct {
 	Managed  bool                       `json:"managed,omitempty"`  // created by surehook apply, which may prune it
 
 	ExampleHeaders map[string]string `json:"example_headers,omitempty"` // the event headers of a test that gives none
+}
+
+// ContentHash tells whether two events with the same id are the same event. It
+// covers what the caller says, not when it was said.
+func (e *Event) ContentHash() [16]byte {
+	if e.Given != [16]byte{} {
+		return e.Given
+	}
+	h := sha256.New()
+	var n [8]byte
+	part := func(b []byte) {
+		binary.LittleEndian.PutUint64(n[:], uint64(len(b)))
+		h.Write(n[:])
+		h.Write(b)
+	}
+	for _, s := range []string{e.Type, e.Tenant, e.Identity, e.Owner, e.About} {
+		part([]byte(s))
+	}
+	for _, s := range e.Subjects {
+		part([]byte(s))
+	}
+	part(e.Data)
+	for _, id := range e.WebhookIDs {
+		part([]byte(id))
+	}
+	var sum [sha256.Size]byte
+	return [16]byte(h.Sum(sum[:0]))
 }

@@ -53,3 +53,27 @@ func (c Code) Final() bool {
 	}
 	return false
 }
+
+// Decision is what an attempt means for its delivery.
+type Decision uint8
+
+// The decisions.
+const (
+	DecisionRelease    Decision = iota // no attempt was made: the delivery stays pending, and nothing is counted
+	DecisionComplete                   // the attempt succeeded
+	DecisionRetry                      // the attempt failed, and another follows
+	DecisionFail                       // the last attempt failed: the delivery becomes a dead letter
+	DecisionRecordOnly                 // a test or an interrupted attempt, which changes no delivery
+	DecisionSkip                       // the endpoint's filter rejected the event: the delivery ends without a record
+)
+
+// Ours tells codes of attempts that made or finished no request for a reason of our own: they
+// say nothing about the receiver.
+func (c Code) Ours() bool {
+	switch c {
+	case SecretUnavailable, EventUnavailable, EndpointDisabled, PayloadTooLarge, InboxFull, SessionEnded, ExpiredSentinel, RemovedSentinel, SentinelFull, Crashed,
+		EventDamaged, EventIDConflict, EventInvalid, FilterFailed, TransformFailed, MessageRejected, LogForgeable, Interrupted, CanceledDelivery:
+		return true
+	}
+	return false
+}

@@ -1,7 +1,6 @@
 package surehook
 
 import (
-	"context"
 	"strings"
 	"time"
 )
@@ -156,67 +155,6 @@ func MatchGlob(glob, text string) bool {
 	return strings.Trim(glob[g:], "*") == ""
 }
 
-// Sighting is what an event is to a sentinel, by what it says. The sentinel's row
-// has the last word.
-type Sighting struct {
-	Sentinel bool // the target is a sentinel's
-	Silent   bool // the event isn't of its types: it may end it, and isn't for it
-	Last     bool // the event is the last about what the sentinel watches
-
-	// OtherClauses goes with Last. It has bit i set if the event does not end the subject of Match[i].
-	OtherClauses int64
-}
-
-// Sighting gives what an event is to a sentinel; ok: it is something to it. terminal
-// is the event's Terminal, which is asked for at most once. A scheduled event never
-// matches: it would count toward the sentinel's end before it is due, even if it is canceled.
-func (s *Sentinel) Sighting(ev *Event, terminal func() bool) (_ Sighting, ok bool) {
-	out := Sighting{Sentinel: true, Silent: true}
-	if !ev.DeliverAt.IsZero() {
-		return out, false
-	}
-	var others int64
-	for n, c := range s.Match {
-		others |= 1 << n
-		for i, subject := range ev.Subjects {
-			if !c.MatchesSubject(subject) {
-				continue
-			}
-			if i == 0 {
-				out.Last = s.Until.Kind == UntilTerminal
-				others &^= 1 << n
-			}
-			out.Silent = out.Silent && !c.MatchesType(ev.Type)
-		}
-	}
-	out.Last = out.Last && terminal()
-	if out.Last {
-		out.OtherClauses = others
-	}
-	return out, out.Last || !out.Silent
-}
-
-// See takes an event into account: mine tells whether it is one of the sentinel's.
-// It may be its last; Status is SentinelExpired then.
-func (s *Sentinel) See(what Sighting, now time.Time) (mine bool) {
-	if !s.Status.Matches() || s.Until.Kind == UntilAt && !now.Before(s.Until.At) {
-		return false
-	}
-	if mine = !what.Silent; mine {
-		s.Events++
-		s.LastEventAt = now
-	}
-	ended := s.Until.Kind == UntilCount && s.Events >= s.Until.Count
-	if s.Until.Kind == UntilTerminal && what.Last {
-		s.OpenClauses &= what.OtherClauses
-		ended = s.OpenClauses == 0
-	}
-	if ended {
-		s.Status, s.Ended = SentinelExpired, s.Until.Kind
-	}
-	return mine
-}
-
 // Terminal tells whether an event is the last about its own subject, the first of
 // its Subjects: a CloudEvent with the extension terminal.
 func (e *Event) Terminal() bool {
@@ -237,56 +175,3 @@ const (
 	Webhooks
 	SentinelsOnly
 )
-
-// SentinelDelivery is what became of a sentinel's events at its endpoint.
-type SentinelDelivery struct {
-	Pending int64
-	Dead    int64    // dead letters
-	Any     bool     // something was ever for it
-	Last    *Attempt // the latest; nil: there is none yet
-}
-
-// WatchCancel is a provider's watch that is to be cancelled: its sentinel has ended,
-// or was never stored.
-type WatchCancel struct {
-	Key      int64
-	Provider string
-	Watch    string
-	Tries    int // that failed
-}
-
-// Sentinels keep sentinels, and which events were theirs.
-//
-// An event is a sentinel's if Sentinel.See says so of the row as it is in the
-// transaction that stores the event's pending rows, by the database's clock; and
-// if its endpoint is enabled, and none of its events had the tenant and id before:
-// the last 1,000 of them at least are known, and all whose delivery is still to be
-// made. Append decides this for each target with a Sighting.
-type Sentinels interface {
-	// Sight makes pending rows of an event that is stored, for targets that all have a
-	// Sighting, as Append would. Doing it twice makes each once.
-	Sight(ctx context.Context, ev *Event, targets []Target) (Appended, error)
-	// EndSentinels takes one bounded step of what follows ends: sentinels whose time is
-	// over expire, and their endpoints are disabled with ReasonExpired; other nodes get
-	// to know all that ended; and watches join Cancels. more: another step would find
-	// something.
-	EndSentinels(ctx context.Context, limit int) (ended int, more bool, err error)
-	// ReapSentinels removes, in one bounded step, sentinels that ended so long ago, and of
-	// whose events none is still to be delivered. Each leaves an audit entry like a.
-	ReapSentinels(ctx context.Context, ended time.Duration, limit int, a *AuditEntry) (reaped int, more bool, err error)
-	// TrimSentinel buries with SentinelFull the oldest of a sentinel's rows that nobody
-	// owns, in one bounded step, until most are left.
-	TrimSentinel(ctx context.Context, endpoint int64, most, limit int) (ended int, more bool, err error)
-	// PlanWatch has a watch that is about to be made cancelled after a while, unless a
-	// Sentinel with this Plan is stored by then. So a crash between the two leaves none.
-	PlanWatch(ctx context.Context, provider, watch string, wait time.Duration) (plan int64, err error)
-	// Cancels lists watches whose cancelling is due.
-	Cancels(ctx context.Context, limit int) ([]WatchCancel, error)
-	// Cancelled strikes one off.
-	Cancelled(ctx context.Context, key int64) error
-	// PutOffCancel has one wait that failed.
-	PutOffCancel(ctx context.Context, c WatchCancel, wait time.Duration) error
-	// SentinelDeliveries tells what became of the events of some sentinels, by their
-	// endpoints. Those that never had any aren't there.
-	SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]SentinelDelivery, error)
-}

@@ -277,21 +277,6 @@ type RetiredSecret struct {
 	Until     time.Time
 }
 
-// Delivery is event × endpoint, while there is something to do for it.
-type Delivery struct {
-	ID           int64 // never reused
-	Epoch        int64 // of the lease that owns the row
-	EventKey     int64
-	EndpointKey  int64
-	Attempt      int // attempts recorded so far
-	FirstAttempt int // number of the first attempt of the current run: 1, or a replay's
-	Due          time.Time
-	Lost         int // how often a crash took the row with it
-
-	Manual bool // the next attempt is a resend
-	Last   bool // no retry follows the next attempt
-}
-
 // DeliveryStatus is what became of an event at an endpoint.
 type DeliveryStatus string
 
@@ -395,51 +380,6 @@ type Partner struct {
 	Suspended bool
 	CreatedAt time.Time
 	UpdatedAt time.Time
-}
-
-// Window says how long after its start an event may still be delivered again.
-type Window struct {
-	Most time.Duration // whatever is kept for longer; 0: no bound
-	Kept time.Duration // how long events are kept, those of tenants with EventsDays apart; 0: for ever
-
-	// FromAcceptance starts the window at Event.Start, if the event occurred earlier.
-	FromAcceptance bool
-}
-
-// Start returns the time from which an event's window runs.
-func (w Window) Start(ev *Event) time.Time {
-	if w.FromAcceptance && ev.Start().After(ev.OccurredAt) {
-		return ev.Start()
-	}
-	return ev.OccurredAt
-}
-
-// Of is the window of events of a tenant with so many EventsDays; 0: no bound.
-func (w Window) Of(eventsDays int) time.Duration {
-	kept := w.Kept
-	if eventsDays > 0 {
-		kept = time.Duration(eventsDays) * 24 * time.Hour
-	}
-	if w.Most == 0 || (kept != 0 && kept < w.Most) {
-		return kept
-	}
-	return w.Most
-}
-
-// APIKey is a credential of the REST API, of one of the three scopes. Its secret
-// is stored as a hash.
-type APIKey struct {
-	Key         int64
-	ID          string // key_…
-	Name        string
-	Hash        []byte // SHA-256 of the key
-	Hint        string // last four characters
-	Tenant      string // set: this tenant's alone
-	Partner     string // set, and Tenant empty: this partner's and its tenants'; both empty: the platform's
-	Permissions []string
-	CreatedAt   time.Time
-	RevokedAt   time.Time
-	LastUsedAt  time.Time
 }
 
 // Permissions of an API key. Event types may require others, by any name.

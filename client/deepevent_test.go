@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -28,12 +29,12 @@ func TestStoredEventBeyondTheDepthLimitCanBeRead(t *testing.T) {
 	if _, err := c.CreateWebhook(ctx, client.WebhookInput{Platform: true, Target: "pull"}); err != nil {
 		t.Fatal(err)
 	}
-	endpoints, version, err := store.Changes(ctx, 0)
+	endpoints, version, err := storage.ChangedEndpoints(ctx, store, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ep, ev := endpoints[0], &surehook.Event{ID: "deep", Type: "a", OccurredAt: time.Now(), Data: []byte(data)}
-	must[[]surehook.Appended](t)(store.Append(ctx, version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}}}))
+	must[[]storage.Appended](t)(store.Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}}}))
 	if page, err := c.Pull(ctx, client.WebhookInbox(ep.ID), client.PullInput{}); err != nil || len(page.Items) != 1 || !bytes.Contains(page.Items[0].Body, ev.Data) {
 		t.Error("the event cannot be pulled:", err)
 	}

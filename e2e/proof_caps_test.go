@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -17,7 +18,7 @@ func (p *pair) meet(n int) {
 	for end := time.Now().Add(10 * time.Second); ; <-time.After(20 * time.Millisecond) {
 		met := true
 		for _, e := range p.nodes[:n] {
-			met = met && len(e.Store().Lease().Nodes) == n
+			met = met && len(engineparts.Of(e).Store.Lease().Nodes) == n
 		}
 		if met {
 			return

@@ -11,6 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 const (
@@ -33,7 +35,7 @@ type cast struct {
 
 func (c cast) last() int64 { return c.many[len(c.many)-1] }
 
-func newCast(t testing.TB, s surehook.Store) cast {
+func newCast(t testing.TB, s storage.Store) cast {
 	t.Helper()
 	add := func(id, tenant string, change func(*surehook.Endpoint)) int64 {
 		ep := &surehook.Endpoint{ID: id, Tenant: tenant, URL: "https://" + strings.TrimPrefix(id, "whk_") + ".example.com/in", EventTypes: []string{"*"}, Profile: "standard",
@@ -60,7 +62,7 @@ func newCast(t testing.TB, s surehook.Store) cast {
 	}
 	c.quiet = add("whk_quiet", "quiet", nil)
 	add("whk_idle", "", nil) // nothing was ever for it
-	c.inbox = add("whk_inbox", "acme", func(ep *surehook.Endpoint) { ep.URL, ep.Inbox = "", surehook.OwnInbox })
+	c.inbox = add("whk_inbox", "acme", func(ep *surehook.Endpoint) { ep.URL, ep.Inbox = "", storage.OwnInbox })
 	session := &surehook.PullSession{ID: "agent", Tenant: "acme"}
 	if err := s.OpenPullSession(t.Context(), session, 0, true, nil); err != nil {
 		t.Fatal(err)
@@ -76,7 +78,7 @@ func newCast(t testing.TB, s surehook.Store) cast {
 	if err := s.CreateReplay(t.Context(), &surehook.Replay{ID: "rpl_1", EndpointKey: c.hooks[1], State: surehook.ReplayDone, Total: 1000, Scanned: 1000}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.PutEventType(t.Context(), &surehook.EventType{Name: "order.paid", Description: "An order was paid"}, nil); err != nil {
+	if err := storetest.PutEventType(t.Context(), s, &surehook.EventType{Name: "order.paid", Description: "An order was paid"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/testkit"
@@ -29,7 +30,7 @@ const fullPageEvents = 1_000_000
 // pageStores open a store that holds n events.
 var pageStores = []struct {
 	name string
-	open func(t testing.TB, n int) surehook.Store
+	open func(t testing.TB, n int) storage.Store
 }{
 	{"SQLite", filledSQLite},
 	{"PostgreSQL", filledPostgres},
@@ -60,7 +61,7 @@ func BenchmarkConsolePages(b *testing.B) {
 	}
 }
 
-func filledSQLite(t testing.TB, n int) surehook.Store {
+func filledSQLite(t testing.TB, n int) storage.Store {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "surehook.db")
 	s, err := sqlite.Open(t.Context(), path, sqlite.Options{})
@@ -79,7 +80,7 @@ func filledSQLite(t testing.TB, n int) surehook.Store {
 	return s
 }
 
-func filledPostgres(t testing.TB, n int) surehook.Store {
+func filledPostgres(t testing.TB, n int) storage.Store {
 	t.Helper()
 	dsn := pgserver.Database(t)
 	s := enginetest.Postgres(t, dsn)
@@ -97,7 +98,7 @@ type pages struct {
 }
 
 // visit opens every kind of page, checks its size, and returns the highest median time of a page's repeats.
-func visit(t testing.TB, store surehook.Store, n, repeats int) time.Duration {
+func visit(t testing.TB, store storage.Store, n, repeats int) time.Duration {
 	t.Helper()
 	e := enginetest.Start(t, engine.Options{Store: store})
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, "console-proof-key"); err != nil {

@@ -27,7 +27,7 @@ func (u *uidOutbox) inbox(w engine.Webhook) *surehook.Endpoint {
 func (u *uidOutbox) expectPending(want int, endpoints ...*surehook.Endpoint) {
 	u.t.Helper()
 	for _, ep := range endpoints {
-		waiting, err := u.store.Waiting(u.t.Context(), ep.Key, 100)
+		waiting, err := u.store.WaitingDeliveries(u.t.Context(), ep.Key, 100)
 		u.check(err)
 		if waiting.Deliveries != want {
 			u.t.Errorf("the endpoint %q of tenant %q has %d deliveries, want %d", ep.UID, ep.Tenant, waiting.Deliveries, want)

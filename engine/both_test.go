@@ -7,9 +7,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -23,7 +23,7 @@ func startOn(t *testing.T, dsn string, change ...func(*engine.Options)) *bed {
 }
 
 // openDatabase opens the store, whose clock then is the test's.
-func (b *bed) openDatabase() (surehook.Store, error) {
+func (b *bed) openDatabase() (storage.Store, error) {
 	s, err := postgres.Open(b.t.Context(), b.dsn, postgres.Options{Logger: b.opt.Logger})
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (b *bed) leapDatabase() {
 	b.sql(fmt.Sprintf(`UPDATE surehook.nodes SET expires_at = expires_at + %[1]d - (SELECT ahead FROM surehook.test_clock);
 		UPDATE surehook.test_clock SET ahead = %[1]d`, b.clock.Milliseconds()))
 	if b.Engine != nil {
-		_ = engineparts.Of(b.Engine).Capabilities.Cluster.MeasureClock(b.t.Context()) // fails while the store is closed
+		_ = engineparts.Of(b.Engine).Store.Cluster().MeasureClock(b.t.Context()) // fails while the store is closed
 	}
 }
 

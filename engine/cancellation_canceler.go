@@ -38,7 +38,7 @@ const (
 
 // canceler cancels pending deliveries. Its exported method is documented on Engine.
 type canceler struct {
-	store        storage.Cancellations // nil for a custom store
+	store        storage.Cancellations
 	endpoint     func(ctx context.Context, id string) (*surehook.Endpoint, error)
 	loadEndpoint func(ctx context.Context, key int64) (*surehook.Endpoint, error) // nil if it is deleted
 	finder       *replay.Finder
@@ -112,9 +112,6 @@ func (r *CancelRequest) check() error {
 }
 
 func (cc *canceler) newRun(ctx context.Context, req CancelRequest, by Actor) (*cancelRun, error) {
-	if cc.store == nil {
-		return nil, surehook.Errorf(surehook.InvalidRequest, "canceling deliveries requires the SQLite or PostgreSQL store")
-	}
 	if err := req.check(); err != nil {
 		return nil, err
 	}
@@ -138,7 +135,7 @@ func (cc *canceler) newRun(ctx context.Context, req CancelRequest, by Actor) (*c
 func (r *cancelRun) cancelFrom(ctx context.Context, after storage.DeliveryKey) error {
 	until := time.Now().Add(cancelTime)
 	for range cancelSteps {
-		rows, next, err := r.store.Pending(ctx, r.selection, after, cancelStep)
+		rows, next, err := r.store.PendingDeliveries(ctx, r.selection, after, cancelStep)
 		if err == nil && r.req.Unsubscribed {
 			rows, next, err = r.unsubscribed(ctx, rows, next, until)
 		}
@@ -195,7 +192,7 @@ func (r *cancelRun) cancel(ctx context.Context, rows []storage.PendingDelivery) 
 	if r.entry != nil {
 		r.entry.Details = r.auditDetails(rows)
 	}
-	canceled, err := r.store.Cancel(ctx, targets, r.entry)
+	canceled, err := r.store.CancelDeliveries(ctx, targets, r.entry)
 	if err != nil {
 		r.lanes.Recall() // the transaction may have committed
 		return err
@@ -290,7 +287,7 @@ func (r *cancelRun) checkClaimed(ctx context.Context) error {
 	for key := range r.claimed {
 		events[key.Event] = true
 	}
-	stored, err := r.store.Among(ctx, slices.Collect(maps.Keys(events)))
+	stored, err := r.store.CancellationsOf(ctx, slices.Collect(maps.Keys(events)))
 	if err != nil {
 		return err
 	}
@@ -317,7 +314,7 @@ func (r *cancelRun) checkClaimed(ctx context.Context) error {
 func (r *cancelRun) countSent(ctx context.Context) error {
 	until := time.Now().Add(sentTime)
 	for below := int64(0); ; {
-		sent, next, err := r.store.Sent(ctx, r.selection, below, cancelStep)
+		sent, next, err := r.store.CountSent(ctx, r.selection, below, cancelStep)
 		r.out.AlreadySent += sent
 		if err != nil || next == 0 {
 			return err

@@ -149,8 +149,8 @@ func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
 		s.expect(acme, surehook.Pending, "good-1")
 		s.expect(other, surehook.Pending, "wrong-3")
 		s.expect(platform, surehook.DeliveryCanceled)
-		fates, err := s.Store().Fates(t.Context(), []int64{s.key("wrong-1")}, surehook.Viewer{}, 10)
-		if want := (surehook.Fate{Pending: 1, Canceled: 1}); err != nil || fates[s.key("wrong-1")] != want {
+		fates, err := engineparts.Of(s).Store.CountDeliveries(t.Context(), []int64{s.key("wrong-1")}, surehook.Viewer{}, 10)
+		if want := (storage.DeliveryCounts{Pending: 1, Canceled: 1}); err != nil || fates[s.key("wrong-1")] != want {
 			t.Errorf("fates: %+v, %v; want %+v", fates, err, want)
 		}
 		audit, err := s.Store().ListAudit(t.Context(), "acme", surehook.Page{Limit: 2})
@@ -180,18 +180,18 @@ func TestOnlyAReplayThatNamesItSendsACanceledDelivery(t *testing.T) {
 		s.cancel(engine.CancelRequest{Type: "wrong"}, engine.CancelReceipt{Canceled: 1, AlreadySent: 1})
 		s.expect(ep, surehook.Dead)
 		key := s.key("wrong-retry")
-		fates, err := s.Store().Fates(t.Context(), []int64{key}, surehook.Viewer{}, 10)
-		if err != nil || fates[key] != (surehook.Fate{Canceled: 1}) {
+		fates, err := engineparts.Of(s).Store.CountDeliveries(t.Context(), []int64{key}, surehook.Viewer{}, 10)
+		if err != nil || fates[key] != (storage.DeliveryCounts{Canceled: 1}) {
 			t.Errorf("fates: %+v, %v; want only a canceled delivery", fates, err)
 		}
 		for _, status := range []string{"", "missed", "dead", "failed", storage.StatusUnsent} {
-			events, err := s.Store().Replayable(t.Context(), ep.Key, surehook.ReplayFilter{Status: status}, 0, 10)
+			events, err := engineparts.Of(s).Store.Replayable(t.Context(), ep.Key, storage.ReplayFilter{Status: status}, 0, 10)
 			if err != nil || slices.ContainsFunc(events, func(ev *surehook.Event) bool { return ev.Key == key }) {
 				t.Errorf("a replay with the status %q selects the canceled delivery, or fails: %v", status, err)
 			}
 		}
 		// As a bulk replay does that has selected the event before its cancellation.
-		if queued, err := engineparts.Of(s.Engine).Capabilities.BulkReplay(t.Context(), ep.Key, []int64{key}, nil); err != nil || len(queued) > 0 {
+		if queued, err := engineparts.Of(s.Engine).Store.ReplayInBulk(t.Context(), ep.Key, []int64{key}, nil); err != nil || len(queued) > 0 {
 			t.Errorf("a bulk replay queued %+v, %v", queued, err)
 		}
 		s.expect(ep, surehook.DeliveryCanceled, "wrong-retry")
@@ -409,14 +409,14 @@ func TestACancellationPagesThroughEveryEndpoint(t *testing.T) {
 			s.endpoint(engine.Webhook{Pull: true})
 		}
 		s.publish("acme", "wrong-1", "good-1", "wrong-2", "wrong-3")
-		store := engineparts.Of(s.Engine).Capabilities.Cancellations
+		store := engineparts.Of(s.Engine).Store
 		wrong := []int64{s.key("wrong-1"), s.key("wrong-2"), s.key("wrong-3")}
 		for _, sel := range []storage.DeliverySelection{{Type: "wrong"}, {Type: "wrong", Tenant: "acme"}, {Events: wrong}} {
 			for limit := 1; limit <= 5; limit++ {
 				seen := map[storage.DeliveryKey]bool{}
 				n := 0
 				for after := (storage.DeliveryKey{}); ; {
-					rows, next, err := store.Pending(t.Context(), sel, after, limit)
+					rows, next, err := store.PendingDeliveries(t.Context(), sel, after, limit)
 					s.check(err)
 					for _, d := range rows {
 						seen[d.DeliveryKey] = true
@@ -447,14 +447,14 @@ func TestCancellationsAreDeletedWithTheirEvents(t *testing.T) {
 		s.cancel(engine.CancelRequest{Type: "wrong"}, engine.CancelReceipt{Canceled: 2})
 		expect := func(want int) {
 			t.Helper()
-			if left, err := engineparts.Of(s.Engine).Capabilities.Cancellations.Among(t.Context(), keys); err != nil || len(left) != want {
+			if left, err := engineparts.Of(s.Engine).Store.CancellationsOf(t.Context(), keys); err != nil || len(left) != want {
 				t.Errorf("cancellations: %+v, %v; want %d", left, err, want)
 			}
 		}
 		_, err := s.Erase(t.Context(), engine.EraseRequest{Tenant: "acme", Delete: true}, engine.Actor{})
 		s.check(err)
 		expect(1)
-		_, _, err = s.Store().PruneTenant(t.Context(), "other", time.Now().Add(time.Minute), 100)
+		_, _, err = engineparts.Of(s).Store.PruneTenant(t.Context(), "other", time.Now().Add(time.Minute), 100)
 		s.check(err)
 		expect(0)
 	})

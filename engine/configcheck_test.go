@@ -11,30 +11,31 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // unnotified is a store whose node never hears of other nodes' changes.
-type unnotified struct{ surehook.Store }
+type unnotified struct{ storage.Store }
 
-func (unnotified) Watch(func(surehook.Change)) {}
+func (unnotified) Watch(func(storage.Change)) {}
 
-func createIn(ctx context.Context, s surehook.Store, id, tenant, partner string) error {
+func createIn(ctx context.Context, s storage.Store, id, tenant, partner string) error {
 	return s.CreateEndpoint(ctx, &surehook.Endpoint{ID: id, Tenant: tenant, Partner: partner, URL: "https://example.com/", EventTypes: []string{"*"}, Enabled: true}, 0, nil)
 }
 
 func TestOnlyAChangeInAnEventsScopesRefusesIt(t *testing.T) {
 	ctx := t.Context()
-	moveTenant := func(id string) func(surehook.Store) error {
-		return func(s surehook.Store) error { return s.PutTenant(ctx, &surehook.Tenant{ID: id, Partner: "new"}, nil) }
+	moveTenant := func(id string) func(storage.Store) error {
+		return func(s storage.Store) error { return s.PutTenant(ctx, &surehook.Tenant{ID: id, Partner: "new"}, nil) }
 	}
-	create := func(tenant, partner string) func(surehook.Store) error {
-		return func(s surehook.Store) error { return createIn(ctx, s, "whk_"+tenant+"_"+partner, tenant, partner) }
+	create := func(tenant, partner string) func(storage.Store) error {
+		return func(s storage.Store) error { return createIn(ctx, s, "whk_"+tenant+"_"+partner, tenant, partner) }
 	}
 	changes := []struct {
 		name    string
-		change  func(surehook.Store) error
+		change  func(storage.Store) error
 		refused bool
 	}{
 		{"another tenant's endpoint", create("other", ""), false},
@@ -43,23 +44,23 @@ func TestOnlyAChangeInAnEventsScopesRefusesIt(t *testing.T) {
 		{"the tenant's endpoint", create("t", ""), true},
 		{"the partner's endpoint", create("", "p"), true},
 		{"the platform's endpoint", create("", ""), true},
-		{"a deletion", func(s surehook.Store) error { return s.DeleteEndpoint(ctx, "whk_t_", nil) }, true},
+		{"a deletion", func(s storage.Store) error { return s.DeleteEndpoint(ctx, "whk_t_", nil) }, true},
 		{"the tenant's partner", moveTenant("t"), true},
-		{"a suspension", func(s surehook.Store) error {
+		{"a suspension", func(s storage.Store) error {
 			return s.PutPartner(ctx, &surehook.Partner{ID: "p", Suspended: true}, false, nil)
 		}, true},
 	}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := enginetest.Open(t, dsn)
 		for i, c := range changes {
-			_, version, err := s.Changes(ctx, 0)
+			_, version, err := storage.ChangedEndpoints(ctx, s, 0)
 			if err := errors.Join(err, c.change(s)); err != nil {
 				t.Fatal(err)
 			}
-			for check, refused := range map[surehook.VersionCheck]bool{surehook.CheckAll: true, surehook.CheckScopes: c.refused} {
+			for check, refused := range map[storage.VersionCheck]bool{storage.CheckAll: true, storage.CheckScopes: c.refused} {
 				ev := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Tenant: "t", Partner: "p", Data: []byte("1")}
-				_, err := s.Append(ctx, version, []surehook.Append{{Event: ev, Check: check}})
-				if errors.Is(err, surehook.ErrConfigChanged) != refused {
+				_, err := s.Append(ctx, version, []storage.Append{{Event: ev, Check: check}})
+				if errors.Is(err, storage.ErrConfigChanged) != refused {
 					t.Errorf("%s, check %d: %v", c.name, check, err)
 				}
 			}
@@ -183,7 +184,7 @@ func TestAnEventGoesToTheEndpointsThatExistedBeforeIt(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
-		stores := []surehook.Store{enginetest.Open(t, dsn)}
+		stores := []storage.Store{enginetest.Open(t, dsn)}
 		if dsn != "" {
 			stores = append(stores, unnotified{enginetest.Open(t, dsn)}, unnotified{enginetest.Open(t, dsn)})
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -112,7 +113,7 @@ func TestStartSealsExistingCredentials(t *testing.T) {
 		b := prepare(t)
 		b.dsn = dsn
 		var old []*surehook.Endpoint
-		b.wrap = func(s surehook.Store) surehook.Store { // the store has no keys yet
+		b.wrap = func(s storage.Store) storage.Store { // the store has no keys yet
 			for i := range 520 {
 				ep := &surehook.Endpoint{ID: fmt.Sprint("whk_", i), URL: "https://hooks.example.com" + tokenPath,
 					Description: strings.Repeat("d", i*37%900), Headers: map[string]string{"Authorization": bearerToken}}

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -205,7 +206,7 @@ func TestTheOutboxKeepsDamagedAndConflictingEvents(t *testing.T) {
 		if got := r.Wait(t, 2)[1]; !strings.HasPrefix(got.ID(), "same_conflict_") || !strings.Contains(string(got.Body), `"b"`) {
 			t.Errorf("replayed %s as %s, want the kept event", got.Body, got.ID())
 		}
-		if n, _, err := b.store.ErasureWaits(t.Context(), surehook.Erasure{}, []string{"bad"}, 0); err != nil || n != 1 {
+		if n, _, err := b.store.UnroutedErasures(t.Context(), storage.Erasure{}, []string{"bad"}, 0); err != nil || n != 1 {
 			t.Errorf("%d damaged events are in the outbox, want 1: %v", n, err)
 		}
 	})

@@ -24,7 +24,7 @@ func TestErasedRefusalsAreInNoFile(t *testing.T) {
 	e := enginetest.Start(t, engine.Options{Store: store})
 	mark := []byte("MARK-OF-A-PERSON")
 	source := storage.SourceID{Name: "shop", Type: "webhook", Tenant: "acme"}
-	if _, err := storage.Resolve(store).Sources.Refuse(t.Context(), source, []storage.SourceRefusal{{Digest: "d", Body: mark}}, storage.RefusalLimits{Newest: 1}); err != nil {
+	if _, err := store.AddRefusals(t.Context(), source, []storage.SourceRefusal{{Digest: "d", Body: mark}}, storage.RefusalLimits{Newest: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if !inAnyFile(t, dir, mark) {
@@ -94,7 +94,7 @@ func TestDeleteRemovesOnlyOneTenantsEvents(t *testing.T) {
 		}
 		left, err := b.store.ListEvents(t.Context(), surehook.EventFilter{}, surehook.Page{Limit: 10})
 		must(err)
-		standing, err := b.store.Standing(t.Context(), surehook.Viewer{})
+		standing, err := b.store.CountEndpoints(t.Context(), surehook.Viewer{})
 		must(err)
 		if attempts := b.attempts(platform); len(left) != 1 || len(attempts) != 1 || standing.Pending != inboxes-1 || standing.DeadLetters != 0 {
 			t.Errorf("%d events and %d attempts are left, and %+v", len(left), len(attempts), standing)

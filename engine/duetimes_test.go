@@ -8,8 +8,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 const wrongBy = 365 * 24 * time.Hour
@@ -133,7 +135,7 @@ func TestInboxAndOutboxEventsAppearAfterTheClockIsCorrected(t *testing.T) {
 		b.refuseBad()
 		b.enqueue(surehook.Event{ID: "bad", Type: "a", Data: []byte(`1`)})
 		b.until("the event is postponed", func() bool {
-			rows, err := b.store.Outbox(t.Context(), 1)
+			rows, err := b.store.ReadOutbox(t.Context(), 1)
 			return err == nil && len(rows) == 0
 		})
 		b.alter(`DROP TRIGGER refuse`, `DROP TRIGGER refuse ON surehook.events`)
@@ -155,7 +157,7 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 		b.restart()
 		_, err := b.Enqueue(ctx, slices.Repeat([]surehook.Event{{Type: "a", Data: []byte(`1`)}}, deliveries)...)
 		b.require(err)
-		claim, err := b.store.Claim(ctx, ep.Key, 1, 1)
+		claim, err := storetest.ClaimOldest(ctx, b.store, ep.Key, 1, 1)
 		b.require(err)
 		_, err = b.store.PlanWatch(ctx, "provider", "watch", time.Minute)
 		b.require(err)
@@ -163,7 +165,7 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 
 		b.leap(-wrongBy)
 		b.until("the watch can be canceled", func() bool {
-			cancels, err := b.store.Cancels(ctx, 1)
+			cancels, err := b.store.DueCancels(ctx, 1)
 			return err == nil && len(cancels) == 1
 		})
 		b.until("the poll is due", func() bool {
@@ -174,7 +176,7 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 			n, err := b.store.PendingCount(ctx)
 			return err == nil && n.Due >= deliveries-1
 		})
-		_, err = b.store.Record(ctx, []surehook.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.Release}}, nil)
+		_, err = b.store.Record(ctx, []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionRelease}}, nil)
 		b.require(err)
 		if n, err := b.store.PendingCount(ctx); err != nil || n.Due != deliveries {
 			t.Errorf("%+v, want %d due: %v", n, deliveries, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/profile"
@@ -20,7 +21,7 @@ import (
 
 // editor creates, changes and deletes endpoints. Its exported methods are documented on Engine.
 type editor struct {
-	store        surehook.Store
+	store        storage.Store
 	writer       *endpoint.Writer
 	secrets      *endpoint.Secrets
 	credentials  *endpoint.Credentials
@@ -99,7 +100,7 @@ func (ed *editor) build(id string, w Webhook) *surehook.Endpoint {
 		ep.DisabledReason = surehook.ReasonManual
 	}
 	if w.Pull {
-		ep.Inbox, ep.Urgency = surehook.OwnInbox, w.Urgency
+		ep.Inbox, ep.Urgency = storage.OwnInbox, w.Urgency
 	}
 	if ep.EventTypes == nil {
 		ep.EventTypes = []string{"*"}

@@ -19,7 +19,7 @@ import (
 // server uses it, through package engineparts.
 type importer struct {
 	editor editor
-	store  storage.EndpointBatches // nil for a custom store
+	store  storage.EndpointBatches
 }
 
 // importers returns a function that starts a batch. An importer is not safe for concurrent use.
@@ -27,9 +27,7 @@ func importers(ed *editor, store storage.EndpointBatches) func() *importer {
 	return func() *importer {
 		im := &importer{editor: *ed, store: store}
 		im.editor.skipDNS = true
-		if ed.profiles.Store != nil {
-			im.editor.profiles.Store = &profileMemo{store: ed.profiles.Store, read: map[string]profileRead{}}
-		}
+		im.editor.profiles.Store = &profileMemo{store: ed.profiles.Store, read: map[string]profileRead{}}
 		return im
 	}
 }
@@ -45,18 +43,18 @@ type profileRead struct {
 	err     error
 }
 
-func (m *profileMemo) Default(ctx context.Context) (*surehook.CustomProfile, error) {
-	return m.Get(ctx, "")
+func (m *profileMemo) DefaultProfile(ctx context.Context) (*surehook.CustomProfile, error) {
+	return m.Profile(ctx, "")
 }
 
-func (m *profileMemo) Get(ctx context.Context, name string) (*surehook.CustomProfile, error) {
+func (m *profileMemo) Profile(ctx context.Context, name string) (*surehook.CustomProfile, error) {
 	r, known := m.read[name]
 	switch {
 	case known:
 	case name == "":
-		r.profile, r.err = m.store.Default(ctx)
+		r.profile, r.err = m.store.DefaultProfile(ctx)
 	default:
-		r.profile, r.err = m.store.Get(ctx, name)
+		r.profile, r.err = m.store.Profile(ctx, name)
 	}
 	m.read[name] = r
 	return r.profile, r.err

@@ -24,9 +24,5 @@ func (rt *rotator) reveal(ctx context.Context, id, actor, requestID string) (str
 
 // auditRead must succeed before a stored secret is returned.
 func (rt *rotator) auditRead(ctx context.Context, ep *surehook.Endpoint, by Actor) error {
-	apps, err := rt.applications()
-	if err != nil {
-		return err
-	}
-	return apps.Audit(ctx, rt.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, ""))
+	return rt.store.Audit(ctx, rt.audit(by, "webhook.read_secret", ep.ID, ep.Tenant, ""))
 }

@@ -15,12 +15,11 @@ import (
 // rotator reads and replaces the signing secrets of stored endpoints. Its exported methods
 // are documented on Engine.
 type rotator struct {
-	store        surehook.Store
-	applications func() (storage.Applications, error)
-	writer       *endpoint.Writer
-	secrets      *endpoint.Secrets
-	audit        auditFunc
-	now          func() time.Time
+	store   storage.Store
+	writer  *endpoint.Writer
+	secrets *endpoint.Secrets
+	audit   auditFunc
+	now     func() time.Time
 }
 
 func (rt *rotator) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {

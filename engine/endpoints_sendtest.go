@@ -33,7 +33,7 @@ type testSender interface {
 // tester sends test events, and renders requests without sending them. Its exported methods
 // are documented on Engine.
 type tester struct {
-	store       surehook.Store
+	store       storage.Store
 	types       storage.EventTypeCatalog
 	index       *fanout.Index
 	writer      *endpoint.Writer
@@ -128,10 +128,10 @@ func (ts *tester) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	if err := ts.appender.AppendToInbox(ctx, ep, ev); err != nil {
 		return nil, err
 	}
-	a := ts.ids.pullAttempt(surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
+	a := ts.ids.pullAttempt(storage.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
 	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
-	err := storage.Guard(ts.store).RecordPulled(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: ep.Version,
-		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}})
+	err := storage.Guard(ts.store).RecordPulled(ctx, []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: ep.Version,
+		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}})
 	return a, err
 }
 
@@ -163,7 +163,7 @@ func (ts *tester) addExample(ctx context.Context, test *TestEvent) error {
 	if test.Type == "" {
 		return nil
 	}
-	types, err := ts.types.All(ctx)
+	types, err := ts.types.EventTypes(ctx)
 	if err != nil {
 		return fmt.Errorf("loading the example of an event type: %w", err)
 	}
@@ -229,7 +229,7 @@ func (ts *tester) Preview(ctx context.Context, ep *surehook.Endpoint, ev *sureho
 			computed = expr.Result{Failure: err}
 		}
 	}
-	attempt := ts.ids.pullAttempt(surehook.Delivery{})
+	attempt := ts.ids.pullAttempt(storage.Delivery{})
 	if ep.Transform == "" {
 		transform.Body = request.Body(ep, ev, attempt)
 	} else {

@@ -39,9 +39,8 @@ type Engine struct {
 
 	// The resources from which the parts are built. No part receives the Engine.
 	opt         Options
-	store       surehook.Store
+	store       storage.Store
 	watched     *watchedStore
-	caps        *storage.Capabilities
 	log         *slog.Logger
 	now         func() time.Time
 	audit       auditFunc
@@ -117,7 +116,6 @@ func (e *Engine) Start(ctx context.Context) error {
 }
 
 func (e *Engine) start(ctx context.Context) error {
-	e.logStoreKind()
 	var err error
 	if err := e.member.Join(ctx); err != nil {
 		return err
@@ -125,7 +123,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
-	e.credentials.SealExisting(ctx, e.caps.Credentials)
+	e.credentials.SealExisting(ctx, e.store.Credentials())
 	// Tenants may have been written directly to the store since an earlier load.
 	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)
@@ -143,23 +141,11 @@ func (e *Engine) start(ctx context.Context) error {
 		return err
 	}
 	e.store.Watch(e.storeChanged)
-	if e.caps.Cluster != nil {
-		e.caps.Cluster.WatchPriority(e.jobs.priority.Wake)
+	if e.store.Cluster() != nil {
+		e.store.Cluster().WatchPriority(e.jobs.priority.Wake)
 	}
 	e.jobs.runner.Start(e.gate.Context(), e.gate)
 	return nil
-}
-
-// logStoreKind reports the result of storage.Resolve. A wrapper that replaces the context makes
-// a built-in store look like a custom one, and nothing else tells its author so.
-func (e *Engine) logStoreKind() {
-	storeType := fmt.Sprintf("%T", e.store)
-	if e.caps.IsBuiltIn() {
-		e.log.Debug("using a built-in store", "store_type", storeType)
-		return
-	}
-	e.log.Info("using a custom store, which lacks some features and protections; "+
-		"a wrapper around the SQLite or PostgreSQL store must pass each call's context on", "store_type", storeType)
 }
 
 // Stop refuses new events, waits for the attempts in flight until ctx ends, cancels the
@@ -191,7 +177,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 // Alive returns nil if the engine has been started and not stopped.
 func (e *Engine) Alive() error { return e.gate.Alive() }
 
-// Store returns the engine's store. Use it for reading only.
+// Store returns the engine's store, from which you can read events, attempts and dead letters.
 func (e *Engine) Store() surehook.Store { return e.store }
 
 // NewID returns a new ULID with a prefix, such as "evt".

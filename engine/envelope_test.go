@@ -15,7 +15,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -161,7 +163,7 @@ func testDisabledID(t *testing.T, dsn string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		sealed, err := b.Engine.Store().Setting(t.Context(), seal.EventIDKey)
+		sealed, err := engineparts.Of(b.Engine).Store.Setting(t.Context(), seal.EventIDKey)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -190,7 +192,7 @@ func testDisabledID(t *testing.T, dsn string) {
 	}
 	fail(masterKey)
 	fresh := bytes.Repeat([]byte{9}, 32)
-	before, err := b.Engine.Store().Setting(t.Context(), seal.EventIDKey)
+	before, err := engineparts.Of(b.Engine).Store.Setting(t.Context(), seal.EventIDKey)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +200,7 @@ func testDisabledID(t *testing.T, dsn string) {
 	b.restart()
 	b.opt.MasterKeys = [][]byte{fresh}
 	b.restart()
-	after, err := b.Engine.Store().Setting(t.Context(), seal.EventIDKey)
+	after, err := engineparts.Of(b.Engine).Store.Setting(t.Context(), seal.EventIDKey)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,11 +228,11 @@ func testDisabledIsNeverLost(t *testing.T, dsn string) {
 	b.hook(watcher, func(w *engine.Webhook) { w.EventTypes = []string{surehook.TypeDisabled} })
 	r := receivertest.New(t, always(receivertest.Answer{Status: 410}))
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.EventTypes = []string{"a"} })
-	b.wrap = func(s surehook.Store) surehook.Store { return unread{s} }
+	b.wrap = func(s storage.Store) storage.Store { return unread{s} }
 	b.restart()
 	b.publish("a", "1")
 	b.until("it is disabled", func() bool { return !b.endpoint(ep.ID).Enabled })
-	waiting, err := b.Engine.Store().(unread).Store.Outbox(t.Context(), 10)
+	waiting, err := b.Engine.Store().(unread).Store.ReadOutbox(t.Context(), 10)
 	if err != nil || len(waiting) != 1 || waiting[0].Event.About != ep.ID {
 		t.Fatalf("%+v, %v", waiting, err)
 	}
@@ -249,7 +251,7 @@ func testDisabledIsNeverLost(t *testing.T, dsn string) {
 }
 
 // unread is a store whose outbox nobody reads: as if the process ended before.
-type unread struct{ surehook.Store }
+type unread struct{ storage.Store }
 
-// Outbox implements surehook.Appender.
-func (unread) Outbox(context.Context, int) ([]surehook.OutboxEvent, error) { return nil, nil }
+// ReadOutbox implements storage.Appender.
+func (unread) ReadOutbox(context.Context, int) ([]storage.OutboxEvent, error) { return nil, nil }

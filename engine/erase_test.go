@@ -9,6 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -93,14 +95,14 @@ func testEraseRefused(t *testing.T, dsn string) {
 		if _, err := erase(engine.EraseRequest{IDs: []string{"bad", "evt_x"}}); surehook.CodeOf(err) != surehook.InvalidRequest {
 			t.Fatalf("with an id that nobody knows: %v", err)
 		}
-		if n, _, err := b.store.ErasureWaits(t.Context(), surehook.Erasure{Tenant: "acme"}, nil, 0); err != nil || n != 1 {
+		if n, _, err := b.store.UnroutedErasures(t.Context(), storage.Erasure{Tenant: "acme"}, nil, 0); err != nil || n != 1 {
 			t.Fatalf("a refused request took it: %d, %v", n, err)
 		}
 		got, err := erase(req)
 		if want := max(len(req.IDs), 1); err != nil || got.Events != want || got.Next != 0 {
 			t.Errorf("%+v: %+v, %v", req, got, err)
 		}
-		if n, _, err := b.store.ErasureWaits(t.Context(), surehook.Erasure{Tenant: "acme"}, nil, 0); err != nil || n != 0 {
+		if n, _, err := b.store.UnroutedErasures(t.Context(), storage.Erasure{Tenant: "acme"}, nil, 0); err != nil || n != 0 {
 			t.Errorf("%+v: %d left, %v", req, n, err)
 		}
 	}
@@ -179,8 +181,8 @@ func TestEraseOnAnotherNode(t *testing.T) {
 	release()
 	r.Wait(t, 2)
 	testkit.WaitFor(t, time.Minute, "all is done", func() bool {
-		n, err := holder.Store().PendingCount(t.Context())
-		return err == nil && n == surehook.PendingCount{}
+		n, err := engineparts.Of(holder).Store.PendingCount(t.Context())
+		return err == nil && n == storage.PendingCount{}
 	})
 	if got := r.Requests(); len(got) != 2 || got[0].ID() != ids[0] || got[1].ID() != ids[4] {
 		t.Errorf("%d requests: %+v", len(got), got)
@@ -194,12 +196,12 @@ func TestEraseOnAnotherNode(t *testing.T) {
 // heeding is a store that tells when its engine has gone through its lanes for an
 // erasure: it asks again only after that.
 type heeding struct {
-	surehook.Store
+	storage.Store
 	recalled chan struct{}
 	last     int64 // answer; one goroutine asks
 }
 
-func (h *heeding) Erasures(ctx context.Context) (int64, error) {
+func (h *heeding) ErasureCount(ctx context.Context) (int64, error) {
 	if h.last > 0 {
 		select {
 		case <-h.recalled:
@@ -207,7 +209,7 @@ func (h *heeding) Erasures(ctx context.Context) (int64, error) {
 			close(h.recalled)
 		}
 	}
-	n, err := h.Store.Erasures(ctx)
+	n, err := h.Store.ErasureCount(ctx)
 	h.last = n
 	return n, err
 }

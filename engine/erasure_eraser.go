@@ -22,11 +22,8 @@ const (
 
 // eraser removes the data of events on request. Its exported method is documented on Engine.
 type eraser struct {
-	store        surehook.Store
-	deletion     storage.Deletion // nil for a custom store
-	sources      storage.Sources  // nil for a custom store
-	otherTenants func(context.Context, *surehook.Event) ([]string, error)
-	lanes        interface {
+	store storage.Store
+	lanes interface {
 		Flush(context.Context)
 		Recall()
 	}
@@ -71,10 +68,7 @@ func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseR
 }
 
 func (er *eraser) eraseRemains(ctx context.Context, tenant string) error {
-	if er.deletion == nil {
-		return nil
-	}
-	if err := er.deletion.EraseRemains(ctx, tenant); err != nil {
+	if err := er.store.EraseRemains(ctx, tenant); err != nil {
 		return fmt.Errorf("erasing the tenant's deleted endpoints: %w", err)
 	}
 	return nil
@@ -82,15 +76,12 @@ func (er *eraser) eraseRemains(ctx context.Context, tenant string) error {
 
 // expireResponses bounds the life of saved responses, which no erasure can match to a tenant.
 func (er *eraser) expireResponses(ctx context.Context) (more bool, err error) {
-	if er.deletion == nil {
-		return false, nil
-	}
-	return er.deletion.ExpireResponses(ctx)
+	return er.store.ExpireResponses(ctx)
 }
 
 // eraseKeys erases events that are already stored, without an audit entry.
 func (er *eraser) eraseKeys(ctx context.Context, keys []int64) error {
-	if _, err := er.store.Erase(ctx, surehook.Erasure{Keys: keys}, len(keys), nil); err != nil {
+	if _, err := er.store.Erase(ctx, storage.Erasure{Keys: keys}, len(keys), nil); err != nil {
 		return err
 	}
 	er.lanes.Recall()
@@ -109,11 +100,10 @@ func (er *eraser) finishTenant(ctx context.Context, tenant string) error {
 // eraseRefusals keeps refused messages from bringing back the events of a tenant, or of one of its identities.
 func (er *eraser) eraseRefusals(ctx context.Context, tenant, identity string) (err error) {
 	switch {
-	case er.sources == nil:
 	case identity == "":
-		err = er.sources.EraseRefusals(ctx, tenant)
+		err = er.store.EraseRefusals(ctx, tenant)
 	default:
-		err = er.sources.NoteErasedIdentity(ctx, tenant, identity)
+		err = er.store.NoteErasedIdentity(ctx, tenant, identity)
 	}
 	if err != nil {
 		return fmt.Errorf("erasing refused messages: %w", err)
@@ -121,20 +111,13 @@ func (er *eraser) eraseRefusals(ctx context.Context, tenant, identity string) (e
 	return nil
 }
 
-// hasData reports whether a tenant has events that are not erased. It is false for a custom store.
+// hasData reports whether a tenant has events that are not erased.
 func (er *eraser) hasData(ctx context.Context, tenant string) (bool, error) {
-	if er.deletion == nil {
-		return false, nil
-	}
-	return er.deletion.HasData(ctx, tenant)
+	return er.store.HasData(ctx, tenant)
 }
 
 // deleteHistory deletes all events of a tenant that is being deleted, however long that takes.
-// It does nothing for a custom store.
 func (er *eraser) deleteHistory(ctx context.Context, tenant string) error {
-	if er.deletion == nil {
-		return nil
-	}
 	ctx, leave, err := er.gate.EnterCancelable(ctx)
 	if err != nil {
 		return err
@@ -144,7 +127,7 @@ func (er *eraser) deleteHistory(ctx context.Context, tenant string) error {
 	if err := er.eraseRefusals(ctx, tenant, ""); err != nil {
 		return err
 	}
-	for sel := (surehook.Erasure{Tenant: tenant}); ; {
+	for sel := (storage.Erasure{Tenant: tenant}); ; {
 		deleted, err := er.eraseSelected(ctx, sel, true, nil)
 		if deleted.Events > 0 {
 			er.lanes.Recall()
@@ -156,7 +139,7 @@ func (er *eraser) deleteHistory(ctx context.Context, tenant string) error {
 			break
 		}
 	}
-	if err := er.deletion.DeleteOwners(ctx, tenant); err != nil {
+	if err := er.store.DeleteOwners(ctx, tenant); err != nil {
 		return fmt.Errorf("deleting the tenant's owners: %w", err)
 	}
 	return er.eraseRemains(ctx, tenant)
@@ -180,14 +163,14 @@ func (er *eraser) auditEntry(req EraseRequest, by Actor) *surehook.AuditEntry {
 	return er.audit(by, "event.erase", req.Tenant, req.Tenant, `{"by":"tenant"}`)
 }
 
-func (er *eraser) step(ctx context.Context, sel surehook.Erasure, deleting bool, a *surehook.AuditEntry) (surehook.Erased, error) {
+func (er *eraser) step(ctx context.Context, sel storage.Erasure, deleting bool, a *surehook.AuditEntry) (storage.Erased, error) {
 	if deleting {
-		return er.deletion.DeleteEvents(ctx, sel, a)
+		return er.store.DeleteEvents(ctx, sel, a)
 	}
 	return er.store.Erase(ctx, sel, eraseStep, a)
 }
 
-func (er *eraser) eraseSelected(ctx context.Context, sel surehook.Erasure, deleting bool, a *surehook.AuditEntry) (EraseReceipt, error) {
+func (er *eraser) eraseSelected(ctx context.Context, sel storage.Erasure, deleting bool, a *surehook.AuditEntry) (EraseReceipt, error) {
 	var out EraseReceipt
 	until := time.Now().Add(eraseTime)
 	for {
@@ -208,15 +191,13 @@ func (er *eraser) eraseSelected(ctx context.Context, sel surehook.Erasure, delet
 
 // selectErasure validates a request and selects its events. It erases at once those that
 // the store refuses to take out of the outbox, and returns their number.
-func (er *eraser) selectErasure(ctx context.Context, req EraseRequest, a *surehook.AuditEntry) (surehook.Erasure, int, error) {
-	sel := surehook.Erasure{Tenant: req.Tenant, Identity: req.Identity, After: req.After}
+func (er *eraser) selectErasure(ctx context.Context, req EraseRequest, a *surehook.AuditEntry) (storage.Erasure, int, error) {
+	sel := storage.Erasure{Tenant: req.Tenant, Identity: req.Identity, After: req.After}
 	switch {
 	case req.IDs != nil && len(req.IDs) == 0:
 		return sel, 0, surehook.Invalid("ids", "must not be empty")
 	case req.Delete && !req.wholeTenant():
 		return sel, 0, surehook.Invalid("delete", "cannot be combined with ids or identity_id")
-	case req.Delete && er.deletion == nil:
-		return sel, 0, surehook.Invalid("delete", "requires the SQLite or PostgreSQL store")
 	case len(req.IDs) > MaxEraseIDs:
 		return sel, 0, surehook.Invalid("ids", fmt.Sprintf("must have at most %d entries", MaxEraseIDs))
 	case len(req.IDs) > 0 && req.Identity != "":
@@ -238,10 +219,7 @@ func (er *eraser) selectErasure(ctx context.Context, req EraseRequest, a *sureho
 
 // refuseOmittedTenant fails if an identity has events, and all of them have a tenant.
 func (er *eraser) refuseOmittedTenant(ctx context.Context, identity string) error {
-	if er.deletion == nil {
-		return nil
-	}
-	tenant, err := er.deletion.TenantOfIdentity(ctx, identity)
+	tenant, err := er.store.TenantOfIdentity(ctx, identity)
 	if err != nil || tenant == "" {
 		return err
 	}
@@ -249,14 +227,14 @@ func (er *eraser) refuseOmittedTenant(ctx context.Context, identity string) erro
 }
 
 // selectIDs finds all events of a request before it erases any.
-func (er *eraser) selectIDs(ctx context.Context, req EraseRequest, a *surehook.AuditEntry) (surehook.Erasure, int, error) {
-	sel := surehook.Erasure{Tenant: req.Tenant}
+func (er *eraser) selectIDs(ctx context.Context, req EraseRequest, a *surehook.AuditEntry) (storage.Erasure, int, error) {
+	sel := storage.Erasure{Tenant: req.Tenant}
 	var waiting []string
 	for i, id := range req.IDs {
 		found, err := er.selectID(ctx, &sel, id)
 		if err == nil && !found {
 			var n int
-			if n, _, err = er.store.ErasureWaits(ctx, surehook.Erasure{Tenant: req.Tenant}, []string{id}, 0); n > 0 {
+			if n, _, err = er.store.UnroutedErasures(ctx, storage.Erasure{Tenant: req.Tenant}, []string{id}, 0); n > 0 {
 				waiting = append(waiting, id)
 				continue
 			}
@@ -274,7 +252,7 @@ func (er *eraser) selectIDs(ctx context.Context, req EraseRequest, a *surehook.A
 	if len(waiting) == 0 {
 		return sel, 0, nil
 	}
-	gone, err := er.awaitFanOut(ctx, surehook.Erasure{Tenant: req.Tenant}, waiting, a)
+	gone, err := er.awaitFanOut(ctx, storage.Erasure{Tenant: req.Tenant}, waiting, a)
 	for _, id := range waiting {
 		if err == nil && !slices.Contains(gone, id) {
 			_, err = er.selectID(ctx, &sel, id)
@@ -284,7 +262,7 @@ func (er *eraser) selectIDs(ctx context.Context, req EraseRequest, a *surehook.A
 }
 
 // selectID adds the key of an event to a selection, and reports whether the ID exists.
-func (er *eraser) selectID(ctx context.Context, sel *surehook.Erasure, id string) (bool, error) {
+func (er *eraser) selectID(ctx context.Context, sel *storage.Erasure, id string) (bool, error) {
 	var tenant *string
 	if sel.Tenant != "" {
 		tenant = &sel.Tenant
@@ -311,7 +289,7 @@ func (er *eraser) refuseSharedID(ctx context.Context, ev *surehook.Event, id str
 	if ev.ID != id || ev.Tenant == "" {
 		return nil
 	}
-	others, err := er.otherTenants(ctx, ev)
+	others, err := storage.OtherTenants(ctx, er.store, ev)
 	if err != nil {
 		return err
 	}
@@ -323,7 +301,7 @@ func (er *eraser) refuseSharedID(ctx context.Context, ev *surehook.Event, id str
 
 // awaitFanOut waits until the selected events have left the outbox, where they cannot be kept
 // as erased events. Refused events may stay there for long, so it deletes them and returns their IDs.
-func (er *eraser) awaitFanOut(ctx context.Context, sel surehook.Erasure, ids []string, a *surehook.AuditEntry) (gone []string, err error) {
+func (er *eraser) awaitFanOut(ctx context.Context, sel storage.Erasure, ids []string, a *surehook.AuditEntry) (gone []string, err error) {
 	limit := time.After(eraseWait)
 	for last := int64(0); ; {
 		refused, err := er.store.EraseRefused(ctx, sel, ids, eraseStep, a)
@@ -331,7 +309,7 @@ func (er *eraser) awaitFanOut(ctx context.Context, sel surehook.Erasure, ids []s
 		if err != nil {
 			return gone, err
 		}
-		n, newest, err := er.store.ErasureWaits(ctx, sel, ids, last)
+		n, newest, err := er.store.UnroutedErasures(ctx, sel, ids, last)
 		if err != nil || n == 0 {
 			return gone, err
 		}

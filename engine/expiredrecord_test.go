@@ -16,7 +16,7 @@ import (
 func (b *bed) listedAttempts(ep *surehook.Endpoint, eventType string) []surehook.Attempt {
 	b.t.Helper()
 	filter := attemptlog.Filter{Endpoint: ep.Key, EventType: eventType}
-	found, _, err := engineparts.Of(b.Engine).Capabilities.Attempts.SearchAttempts(b.t.Context(), filter, surehook.Page{Limit: 10}, 100)
+	found, _, err := engineparts.Of(b.Engine).Store.SearchAttempts(b.t.Context(), filter, surehook.Page{Limit: 10}, 100)
 	b.require(err)
 	return found
 }

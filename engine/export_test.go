@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // SetMonotonic replaces the monotonic clock, so that moving Options.Now is not taken for a step.
 func (o *Options) SetMonotonic(now func() time.Time) { o.monotonic = now }
 
 // SaveCheckpoint makes a store look as if a node with a trusted clock had run until a time.
-func SaveCheckpoint(ctx context.Context, store surehook.Store, at time.Time) error {
+func SaveCheckpoint(ctx context.Context, store storage.Store, at time.Time) error {
 	_, err := store.PutSetting(ctx, "clock_checkpoint", fmt.Appendf(nil, `{"at":%q}`, at.Format(time.RFC3339Nano)), true)
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -22,7 +23,7 @@ import (
 type expressionTest struct {
 	*testing.T
 	engine   *engine.Engine
-	store    surehook.Store
+	store    storage.Store
 	receiver *receivertest.Receiver
 	endpoint *surehook.Endpoint
 	secret   string

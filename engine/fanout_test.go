@@ -12,6 +12,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -72,22 +73,22 @@ func (b *bed) refuseBad() {
 
 // fanning is a store that tells what is put off, and fails fan-outs at first.
 type fanning struct {
-	surehook.Store
-	put chan surehook.PutOff
+	storage.Store
+	put chan storage.Deferral
 
 	mu   sync.Mutex
-	fail []func(items []surehook.Append) ([]surehook.Appended, error) // the next fan-outs' answers
+	fail []func(items []storage.Append) ([]storage.Appended, error) // the next fan-outs' answers
 }
 
-func (f *fanning) PutOff(ctx context.Context, events []surehook.PutOff) error {
-	err := f.Store.PutOff(ctx, events)
+func (f *fanning) DeferOutbox(ctx context.Context, events []storage.Deferral) error {
+	err := f.Store.DeferOutbox(ctx, events)
 	for _, p := range events {
 		f.put <- p
 	}
 	return err
 }
 
-func (f *fanning) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (f *fanning) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	f.mu.Lock()
 	if len(items) > 0 && items[0].Outbox != 0 && len(f.fail) > 0 {
 		next := f.fail[0]
@@ -101,19 +102,19 @@ func (f *fanning) Append(ctx context.Context, version int64, items []surehook.Ap
 
 // fanned gives the engine such a store, from its next start on.
 func (b *bed) fanned() *fanning {
-	f := &fanning{put: make(chan surehook.PutOff, 16)}
-	b.wrap = func(s surehook.Store) surehook.Store { f.Store = s; return f }
+	f := &fanning{put: make(chan storage.Deferral, 16)}
+	b.wrap = func(s storage.Store) storage.Store { f.Store = s; return f }
 	return f
 }
 
-func (f *fanning) next(t *testing.T) surehook.PutOff {
+func (f *fanning) next(t *testing.T) storage.Deferral {
 	t.Helper()
 	select {
 	case p := <-f.put:
 		return p
 	case <-time.After(time.Minute):
 		t.Fatal("nothing was put off in a minute")
-		return surehook.PutOff{}
+		return storage.Deferral{}
 	}
 }
 
@@ -144,7 +145,7 @@ func testRefusedLater(t *testing.T, dsn string) {
 		if i%2 == 0 {
 			b.restart()
 		}
-		if rows, err := b.store.Outbox(t.Context(), 10); err != nil || len(rows) > 0 && b.now().Before(earliest) {
+		if rows, err := b.store.ReadOutbox(t.Context(), 10); err != nil || len(rows) > 0 && b.now().Before(earliest) {
 			t.Fatalf("refusal %d: %+v before its time, %v", i+1, rows, err)
 		}
 		b.leap(near)
@@ -184,18 +185,18 @@ func testFanOutRepeated(t *testing.T, dsn string) {
 	r := receivertest.New(t, nil)
 	b.hook(r)
 	away := surehook.Errorf(surehook.Unavailable, "away")
-	each := func(err error) func([]surehook.Append) ([]surehook.Appended, error) {
-		return func(items []surehook.Append) ([]surehook.Appended, error) {
-			out := make([]surehook.Appended, len(items))
+	each := func(err error) func([]storage.Append) ([]storage.Appended, error) {
+		return func(items []storage.Append) ([]storage.Appended, error) {
+			out := make([]storage.Appended, len(items))
 			for i := range out {
 				out[i].Err = err
 			}
 			return out, nil
 		}
 	}
-	whole := func([]surehook.Append) ([]surehook.Appended, error) { return nil, away }
+	whole := func([]storage.Append) ([]storage.Appended, error) { return nil, away }
 	f.mu.Lock()
-	f.fail = []func([]surehook.Append) ([]surehook.Appended, error){whole, whole, each(away), each(surehook.ErrConfigChanged), whole}
+	f.fail = []func([]storage.Append) ([]storage.Appended, error){whole, whole, each(away), each(storage.ErrConfigChanged), whole}
 	f.mu.Unlock()
 	b.enqueue(surehook.Event{ID: "one", Type: "a", Data: []byte(`1`)})
 	if got := ids(r.Wait(t, 1)); got[0] != "one" {

@@ -10,13 +10,14 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // faulty is a store whose calls fail where the test says so, before they did
 // anything. It counts them.
 type faulty struct {
-	surehook.Store
+	storage.Store
 	mu    sync.Mutex
 	fail  func(call string, nth int) error
 	calls map[string]int
@@ -45,49 +46,49 @@ func (f *faulty) count(call string) int {
 	return f.calls[call]
 }
 
-func (f *faulty) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (f *faulty) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	if err := f.ask("append"); err != nil {
 		return nil, err
 	}
 	return f.Store.Append(ctx, version, items)
 }
 
-func (f *faulty) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (f *faulty) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	if err := f.ask("outbox"); err != nil {
 		return nil, err
 	}
-	return f.Store.Outbox(ctx, limit)
+	return f.Store.ReadOutbox(ctx, limit)
 }
 
-func (f *faulty) Record(ctx context.Context, os []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (f *faulty) Record(ctx context.Context, os []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	if err := f.ask("record"); err != nil {
-		return surehook.Recorded{}, err
+		return storage.Recorded{}, err
 	}
 	return f.Store.Record(ctx, os, rules)
 }
 
-func (f *faulty) Claim(ctx context.Context, endpoint int64, limit, most int) (surehook.Claim, error) {
+func (f *faulty) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
 	if err := f.ask("claim"); err != nil {
-		return surehook.Claim{}, err
+		return nil, err
 	}
-	return f.Store.Claim(ctx, endpoint, limit, most)
+	return f.Store.Claim(ctx, r)
 }
 
-func (f *faulty) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (f *faulty) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
 	if err := f.ask("end"); err != nil {
 		return 0, err
 	}
-	return f.Store.End(ctx, endpoint, code, dueOnly, letters, limit)
+	return f.Store.EndDeliveries(ctx, endpoint, code, dueOnly, letters, limit)
 }
 
-func (f *faulty) Changes(ctx context.Context, version int64) ([]*surehook.Endpoint, int64, error) {
+func (f *faulty) VisitChanges(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
 	if err := f.ask("changes"); err != nil {
-		return nil, 0, err
+		return 0, err
 	}
-	return f.Store.Changes(ctx, version)
+	return f.Store.VisitChanges(ctx, since, visit)
 }
 
-func (f *faulty) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+func (f *faulty) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	if err := f.ask("replay"); err != nil {
 		return nil, err
 	}
@@ -113,7 +114,7 @@ func flawed(t *testing.T, change ...func(*engine.Options)) (*bed, *faulty) {
 	t.Helper()
 	f := &faulty{calls: map[string]int{}}
 	b := prepare(t, change...)
-	b.wrap = func(s surehook.Store) surehook.Store {
+	b.wrap = func(s storage.Store) storage.Store {
 		f.Store = s
 		return f
 	}
@@ -433,7 +434,7 @@ func TestStopWhileEventsComeIn(t *testing.T) {
 
 func TestStartThatFailsLeavesNothing(t *testing.T) {
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { return brokenDue{s} }
+	b.wrap = func(s storage.Store) storage.Store { return brokenDue{s} }
 	if err := b.tryOpen(); !errors.Is(err, errDue) {
 		t.Fatal(err)
 	}
@@ -444,6 +445,6 @@ func TestStartThatFailsLeavesNothing(t *testing.T) {
 
 var errDue = surehook.Errorf(surehook.Internal, "no due rows can be read")
 
-type brokenDue struct{ surehook.Store }
+type brokenDue struct{ storage.Store }
 
-func (brokenDue) Due(context.Context) ([]surehook.EndpointDue, error) { return nil, errDue }
+func (brokenDue) DueEndpoints(context.Context) ([]storage.EndpointDue, error) { return nil, errDue }

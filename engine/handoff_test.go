@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -206,7 +207,7 @@ func testHandoffFollows(t *testing.T, dsn string) {
 			return f.handoff(ctx, ev)
 		}
 	})
-	b.dsn, b.wrap = dsn, func(s surehook.Store) surehook.Store { return narrow{s} }
+	b.dsn, b.wrap = dsn, func(s storage.Store) storage.Store { return narrow{s} }
 	b.open()
 	r := receivertest.New(t, nil)
 	for range endpoints {
@@ -220,7 +221,7 @@ func testHandoffFollows(t *testing.T, dsn string) {
 }
 
 // narrow is a store that takes few rows in a transaction.
-type narrow struct{ surehook.Store }
+type narrow struct{ storage.Store }
 
 func (narrow) MaxTargets() int { return 5 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -38,12 +39,12 @@ func TestMain(m *testing.M) {
 type bed struct {
 	*engine.Engine
 	t     testing.TB
-	store surehook.Store
+	store storage.Store
 	path  string
 	logs  *testkit.Buffer
 	opt   engine.Options
-	wrap  func(surehook.Store) surehook.Store // what the engine gets in place of store
-	dsn   string                              // set: of the PostgreSQL database that takes the place of the file
+	wrap  func(storage.Store) storage.Store // what the engine gets in place of store
+	dsn   string                            // set: of the PostgreSQL database that takes the place of the file
 
 	// seesDowntime makes a leap before a start count as downtime. Otherwise the store looks
 	// as if a node had run all along.
@@ -225,7 +226,7 @@ func (b *bed) idle() {
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		return n == surehook.PendingCount{}
+		return n == storage.PendingCount{}
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // idSource generates ULIDs that ascend within a millisecond. It is safe for concurrent use.
@@ -43,7 +44,7 @@ func (l *idSource) newIDAt(prefix string, t time.Time) string {
 func (l *idSource) newULID(t time.Time) string { return l.next(t).String() }
 
 // pullAttempt returns the successful attempt that reading a delivery from an inbox counts as.
-func (l *idSource) pullAttempt(d surehook.Delivery) *surehook.Attempt {
+func (l *idSource) pullAttempt(d storage.Delivery) *surehook.Attempt {
 	now := l.now()
 	return &surehook.Attempt{ID: l.newAttemptID(now), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
 		Status: surehook.AttemptSucceeded, CreatedAt: now}

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // place is the content of a cursor: the last number that was read, and how many events had
@@ -14,7 +15,7 @@ type place struct{ number, dropped int64 }
 
 // expired returns a *CursorError if events were dropped since the place was given out, or if
 // the inbox has not reached it, which happens after the store was restored.
-func (p place) expired(key int64, got surehook.Pulled) error {
+func (p place) expired(key int64, got storage.InboxPage) error {
 	switch {
 	case p.number > got.Last || p.dropped > got.Dropped:
 		next := place{dropped: got.Dropped}

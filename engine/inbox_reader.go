@@ -35,8 +35,7 @@ const minArrivalWait = 100 * time.Millisecond
 
 // inboxReader reads and acknowledges inboxes. Its exported methods are documented on Engine.
 type inboxReader struct {
-	store        surehook.Store
-	schedule     storage.Schedule // nil for a custom store
+	store        storage.Store
 	index        *fanout.Index
 	suspensions  *configcache.Suspensions
 	sessions     *sessions
@@ -64,7 +63,7 @@ type openInbox struct {
 
 // hides reports whether an item is from before the inbox's tenant moved to the reader's partner.
 // Such items stay in the inbox for a key of the tenant or the platform.
-func (in openInbox) hides(it surehook.Item) bool {
+func (in openInbox) hides(it storage.InboxItem) bool {
 	return in.partner != "" && it.Event.Partner != in.partner
 }
 
@@ -202,10 +201,7 @@ func (ir *inboxReader) pull(ctx context.Context, in openInbox, req PullRequest) 
 // due. It is nil if there is none.
 func (ir *inboxReader) nextArrival(ctx context.Context, key int64) (<-chan time.Time, error) {
 	var due <-chan time.Time
-	if ir.schedule == nil {
-		return due, nil
-	}
-	next, err := ir.schedule.NextArrival(ctx, key)
+	next, err := ir.store.NextArrival(ctx, key)
 	if err != nil {
 		return nil, fmt.Errorf("finding the next scheduled event: %w", err)
 	}
@@ -247,7 +243,7 @@ func (ir *inboxReader) page(ctx context.Context, in openInbox, from place, fresh
 // pullVisible reads up to limit items after a number, without those that the inbox hides from
 // its reader. If it finds only hidden items in maxPageTime, it returns none, and skipped is
 // the number from which to continue. Otherwise skipped is below the first item.
-func (ir *inboxReader) pullVisible(ctx context.Context, in openInbox, after int64, limit int) (got surehook.Pulled, skipped int64, err error) {
+func (ir *inboxReader) pullVisible(ctx context.Context, in openInbox, after int64, limit int) (got storage.InboxPage, skipped int64, err error) {
 	deadline := time.Now().Add(maxPageTime)
 	for step := limit; ; step = MaxPullEvents {
 		if got, err = ir.store.Pull(ctx, in.key, after, step, maxPullBytes); err != nil {
@@ -272,8 +268,8 @@ func (ir *inboxReader) pullVisible(ctx context.Context, in openInbox, after int6
 
 // fillPage renders the items that follow a place in an inbox. Items that their endpoint's
 // expressions reject or fail on leave the inbox here, before a cursor can pass them.
-func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, next place, items []surehook.Item) error {
-	var removed []surehook.Outcome
+func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, next place, items []storage.InboxItem) error {
+	var removed []storage.Outcome
 	start, transformed := time.Now(), 0
 	for _, it := range items {
 		next.number = it.Number
@@ -323,7 +319,7 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 
 // remove records the outcomes of some items. Several readers can reject the same item, so only
 // the one that removes it corrects the usage.
-func (ir *inboxReader) remove(ctx context.Context, outcomes []surehook.Outcome, items []surehook.Item) error {
+func (ir *inboxReader) remove(ctx context.Context, outcomes []storage.Outcome, items []storage.InboxItem) error {
 	if err := storage.Guard(ir.store).RecordPulled(ctx, outcomes); err != nil {
 		return err
 	}
@@ -340,7 +336,7 @@ func (ir *inboxReader) remove(ctx context.Context, outcomes []surehook.Outcome, 
 }
 
 // pulled returns an inbox's item. transformed is the value of the endpoint's transform, or nil.
-func (ir *inboxReader) pulled(ep *surehook.Endpoint, it surehook.Item, transformed []byte, cursor string) PulledEvent {
+func (ir *inboxReader) pulled(ep *surehook.Endpoint, it storage.InboxItem, transformed []byte, cursor string) PulledEvent {
 	a := ir.ids.pullAttempt(it.Delivery)
 	content := request.PulledContent(ep, it.Event, a, transformed)
 	item := PulledEvent{Cursor: cursor, ID: request.WebhookID(ep, it.Event), Type: it.Event.Type, EndpointID: ep.ID, Urgency: ep.Urgency,
@@ -403,7 +399,7 @@ func (ir *inboxReader) ack(ctx context.Context, in openInbox, to place) (n int, 
 		return ir.ackVisible(ctx, in, to.number)
 	}
 	for {
-		rows, err := ir.store.Numbered(ctx, in.key, to.number, ackStep)
+		rows, err := ir.store.NumberedDeliveries(ctx, in.key, to.number, ackStep)
 		if err != nil {
 			return n, err
 		}
@@ -419,7 +415,7 @@ func (ir *inboxReader) ack(ctx context.Context, in openInbox, to place) (n int, 
 
 // ackVisible finishes the deliveries up to a number, except those that the inbox hides.
 func (ir *inboxReader) ackVisible(ctx context.Context, in openInbox, upTo int64) (n int, err error) {
-	first, err := ir.store.Numbered(ctx, in.key, upTo, 1) // it refuses a number that was never given out
+	first, err := ir.store.NumberedDeliveries(ctx, in.key, upTo, 1) // it refuses a number that was never given out
 	if err != nil {
 		return 0, err
 	}
@@ -428,7 +424,7 @@ func (ir *inboxReader) ackVisible(ctx context.Context, in openInbox, upTo int64)
 		if err != nil {
 			return n, err
 		}
-		var rows []surehook.Delivery
+		var rows []storage.Delivery
 		for _, it := range got.Items {
 			after = it.Number
 			if it.Number <= upTo && !in.hides(it) {
@@ -445,13 +441,13 @@ func (ir *inboxReader) ackVisible(ctx context.Context, in openInbox, upTo int64)
 }
 
 // finishPulled records acknowledged deliveries as successful.
-func (ir *inboxReader) finishPulled(ctx context.Context, rows []surehook.Delivery) error {
+func (ir *inboxReader) finishPulled(ctx context.Context, rows []storage.Delivery) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	out := make([]surehook.Outcome, len(rows))
+	out := make([]storage.Outcome, len(rows))
 	for i, d := range rows {
-		out[i] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: ir.ids.pullAttempt(d)}
+		out[i] = storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: ir.ids.pullAttempt(d)}
 	}
 	if err := storage.Guard(ir.store).RecordPulled(ctx, out); err != nil {
 		return err

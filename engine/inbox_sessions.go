@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/inbox"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
@@ -28,7 +29,7 @@ var errNotAlive = surehook.Errorf(surehook.NotAlive,
 
 // sessions opens and ends pull sessions. Its exported methods are documented on Engine.
 type sessions struct {
-	store               surehook.Store
+	store               storage.Store
 	config              configcache.Writer
 	signals             *inbox.Signals
 	trimmer             *inbox.Trimmer

@@ -18,8 +18,7 @@ import (
 // publisher accepts and cancels events for the library's callers. Its exported methods are
 // documented on Engine.
 type publisher struct {
-	store         surehook.Store
-	schedule      func() (storage.Schedule, error)
+	store         storage.Store
 	index         *fanout.Index
 	rules         *intake.Rules
 	appender      *intake.Appender
@@ -173,7 +172,7 @@ func (pb *publisher) CheckEvent(ctx context.Context, ev surehook.Event) error {
 
 // describeDuplicates adds the stored schedule to the receipts of duplicates. The receipt of
 // stored[i] is receipts[where[i]].
-func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.Appended, receipts []Receipt, where []int) {
+func (pb *publisher) describeDuplicates(ctx context.Context, stored []storage.Appended, receipts []Receipt, where []int) {
 	var keys []int64
 	for i := range stored {
 		if stored[i].Duplicate {
@@ -183,11 +182,7 @@ func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.A
 	if len(keys) == 0 {
 		return
 	}
-	schedule, err := pb.schedule()
-	if err != nil {
-		return // a custom store has no scheduled events
-	}
-	scheduled, err := schedule.Times(ctx, keys)
+	scheduled, err := pb.store.ScheduledTimes(ctx, keys)
 	for i := range stored {
 		r := &receipts[where[i]]
 		switch {
@@ -203,17 +198,13 @@ func (pb *publisher) describeDuplicates(ctx context.Context, stored []surehook.A
 }
 
 func (pb *publisher) CancelEvent(ctx context.Context, tenant, id string, by Actor) (*surehook.Event, error) {
-	schedule, err := pb.schedule()
-	if err != nil {
-		return nil, err
-	}
 	ev, err := storage.AllowDamaged(pb.store.Event(ctx, &tenant, id))
 	if err != nil {
 		return nil, fmt.Errorf("reading the event: %w", err)
 	}
 	ev.Data = nil
 	ev.Headers = nil
-	ev.CanceledAt, err = schedule.Cancel(ctx, ev.Key, pb.audit(by, "event.cancel", ev.ID, ev.Tenant, ""))
+	ev.CanceledAt, err = pb.store.CancelEvent(ctx, ev.Key, pb.audit(by, "event.cancel", ev.ID, ev.Tenant, ""))
 	if err != nil {
 		return nil, fmt.Errorf("canceling the event: %w", err)
 	}

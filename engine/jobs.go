@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/clockwatch"
 	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/engine/internal/progress"
@@ -43,8 +42,8 @@ const (
 // addJobs declares all periodic work. Job names appear in logs and problems.
 func (e *Engine) addJobs() {
 	j := &e.jobs
-	trust := &clockwatch.Trust{Store: e.store, Cluster: e.caps.Cluster, Clock: e.clock, Log: e.log, Changed: func() { j.checkpoint.Wake() }}
-	dueTimes := clockwatch.NewDueWatcher(e.caps.DueTimes, e.now, e.storeNow, func() { e.storeChanged(surehook.Change{Rows: true, Outbox: true}) }, e.log)
+	trust := &clockwatch.Trust{Store: e.store, Cluster: e.store.Cluster(), Clock: e.clock, Log: e.log, Changed: func() { j.checkpoint.Wake() }}
+	dueTimes := clockwatch.NewDueWatcher(e.store, e.now, e.storeNow, func() { e.storeChanged(storage.Change{Rows: true, Outbox: true}) }, e.log)
 	j.runner = background.NewRunner(e.log, trust.Leads)
 
 	add, once := j.runner.Add, background.Once
@@ -52,7 +51,7 @@ func (e *Engine) addJobs() {
 	add(background.Job{Name: "due times", Every: time.Second, Run: once(dueTimes.Check)})
 	add(background.Job{Name: "due times at startup", Every: time.Hour, Limit: retention.Overdue, Run: once(dueTimes.CheckAtStartup)})
 	j.config = add(background.Job{Name: "configuration", Every: configEvery, Retry: configRetry, Run: once(e.followStore)})
-	if e.caps.Nodes != nil {
+	if e.store.NodeRegistry() != nil {
 		add(background.Job{Name: "node registry", Every: membership.Every, Run: e.refreshRegistry})
 	} else {
 		add(background.Job{Name: "stored periods", Every: time.Hour, Run: e.refreshRegistry})

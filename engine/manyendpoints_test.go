@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -106,7 +107,7 @@ func TestChangesAreReadInPages(t *testing.T) {
 					t.Errorf("%d endpoints were loaded, want %d", n, clones/2)
 				}
 				seen := make(map[int64]bool)
-				_, err := engineparts.Of(b.Engine).Capabilities.Config.Changes(t.Context(), 0, func(page []*surehook.Endpoint) {
+				_, err := engineparts.Of(b.Engine).Store.VisitChanges(t.Context(), 0, func(page []*surehook.Endpoint) {
 					if len(page) > clones/4 {
 						t.Errorf("a page has %d endpoints", len(page))
 					}
@@ -136,7 +137,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 			}
 		}
 		days := 0
-		b.require(engineparts.Of(b.Engine).Capabilities.Config.Retentions(t.Context(), func(_ string, n int) error {
+		b.require(engineparts.Of(b.Engine).Store.VisitRetentions(t.Context(), func(_ string, n int) error {
 			days += n
 			return nil
 		}))
@@ -147,7 +148,7 @@ func TestEveryTenantsPartnerAndRetentionIsRead(t *testing.T) {
 			return // only PostgreSQL has other nodes that move tenants
 		}
 		b.sql(`INSERT INTO surehook.partner_changes SELECT id, 1 + key / 700 FROM surehook.tenants`)
-		moved, err := b.store.Partners(t.Context(), 0)
+		moved, err := b.store.PartnerChanges(t.Context(), 0)
 		b.require(err)
 		if len(moved) != tenants {
 			t.Errorf("%d tenants have moved, want %d", len(moved), tenants)
@@ -189,13 +190,13 @@ func TestTheScanFindsEveryEndpointWithDeliveries(t *testing.T) {
 		b := startOn(t, dsn)
 		ep, _ := b.hook(receivertest.New(t, nil), func(w *engine.Webhook) { w.Limits.Paused = true })
 		b.restartAfter(cloneSQL(ep))
-		item := surehook.Append{Event: &surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1"), OccurredAt: b.now()}}
+		item := storage.Append{Event: &surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1"), OccurredAt: b.now()}}
 		for i := range int64(clones) {
-			item.Targets = append(item.Targets, surehook.Target{EndpointKey: ep.Key + i})
+			item.Targets = append(item.Targets, storage.Target{EndpointKey: ep.Key + i})
 		}
-		_, err := b.store.Append(t.Context(), 1, []surehook.Append{item})
+		_, err := b.store.Append(t.Context(), 1, []storage.Append{item})
 		b.require(err)
-		due, err := b.store.Due(t.Context())
+		due, err := b.store.DueEndpoints(t.Context())
 		b.require(err)
 		if len(due) != clones {
 			t.Errorf("%d endpoints have deliveries, want %d", len(due), clones)
@@ -208,7 +209,7 @@ func TestALaterStartSealsWhatWasWrittenWithoutKeys(t *testing.T) {
 		b := startOn(t, dsn)
 		b.hook(receivertest.New(t, nil), withCredentials)
 		b.restart()
-		b.wrap = func(s surehook.Store) surehook.Store { // the store has no keys yet
+		b.wrap = func(s storage.Store) storage.Store { // the store has no keys yet
 			b.require(s.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_1", URL: "https://hooks.example.com" + tokenPath}, 0, nil))
 			return s
 		}

@@ -26,7 +26,7 @@ func allOperational() (names []string) {
 // emitted checks the last parts of the types in the outbox, and returns the events' data.
 func (s scriptedBed) emitted(want string) []surehook.OperationalData {
 	s.t.Helper()
-	rows, err := s.store.Outbox(s.t.Context(), 1000)
+	rows, err := s.store.ReadOutbox(s.t.Context(), 1000)
 	s.ok(err)
 	names, data := make([]string, len(rows)), make([]surehook.OperationalData, len(rows))
 	for i, r := range rows {
@@ -70,7 +70,7 @@ func TestOperationalEventsNeedASubscriberInScope(t *testing.T) {
 		wildcard := s.create(engine.Webhook{})
 		s.create(engine.Webhook{Tenant: "other"})
 		s.create(engine.Webhook{Partner: "q"})
-		s.record(s.outcomes(wildcard, 12, surehook.Bury)...)
+		s.record(s.outcomes(wildcard, 12, surehook.DecisionFail)...)
 		s.emitted("")
 		s.create(engine.Webhook{Tenant: "acme"})
 		s.create(engine.Webhook{Tenant: "resold"})
@@ -80,7 +80,7 @@ func TestOperationalEventsNeedASubscriberInScope(t *testing.T) {
 			Sentinel: &surehook.Sentinel{Status: surehook.SentinelActive, Match: []surehook.Clause{{Subject: "whk_*"}}}}
 		all, index := []*surehook.Endpoint{tenant, partner, wildcard, sentinel}, fanout.New()
 		index.Apply(all, 1)
-		rows, err := s.store.Outbox(t.Context(), 10)
+		rows, err := s.store.ReadOutbox(t.Context(), 10)
 		s.ok(err)
 		for i, r := range rows {
 			matched, _ := index.Match(r.Event)
@@ -97,18 +97,18 @@ func TestOperationalHealthEventsAreLimitedAndEndWithTheLatestState(t *testing.T)
 		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: []string{surehook.TypeEndpointFailing, surehook.TypeEndpointRecovered}})
-		s.record(s.outcomes(ep, 9, surehook.Again)...)
-		s.record(s.outcomes(ep, 1, surehook.Finish)...)
+		s.record(s.outcomes(ep, 9, surehook.DecisionRetry)...)
+		s.record(s.outcomes(ep, 1, surehook.DecisionComplete)...)
 		s.emitted("")
 		for range 4 {
 			var wg sync.WaitGroup
-			for batch := range slices.Chunk(s.outcomes(ep, 12, surehook.Again), 2) {
+			for batch := range slices.Chunk(s.outcomes(ep, 12, surehook.DecisionRetry), 2) {
 				wg.Go(func() { s.record(batch...) })
 			}
 			wg.Wait()
 			_, err := s.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: new(true)}, engine.Actor{}) // resets the count
 			s.ok(err)
-			s.record(s.outcomes(ep, 1, surehook.Finish)...)
+			s.record(s.outcomes(ep, 1, surehook.DecisionComplete)...)
 		}
 		s.equal(s.emitted("failing recovered failing recovered")[0].ConsecutiveFailures, 10)
 		s.leap(5 * time.Minute)
@@ -123,13 +123,13 @@ func TestOperationalEventsAccountForEveryExhaustedDelivery(t *testing.T) {
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: []string{surehook.TypeDeliveryExhausted}})
 		var wg sync.WaitGroup
-		for batch := range slices.Chunk(s.outcomes(ep, 40, surehook.Bury), 7) {
+		for batch := range slices.Chunk(s.outcomes(ep, 40, surehook.DecisionFail), 7) {
 			wg.Go(func() { s.record(batch...) })
 		}
 		wg.Wait()
 		s.emitted(strings.Repeat("exhausted ", 10))
 		s.leap(time.Minute)
-		last := s.outcomes(ep, 1, surehook.Bury)[0]
+		last := s.outcomes(ep, 1, surehook.DecisionFail)[0]
 		s.record(last)
 		data := s.emitted(strings.Repeat("exhausted ", 12))
 		s.equal([]int{data[10].Suppressed, data[11].Suppressed}, []int{29, 0})
@@ -143,13 +143,13 @@ func TestOperationalDeliveriesThatFailCauseNoEvents(t *testing.T) {
 		s := newScriptedBed(t, dsn)
 		ep := s.create(engine.Webhook{})
 		s.create(engine.Webhook{EventTypes: allOperational()})
-		failures := s.outcomes(ep, 12, surehook.Bury)
+		failures := s.outcomes(ep, 12, surehook.DecisionFail)
 		for i, o := range failures {
 			o.Attempt.EventType = []string{surehook.TypeDeliveryExhausted, surehook.TypeDisabled}[i%2]
 		}
 		s.record(failures...)
 		s.emitted("")
-		s.record(s.outcomes(ep, 1, surehook.Again)...)
+		s.record(s.outcomes(ep, 1, surehook.DecisionRetry)...)
 		s.emitted("failing")
 	})
 }

@@ -21,15 +21,14 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Options configures an engine. Store and MasterKeys are required. The zero value of every
 // other field selects its default, which the field's comment gives.
 type Options struct {
-	Store      surehook.Store
-	MasterKeys [][]byte // 32 bytes each; the first encrypts, and all decrypt
-	KeyLost    bool     // start although no key decrypts the store's secrets
+	Store      surehook.Store // from sqlite.Open or postgres.Open; New refuses a wrapper
+	MasterKeys [][]byte       // 32 bytes each; the first encrypts, and all decrypt
+	KeyLost    bool           // start although no key decrypts the store's secrets
 
 	Version   string   // the version in the User-Agent; "dev"
 	UserAgent string   // replaces the profile's User-Agent, which is usually "Surehook/<Version>"
@@ -132,8 +131,8 @@ type Options struct {
 //	Endpoint *surehook.Endpoint // the endpoint that the attempt was for
 //	Event    *surehook.Event    // the event that was sent
 //	Attempt  *surehook.Attempt  // the result, which may not be recorded yet
-//	Decision surehook.Decision  // Finish (succeeded), Again (retry), Bury (dead letter) or Note (test)
-//	Wait     time.Duration      // the delay before the next attempt, if Decision is Again
+//	Decision surehook.Decision  // DecisionComplete, DecisionRetry, DecisionFail, or DecisionRecordOnly for a test
+//	Wait     time.Duration      // the delay before the next attempt, if Decision is DecisionRetry
 //	Host     string             // the host of the endpoint's URL
 //	First    bool               // whether this is the delivery's first attempt
 //	Due      time.Time          // when the attempt became due; zero for a test
@@ -187,18 +186,12 @@ func setDefaults(o *Options) {
 	}
 }
 
-func (o *Options) check(caps *storage.Capabilities) error {
+func (o *Options) check() error {
 	if o.DefaultConcurrency < 0 || o.DefaultConcurrency > 256 {
 		return errors.New("DefaultConcurrency must be 1 to 256, or 0 for adaptive concurrency")
 	}
 	if err := accept.APIVersion(o.APIVersion); err != nil {
 		return fmt.Errorf("APIVersion %w", err)
-	}
-	if o.DefaultQuota != (surehook.Quota{}) && caps.Usage == nil {
-		return errors.New("DefaultQuota requires the SQLite or PostgreSQL store")
-	}
-	if o.AuditRetain > 0 && caps.AuditLog == nil {
-		return errors.New("AuditRetain requires the SQLite or PostgreSQL store")
 	}
 	return o.DefaultQuota.Validate()
 }

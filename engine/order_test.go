@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -94,7 +95,7 @@ func publishInOrder(t *testing.T, engines []*engine.Engine) {
 	owners.Wait()
 }
 
-func testOrder(t *testing.T, stores ...surehook.Store) {
+func testOrder(t *testing.T, stores ...storage.Store) {
 	r := &orderReceiver{}
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
@@ -130,14 +131,14 @@ func testOrder(t *testing.T, stores ...surehook.Store) {
 	}
 }
 
-func waitIdle(t *testing.T, store surehook.Store) {
+func waitIdle(t *testing.T, store storage.Store) {
 	t.Helper()
 	for limit := time.Now().Add(90 * time.Second); ; time.Sleep(20 * time.Millisecond) { //nolint:forbidigo // nobody tells
 		n, err := store.PendingCount(t.Context())
 		switch {
 		case err != nil:
 			t.Fatal(err)
-		case n == surehook.PendingCount{}:
+		case n == storage.PendingCount{}:
 			return
 		case time.Now().After(limit):
 			t.Fatalf("still pending: %+v", n)

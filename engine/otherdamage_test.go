@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestAMissingEventDoesNotBlockItsSequence(t *testing.T) {
@@ -42,7 +43,7 @@ func TestOtherDamagedRowsStopNoStartOrList(t *testing.T) {
 		ep, _ := b.hook(r)
 		b.publish("a", `{}`)
 		r.Wait(t, 1)
-		b.require(b.store.CreateKey(t.Context(), &surehook.APIKey{ID: "key_a", Hash: []byte("a"), Permissions: []string{"read"}}, nil))
+		b.require(b.store.CreateKey(t.Context(), &storage.APIKey{ID: "key_a", Hash: []byte("a"), Permissions: []string{"read"}}, nil))
 		enginetest.WaitRecorded(t, b.Engine)
 		b.runJobs("clock checkpoint")
 		attemptDamage := `status = 99`
@@ -71,7 +72,7 @@ func TestADamagedSchemaOrExampleAffectsOnlyItsType(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
 		for _, name := range []string{"a.example", "a.schema", "a.sound"} {
-			b.require(b.store.PutEventType(t.Context(), &surehook.EventType{Name: name, Example: []byte(`{}`), Schema: []byte(`{}`), Validate: true}, nil))
+			b.require(storetest.PutEventType(t.Context(), b.store, &surehook.EventType{Name: name, Example: []byte(`{}`), Schema: []byte(`{}`), Validate: true}, nil))
 		}
 		b.restartAfter(`UPDATE surehook.event_types SET example = '{x' WHERE name = 'a.example';
 			UPDATE surehook.event_types SET schema = '{x' WHERE name = 'a.schema'`)
@@ -94,7 +95,7 @@ func TestADamagedStatusKeepsItsTenantSuspended(t *testing.T) {
 		b.restartAfter(`UPDATE surehook.tenants SET status = 'suspenxed'`)
 		tenant, err := b.store.Tenant(t.Context(), "acme")
 		b.require(err)
-		held, err := engineparts.Of(b.Engine).Capabilities.TenantAccess.Holds(t.Context(), storage.Holds{})
+		held, err := engineparts.Of(b.Engine).Store.Holds(t.Context(), storage.Holds{})
 		b.require(err)
 		if !tenant.IsSuspended() || !slices.Contains(held.Tenants, "acme") {
 			t.Errorf("the tenant is %+v, and the suspended tenants are %v, want it suspended", tenant, held.Tenants)
@@ -109,7 +110,7 @@ func TestTextInANumberColumnGrantsAndLosesNothing(t *testing.T) {
 	ep, _ := b.hook(receivertest.New(t, nil), onlyType("held"))
 	b.require(b.store.PutTenant(ctx, &surehook.Tenant{ID: "acme", EventsDays: 90}, nil))
 	b.require(b.store.PutPartner(ctx, &surehook.Partner{ID: "reseller", Suspended: true}, false, nil))
-	b.require(b.store.CreateKey(ctx, &surehook.APIKey{ID: "key_a", Hash: []byte("a"), Permissions: []string{"read"}, RevokedAt: b.now()}, nil))
+	b.require(b.store.CreateKey(ctx, &storage.APIKey{ID: "key_a", Hash: []byte("a"), Permissions: []string{"read"}, RevokedAt: b.now()}, nil))
 	old := b.publishFor("acme", "a")
 	b.leap(45 * day)
 	b.restartAfter(`UPDATE tenants SET events_days = 'x'; UPDATE partners SET suspended = 'x';
@@ -126,7 +127,7 @@ func TestTextInANumberColumnGrantsAndLosesNothing(t *testing.T) {
 	}
 	partner, err := b.store.Partner(ctx, "reseller")
 	b.require(err)
-	suspended, err := b.store.Suspended(ctx)
+	suspended, err := b.store.SuspendedPartners(ctx)
 	b.require(err)
 	if !partner.Suspended || len(suspended) != 1 {
 		t.Errorf("the partner is %+v, and the suspended partners are %v, want it suspended", partner, suspended)
@@ -151,7 +152,7 @@ func TestADamagedUsageRowAffectsOnlyItsTenant(t *testing.T) {
 
 		parts := engineparts.Of(b.Engine)
 		b.until("the other tenant's count", func() bool {
-			totals, err := parts.Capabilities.Usage.Totals(t.Context(), []storage.TenantDay{sound, nextDay})
+			totals, err := parts.Store.UsageTotals(t.Context(), []storage.TenantDay{sound, nextDay})
 			b.require(err)
 			return totals[sound].Events+totals[nextDay].Events == 1
 		})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -42,7 +43,7 @@ func startOutbox(t *testing.T) *outboxBed {
 }
 
 // run starts an engine on the store, or on one that stands before it.
-func (b *outboxBed) run(store surehook.Store) {
+func (b *outboxBed) run(store storage.Store) {
 	b.t.Helper()
 	b.Engine = enginetest.Start(b.t, engine.Options{Store: store, Logger: slog.New(slog.NewTextHandler(b.logs, nil)), AllowNetworks: enginetest.Loopback()})
 }
@@ -195,14 +196,14 @@ func TestOutboxHeldOpen(t *testing.T) {
 
 // slow is a store whose outbox is read only when the test says so.
 type slow struct {
-	surehook.Store
+	storage.Store
 	gate chan struct{}
 }
 
-func (s slow) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (s slow) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	select {
 	case <-s.gate:
-		return s.Store.Outbox(ctx, limit)
+		return s.Store.ReadOutbox(ctx, limit)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -241,16 +242,16 @@ func TestOutboxAndYoungerEndpoints(t *testing.T) {
 // heard is a store whose outbox looks empty until a notice of it has come: a poll
 // alone finds nothing there.
 type heard struct {
-	surehook.Store
+	storage.Store
 	notice *atomic.Bool
 }
 
-func (h heard) Watch(f func(surehook.Change)) {
+func (h heard) Watch(f func(storage.Change)) {
 	if f == nil {
 		h.Store.Watch(nil)
 		return
 	}
-	h.Store.Watch(func(c surehook.Change) {
+	h.Store.Watch(func(c storage.Change) {
 		if c.Outbox && !c.Config { // not the look at everything that follows a new connection
 			h.notice.Store(true)
 		}
@@ -258,8 +259,8 @@ func (h heard) Watch(f func(surehook.Change)) {
 	})
 }
 
-func (h heard) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
-	out, err := h.Store.Outbox(ctx, limit)
+func (h heard) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
+	out, err := h.Store.ReadOutbox(ctx, limit)
 	if len(out) > 0 && !h.notice.Swap(false) {
 		return nil, err
 	}
@@ -286,7 +287,7 @@ func TestOutboxWakesTheFanOut(t *testing.T) {
 // So it is in one process, where a transaction tells of itself.
 func TestOutboxOnSQLiteWakesTheFanOut(t *testing.T) {
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { return heard{s, &atomic.Bool{}} }
+	b.wrap = func(s storage.Store) storage.Store { return heard{s, &atomic.Bool{}} }
 	b.open()
 	r := receivertest.New(t, nil)
 	b.hook(r)

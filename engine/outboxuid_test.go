@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -20,15 +21,15 @@ import (
 
 // heldOutbox is a store whose outbox looks empty until it is released.
 type heldOutbox struct {
-	surehook.Store
+	storage.Store
 	released atomic.Bool
 }
 
-func (s *heldOutbox) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (s *heldOutbox) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	if !s.released.Load() {
 		return nil, nil
 	}
-	return s.Store.Outbox(ctx, limit)
+	return s.Store.ReadOutbox(ctx, limit)
 }
 
 // uidOutbox is an engine with an application that has the uid initech and one endpoint.
@@ -201,7 +202,7 @@ func TestErasingAnApplicationCoversOutboxEventsForItsUID(t *testing.T) {
 		u := startUIDOutbox(t, dsn)
 		u.commit(orderEvent("initech", "personal"), orderEvent("globex", "other"))
 		for _, ids := range [][]string{nil, {"personal"}} {
-			n, _, err := u.store.ErasureWaits(t.Context(), surehook.Erasure{Tenant: u.app}, ids, 0)
+			n, _, err := u.store.UnroutedErasures(t.Context(), storage.Erasure{Tenant: u.app}, ids, 0)
 			u.check(err)
 			if n != 1 {
 				t.Errorf("an erasure of the IDs %q waits for %d events, want 1", ids, n)

@@ -17,21 +17,17 @@ import (
 
 const maxPauseReason = 500 // characters
 
-var errCannotPause = surehook.Errorf(surehook.InvalidRequest, "pausing requires the SQLite or PostgreSQL store")
-
 // pauser pauses and resumes the installation. The pause itself is one of the holds in configcache.Suspensions.
 type pauser struct {
-	store      storage.Pauser // nil for a custom store
+	store      storage.Pauser
 	config     configcache.Writer
 	index      *fanout.Index
-	holdWindow func(*surehook.Endpoint) surehook.Window
+	holdWindow func(*surehook.Endpoint) storage.Window
 	audit      auditFunc
 }
 
 func (p *pauser) pause(ctx context.Context, reason string, by Actor) error {
 	switch {
-	case p.store == nil:
-		return errCannotPause
 	case utf8.RuneCountInString(reason) > maxPauseReason:
 		return surehook.Invalid("reason", fmt.Sprintf("must be at most %d characters", maxPauseReason))
 	case !utf8.ValidString(reason), strings.ContainsFunc(reason, unicode.IsControl):
@@ -44,9 +40,6 @@ func (p *pauser) pause(ctx context.Context, reason string, by Actor) error {
 }
 
 func (p *pauser) resume(ctx context.Context, by Actor) error {
-	if p.store == nil {
-		return errCannotPause
-	}
 	return p.config.Change(func() error {
 		return p.store.Resume(ctx, p.audit(by, "installation.resume", "", "", ""))
 	})

@@ -151,7 +151,7 @@ func TestTheDefaultOfAnEarlierReleaseDoesNotShortenThePeriod(t *testing.T) {
 	b.requirePeriod(365*day, "")
 
 	// That release applies the longest of the entries' limits.
-	list, err := engineparts.Of(b.Engine).Capabilities.Nodes.ReadNodes(t.Context())
+	list, err := engineparts.Of(b.Engine).Store.NodeRegistry().ReadNodes(t.Context())
 	b.require(err)
 	if running := list.Running(); len(running) != 1 || running[0].Limits["retain"] != int64(365*day) {
 		t.Errorf("the running nodes are %+v, want one that registers the store's period", running)

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestAUIDIsUniqueInItsScope(t *testing.T) {
@@ -33,10 +34,10 @@ func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		b := startOn(t, dsn)
 		ctx := t.Context()
-		catalog := storage.Resolve(b.store).Types
+		catalog := b.store
 		expect := func(want ...string) {
 			t.Helper()
-			all, err := catalog.All(ctx)
+			all, err := catalog.EventTypes(ctx)
 			b.require(err)
 			var got []string
 			for _, eventType := range all {
@@ -49,16 +50,16 @@ func TestTheTypeCatalogIsAtomicAndCurrent(t *testing.T) {
 		save := func(name string) storage.EventTypeWrite {
 			return storage.EventTypeWrite{Type: &surehook.EventType{Name: name}}
 		}
-		b.require(catalog.Write(ctx, []storage.EventTypeWrite{save("b"), save("a")}))
+		b.require(catalog.WriteEventTypes(ctx, []storage.EventTypeWrite{save("b"), save("a")}))
 		expect("a=", "b=")
 		for _, description := range []string{"1", "2", "3"} { // as another node would, perhaps within one millisecond
-			b.require(b.store.PutEventType(ctx, &surehook.EventType{Name: "b", Description: description}, nil))
+			b.require(storetest.PutEventType(ctx, b.store, &surehook.EventType{Name: "b", Description: description}, nil))
 			expect("a=", "b="+description)
 		}
-		b.require(b.store.DeleteEventType(ctx, "a", nil))
+		b.require(storetest.DeleteEventType(ctx, b.store, "a", nil))
 		expect("b=3")
 		missing := storage.EventTypeWrite{Type: &surehook.EventType{Name: "a"}, Delete: true}
-		if err := catalog.Write(ctx, []storage.EventTypeWrite{save("b"), save("c"), missing}); surehook.CodeOf(err) != surehook.NotFound {
+		if err := catalog.WriteEventTypes(ctx, []storage.EventTypeWrite{save("b"), save("c"), missing}); surehook.CodeOf(err) != surehook.NotFound {
 			t.Errorf("deleting a missing type: %v", err)
 		}
 		expect("b=3")

@@ -15,7 +15,7 @@ import (
 // profileManager stores custom profiles, and finds the profile that a name means.
 type profileManager struct {
 	profiles.Resolver
-	store  storage.Profiles // nil for a custom store
+	store  storage.Profiles
 	config configcache.Writer
 	audit  auditFunc
 }
@@ -40,9 +40,6 @@ func (pm *profileManager) checkConfigured() error {
 }
 
 func (pm *profileManager) put(ctx context.Context, name string, given *surehook.ProfileDefinition, makeDefault *bool, by Actor) (*surehook.CustomProfile, error) {
-	if pm.store == nil {
-		return nil, surehook.Errorf(surehook.InvalidRequest, "custom profiles require the SQLite or PostgreSQL store")
-	}
 	if err := profiles.CheckName(name); err != nil {
 		return nil, err
 	}
@@ -56,7 +53,7 @@ func (pm *profileManager) put(ctx context.Context, name string, given *surehook.
 	}
 	var stored *surehook.CustomProfile
 	err = pm.config.Change(func() (err error) {
-		stored, err = pm.store.Put(ctx, name, d, makeDefault, pm.audit(by, "profile.put", name, "", details))
+		stored, err = pm.store.PutProfile(ctx, name, d, makeDefault, pm.audit(by, "profile.put", name, "", details))
 		return err
 	})
 	return stored, err
@@ -67,7 +64,7 @@ func (pm *profileManager) checkStorable(name string) error {
 	switch {
 	case !profiles.IsCustom(name) && name != "":
 		return surehook.Errorf(surehook.NotFound, "%s is a built-in profile, not a custom one", name)
-	case pm.store == nil, !profiles.ValidName(name):
+	case !profiles.ValidName(name):
 		return surehook.Errorf(surehook.NotFound, "no such profile")
 	}
 	return nil
@@ -77,14 +74,11 @@ func (pm *profileManager) get(ctx context.Context, name string) (*surehook.Custo
 	if err := pm.checkStorable(name); err != nil {
 		return nil, err
 	}
-	return pm.store.Get(ctx, name)
+	return pm.store.Profile(ctx, name)
 }
 
 func (pm *profileManager) list(ctx context.Context) ([]*surehook.CustomProfile, error) {
-	if pm.store == nil {
-		return nil, nil
-	}
-	return pm.store.List(ctx)
+	return pm.store.ListProfiles(ctx)
 }
 
 func (pm *profileManager) delete(ctx context.Context, name string, by Actor) error {
@@ -94,14 +88,14 @@ func (pm *profileManager) delete(ctx context.Context, name string, by Actor) err
 	if name == pm.Configured {
 		return surehook.Errorf(surehook.Conflict, "the profile %s is the server's --default-profile, so it cannot be deleted", name)
 	}
-	return pm.store.Delete(ctx, name, pm.audit(by, "profile.delete", name, "", ""))
+	return pm.store.DeleteProfile(ctx, name, pm.audit(by, "profile.delete", name, "", ""))
 }
 
 // format returns a wire format by its ID, or nil if the ID is empty or the store cannot say.
 func (pm *profileManager) format(ctx context.Context, id string) *surehook.ProfileDefinition {
-	if id == "" || pm.store == nil {
+	if id == "" {
 		return nil
 	}
-	d, _ := pm.store.Format(ctx, id) // the request is then marked as incomplete
+	d, _ := pm.store.ProfileFormat(ctx, id) // the request is then marked as incomplete
 	return d
 }

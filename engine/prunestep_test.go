@@ -9,13 +9,14 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // delayedPrune holds the first step of retention for one tenant, or for the tenants without
 // a period of their own, after its cutoff has been computed.
 type delayedPrune struct {
-	surehook.Store
+	storage.Store
 	tenant                 string
 	once                   sync.Once
 	arrived, resume, ended chan struct{}
@@ -73,7 +74,7 @@ func testStepBackDuringRetention(t *testing.T, dsn, tenant string) {
 		step = func(d time.Duration) { b.sql(fmt.Sprint(`UPDATE surehook.test_clock SET ahead = `, d.Milliseconds())) }
 	}
 	store := &delayedPrune{tenant: tenant, arrived: make(chan struct{}), resume: make(chan struct{}), ended: make(chan struct{})}
-	b.wrap = func(s surehook.Store) surehook.Store {
+	b.wrap = func(s storage.Store) storage.Store {
 		store.Store = s
 		return store
 	}

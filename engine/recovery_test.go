@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -43,7 +44,7 @@ func (r recovery) requireArrived(want []string) {
 }
 
 // awaitEnd returns a job once it has ended.
-func awaitEnd(t testing.TB, store surehook.Store, id string) (job *surehook.Replay) {
+func awaitEnd(t testing.TB, store storage.Store, id string) (job *surehook.Replay) {
 	t.Helper()
 	testkit.WaitFor(t, time.Minute, "the job to end", func() bool {
 		var err error
@@ -90,7 +91,7 @@ func TestSendUndeliveredIncludesEventsSkippedWhileItStarts(t *testing.T) {
 			}
 			testkit.WaitFor(t, time.Minute, "an empty queue", func() bool {
 				n, err := store.PendingCount(t.Context())
-				return err == nil && n == surehook.PendingCount{}
+				return err == nil && n == storage.PendingCount{}
 			})
 			for _, request := range receiver.Requests() {
 				accepted.Delete(request.ID())
@@ -264,7 +265,7 @@ func skipForTenant(t *testing.T, e *engine.Engine, n int) *surehook.Endpoint {
 }
 
 // requireHandled expects a job to end as done, having queued or erased n events.
-func requireHandled(t *testing.T, store surehook.Store, id string, n int) {
+func requireHandled(t *testing.T, store storage.Store, id string, n int) {
 	t.Helper()
 	job := awaitEnd(t, store, id)
 	var handled int
@@ -278,7 +279,7 @@ func requireHandled(t *testing.T, store surehook.Store, id string, n int) {
 	}
 }
 
-func countHandled(ctx context.Context, store surehook.Store, job *surehook.Replay) (n int, _ error) {
+func countHandled(ctx context.Context, store storage.Store, job *surehook.Replay) (n int, _ error) {
 	if job.Status != surehook.TaskPurge {
 		pending, err := store.PendingCount(ctx)
 		return int(pending.Held), err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -64,7 +65,7 @@ func TestJobResumesFromTheCursorOfAPromotedStandby(t *testing.T) {
 
 // interruptedStore reports each step and end of a job, and waits until it may proceed.
 type interruptedStore struct {
-	surehook.Store
+	storage.Store
 	calls   chan string
 	proceed chan struct{}
 }
@@ -97,9 +98,9 @@ func (s *interruptedStore) EndReplay(ctx context.Context, id string, state sureh
 }
 
 // deafStore drops the notices of other nodes' changes.
-type deafStore struct{ surehook.Store }
+type deafStore struct{ storage.Store }
 
-func (deafStore) Watch(func(surehook.Change)) {}
+func (deafStore) Watch(func(storage.Change)) {}
 
 func TestReplayStartsOnANodeThatHasNotSeenTheEnabling(t *testing.T) {
 	dsn := enginetest.Database(t)
@@ -151,12 +152,12 @@ func TestEventRoutedBeforeAnEnablingIsRoutedAgain(t *testing.T) {
 		e := member(t, store)
 		ep, _, err := e.CreateWebhook(t.Context(), engine.Webhook{Platform: true, Pull: true, Disabled: true}, engine.Actor{})
 		succeed(t, err)
-		_, version, err := store.Changes(t.Context(), 0)
+		_, version, err := storage.ChangedEndpoints(t.Context(), store, 0)
 		succeed(t, err)
 		_, err = e.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: new(true)}, engine.Actor{})
 		succeed(t, err)
 		event := &surehook.Event{ID: "stale", Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
-		if _, err := store.Append(t.Context(), version, []surehook.Append{{Event: event, Check: surehook.CheckNone}}); !errors.Is(err, surehook.ErrConfigChanged) {
+		if _, err := store.Append(t.Context(), version, []storage.Append{{Event: event, Check: storage.CheckNone}}); !errors.Is(err, storage.ErrConfigChanged) {
 			t.Errorf("error = %v", err)
 		}
 	})

@@ -15,7 +15,7 @@ import (
 
 // steppedStore asks the test for the result of each step of a job, and can refuse a launch.
 type steppedStore struct {
-	surehook.Store
+	storage.Store
 	reached chan struct{}
 	result  chan error // nil lets a step through
 
@@ -65,7 +65,7 @@ func newHoldTest(t *testing.T, dsn string) holdTest {
 	steps := &steppedStore{reached: make(chan struct{}, 1), result: make(chan error)}
 	b := prepare(t)
 	b.dsn = dsn
-	b.wrap = func(s surehook.Store) surehook.Store {
+	b.wrap = func(s storage.Store) storage.Store {
 		steps.Store = s
 		return steps
 	}

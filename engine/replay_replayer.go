@@ -15,7 +15,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/event/svixid"
-	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -28,10 +27,7 @@ type webhookUpdater interface {
 // replayer queues stored events again, and starts background replays. Its exported methods
 // are documented on Engine.
 type replayer struct {
-	store         surehook.Store
-	recovery      storage.Recovery   // nil for a custom store
-	bulkReplay    storage.BulkReplay // nil for a custom store
-	messageLog    func() (messagelog.Store, error)
+	store         storage.Store
 	index         *fanout.Index
 	finder        *replay.Finder
 	replays       *replay.Jobs
@@ -182,14 +178,13 @@ func (rp *replayer) Resend(ctx context.Context, ep *surehook.Endpoint, ev *sureh
 	if fanout.ForOthers(ep, ev) {
 		return surehook.Errorf(surehook.Conflict, "the event's webhook_ids do not name this endpoint")
 	}
-	log, err := rp.messageLog()
-	if err != nil || !endpointstate.Of(ep).Queues {
-		return err
+	if !endpointstate.Of(ep).Queues {
+		return nil
 	}
 	defer rp.wake(ep.Key)
 	rp.flush(ctx)
 	for wait := 15 * time.Millisecond; ; wait *= 2 {
-		queued, err := log.Resend(ctx, ep.Key, ev.Key, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"events":1}`))
+		queued, err := rp.store.Resend(ctx, ep.Key, ev.Key, rp.audit(by, "webhook.replay", ep.ID, ep.Tenant, `{"events":1}`))
 		if err != nil {
 			return err
 		}
@@ -211,8 +206,8 @@ func (rp *replayer) queueFor(ctx context.Context, by Actor, ep *surehook.Endpoin
 // queue stores new deliveries of events in one transaction, and wakes the endpoint. Unless the user
 // has named the events, it leaves out deliveries that were canceled since they were selected.
 func (rp *replayer) queue(ctx context.Context, ep *surehook.Endpoint, events []int64, named bool, a *surehook.AuditEntry) (ReplayReceipt, error) {
-	replay := rp.bulkReplay
-	if named || replay == nil {
+	replay := rp.store.ReplayInBulk
+	if named {
 		replay = rp.store.Replay
 	}
 	results, err := replay(ctx, ep.Key, events, a)
@@ -271,7 +266,6 @@ func (rp *replayer) StartReplay(ctx context.Context, id string, req ReplayReques
 		return nil, err
 	}
 	now := rp.now()
-	req.Until = rp.replays.BoundedUntil(req.Until, req.Status)
 	r := &surehook.Replay{ID: rp.newID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: req.Since, Until: req.Until, Status: req.Status,
 		Partner: req.Partner, State: surehook.ReplayRunning, CreatedAt: now, UpdatedAt: now}
 	if r.Cursor, err = rp.finder.KeyBefore(ctx, ep, req.AcceptedSince); err != nil {
@@ -325,7 +319,6 @@ func (rp *replayer) StartTask(ctx context.Context, r surehook.Replay, by Actor) 
 	if r.Task == nil || r.Task.Tenant == "" {
 		return nil, surehook.Invalid("tenant_id", "is required")
 	}
-	r.Until = rp.replays.BoundedUntil(r.Until, r.Status)
 	r.ID = svixid.FromNative(svixid.Task, rp.newID("rpl"))
 	audit := rp.eraseAudit(EraseRequest{Tenant: r.Task.Tenant}, by)
 	if r.Status != surehook.TaskPurge {
@@ -348,8 +341,6 @@ func (rp *replayer) SendUndelivered(ctx context.Context, id string, req SendUnde
 	switch {
 	case err != nil:
 		return nil, err
-	case rp.recovery == nil:
-		return nil, surehook.Invalid("status", "undelivered requires the SQLite or PostgreSQL store")
 	case ep.Pulled():
 		return nil, surehook.Invalid("status", "undelivered does not apply to a pull endpoint; use missed")
 	}
@@ -394,15 +385,15 @@ func (rp *replayer) enabling(ctx context.Context, ep *surehook.Endpoint, req Sen
 }
 
 func (rp *replayer) UndeliveredProgress(ctx context.Context, r *surehook.Replay) (UndeliveredProgress, error) {
-	if rp.recovery == nil || !storage.SendsUndelivered(r.Status) {
+	if !storage.SendsUndelivered(r.Status) {
 		return UndeliveredProgress{}, surehook.Errorf(surehook.NotFound, "no such replay of undelivered events")
 	}
-	end, err := rp.recovery.End(ctx, r.ID)
+	end, err := rp.store.ReplayEnd(ctx, r.ID)
 	if err != nil {
 		return UndeliveredProgress{}, err
 	}
 	scope := storage.RecoveryScope{Endpoint: r.EndpointKey, Job: r.Key, Last: cmp.Or(end.Last, max(r.Key, r.Cursor)), Cursor: r.Cursor}
-	p, err := rp.recovery.Progress(ctx, scope)
+	p, err := rp.store.RecoveryProgress(ctx, scope)
 	return UndeliveredProgress(p), err
 }
 

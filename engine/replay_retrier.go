@@ -16,8 +16,8 @@ import (
 
 // retrier gives priority to the replay of a single delivery. It implements engineparts.Retrier.
 type retrier struct {
-	priority  storage.PriorityRetries // nil for a custom store
-	attempts  attemptlog.Searcher
+	priority  storage.PriorityRetries
+	attempts  storage.History
 	cluster   storage.Cluster // nil on SQLite
 	lanes     *dispatch.Dispatcher
 	waitState func(key int64, ep *surehook.Endpoint) waitState
@@ -27,7 +27,7 @@ type retrier struct {
 }
 
 func (r *retrier) Defer(ctx context.Context, ep *surehook.Endpoint, event int64, audit *surehook.AuditEntry) (*engineparts.RetryWait, error) {
-	if r.priority == nil || r.waitState(ep.Key, ep).settingsReason() != "" {
+	if r.waitState(ep.Key, ep).settingsReason() != "" {
 		return nil, nil
 	}
 	until, err := r.retryAfterEnd(ctx, ep, event)
@@ -75,7 +75,7 @@ func (r *retrier) retryAfterEnd(ctx context.Context, ep *surehook.Endpoint, even
 
 func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event int64) (engineparts.RetryWait, error) {
 	state := r.waitState(ep.Key, ep)
-	if stopped := state.settingsReason(); stopped != "" || r.priority == nil {
+	if stopped := state.settingsReason(); stopped != "" {
 		return engineparts.RetryWait{Reason: string(stopped)}, nil
 	}
 	// Read first, because the delivery's own request may use up the limits.
@@ -104,7 +104,7 @@ func (r *retrier) Prioritize(ctx context.Context, ep *surehook.Endpoint, event i
 
 // request stores a request for priority, and tells every node about it.
 func (r *retrier) request(ctx context.Context, req storage.PriorityRequest) (storage.PriorityStatus, error) {
-	status, err := r.priority.Request(ctx, req)
+	status, err := r.priority.RequestPriority(ctx, req)
 	if err != nil || !status.Pending || !status.LimitedUntil.IsZero() {
 		return status, err
 	}
@@ -119,10 +119,7 @@ func (r *retrier) request(ctx context.Context, req storage.PriorityRequest) (sto
 // poll passes the open requests to this node's lanes. It repeats while there are any, because
 // a delivery may be held by another node, or wait for its predecessor or its time.
 func (r *retrier) poll(ctx context.Context) error {
-	if r.priority == nil {
-		return nil
-	}
-	open, err := r.priority.Open(ctx)
+	open, err := r.priority.PriorityDeliveries(ctx)
 	for _, d := range open {
 		r.lanes.Prioritize(d)
 	}

@@ -10,19 +10,20 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // vast is a store with events without end, none of which an endpoint wants.
 type vast struct {
-	surehook.Store
+	storage.Store
 	slow  bool // a look takes for ever
 	looks int
 	left  time.Duration // until the deadline of the last call
 }
 
-func (v *vast) Replayable(ctx context.Context, _ int64, _ surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
+func (v *vast) Replayable(ctx context.Context, _ int64, _ storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	v.looks++
 	deadline, bounded := ctx.Deadline()
 	if !bounded {
@@ -45,7 +46,7 @@ func (v *vast) Replayable(ctx context.Context, _ int64, _ surehook.ReplayFilter,
 func TestReplayLooksThroughSoMuch(t *testing.T) {
 	v := &vast{}
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { v.Store = s; return v }
+	b.wrap = func(s storage.Store) storage.Store { v.Store = s; return v }
 	b.open()
 	ep, _, err := b.CreateWebhook(t.Context(), engine.Webhook{Platform: true, URL: "http://127.0.0.1:9/in", EventTypes: []string{"a.b"}}, engine.Actor{})
 	if err != nil {
@@ -71,7 +72,7 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 }
 
 // pendingTenantRetention keeps a tenant's expired events, as a store does between two retention passes.
-type pendingTenantRetention struct{ surehook.Store }
+type pendingTenantRetention struct{ storage.Store }
 
 func (pendingTenantRetention) PruneTenant(context.Context, string, time.Time, int) (events int64, more bool, err error) {
 	return 0, false, nil
@@ -84,7 +85,7 @@ func TestReplayRefusals(t *testing.T) { enginetest.EachStore(t, testReplayRefusa
 func testReplayRefusals(t *testing.T, dsn string) {
 	b := prepare(t)
 	b.dsn = dsn
-	b.wrap = func(s surehook.Store) surehook.Store { return pendingTenantRetention{s} }
+	b.wrap = func(s storage.Store) storage.Store { return pendingTenantRetention{s} }
 	b.open()
 	r := receivertest.New(t, nil)
 	if err := b.PutTenant(t.Context(), &surehook.Tenant{ID: "brief", EventsDays: 5}, "tenant.put", engine.Actor{}); err != nil {
@@ -124,7 +125,7 @@ func testReplayRefusals(t *testing.T, dsn string) {
 			t.Errorf("%s (%s, test %d): %v", id, says, test.Key, err)
 		}
 	}
-	if n, err := b.store.PendingCount(t.Context()); err != nil || n != (surehook.PendingCount{}) {
+	if n, err := b.store.PendingCount(t.Context()); err != nil || n != (storage.PendingCount{}) {
 		t.Errorf("queued: %+v, %v", n, err)
 	}
 	got, err := b.Replay(t.Context(), ep.ID, engine.ReplayRequest{Since: b.now().Add(-100 * day)}, engine.Actor{})

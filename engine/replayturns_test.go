@@ -7,16 +7,17 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // stuckReplays reports the endpoint of each step of a replay, which then lasts until the engine stops.
 type stuckReplays struct {
-	surehook.Store
+	storage.Store
 	steps chan int64
 }
 
-func (s stuckReplays) Replayable(ctx context.Context, endpoint int64, _ surehook.ReplayFilter, _ int64, _ int) ([]*surehook.Event, error) {
+func (s stuckReplays) Replayable(ctx context.Context, endpoint int64, _ storage.ReplayFilter, _ int64, _ int) ([]*surehook.Event, error) {
 	s.steps <- endpoint
 	<-ctx.Done()
 	return nil, ctx.Err()
@@ -26,7 +27,7 @@ func TestTenantRunsOneReplayStepAtATime(t *testing.T) {
 	const jobs = 10
 	steps := make(chan int64, 2*jobs)
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { return stuckReplays{s, steps} }
+	b.wrap = func(s storage.Store) storage.Store { return stuckReplays{s, steps} }
 	b.open()
 	receiver := receivertest.New(t, nil)
 	for _, tenant := range []string{"busy", "other"} {

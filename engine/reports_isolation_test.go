@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -116,7 +117,7 @@ func TestE09_OneHangDelaysNoneOfItsBatch(t *testing.T) {
 			}
 			b.until("the other nine are done", func() bool {
 				n, err := b.store.PendingCount(t.Context())
-				return err == nil && n == surehook.PendingCount{Owned: 1}
+				return err == nil && n == storage.PendingCount{Owned: 1}
 			})
 			close(gate)
 			b.idle()

@@ -11,6 +11,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/store/postgres"
@@ -22,13 +24,13 @@ import (
 // forgetful is a store that now and then doesn't write outcomes, or writes them
 // and says that it didn't.
 type forgetful struct {
-	surehook.Store
+	storage.Store
 	mu    sync.Mutex
 	n     int
 	calls map[string]int
 }
 
-func (f *forgetful) Record(ctx context.Context, os []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (f *forgetful) Record(ctx context.Context, os []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	f.mu.Lock()
 	n := f.n % 30
 	f.n++
@@ -36,13 +38,13 @@ func (f *forgetful) Record(ctx context.Context, os []surehook.Outcome, rules map
 	f.mu.Unlock()
 	switch n {
 	case 0:
-		return surehook.Recorded{}, surehook.Errorf(surehook.Unavailable, "busy")
+		return storage.Recorded{}, surehook.Errorf(surehook.Unavailable, "busy")
 	case 1:
-		return surehook.Recorded{}, surehook.Errorf(surehook.Internal, "broken")
+		return storage.Recorded{}, surehook.Errorf(surehook.Internal, "broken")
 	}
 	got, err := f.Store.Record(ctx, os, rules)
 	if n == 2 && err == nil {
-		return surehook.Recorded{}, surehook.Errorf(surehook.Unavailable, "the answer got lost")
+		return storage.Recorded{}, surehook.Errorf(surehook.Unavailable, "the answer got lost")
 	}
 	return got, err
 }
@@ -53,7 +55,7 @@ func TestC01_NoRowStaysHeld(t *testing.T) {
 	const events = 600
 	f := &forgetful{calls: map[string]int{}}
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { f.Store = s; return f }
+	b.wrap = func(s storage.Store) storage.Store { f.Store = s; return f }
 	b.open()
 	r := receivertest.New(t, func(n int, _ receivertest.Request) receivertest.Answer {
 		return receivertest.Answer{Status: []int{200, 200, 500}[n%3]}
@@ -143,7 +145,7 @@ func TestC02_AnotherNodeTakesOver(t *testing.T) {
 	close(gate)
 	<-stopped
 	r.Wait(t, events) // in 60 s; a lease has 90
-	waitIdle(t, second.Store())
+	waitIdle(t, engineparts.Of(second).Store)
 	if n := len(r.Requests()); n != events {
 		t.Errorf("%d requests for %d events", n, events)
 	}
@@ -196,14 +198,14 @@ func TestC12_TheRowIsTheQueue(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, version, err := s.Changes(t.Context(), 0)
+			_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
 			ev := surehook.Event{ID: "own", Type: "a", Data: []byte("1")}
 			stored := ev
 			stored.OccurredAt = b.now()
-			out, err := s.Append(t.Context(), version, []surehook.Append{{Event: &stored, Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}}})
+			out, err := s.Append(t.Context(), version, []storage.Append{{Event: &stored, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
 			if err = errors.Join(err, out[0].Err, s.Close()); err != nil { // no lane has heard of it
 				t.Fatal(err)
 			}

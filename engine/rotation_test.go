@@ -13,13 +13,15 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // member starts an engine, one of those on its store, that ends with the test.
-func member(t *testing.T, store surehook.Store, change ...func(*engine.Options)) *engine.Engine {
+func member(t *testing.T, store storage.Store, change ...func(*engine.Options)) *engine.Engine {
 	t.Helper()
 	opt := engine.Options{Store: store, Logger: slog.New(slog.DiscardHandler), AllowNetworks: enginetest.Loopback()}
 	for _, f := range change {
@@ -120,7 +122,7 @@ func TestRotationHoldsOnEveryNode(t *testing.T) {
 		}
 		secrets = append(secrets, fresh)
 	}
-	waitIdle(t, nodes[0].Store())
+	waitIdle(t, engineparts.Of(nodes[0]).Store)
 	requests := r.Requests()
 	if len(requests) < rounds*len(nodes)*each {
 		t.Fatalf("%d requests", len(requests))
@@ -143,9 +145,9 @@ func TestRotationHoldsOnEveryNode(t *testing.T) {
 }
 
 // deaf is a store whose notices get lost.
-type deaf struct{ surehook.Store }
+type deaf struct{ storage.Store }
 
-func (deaf) Watch(func(surehook.Change)) {}
+func (deaf) Watch(func(storage.Change)) {}
 
 // A retry that is claimed after a rotation elsewhere goes by the new secret, also
 // on a node that heard nothing of it.

@@ -10,6 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -67,16 +69,16 @@ func (s scheduling) event(id string) *surehook.Event {
 	return ev
 }
 
-func (s scheduling) pending() surehook.PendingCount {
+func (s scheduling) pending() storage.PendingCount {
 	s.Helper()
-	n, err := s.e.Store().PendingCount(s.Context())
+	n, err := engineparts.Of(s.e).Store.PendingCount(s.Context())
 	s.check(err)
 	return n
 }
 
 func (s scheduling) awaitIdle() {
 	s.Helper()
-	testkit.WaitFor(s, time.Minute, "all deliveries", func() bool { return s.pending() == surehook.PendingCount{} })
+	testkit.WaitFor(s, time.Minute, "all deliveries", func() bool { return s.pending() == storage.PendingCount{} })
 }
 
 // Cancellations race with the delivery time. Each event is either canceled or delivered, and never early.
@@ -172,10 +174,10 @@ func TestReplaysKeepTheScheduleAndSkipCanceledEvents(t *testing.T) {
 		if _, err := s.e.Replay(s.Context(), ep.ID, engine.ReplayRequest{IDs: []string{"canceled"}}, engine.Actor{}); surehook.CodeOf(err) != surehook.InvalidRequest {
 			s.Errorf("replaying a canceled event: %v", err)
 		}
-		if _, err := s.e.Store().Replay(s.Context(), ep.Key, []int64{s.event("canceled").Key}, nil); surehook.CodeOf(err) != surehook.Conflict {
+		if _, err := engineparts.Of(s.e).Store.Replay(s.Context(), ep.Key, []int64{s.event("canceled").Key}, nil); surehook.CodeOf(err) != surehook.Conflict {
 			s.Errorf("queueing a canceled event, as a wide fan-out does: %v", err)
 		}
-		waiting, err := s.e.Store().Waiting(s.Context(), ep.Key, 10)
+		waiting, err := engineparts.Of(s.e).Store.WaitingDeliveries(s.Context(), ep.Key, 10)
 		s.check(err)
 		if waiting.Deliveries != 1 || !waiting.Next.Equal(s.event("scheduled").DeliverAt) {
 			s.Errorf("waiting: %+v", waiting)
@@ -191,18 +193,18 @@ func TestTheReplayWindowStartsAtTheDeliveryTime(t *testing.T) {
 		ep := s.endpoint(engine.Webhook{Limits: surehook.Limits{Paused: true}})
 		s.publish("scheduled", time.Hour)
 		s.publish("now", 0)
-		window := surehook.Window{Most: time.Millisecond, FromAcceptance: true}
+		window := storage.Window{Most: time.Millisecond, FromAcceptance: true}
 		testkit.WaitFor(s, time.Minute, "a delivery to expire", func() bool {
-			n, _, err := s.e.Store().Expire(s.Context(), ep.Key, window, surehook.Place{}, 10)
+			n, _, err := engineparts.Of(s.e).Store.ExpireDeliveries(s.Context(), ep.Key, window, storage.QueuePosition{}, 10)
 			s.check(err)
 			return n > 0
 		})
-		if n := s.pending(); n != (surehook.PendingCount{Waiting: 1}) {
+		if n := s.pending(); n != (storage.PendingCount{Waiting: 1}) {
 			s.Errorf("pending: %+v", n)
 		}
 		// The horizon stands for a replay long after the event was accepted.
-		filter := surehook.ReplayFilter{Window: window, Horizon: time.Now().Add(20 * 24 * time.Hour)}
-		events, err := s.e.Store().Replayable(s.Context(), ep.Key, filter, 0, 10)
+		filter := storage.ReplayFilter{Window: window, Horizon: time.Now().Add(20 * 24 * time.Hour)}
+		events, err := engineparts.Of(s.e).Store.Replayable(s.Context(), ep.Key, filter, 0, 10)
 		s.check(err)
 		if len(events) != 1 || events[0].ID != "scheduled" {
 			s.Errorf("replayable: %+v", events)
@@ -214,10 +216,10 @@ func TestRetentionCountsFromTheDeliveryTime(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, prune := range map[string]func(s scheduling, before time.Time) (int64, bool, error){
 		"all": func(s scheduling, before time.Time) (int64, bool, error) {
-			return s.e.Store().Prune(s.Context(), before, 3)
+			return engineparts.Of(s.e).Store.Prune(s.Context(), before, 3)
 		},
 		"tenant": func(s scheduling, before time.Time) (int64, bool, error) {
-			return s.e.Store().PruneTenant(s.Context(), "acme", before, 3)
+			return engineparts.Of(s.e).Store.PruneTenant(s.Context(), "acme", before, 3)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -245,7 +247,7 @@ func TestRetentionCountsFromTheDeliveryTime(t *testing.T) {
 
 // requireKept checks that exactly the events with a delay over age are stored and pending.
 func (s scheduling) requireKept(delays []time.Duration, age time.Duration) {
-	var want surehook.PendingCount
+	var want storage.PendingCount
 	for i, delay := range delays {
 		_, err := s.e.Store().Event(s.Context(), new("acme"), fmt.Sprint("e", i))
 		if kept := delay > age; kept != (err == nil) {

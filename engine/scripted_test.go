@@ -7,8 +7,10 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // scriptedBed runs an engine that neither delivers nor empties the outbox, so that a test
@@ -41,16 +43,16 @@ func (s scriptedBed) create(w engine.Webhook) *surehook.Endpoint {
 	return ep
 }
 
-func (s scriptedBed) claim(ep *surehook.Endpoint, want int) []surehook.Claimed {
+func (s scriptedBed) claim(ep *surehook.Endpoint, want int) []storage.Claimed {
 	s.t.Helper()
-	c, err := s.store.Claim(s.t.Context(), ep.Key, 100, 1<<20)
+	c, err := storetest.ClaimOldest(s.t.Context(), s.store, ep.Key, 100, 1<<20)
 	s.ok(err)
 	s.equal(len(c.Rows), want)
 	return c.Rows
 }
 
 // record writes a batch twice, as the recorder does after an unconfirmed commit.
-func (s scriptedBed) record(outcomes ...surehook.Outcome) {
+func (s scriptedBed) record(outcomes ...storage.Outcome) {
 	s.t.Helper()
 	for range 2 {
 		if _, err := s.store.Record(s.t.Context(), outcomes, nil); err != nil {
@@ -60,7 +62,7 @@ func (s scriptedBed) record(outcomes ...surehook.Outcome) {
 }
 
 // outcomes publishes n events of type "a" and returns an outcome for each.
-func (s scriptedBed) outcomes(ep *surehook.Endpoint, n int, decision surehook.Decision) (out []surehook.Outcome) {
+func (s scriptedBed) outcomes(ep *surehook.Endpoint, n int, decision surehook.Decision) (out []storage.Outcome) {
 	s.t.Helper()
 	for range n {
 		s.publish("a", "1")
@@ -70,12 +72,12 @@ func (s scriptedBed) outcomes(ep *surehook.Endpoint, n int, decision surehook.De
 		a := &surehook.Attempt{ID: s.NewID("dlv"), EventKey: r.Event.Key, EndpointKey: ep.Key, EventID: r.Event.ID, EventType: r.Event.Type,
 			Number: 1, CreatedAt: s.now(), Status: surehook.AttemptFailed, Code: surehook.Status5xx, HTTPStatus: 503}
 		switch decision {
-		case surehook.Finish:
+		case surehook.DecisionComplete:
 			a.Status, a.Code, a.HTTPStatus = surehook.AttemptSucceeded, "", 200
-		case surehook.Bury:
+		case surehook.DecisionFail:
 			a.Status = surehook.AttemptDead
 		}
-		out = append(out, surehook.Outcome{Delivery: r.Delivery, Decision: decision, Attempt: a, Wait: time.Hour, Version: version})
+		out = append(out, storage.Outcome{Delivery: r.Delivery, Decision: decision, Attempt: a, Wait: time.Hour, Version: version})
 	}
 	return out
 }

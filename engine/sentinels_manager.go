@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/membership"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
@@ -35,7 +36,7 @@ var errNoSentinel = surehook.Errorf(surehook.NotFound, "no such sentinel")
 // sentinels creates, changes and ends sentinels, each of which has an endpoint of its own.
 // Its exported methods are documented on Engine.
 type sentinels struct {
-	store      surehook.Store
+	store      storage.Store
 	index      *fanout.Index
 	config     configcache.Writer
 	writer     *endpoint.Writer
@@ -223,7 +224,7 @@ func (sn *sentinels) trimQueues(ctx context.Context) error {
 	if !sn.index.HasSentinels() {
 		return nil // the scan's cost grows with other endpoints' backlog
 	}
-	due, err := sn.store.Due(ctx)
+	due, err := sn.store.DueEndpoints(ctx)
 	for _, d := range due {
 		ep := sn.index.Endpoint(d.EndpointKey)
 		if ep == nil || ep.Sentinel == nil || ep.Pulled() {

@@ -57,7 +57,7 @@ func (su *subscriptions) Subscribe(ctx context.Context, r engineparts.SubscribeR
 		if err != nil || ep != nil {
 			return ep, created, err
 		}
-		if r.Existing, err = su.store.Find(ctx, r.Subscriber.Tenant, r.Subscriber.Partner, r.ID); err != nil {
+		if r.Existing, err = su.store.FindSubscription(ctx, r.Subscriber.Tenant, r.Subscriber.Partner, r.ID); err != nil {
 			return nil, false, err
 		}
 	}
@@ -86,7 +86,7 @@ func (su *subscriptions) create(ctx context.Context, r *engineparts.SubscribeReq
 	ep.Sentinel.Until = surehook.Until{Kind: surehook.UntilAt, At: su.expiry(r)}
 	var created bool
 	err = sn.config.Change(func() (err error) {
-		created, err = su.store.Create(ctx, ep, r.Limit, sn.audit(Actor(r.By), "sentinel.create", ep.ID, ep.Tenant, ""))
+		created, err = su.store.CreateSubscription(ctx, ep, r.Limit, sn.audit(Actor(r.By), "sentinel.create", ep.ID, ep.Tenant, ""))
 		return err
 	})
 	if created {
@@ -110,7 +110,7 @@ func (su *subscriptions) renew(ctx context.Context, r *engineparts.SubscribeRequ
 		}
 	}
 	until := su.expiry(r)
-	live, err := su.store.Renew(ctx, ep.Key, until)
+	live, err := su.store.RenewSubscription(ctx, ep.Key, until)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func (b *bed) trySubscribe(r *receivertest.Receiver, ttl time.Duration, identiti
 	parts := engineparts.Of(b.Engine)
 	who := mcpevents.Subscriber{Key: "key_1"}
 	id := who.SubscriptionID(r.URL, "a", "{}")
-	existing, err := parts.Capabilities.Subscriptions.Find(b.t.Context(), "", "", id)
+	existing, err := parts.Store.FindSubscription(b.t.Context(), "", "", id)
 	b.require(err)
 	ep, _, err := parts.Subscriptions.Subscribe(b.t.Context(), engineparts.SubscribeRequest{
 		Subscription: mcpevents.Subscription{Subscriber: who, ID: id, Dialect: mcpevents.SEP, Event: "a"},

@@ -72,7 +72,7 @@ func (su *subscriptions) deleteBatch(ctx context.Context, batch []*surehook.Endp
 		keys[i] = ep.Key
 	}
 	err = su.sentinels.config.Change(func() (err error) {
-		deleted, err = su.store.Delete(ctx, keys, audit)
+		deleted, err = su.store.DeleteSubscriptions(ctx, keys, audit)
 		return err
 	})
 	if err == nil {

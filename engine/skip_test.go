@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -20,10 +21,10 @@ func TestSkipRemovesAnOwnedRowAndUnblocksItsSequence(t *testing.T) {
 		otherNode, otherAttempt := first, first
 		otherNode.Epoch++
 		otherAttempt.Attempt++
-		s.record(surehook.Outcome{Delivery: otherNode, Decision: surehook.Skip}, surehook.Outcome{Delivery: otherAttempt, Decision: surehook.Skip})
+		s.record(storage.Outcome{Delivery: otherNode, Decision: surehook.DecisionSkip}, storage.Outcome{Delivery: otherAttempt, Decision: surehook.DecisionSkip})
 		s.claim(ep, 0)
-		s.record(surehook.Outcome{Delivery: first, Decision: surehook.Skip})
-		s.record(surehook.Outcome{Delivery: s.claim(ep, 1)[0].Delivery, Decision: surehook.Skip})
+		s.record(storage.Outcome{Delivery: first, Decision: surehook.DecisionSkip})
+		s.record(storage.Outcome{Delivery: s.claim(ep, 1)[0].Delivery, Decision: surehook.DecisionSkip})
 		s.idle()
 		s.equal(len(s.attempts(ep)), 0)
 	})
@@ -38,7 +39,7 @@ func TestSkipRemovesAnInboxRow(t *testing.T) {
 		s.publish("a", "2")
 		got, err := s.store.Pull(t.Context(), ep.Inbox, 0, 10, 1<<20)
 		s.ok(err)
-		s.record(surehook.Outcome{Delivery: got.Items[0].Delivery, Decision: surehook.Skip})
+		s.record(storage.Outcome{Delivery: got.Items[0].Delivery, Decision: surehook.DecisionSkip})
 		got, err = s.store.Pull(t.Context(), ep.Inbox, 0, 10, 1<<20)
 		s.ok(err)
 		s.equal([]int{len(got.Items), int(got.Dropped), len(s.attempts(ep))}, []int{1, 0, 0})

@@ -12,13 +12,14 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 func (b *bed) unsentAge() time.Duration {
 	b.t.Helper()
-	oldest, err := engineparts.Of(b.Engine).Capabilities.Backlog.OldestUnsent(b.t.Context())
+	oldest, err := engineparts.Of(b.Engine).Store.OldestUnsent(b.t.Context())
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -90,21 +91,21 @@ func TestANegativeCounterDoesNotBlockItsSequence(t *testing.T) {
 
 // blindStore finds no deliveries of one endpoint, and reports no error.
 type blindStore struct {
-	surehook.Store
+	storage.Store
 	endpoint *atomic.Int64
 }
 
-func (s blindStore) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	if endpoint == s.endpoint.Load() {
-		return surehook.Claim{}, nil
+func (s blindStore) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
+	if r.Endpoint == s.endpoint.Load() {
+		return make([]storage.Claim, len(r.Selections)), nil
 	}
-	return s.Store.Claim(ctx, endpoint, limit, maxBytes)
+	return s.Store.Claim(ctx, r)
 }
 
 func TestSilentStallOfOneEndpointIsReported(t *testing.T) {
 	var blind atomic.Int64
 	b := prepare(t)
-	b.wrap = func(s surehook.Store) surehook.Store { return blindStore{s, &blind} }
+	b.wrap = func(s storage.Store) storage.Store { return blindStore{s, &blind} }
 	b.open()
 	ordered := func(w *engine.Webhook) { w.Ordered = true } // so that every delivery needs a claim
 	stalledReceiver := receivertest.New(t, nil)
@@ -151,15 +152,15 @@ func (b *bed) rejectOne() {
 
 // stuckStore reports a due delivery of one endpoint that never leaves.
 type stuckStore struct {
-	surehook.Store
+	storage.Store
 	endpoint *atomic.Int64
 	since    time.Time
 }
 
-func (s stuckStore) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
-	due, err := s.Store.Due(ctx)
+func (s stuckStore) DueEndpoints(ctx context.Context) ([]storage.EndpointDue, error) {
+	due, err := s.Store.DueEndpoints(ctx)
 	if key := s.endpoint.Load(); key != 0 {
-		due = append(due, surehook.EndpointDue{EndpointKey: key, Due: s.since})
+		due = append(due, storage.EndpointDue{EndpointKey: key, Due: s.since})
 	}
 	return due, err
 }
@@ -168,7 +169,7 @@ func (s stuckStore) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 func startStuck(t *testing.T, dsn string, stuck *atomic.Int64, change ...func(*engine.Options)) *bed {
 	b := prepare(t, change...)
 	b.dsn = dsn
-	b.wrap = func(s surehook.Store) surehook.Store { return stuckStore{s, stuck, b.now().Add(-time.Hour)} }
+	b.wrap = func(s storage.Store) storage.Store { return stuckStore{s, stuck, b.now().Add(-time.Hour)} }
 	b.open()
 	return b
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -36,7 +37,7 @@ func limitedReceiver(t *testing.T, accepted *atomic.Int64) string {
 
 func TestOneNodeServesAReceiverAtItsLimit(t *testing.T) {
 	dsn := enginetest.Database(t)
-	stores := []surehook.Store{enginetest.Postgres(t, dsn), enginetest.Postgres(t, dsn)}
+	stores := []storage.Store{enginetest.Postgres(t, dsn), enginetest.Postgres(t, dsn)}
 	nodes := []*engine.Engine{member(t, stores[0]), member(t, stores[1])}
 	testkit.WaitFor(t, time.Minute, "the first node to learn of the second", func() bool { return len(stores[0].Lease().Nodes) == 2 })
 	var accepted atomic.Int64

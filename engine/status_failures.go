@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -69,7 +70,7 @@ func (p *partialFailures) note(target writeTarget, err error, now time.Time) {
 // isStoreFault excludes the errors that a caller causes. It also excludes an outage, which lastWrite
 // reports, except for a claim: that is repeated, so its failure ends as soon as the outage does.
 func isStoreFault(target writeTarget, err error) bool {
-	if errors.Is(err, surehook.ErrConfigChanged) || errors.Is(err, context.Canceled) {
+	if errors.Is(err, storage.ErrConfigChanged) || errors.Is(err, context.Canceled) {
 		return false
 	}
 	code := surehook.CodeOf(err)

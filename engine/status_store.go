@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -19,16 +18,14 @@ const (
 // watchedStore notes the results of the writes on the delivery path. It keeps the kinds of
 // write apart, because one may succeed while another fails.
 type watchedStore struct {
-	surehook.Store
-	claimer claim.Claimer
-	stepper claim.Stepper
-	now     func() time.Time
+	storage.Store
+	now func() time.Time
 
 	append, record, claim lastWrite
 	partial               partialFailures
 }
 
-func (s *watchedStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (s *watchedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	appended, err := s.Store.Append(ctx, version, items)
 	s.append.note(err, s.now)
 	for i := range items {
@@ -46,7 +43,7 @@ func (s *watchedStore) Append(ctx context.Context, version int64, items []sureho
 	return appended, err
 }
 
-func (s *watchedStore) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (s *watchedStore) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	recorded, err := s.Store.Record(ctx, outcomes, rules)
 	s.record.note(err, s.now)
 	if len(outcomes) == 1 && s.partial.concerns(err) { // the recorder splits a batch that fails
@@ -55,8 +52,8 @@ func (s *watchedStore) Record(ctx context.Context, outcomes []surehook.Outcome, 
 	return recorded, err
 }
 
-func (s *watchedStore) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
-	claims, err := s.claimer.ClaimByClass(ctx, r)
+func (s *watchedStore) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
+	claims, err := s.Store.Claim(ctx, r)
 	s.claim.note(err, s.now)
 	if s.partial.concerns(err) {
 		s.partial.note(writeTarget{write: claiming, key: r.Endpoint}, err, s.now())
@@ -65,20 +62,12 @@ func (s *watchedStore) ClaimByClass(ctx context.Context, r claim.Request) ([]sur
 }
 
 // Step notes only a success, because Record follows a failure.
-func (s *watchedStore) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
-	results, err := s.stepper.Step(ctx, steps)
+func (s *watchedStore) Step(ctx context.Context, steps []storage.Step) ([]storage.StepResult, error) {
+	results, err := s.Store.Step(ctx, steps)
 	if err == nil {
 		s.record.note(nil, s.now)
 	}
 	return results, err
-}
-
-// asStepper returns nil if the store has no steps.
-func (s *watchedStore) asStepper() claim.Stepper {
-	if s.stepper == nil {
-		return nil
-	}
-	return s
 }
 
 func (s *watchedStore) failure() error {

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Reasons for waiting that a lane cannot know. Package dispatch has the others.
@@ -28,7 +29,7 @@ type waitState struct {
 	endpoint  *surehook.Endpoint // nil if this node has not loaded it
 	suspended bool
 	apiOnly   bool
-	lease     surehook.Lease
+	lease     storage.Lease
 	lane      LaneStats
 	hasLane   bool
 	queued    bool // the delivery in question is in the lane's queue

@@ -35,10 +35,6 @@ func (tn *tenants) DeleteTenant(ctx context.Context, id string, by Actor) error 
 }
 
 func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) error {
-	apps, err := tn.applications()
-	if err != nil {
-		return err
-	}
 	names, err := tn.namesOf(ctx, id)
 	if err != nil {
 		return err
@@ -49,7 +45,7 @@ func (tn *tenants) DeleteApplication(ctx context.Context, id string, by Actor) e
 	}
 	err = tn.config.Change(func() error {
 		return tn.config.WriteTenant(id, func() (string, error) {
-			return "", apps.Delete(ctx, id, tn.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
+			return "", tn.store.DeleteApplication(ctx, id, tn.audit(by, "tenant.delete", id, id, `{"with_endpoints":true}`))
 		})
 	})
 	if err == nil {
@@ -77,10 +73,8 @@ func (tn *tenants) namesOf(ctx context.Context, id string) ([]string, error) {
 // checkDeletion refuses a tenant that is not offboarded and erased. Both steps destroy
 // something that cannot be restored, so the caller has to ask for them.
 func (tn *tenants) checkDeletion(ctx context.Context, names []string) error {
-	if access, err := tn.access(); err == nil { // a custom store makes its own checks
-		if err := access.CheckDeletion(ctx, names[0]); err != nil {
-			return err
-		}
+	if err := tn.store.CheckTenantDeletion(ctx, names[0]); err != nil {
+		return err
 	}
 	for _, name := range names {
 		hasData, err := tn.hasData(ctx, name)

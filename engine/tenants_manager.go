@@ -17,10 +17,7 @@ import (
 
 // tenants changes tenants, applications and partners. Its exported methods are documented on Engine.
 type tenants struct {
-	store         surehook.Store
-	updater       storage.TenantUpdater
-	applications  func() (storage.Applications, error)
-	access        func() (storage.TenantAccess, error)
+	store         storage.Store
 	config        *configcache.Cache
 	names         *configcache.Names
 	audit         auditFunc
@@ -59,7 +56,7 @@ func (tn *tenants) UpdateTenant(ctx context.Context, id string, p TenantPatch, b
 	}
 	var t *surehook.Tenant
 	if err := tn.config.WriteTenant(id, func() (_ string, err error) {
-		if t, err = tn.updater.UpdateTenant(ctx, id, p.apply, tn.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
+		if t, err = tn.store.UpdateTenant(ctx, id, p.apply, tn.audit(by, "tenant.put", id, id, tenantAuditDetails(p.Suspended, p.Quota))); err != nil {
 			return "", err
 		}
 		return t.Partner, nil
@@ -90,10 +87,6 @@ func (tn *tenants) saved(t *surehook.Tenant) {
 }
 
 func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (OffboardReceipt, error) {
-	access, err := tn.access()
-	if err != nil {
-		return OffboardReceipt{}, err
-	}
 	tenant, err := tn.UpdateTenant(ctx, id, TenantPatch{Suspended: new(true)}, by)
 	if err != nil {
 		return OffboardReceipt{}, err
@@ -105,7 +98,7 @@ func (tn *tenants) OffboardTenant(ctx context.Context, id string, by Actor) (Off
 	announce := tn.prepareEnd(id)
 	var receipt OffboardReceipt
 	err = tn.config.Change(func() error {
-		ended, err := access.Offboard(ctx, id, uid, tn.audit(by, "tenant.offboard", id, id, ""))
+		ended, err := tn.store.Offboard(ctx, id, uid, tn.audit(by, "tenant.offboard", id, id, ""))
 		receipt = OffboardReceipt(ended)
 		return err
 	})
@@ -140,11 +133,7 @@ func (tn *tenants) SaveApplication(ctx context.Context, id string, p Application
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	apps, err := tn.applications()
-	if err != nil {
-		return nil, err
-	}
-	t, err := apps.Save(ctx, id, p.Create, func(t *surehook.Tenant) {
+	t, err := tn.store.SaveApplication(ctx, id, p.Create, func(t *surehook.Tenant) {
 		TenantPatch{Name: p.Name, Metadata: p.Metadata}.apply(t)
 		set(&t.UID, p.UID)
 		set(&t.ThrottleRate, p.ThrottleRate)
@@ -192,14 +181,7 @@ func (tn *tenants) check(t *surehook.Tenant) error {
 	if limit := t.TextBytes; limit != nil && (*limit < 0 || *limit > accept.MaxText) {
 		return surehook.Invalid("text_bytes", fmt.Sprintf("must be 1 to %d, or 0 for the server's limit", accept.MaxText))
 	}
-	if err := t.Quota.Validate(); err != nil {
-		return err
-	}
-	if t.Suspended == nil || !*t.Suspended {
-		return nil
-	}
-	_, err := tn.access() // a custom store cannot report suspensions
-	return err
+	return t.Quota.Validate()
 }
 
 func checkEventsDays(days int) error {

@@ -65,7 +65,7 @@ func (m metered) subscribe(tenant, url string, types ...string) {
 
 func (m metered) stored(tenant string) (total storage.UsageCounts) {
 	m.t.Helper()
-	rows, err := engineparts.Of(m.Engine).Capabilities.Usage.List(m.t.Context(), storage.UsageQuery{Tenant: tenant, Limit: 100})
+	rows, err := engineparts.Of(m.Engine).Store.ListUsage(m.t.Context(), storage.UsageQuery{Tenant: tenant, Limit: 100})
 	m.check(err)
 	for _, r := range rows {
 		total = total.Plus(r.UsageCounts)

@@ -15,7 +15,7 @@ import (
 func TestUsageOutlastsRetentionByThirteenMonths(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		store := enginetest.Open(t, dsn)
-		usage := storage.Resolve(store).Usage
+		usage := store
 		batch := &storage.UsageBatch{Writer: "w", Sequence: 1}
 		for tenant, retention := range map[string]int{"default": 30, "long": 100} {
 			for _, extra := range []int{0, 8} {
@@ -23,7 +23,7 @@ func TestUsageOutlastsRetentionByThirteenMonths(t *testing.T) {
 				batch.Rows = append(batch.Rows, storage.UsageRow{TenantDay: storage.TenantDay{Tenant: tenant, Day: day}, UsageCounts: storage.UsageCounts{Events: int64(1 + extra)}})
 			}
 		}
-		if _, err := usage.Add(t.Context(), batch); err != nil {
+		if _, err := usage.AddUsage(t.Context(), batch); err != nil {
 			t.Fatal(err)
 		}
 		if err := store.PutTenant(t.Context(), &surehook.Tenant{ID: "long", EventsDays: 100}, nil); err != nil {

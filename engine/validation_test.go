@@ -16,7 +16,7 @@ func startValidating(t *testing.T, dsn string) *uidOutbox {
 	u := startUIDOutbox(t, dsn)
 	parts := engineparts.Of(u.Engine)
 	paid := &surehook.EventType{Name: "order.paid", Schema: []byte(`{"type":"object"}`), Validate: true}
-	u.check(parts.Capabilities.Types.Write(t.Context(), []storage.EventTypeWrite{{Type: paid}}))
+	u.check(parts.Store.WriteEventTypes(t.Context(), []storage.EventTypeWrite{{Type: paid}}))
 	parts.EventTypes.Invalidate()
 	return u
 }

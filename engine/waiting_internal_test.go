@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestWaitingReasonInACluster(t *testing.T) {
@@ -26,7 +27,7 @@ func TestWaitingReasonInACluster(t *testing.T) {
 		"suspended partner":    {waitState{endpoint: &surehook.Endpoint{Enabled: true}, suspended: true, apiOnly: true}, 0, schedule.WaitHeld},
 		"endpoint is disabled": {waitState{endpoint: &surehook.Endpoint{}}, 0, waitDisabled},
 	} {
-		c.state.lease = surehook.Lease{Epoch: here, Nodes: []int64{here, other}}
+		c.state.lease = storage.Lease{Epoch: here, Nodes: []int64{here, other}}
 		if got := c.state.deliveryReason(&surehook.DeliveryView{NextAttemptAt: now, ClaimedBy: c.claimedBy}, now); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -40,7 +40,11 @@ func New(opt Options) (*Engine, error) {
 	if opt.Store == nil {
 		return nil, errors.New("engine: a store is required")
 	}
-	e := &Engine{opt: opt, store: opt.Store, caps: storage.Resolve(opt.Store), log: opt.Logger, now: opt.Now}
+	store, err := storage.Of(opt.Store)
+	if err != nil {
+		return nil, fmt.Errorf("engine: %w", err)
+	}
+	e := &Engine{opt: opt, store: store, log: opt.Logger, now: opt.Now}
 	if err := e.wire(); err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
@@ -50,7 +54,7 @@ func New(opt Options) (*Engine, error) {
 // wire creates the parts, each after those that it uses.
 func (e *Engine) wire() error {
 	opt := &e.opt
-	if err := opt.check(e.caps); err != nil {
+	if err := opt.check(); err != nil {
 		return err
 	}
 	texts, err := accept.NewTexts(opt.TextFields, opt.MaxTextBytes)
@@ -79,21 +83,21 @@ func (e *Engine) wire() error {
 	e.wireDispatcher(requests)
 	e.wireInboxes()
 	e.wireIntake(texts)
-	e.profiles = &profileManager{Resolver: profiles.Resolver{Store: e.caps.Profiles, Configured: opt.DefaultProfile}, store: e.caps.Profiles,
+	e.profiles = &profileManager{Resolver: profiles.Resolver{Store: e.store, Configured: opt.DefaultProfile}, store: e.store,
 		config: e.config, audit: e.audit}
 	if err := e.profiles.checkConfigured(); err != nil {
 		return err
 	}
 	e.wireEndpoints()
 	e.wireSentinels()
-	e.eraser = &eraser{store: e.store, deletion: e.caps.Deletion, sources: e.caps.Sources, otherTenants: e.caps.OtherTenants,
+	e.eraser = &eraser{store: e.store,
 		lanes: e.disp, gate: e.gate, audit: e.audit, wakeOutbox: e.jobs.wakeOutbox}
 	e.wireReplay()
-	e.tenants = &tenants{store: e.store, updater: e.caps.Tenants, applications: e.caps.RequireApplications, access: e.caps.RequireTenantAccess,
+	e.tenants = &tenants{store: e.store,
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
 		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd, hasData: e.eraser.hasData, deleteHistory: e.eraser.deleteHistory}
-	e.pauser = &pauser{store: e.caps.Pauser, config: e.config, index: e.index, holdWindow: e.disp.HoldWindow, audit: e.audit}
-	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.caps.Backlog, Endpoint: e.sendingEndpoint, Lanes: e.disp,
+	e.pauser = &pauser{store: e.store, config: e.config, index: e.index, holdWindow: e.disp.HoldWindow, audit: e.audit}
+	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.store, Endpoint: e.sendingEndpoint, Lanes: e.disp,
 		Decisions: e.decisions, DecidedElsewhere: e.member.DecidedElsewhere, Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
 	e.wireServerParts()
@@ -101,36 +105,34 @@ func (e *Engine) wire() error {
 }
 
 func (e *Engine) wireResources() {
-	if e.caps.Credentials != nil {
-		e.caps.Credentials.SetDefaultKeys(e.keys) // endpoints can be managed before Start
-	}
-	e.watched = &watchedStore{Store: e.store, claimer: e.caps.Claimer, stepper: e.caps.Stepper, now: e.now}
+	e.store.Credentials().SetDefaultKeys(e.keys) // endpoints can be managed before Start
+	e.watched = &watchedStore{Store: e.store, now: e.now}
 	e.audit = newAuditFunc(e.now)
 	e.ids = newIDSource(e.opt.Entropy, e.now)
 	e.aws = auth.NewAWS(e.opt.AWS, e.client, e.log, e.now)
 	e.expressions = expr.NewEvaluator()
-	e.clock = clock.NewGuard(clock.Options{Wall: e.now, Monotonic: e.opt.monotonic, Database: e.caps.Cluster})
+	e.clock = clock.NewGuard(clock.Options{Wall: e.now, Monotonic: e.opt.monotonic, Database: e.store.Cluster()})
 	e.gate = lifecycle.NewGate()
-	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.caps.Timestamps, Clock: e.clock, Delivers: e.delivers()})
-	e.member = membership.New(membership.Options{Store: e.store, Registry: e.caps.Nodes, Keys: e.keys, KeyLost: e.opt.KeyLost, Clock: e.clock, Logger: e.log,
+	e.checkpoints = retention.NewCheckpoints(retention.CheckpointOptions{Store: e.store, Timestamps: e.store.Timestamps(), Clock: e.clock, Delivers: e.delivers()})
+	e.member = membership.New(membership.Options{Store: e.store, Registry: e.store.NodeRegistry(), Keys: e.keys, KeyLost: e.opt.KeyLost, Clock: e.clock, Logger: e.log,
 		Limits: e.opt.limits(), Defaults: defaultPeriods, Settings: e.opt.sharedSettings(), Publisher: e.opt.APIOnly, KeptLonger: e.checkpoints.KeptLonger})
 	e.index = fanout.New()
 	e.signals = &inbox.Signals{}
-	e.meter = meter.New(meter.Options{Store: e.caps.Usage, Writer: rand.Text(), Default: e.opt.DefaultQuota,
+	e.meter = meter.New(meter.Options{Store: e.store, Writer: rand.Text(), Default: e.opt.DefaultQuota,
 		Partner: e.index.Partner, Noticed: e.jobs.wakeOutbox, Now: e.now, Logger: e.log})
 }
 
 func (e *Engine) wireConfig() {
-	e.names = &configcache.Names{Applications: e.caps.RequireApplications, Index: e.index}
-	e.suspensions = &configcache.Suspensions{Store: e.store, TenantAccess: e.caps.TenantAccess, Index: e.index, Names: e.names, Log: e.log}
-	e.config = &configcache.Cache{Store: e.store, Feed: e.caps.Config, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
-		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig, Shared: e.caps.Cluster != nil}
+	e.names = &configcache.Names{Applications: e.store, Index: e.index}
+	e.suspensions = &configcache.Suspensions{Store: e.store, Index: e.index, Names: e.names, Log: e.log}
+	e.config = &configcache.Cache{Store: e.store, Index: e.index, Names: e.names, Suspensions: e.suspensions, Log: e.log,
+		LoadQuotas: e.meter.LoadQuotas, Forget: e.expressions.Forget, Released: e.signals.NotifyAll, Retry: e.jobs.retryConfig, Shared: e.store.Cluster() != nil}
 }
 
 func (e *Engine) wireRetention() {
-	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.caps.Config, Usage: e.caps.Usage, AuditLog: e.caps.AuditLog,
+	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.store, Usage: e.store, AuditLog: e.store,
 		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.index.Endpoint, Wake: e.wake,
-		Payloads: e.caps.PayloadExpiry, Scrub: e.store.Scrub,
+		Payloads: e.store, Scrub: e.store.Scrub,
 		Erase: func(ctx context.Context, events []int64) error { return e.eraser.eraseKeys(ctx, events) }}) // the eraser is wired later
 }
 
@@ -138,9 +140,8 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 	opt := &e.opt
 	e.notifier = &disabledNotifier{index: e.index, config: e.config, log: e.log, now: e.now, wakeOutbox: e.jobs.wakeOutbox, hook: opt.Notify}
 	e.decisions = progress.NewDecisions(opt.monotonic)
-	e.disp = dispatch.New(dispatch.Options{Store: e.watched, Claimer: e.watched, Stepper: e.watched.asStepper(), HasSucceeded: endpoint.HasSucceeded(e.store),
-		Cancellations: e.caps.Cancellations,
-		Announcer:     e.caps.Cluster, Flusher: e.caps.Cluster, ExtraAttempts: e.caps.ExtraAttempts, SingleQueue: !e.caps.SelectiveClaims,
+	e.disp = dispatch.New(dispatch.Options{Store: e.watched, HasSucceeded: endpoint.HasSucceeded(e.store),
+		Announcer: e.store.Cluster(), Flusher: e.store.Cluster(),
 		Client: e.client, Keyring: e.keys, AWS: e.aws, Expressions: e.expressions, Logger: e.log, Now: e.now, StoreNow: e.storeNow,
 		Random: opt.Random, NewID: e.ids.newAttemptID, Observe: e.observe, Arrived: opt.Arrived, Died: opt.Died, Ended: opt.Ended,
 		UserAgent: opt.UserAgent, Version: opt.Version, CarryTrace: opt.CarryTrace, Off: opt.APIOnly, MaxInFlight: maxInFlight, MaxMemory: opt.MaxMemory,
@@ -151,39 +152,36 @@ func (e *Engine) wireDispatcher(maxInFlight int) {
 }
 
 func (e *Engine) wireInboxes() {
-	e.trimmer = &inbox.Trimmer{Store: e.store, Schedule: e.caps.Schedule, Index: e.index, Signals: e.signals, Log: e.log,
+	e.trimmer = &inbox.Trimmer{Store: e.store, Index: e.index, Signals: e.signals, Log: e.log,
 		Bound: e.inboxBound, StoreNow: e.storeNow, NewAttempt: e.ids.pullAttempt, Ended: e.opt.Ended}
 	e.sessions = &sessions{store: e.store, config: e.config, signals: e.signals, trimmer: e.trimmer, gate: e.gate, clock: e.clock,
 		idle: func() time.Duration { return e.member.Limits().SessionIdle }, audit: e.audit, storeNow: e.storeNow, monotonic: e.opt.monotonic, ended: e.jobs.wakeSentinels,
 		paused: e.Paused}
-	e.reader = &inboxReader{store: e.store, log: e.log, schedule: e.caps.Schedule, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
+	e.reader = &inboxReader{store: e.store, log: e.log, index: e.index, suspensions: e.suspensions, sessions: e.sessions,
 		signals: e.signals, trimmer: e.trimmer, expressions: e.expressions, gate: e.gate, ids: e.ids, storeNow: e.storeNow, loadEndpoint: e.config.Endpoint,
 		meter: e.meter}
 }
 
 func (e *Engine) wireIntake(texts accept.Texts) {
-	rules := &intake.Rules{Store: e.store, Capabilities: e.caps, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion, CarryTrace: e.opt.CarryTrace,
+	rules := &intake.Rules{Store: e.store, Index: e.index, MaxTextBytes: e.opt.MaxTextBytes, APIVersion: e.opt.APIVersion, CarryTrace: e.opt.CarryTrace,
 		Bounds: accept.Bounds{Bytes: e.opt.MaxEventBytes, Subjects: e.opt.MaxSubjects}, Now: e.now, StoreNow: e.storeNow, NewULID: e.ids.newULID, Log: e.log}
 	if len(e.opt.TextFields) > 0 {
 		rules.Texts = &texts
 	}
-	rules.Types = typecheck.NewCache(typecheck.Options{Load: e.caps.Types.All, Lease: e.store.Lease, Now: e.now, Logger: e.log})
+	rules.Types = typecheck.NewCache(typecheck.Options{Load: e.store.EventTypes, Lease: e.store.Lease, Now: e.now, Logger: e.log})
 	e.handoff = intake.NewHandoff(e.opt.Handoff, e.log)
 	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: e.wide, Handoff: e.handoff,
 		Meter: e.meter, Expressions: e.expressions, Log: e.log, NotifyInbox: e.signals.Notify, WakeOutbox: e.jobs.wakeOutbox, Retire: e.retire,
-		Ended: e.opt.Ended, Refused: &intake.Refused{Store: e.caps.RefusedEvents, Monotonic: e.opt.monotonic}}
-	if e.caps.Cluster != nil || e.caps.Timestamps != nil { // a custom store has neither
-		e.appender.NoteAccepted = e.checkpoints.NoteAccepted
-	}
-	e.publisher = &publisher{store: e.store, schedule: e.caps.RequireSchedule, index: e.index, rules: rules, appender: e.appender, gate: e.gate,
+		NoteAccepted: e.checkpoints.NoteAccepted, Ended: e.opt.Ended, Refused: &intake.Refused{Store: e.store, Monotonic: e.opt.monotonic}}
+	e.publisher = &publisher{store: e.store, index: e.index, rules: rules, appender: e.appender, gate: e.gate,
 		audit: e.audit, storeNow: e.storeNow, now: e.now}
 }
 
 func (e *Engine) wireEndpoints() {
 	storeKey := &endpoint.StoreKey{Store: e.store, Keys: e.keys, KeyLost: e.opt.KeyLost}
 	history := &endpoint.History{Store: e.store, Keys: e.keys, Key: storeKey}
-	writer := &endpoint.Writer{Store: e.store, Recovery: e.caps.Recovery, Config: e.config, History: history, Log: e.log, Now: e.now,
+	writer := &endpoint.Writer{Store: e.store, Config: e.config, History: history, Log: e.log, Now: e.now,
 		Changed: e.trimmer.BuryMissedArrivals}
 	secrets := &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
 	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
@@ -192,8 +190,8 @@ func (e *Engine) wireEndpoints() {
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
 		audit: e.audit, now: e.now, newID: e.ids.newID, sessionInbox: e.sessions.liveInbox}
 	writer.Limit = e.editor.endpointLimit
-	e.rotator = &rotator{store: e.store, applications: e.caps.RequireApplications, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
-	e.tester = &tester{store: e.store, types: e.caps.Types, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
+	e.rotator = &rotator{store: e.store, writer: writer, secrets: secrets, audit: e.audit, now: e.now}
+	e.tester = &tester{store: e.store, types: e.store, index: e.index, writer: writer, rules: e.appender.Rules, appender: e.appender,
 		lanes: e.disp, sender: e.disp.Sender(), profiles: e.profiles, expressions: e.expressions, gate: e.gate, ids: e.ids, audit: e.audit, now: e.now,
 		maySend: e.suspensions.MaySend}
 }
@@ -205,7 +203,7 @@ func (e *Engine) wireServerParts() {
 		Differences: e.member.Differences, UnknownPeriods: e.member.UnknownPeriods, Stalls: e.stalls.Describe}
 	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
-		HadSecret: e.editor.writer.History.Had, Capabilities: e.caps, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
+		HadSecret: e.editor.writer.History.Had, Store: e.store, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.EventTypes = e.appender.Rules.Types
@@ -220,7 +218,7 @@ func (e *Engine) wireServerParts() {
 	common.AllowNetworks = e.opt.AllowNetworks
 	common.AllowHTTP = e.opt.AllowHTTP
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched
-	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.caps.EndpointBatches)})
+	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.store)})
 }
 
 func (e *Engine) wireSentinels() {
@@ -230,23 +228,23 @@ func (e *Engine) wireSentinels() {
 		build: e.editor.build, checkPulled: e.editor.checkPulled, rotate: e.rotator.rotate,
 		challenger: challenger, clock: e.clock, log: e.log, audit: e.audit, newID: e.ids.newID, now: e.now,
 		wakeEnding: e.jobs.wakeSentinels, maxSentinels: e.opt.MaxSentinels, limits: e.member.Limits, ended: e.opt.Ended}
-	e.sentinels.subscriptions = &subscriptions{sentinels: e.sentinels, store: e.caps.Subscriptions, reload: e.config.Reload, storeNow: e.storeNow,
+	e.sentinels.subscriptions = &subscriptions{sentinels: e.sentinels, store: e.store, reload: e.config.Reload, storeNow: e.storeNow,
 		wakeCheck: e.jobs.wakeSubscriptions}
 }
 
 func (e *Engine) wireReplay() {
-	finder := &replay.Finder{Store: e.store, Recovery: e.caps.Recovery, Attempts: e.caps.Attempts, Expressions: e.expressions,
+	finder := &replay.Finder{Store: e.store, Expressions: e.expressions,
 		Clock: e.clock, Checkpoints: e.checkpoints, Window: e.window, Now: e.now, StoreNow: e.storeNow}
-	e.replays = &replay.Jobs{Store: e.store, Recovery: e.caps.Recovery, MessageLog: e.caps.RequireMessageLog, Index: e.index, Finder: finder,
+	e.replays = &replay.Jobs{Store: e.store, Index: e.index, Finder: finder,
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
 		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
-	e.retrier = &retrier{priority: e.caps.Priority, attempts: e.caps.Attempts, cluster: e.caps.Cluster, lanes: e.disp,
+	e.retrier = &retrier{priority: e.store, attempts: e.store, cluster: e.store.Cluster(), lanes: e.disp,
 		waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
-	e.replayer = &replayer{store: e.store, recovery: e.caps.Recovery, messageLog: e.caps.RequireMessageLog, index: e.index,
+	e.replayer = &replayer{store: e.store, index: e.index,
 		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
-		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now, bulkReplay: e.caps.BulkReplay}
-	e.canceler = &canceler{store: e.caps.Cancellations, endpoint: e.store.Endpoint, loadEndpoint: e.config.Endpoint, finder: finder, lanes: e.disp,
-		cluster: e.caps.Cluster, gate: e.gate, audit: e.audit}
+		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}
+	e.canceler = &canceler{store: e.store, endpoint: e.store.Endpoint, loadEndpoint: e.config.Endpoint, finder: finder, lanes: e.disp,
+		cluster: e.store.Cluster(), gate: e.gate, audit: e.audit}
 }
 
 // wake tells an endpoint's lane, or the readers of its inbox, that deliveries may be due.
@@ -258,7 +256,7 @@ func (e *Engine) wake(endpoint int64) {
 }
 
 // storeChanged acts on a change by another node, or in a caller's own transaction.
-func (e *Engine) storeChanged(c surehook.Change) {
+func (e *Engine) storeChanged(c storage.Change) {
 	if c.Config || c.Erased {
 		e.jobs.config.Wake()
 	}
@@ -303,14 +301,14 @@ func (e *Engine) sendingEndpoint(key int64) (ep *surehook.Endpoint, sends bool) 
 }
 
 // window returns how long events may be delivered again.
-func (e *Engine) window() surehook.Window {
-	return surehook.Window{Most: max(e.opt.ReplayWindow, 0), Kept: e.member.Limits().Retain}
+func (e *Engine) window() storage.Window {
+	return storage.Window{Most: max(e.opt.ReplayWindow, 0), Kept: e.member.Limits().Retain}
 }
 
-func (e *Engine) inboxBound() surehook.InboxBound {
+func (e *Engine) inboxBound() storage.InboxBound {
 	limits := e.member.Limits()
-	return surehook.InboxBound{Events: limits.InboxEvents, Bytes: limits.InboxBytes}
+	return storage.InboxBound{Events: limits.InboxEvents, Bytes: limits.InboxBytes}
 }
 
 // storeNow returns the time by the clock that decides what is due. On PostgreSQL, that is the database's.
-func (e *Engine) storeNow() time.Time { return e.caps.Now(e.now) }
+func (e *Engine) storeNow() time.Time { return storage.Now(e.store, e.now) }

@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
@@ -30,7 +31,7 @@ type year struct {
 	t     *testing.T
 	path  string // of the file, unless there is a database
 	db    *pgx.Conn
-	store surehook.Store
+	store storage.Store
 	net   *internet
 	rand  *rand.Rand // the script's
 	daily int        // events
@@ -38,7 +39,7 @@ type year struct {
 	mu    sync.Mutex
 	jit   *rand.Rand    // the engine's
 	ahead time.Duration // of the bubble's clock
-	watch func(surehook.Change)
+	watch func(storage.Change)
 
 	setting sync.Mutex
 	set     int64 // the database's clock
@@ -126,45 +127,45 @@ func (y *year) now() time.Time {
 // listened is a store that the year can speak for, and whose clock is the year's in
 // all that the engine asks by itself.
 type listened struct {
-	surehook.Store
+	storage.Store
 	y *year
 }
 
-func (l listened) Watch(f func(surehook.Change)) {
+func (l listened) Watch(f func(storage.Change)) {
 	l.y.mu.Lock()
 	defer l.y.mu.Unlock()
 	l.y.watch = f
 	l.Store.Watch(f)
 }
 
-func (l listened) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (l listened) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	l.y.tell()
 	return l.Store.Append(ctx, version, items)
 }
 
-func (l listened) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (l listened) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	l.y.tell()
-	return l.Store.Outbox(ctx, limit)
+	return l.Store.ReadOutbox(ctx, limit)
 }
 
-func (l listened) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (l listened) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	l.y.tell()
 	return l.Store.Record(ctx, outcomes, rules)
 }
 
-func (l listened) Claim(ctx context.Context, endpoint int64, limit, most int) (surehook.Claim, error) {
+func (l listened) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
 	l.y.tell()
-	return l.Store.Claim(ctx, endpoint, limit, most)
+	return l.Store.Claim(ctx, r)
 }
 
-func (l listened) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (l listened) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
 	l.y.tell()
-	return l.Store.End(ctx, endpoint, code, dueOnly, letters, limit)
+	return l.Store.EndDeliveries(ctx, endpoint, code, dueOnly, letters, limit)
 }
 
-func (l listened) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
+func (l listened) ExpireDeliveries(ctx context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
 	l.y.tell()
-	return l.Store.Expire(ctx, endpoint, w, after, limit)
+	return l.Store.ExpireDeliveries(ctx, endpoint, w, after, limit)
 }
 
 // connect takes a database, whose clock stands from then on where it was last put.
@@ -265,14 +266,14 @@ func (y *year) to(at time.Time) {
 		y.ahead += d
 		y.mu.Unlock()
 		y.tell()
-		if cluster := engineparts.Of(y.Engine).Capabilities.Cluster; cluster != nil {
+		if cluster := engineparts.Of(y.Engine).Store.Cluster(); cluster != nil {
 			if err := cluster.MeasureClock(y.t.Context()); err != nil { // the database leaps with the node
 				y.t.Fatal(err)
 			}
 		}
 	}
-	var c surehook.Change
-	due, err := y.store.Due(y.t.Context())
+	var c storage.Change
+	due, err := y.store.DueEndpoints(y.t.Context())
 	if err != nil {
 		y.t.Fatal(err)
 	}
@@ -315,7 +316,7 @@ func (y *year) busy() bool {
 	if n.Owned > 0 {
 		return true
 	}
-	if rows, err := y.store.Outbox(y.t.Context(), 1); err != nil || len(rows) > 0 {
+	if rows, err := y.store.ReadOutbox(y.t.Context(), 1); err != nil || len(rows) > 0 {
 		return true
 	}
 	due, ok := y.nextDue()
@@ -324,7 +325,7 @@ func (y *year) busy() bool {
 
 // nextDue is when the next delivery is due of those that aren't held.
 func (y *year) nextDue() (next time.Time, ok bool) {
-	due, err := y.store.Due(y.t.Context())
+	due, err := y.store.DueEndpoints(y.t.Context())
 	if err != nil {
 		y.t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func newFullNode(t *testing.T, q queue) *node {
 	t.Helper()
 	dsn := enginetest.Database(t)
 	filler := storage.SourceRefusal{Digest: "filler", Size: source.MaxWholeBytes - 2, Envelope: []byte("{}")}
-	_, err := storage.Resolve(enginetest.Open(t, dsn)).Sources.Refuse(t.Context(), storage.SourceID{Name: "in"}, []storage.SourceRefusal{filler},
+	_, err := enginetest.Open(t, dsn).AddRefusals(t.Context(), storage.SourceID{Name: "in"}, []storage.SourceRefusal{filler},
 		storage.RefusalLimits{WholeBytes: source.MaxWholeBytes, WholeMessages: 1})
 	check(t, err)
 	return newNode(t, dsn, q, "")

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -76,7 +76,7 @@ func (g *storeGate) awaitCount(t *testing.T, eventType string, n int) {
 	testkit.WaitFor(t, patience, "the source should store "+eventType, func() bool { return g.count(eventType) >= n })
 }
 
-func (g *storeGate) record(items []surehook.Append) {
+func (g *storeGate) record(items []storage.Append) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, item := range items {
@@ -86,11 +86,11 @@ func (g *storeGate) record(items []surehook.Append) {
 
 // gatedStore is a real store behind a gate.
 type gatedStore struct {
-	surehook.Store
+	storage.Store
 	gate *storeGate
 }
 
-func (s gatedStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (s gatedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	mode, changed := s.gate.arrive()
 	switch mode {
 	case failWrites:

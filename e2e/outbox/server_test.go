@@ -18,6 +18,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/alerttest"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -94,7 +95,7 @@ func (s *server) config() config.Config {
 
 func (s *server) start() *server {
 	s.t.Helper()
-	gate := func(o *engine.Options) { o.Store = gatedStore{Store: o.Store, gate: s.store} }
+	gate := func(o *engine.Options) { o.Store = gatedStore{Store: o.Store.(storage.Store), gate: s.store} }
 	var err error
 	s.app, err = app.Start(s.t.Context(), s.config(), apptest.Seeded(s.t, app.Options{Log: &s.log, Engine: gate, OutboxReconnect: s.reconnect}))
 	check(s.t, err)

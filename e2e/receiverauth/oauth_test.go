@@ -23,7 +23,7 @@ func issueToken(n int, _ receivertest.Request) receivertest.Answer {
 func TestTokenIsSharedUntilRejectedOrReconfigured(t *testing.T) {
 	h, tokens, receiver := start(t, engine.Options{}), receivertest.New(t, issueToken), receivertest.New(t, nil)
 	id := h.create(receiver.URL, oauth(tokens.URL))
-	h.deliver(20, surehook.Finish)
+	h.deliver(20, surehook.DecisionComplete)
 	check(t, h.update(id, engine.Patch{Description: new("edited"), OAuth2: oauth(tokens.URL).OAuth2}))
 	h.test(id, surehook.OK)
 	equal(t, "fetches", len(tokens.Requests()), 1)
@@ -35,11 +35,11 @@ func TestTokenIsSharedUntilRejectedOrReconfigured(t *testing.T) {
 		}
 		return a
 	})
-	h.deliver(20, surehook.Finish)
+	h.deliver(20, surehook.DecisionComplete)
 	equal(t, "fetches after a 401", len(tokens.Requests()), 2)
 
 	check(t, h.update(id, engine.Patch{OAuth2: &surehook.OAuth2{TokenURL: tokens.URL, ClientID: "other"}}))
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	equal(t, "kept secret", tokens.Wait(t, 3)[2].Get("Authorization"), "Basic "+base64.StdEncoding.EncodeToString([]byte("other:planted-secret")))
 }
 
@@ -77,7 +77,7 @@ func TestTokenFailuresAreRetriedAndExplained(t *testing.T) {
 			if !strings.Contains(a.Error, reason) || a.HTTPStatus != 0 {
 				t.Errorf("status %d, message %q", a.HTTPStatus, a.Error)
 			}
-			h.deliver(1, surehook.Again)
+			h.deliver(1, surehook.DecisionRetry)
 		})
 	}
 	equal(t, "requests", len(receiver.Requests()), 0)

@@ -30,11 +30,11 @@ func TestA403DiscardsTheToken(t *testing.T) {
 	h, tokens, receiver := start(t, engine.Options{}), receivertest.New(t, issueToken), receivertest.New(t, nil)
 	id := h.create(receiver.URL, oauth(tokens.URL))
 	check(t, h.update(id, engine.Patch{Limits: &surehook.Limits{Attempts: 1}}))
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	receiver.Use(refusing(403, "token-1"))
-	h.deliver(1, surehook.Bury)
+	h.deliver(1, surehook.DecisionFail)
 	equal(t, "requests", len(receiver.Requests()), 2)
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	equal(t, "fetches", len(tokens.Requests()), 2)
 }
 
@@ -42,7 +42,7 @@ func TestA403ThatCountsAsSuccessKeepsTheToken(t *testing.T) {
 	h, tokens, receiver := start(t, engine.Options{}), receivertest.New(t, issueToken), answering(t, receivertest.Answer{Status: 403})
 	id := h.create(receiver.URL, oauth(tokens.URL))
 	check(t, h.update(id, engine.Patch{SuccessStatuses: &[]int{403}}))
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	h.test(id, surehook.OK)
 	equal(t, "fetches", len(tokens.Requests()), 1)
 	equal(t, "requests", len(receiver.Requests()), 2)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -43,7 +44,7 @@ func TestSecretsAreEncryptedKeptAndDeleted(t *testing.T) {
 			equal(t, "oauth2", declare().Credentials.OAuth2, nil)
 		}
 		check(t, h.DeleteWebhook(t.Context(), ep.ID, engine.Actor{}))
-		deleted, err := h.Store().Tombstone(t.Context(), ep.Key)
+		deleted, err := engineparts.Of(h).Store.Tombstone(t.Context(), ep.Key)
 		check(t, err)
 		equal(t, "credentials of a deleted endpoint", deleted.Credentials, surehook.Credentials{})
 	})
@@ -108,7 +109,7 @@ func TestExtraSuccessStatuses(t *testing.T) {
 		a := h.test(id, surehook.OK).Attempt
 		equal(t, "status", a.HTTPStatus, status)
 		equal(t, "result", a.Status, surehook.AttemptSucceeded)
-		h.deliver(20, surehook.Finish)
+		h.deliver(20, surehook.DecisionComplete)
 		check(t, h.Stop(t.Context()))
 		ep, err := h.Store().Endpoint(t.Context(), id)
 		check(t, err)

@@ -26,7 +26,7 @@ func signedRequest(t *testing.T, s surehook.SecondarySignature) receivertest.Req
 	h, receiver := start(t, engine.Options{}), receivertest.New(t, nil)
 	id := h.create(receiver.URL, surehook.Credentials{SecondarySignature: &s})
 	check(t, h.update(id, engine.Patch{Transform: new(`{"text": event.type}`)}))
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	return receiver.Requests()[0]
 }
 
@@ -71,7 +71,7 @@ func TestRotationToASuppliedSecret(t *testing.T) {
 		_, _, err = h.RotateSecretTo(t.Context(), id, bad, time.Hour, engine.Actor{})
 		refused(t, err, "secret")
 	}
-	h.deliver(1, surehook.Finish)
+	h.deliver(1, surehook.DecisionComplete)
 	r := receiver.Requests()[0]
 	signatures, signed := strings.Fields(r.Get("webhook-signature")), fmt.Appendf(nil, "%s.%s.%s", r.ID(), r.Get("webhook-timestamp"), r.Body)
 	equal(t, "signatures", len(signatures), 2)

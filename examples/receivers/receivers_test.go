@@ -196,7 +196,7 @@ func (d *drill) sendData(data string) int {
 					d.t.Errorf("%d events are kept, %d were sent", n, d.sent)
 				}
 				return try.Attempt.Number
-			case try.Decision == surehook.Bury:
+			case try.Decision == surehook.DecisionFail:
 				d.t.Fatalf("dead: %d %s", try.Attempt.HTTPStatus, try.Attempt.Error)
 			}
 		case <-limit:

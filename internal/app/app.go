@@ -268,7 +268,7 @@ func (a *App) startEngine(ctx context.Context, cfg config.Config, opt Options, m
 		engineparts.Of(e).SetDefaultRetain(RelayRetain)
 	}
 	a.addEndpointHeadroom(engineparts.Of(e).EndpointCount)
-	a.stopOnStoreFailure(engineparts.Of(e).Capabilities.Monitor)
+	a.stopOnStoreFailure(engineparts.Of(e).Store.Monitor())
 	a.stack.push("the engine", e.Stop)
 	if err := a.startEmail(ctx, cfg, e, m, opt.EmailPoll); err != nil {
 		return nil, err

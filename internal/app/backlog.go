@@ -18,11 +18,11 @@ import (
 func (m *metrics) watch(e *engine.Engine) {
 	parts := engineparts.Of(e)
 	jobs := func() []background.Progress {
-		return append(parts.Background.Runner.Progress(), parts.Capabilities.Jobs.Progress()...)
+		return append(parts.Background.Runner.Progress(), parts.Store.Jobs().Progress()...)
 	}
-	m.registry.MustRegister(&backlog{store: e.Store(), unsent: parts.Capabilities.Backlog, jobs: jobs,
+	m.registry.MustRegister(&backlog{store: engineparts.Of(e).Store, unsent: parts.Store, jobs: jobs,
 		stats: e.Stats, pulls: e.PullStats, sentinels: e.SentinelCounts, now: time.Now})
-	m.registry.MustRegister(clockOffsetGauge(parts.Capabilities.Cluster))
+	m.registry.MustRegister(clockOffsetGauge(parts.Store.Cluster()))
 	m.registry.MustRegister(storeUpGauge(e))
 	expired := prometheus.CounterOpts{Name: "surehook_expired_deliveries_total",
 		Help: "Pending deliveries and unread inbox events that this node ended because their event passed its retention period or replay window."}
@@ -58,7 +58,7 @@ var (
 // backlog samples the queue at a scrape. The store is asked once in a few
 // seconds, whoever scrapes however often: counting a million rows isn't free.
 type backlog struct {
-	store     surehook.Store
+	store     storage.Store
 	unsent    storage.Backlog
 	jobs      func() []background.Progress
 	stats     func() engine.Stats
@@ -74,8 +74,8 @@ type backlog struct {
 
 // sample is one look at the store.
 type sample struct {
-	surehook.PendingCount
-	surehook.Counts
+	storage.PendingCount
+	storage.Counts
 	undispatched, due time.Duration       // of the oldest of each
 	unsent            *time.Duration      // nil if the store did not say in time
 	inbox             surehook.InboxState // of all together

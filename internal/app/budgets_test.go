@@ -17,13 +17,14 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
 const stuckType = "stuck"
 
 // stuckSearches makes a search for stuckType last until its caller leaves.
-type stuckSearches struct{ surehook.Store }
+type stuckSearches struct{ storage.Store }
 
 func (s stuckSearches) ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error) {
 	if f.Type == stuckType {
@@ -43,7 +44,7 @@ func startBudgetSite(t *testing.T) budgetSite {
 	cfg.Listen = "127.0.0.1:0"
 	cfg.Data = filepath.Join(t.TempDir(), "data")
 	cfg.GHCommand = "off"
-	a, err := Start(t.Context(), cfg, Options{Log: io.Discard, Engine: func(o *engine.Options) { o.Store = stuckSearches{o.Store} }})
+	a, err := Start(t.Context(), cfg, Options{Log: io.Discard, Engine: func(o *engine.Options) { o.Store = stuckSearches{o.Store.(storage.Store)} }})
 	must(t, err)
 	t.Cleanup(func() { must(t, a.Stop(context.Background())) })
 	return budgetSite{t, "http://" + a.Addr.String(), a.AdminKey}

@@ -30,7 +30,7 @@ func (c *carryOver) copyEndpoints(ctx context.Context) error {
 
 // newEndpoints lists the source's endpoints that the target has never had, newest first.
 func (c *carryOver) newEndpoints(ctx context.Context) (found []*surehook.Endpoint, err error) {
-	existing, _, err := c.copier.target.Changes(ctx, 0) // with the deleted ones
+	existing, _, err := storage.ChangedEndpoints(ctx, c.copier.target, 0) // with the deleted ones
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +92,10 @@ func (c *carryOver) copyProfile(ctx context.Context, ep *surehook.Endpoint) erro
 	if ep.ProfileDefinition == nil {
 		return nil
 	}
-	target := storage.Resolve(c.copier.target).Profiles
-	profile, err := lacking(ctx, ep.Profile, storage.Resolve(c.copier.source).Profiles.Get, target.Get)
+	target := c.copier.target
+	profile, err := lacking(ctx, ep.Profile, c.copier.source.Profile, target.Profile)
 	if profile != nil {
-		_, err = target.Put(ctx, ep.Profile, &profile.Definition, nil, &surehook.AuditEntry{Actor: carryActor, Action: "profile.put", Target: ep.Profile})
+		_, err = target.PutProfile(ctx, ep.Profile, &profile.Definition, nil, &surehook.AuditEntry{Actor: carryActor, Action: "profile.put", Target: ep.Profile})
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (c *carryOver) deleteOffboarded(ctx context.Context) error {
 			ended[a.Tenant] = a.At
 		}
 	}
-	endpoints, _, err := c.copier.target.Changes(ctx, 0)
+	endpoints, _, err := storage.ChangedEndpoints(ctx, c.copier.target, 0)
 	if err != nil {
 		return err
 	}

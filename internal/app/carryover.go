@@ -102,14 +102,14 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 	if c.copier.keys.ring, err = seal.NewKeyring(rand.Reader, keys...); err != nil {
 		return out, err
 	}
-	caps := storage.Resolve(target)
+	caps := target
 	progress := func(examined int) { req.Progress(c.kind, examined) }
-	c.carrier, err = caps.CarryOver.From(ctx, storage.Resolve(source).CarryOver, storage.CarryOptions{DryRun: req.DryRun, Progress: progress})
+	c.carrier, err = caps.CarryFrom(ctx, source, storage.CarryOptions{DryRun: req.DryRun, Progress: progress})
 	if err != nil {
 		return out, err
 	}
 	out.LastChange = c.carrier.LastChange().UTC()
-	if caps.Cluster != nil && !req.DryRun {
+	if caps.Cluster() != nil && !req.DryRun {
 		// No node can use a schema that was renamed, so the leases in it are stale.
 		if req.Database != cfg.Database {
 			if err := requireStopped(ctx, "replaced", source, 0); err != nil {
@@ -124,15 +124,15 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 }
 
 // requireStopped fails if a store has a node other than this process. One on the replaced store would go on accepting events.
-func requireStopped(ctx context.Context, name string, store surehook.Store, own int64) error {
+func requireStopped(ctx context.Context, name string, store storage.Store, own int64) error {
 	nodes, err := store.Nodes(ctx)
-	if err != nil || !slices.ContainsFunc(nodes, func(n surehook.Node) bool { return n.Epoch != own && !n.Lost }) {
+	if err != nil || !slices.ContainsFunc(nodes, func(n storage.Node) bool { return n.Epoch != own && !n.Lost }) {
 		return err
 	}
 	return surehook.Errorf(surehook.Conflict, "a node has a lease on the %s store; stop every node, or wait up to two minutes if one has crashed", name)
 }
 
-func openReplaced(ctx context.Context, cfg config.Config, req CarryRequest) (surehook.Store, error) {
+func openReplaced(ctx context.Context, cfg config.Config, req CarryRequest) (storage.Store, error) {
 	if req.Database == "" {
 		path, err := sourceFile(config.Config{}, "sqlite:"+req.File)
 		if err != nil {
@@ -252,7 +252,7 @@ func (c *carryOver) covers(ctx context.Context, a *surehook.AuditEntry) (bool, e
 	return slices.ContainsFunc(history, func(earlier surehook.AuditEntry) bool { return earlier.Actor == carryActor && earlier.At.After(a.At) }), err
 }
 
-func lacksAdminKey(ctx context.Context, store surehook.Store) (bool, error) {
+func lacksAdminKey(ctx context.Context, store storage.Store) (bool, error) {
 	for page := (surehook.Page{Limit: rotatePage}); ; {
 		keys, err := store.ListKeys(ctx, page)
 		if err != nil {

@@ -7,11 +7,11 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/surehook/surehook"
 	_ "github.com/surehook/surehook/docs" // registers the manual's pages
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
@@ -37,7 +37,7 @@ func (a *App) withConsole(ctx context.Context, cfg config.Config, opt Options, e
 	if cfg.ConsoleListen != "" {
 		apiAddr = a.Addr.(*net.TCPAddr)
 	}
-	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: e.Store(), NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: engineparts.Of(e).Retain, Proxies: cfg.TrustedProxies,
+	c, err := console.New(console.Options{Service: h.Service(), Refused: limits.Refused, AppToken: appToken, OIDC: login, Sessions: engineparts.Of(e).Store, NewID: e.NewID, Logger: a.log, Version: opt.Version, Public: cfg.PublicURL, Prefix: a.prefix, TLS: a.tls != nil, Retain: engineparts.Of(e).Retain, Proxies: cfg.TrustedProxies,
 		API: apiAddr, Theme: portalTheme(cfg), SourceAddresses: cfg.SourceAddresses})
 	if err != nil {
 		return nil, nil, err
@@ -76,7 +76,7 @@ func (a *App) front(c *console.Console, rest http.Handler) http.Handler {
 }
 
 // oidcLogin is the provider that operators may sign in at; nil: none.
-func (a *App) oidcLogin(cfg config.Config) (*console.OIDC, []*surehook.APIKey, error) {
+func (a *App) oidcLogin(cfg config.Config) (*console.OIDC, []*storage.APIKey, error) {
 	if cfg.OIDCIssuer == "" {
 		return nil, nil, nil
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"path/filepath"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/secret/seal"
@@ -17,7 +16,7 @@ import (
 
 // sealCredentials encrypts the credentials that an older release stored in clear
 // text. It leaves the work to the servers if the keys are not the store's.
-func sealCredentials(ctx context.Context, store surehook.Store, credentials *credential.Store, keys *seal.Keyring) error {
+func sealCredentials(ctx context.Context, store storage.Store, credentials *credential.Store, keys *seal.Keyring) error {
 	err := keys.Check(ctx, store, false)
 	if err == nil {
 		credentials.SetKeys(keys)
@@ -43,6 +42,6 @@ func sealBeforeMove(ctx context.Context, cfg config.Config, path string) {
 		return
 	}
 	if store, err := sqlite.Open(ctx, path, sqlite.Options{}); err == nil { // refuses a move that has begun
-		_ = errors.Join(sealCredentials(ctx, store, storage.Resolve(store).Credentials, ring), store.Close())
+		_ = errors.Join(sealCredentials(ctx, store, store.Credentials(), ring), store.Close())
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -33,7 +34,7 @@ func databaseNotReady(err error) bool {
 
 // awaitStore opens the store, and retries for database-wait while PostgreSQL is
 // starting or being provisioned.
-func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (surehook.Store, error) {
+func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (storage.Store, error) {
 	deadline := time.Now().Add(cfg.DatabaseWait)
 	stopProbes := a.serveNotReadyAfter(slowOpen)
 	store, err := openStore(ctx, cfg, a.log, m.batch)

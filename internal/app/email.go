@@ -56,8 +56,8 @@ func (a *App) startEmail(ctx context.Context, cfg config.Config, e *engine.Engin
 	}
 	worker := mail.Start(ctx, mail.Options{
 		Sender:   sender,
-		Queue:    engineparts.Of(e).Capabilities.Mail,
-		Tenants:  e.Store(),
+		Queue:    engineparts.Of(e).Store,
+		Tenants:  engineparts.Of(e).Store,
 		Operator: cfg.NotifyEmail,
 		Logger:   a.log,
 		Observe:  func(result string) { m.emails.WithLabelValues(result).Inc() },

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/apptest"
@@ -78,7 +79,7 @@ func (s goneSite) create(w engine.Webhook) string {
 // disable is quicker than a delivery, and works with every profile.
 func (s goneSite) disable(id, reason string) string {
 	s.t.Helper()
-	_, err := s.Engine.Store().UpdateEndpoint(s.t.Context(), id, func(ep *surehook.Endpoint) error {
+	_, err := engineparts.Of(s.Engine).Store.UpdateEndpoint(s.t.Context(), id, func(ep *surehook.Endpoint) error {
 		ep.Enabled = false
 		ep.DisabledReason = reason
 		return nil
@@ -158,7 +159,7 @@ func TestGoneEndpointNeedsRoomOnEveryRoute(t *testing.T) {
 func TestOneOfConcurrentChangesTakesTheLastPlace(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		const rivals = 6
-		e := enginetest.Start(t, engine.Options{Store: enginetest.Wrap(enginetest.Open(t, dsn)), MaxWebhooks: 1, AllowNetworks: enginetest.Loopback()})
+		e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), MaxWebhooks: 1, AllowNetworks: enginetest.Loopback()})
 		s := goneSite{App: &app.App{Engine: e}, t: t, url: receivertest.New(t, nil).URL}
 		for _, tenant := range []string{"", "a", "b", "c"} {
 			var ids []string
@@ -166,7 +167,7 @@ func TestOneOfConcurrentChangesTakesTheLastPlace(t *testing.T) {
 				ids = append(ids, s.gone(engine.Webhook{Tenant: tenant}))
 			}
 			// The store is called directly, as by several nodes.
-			store := storage.Guard(e.Store())
+			store := storage.Guard(engineparts.Of(e).Store)
 			enable := func(ep *surehook.Endpoint) error {
 				ep.Enabled = true
 				return nil

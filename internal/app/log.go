@@ -123,7 +123,7 @@ func observer(log *slog.Logger, m *metrics, t *tracer, also func(engine.Try)) fu
 func logAttempt(log *slog.Logger, t engine.Try) {
 	level, message := slog.LevelInfo, "delivered"
 	switch {
-	case t.Decision == surehook.Bury:
+	case t.Decision == surehook.DecisionFail:
 		level, message = slog.LevelWarn, "delivery failed permanently"
 	case t.Attempt.Code != surehook.OK:
 		message = "attempt failed"
@@ -144,7 +144,7 @@ func logAttempt(log *slog.Logger, t engine.Try) {
 	if a.Error != "" {
 		attrs = append(attrs, slog.String("error", attemptlog.ErrorWithoutTarget(a)))
 	}
-	if t.Decision == surehook.Again {
+	if t.Decision == surehook.DecisionRetry {
 		attrs = append(attrs, slog.Time("next_due", a.CreatedAt.Add(a.Duration+t.Wait)))
 	}
 	if h, ok := log.Handler().(*jsonHandler); ok && h.tryWrite(time.Now(), level, message, attrs) {
@@ -158,13 +158,13 @@ func decisionName(t engine.Try) string {
 		return "retry"
 	}
 	switch t.Decision {
-	case surehook.Finish:
+	case surehook.DecisionComplete:
 		return "succeeded"
-	case surehook.Again:
+	case surehook.DecisionRetry:
 		return "retry"
-	case surehook.Bury:
+	case surehook.DecisionFail:
 		return "dead"
-	case surehook.Note:
+	case surehook.DecisionRecordOnly:
 		return "test"
 	default:
 		return "released"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -100,7 +101,7 @@ var accessLosses = map[string]accessLoss{
 		s.putType(client.EventType{Name: name, Schema: []byte(`{"type":"number"}`)})
 	}},
 	"revoked-in-the-store": {-32024, func(s *mcpSite, _, key string) {
-		s.check(nil, s.app.Engine.Store().RevokeKey(s.t.Context(), key, nil))
+		s.check(nil, engineparts.Of(s.app.Engine).Store.RevokeKey(s.t.Context(), key, nil))
 		enginetest.RunJob(s.t, s.app.Engine, "subscription access")
 	}},
 }

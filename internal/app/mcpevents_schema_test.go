@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -73,7 +74,7 @@ func TestARenewalDoesNotHideABreakingChangeAfterACrash(t *testing.T) {
 		a.subscribe(nil)
 		// The node that commits the change stops before it ends the subscriptions.
 		change := storage.EventTypeWrite{Type: &surehook.EventType{Name: "order.paid"}, NewSchemaRevision: true}
-		s.check(nil, storage.Resolve(s.app.Engine.Store()).Types.Write(t.Context(), []storage.EventTypeWrite{change}))
+		s.check(nil, engineparts.Of(s.app.Engine).Store.WriteEventTypes(t.Context(), []storage.EventTypeWrite{change}))
 		a.secret = nextAgentSecret
 		a.call("subscribe", nil)
 		enginetest.RunJob(t, s.app.Engine, "subscription access")

@@ -145,7 +145,7 @@ func (m *metrics) attempt(t engine.Try) {
 // queueDelay returns how long Surehook itself delayed a successful first attempt. Unlike the
 // latency from occurred_at, a publisher or an endpoint's owner cannot choose it.
 func queueDelay(t engine.Try) (delay time.Duration, counts bool) {
-	if !t.First || t.Decision != surehook.Finish {
+	if !t.First || t.Decision != surehook.DecisionComplete {
 		return 0, false
 	}
 	ownLimits := t.Endpoint.Limits.Rate > 0 || t.Endpoint.Limits.Concurrency > 0 || t.Endpoint.Batch.Enabled()

@@ -44,7 +44,7 @@ func TestAnUnknownPeriodIsAProblem(t *testing.T) {
 	var log testkit.Buffer
 	a, err := Start(t.Context(), cfg, Options{Log: &log})
 	requireNoError(t, err)
-	_, err = a.Engine.Store().PutSetting(t.Context(), "retention_periods", []byte(`{"audit-retain":0,"keep-sentinels":0}`), true)
+	_, err = engineparts.Of(a.Engine).Store.PutSetting(t.Context(), "retention_periods", []byte(`{"audit-retain":0,"keep-sentinels":0}`), true)
 	requireNoError(t, err)
 	enginetest.RunJob(t, a.Engine, "stored periods")
 	enginetest.RunJob(t, a.Engine, "problem log")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/store/postgres"
 )
@@ -26,7 +27,7 @@ func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, 
 }
 
 // openExisting opens a store for a command, and never creates one.
-func openExisting(ctx context.Context, cfg config.Config) (surehook.Store, error) {
+func openExisting(ctx context.Context, cfg config.Config) (storage.Store, error) {
 	if err := requireStore(ctx, cfg); err != nil {
 		return nil, err
 	}

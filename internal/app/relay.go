@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/buildinfo"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/relay"
 	relayconfig "github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/enrich"
@@ -61,7 +62,7 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	if cfg.Database != "" {
 		scope = first.Relay.InstanceID
 	}
-	so := source.Options{States: source.Settings{Store: e.Store(), Scope: scope}, Log: a.log, Stdin: opt.Relay.Stdin}
+	so := source.Options{States: source.Settings{Store: engineparts.Of(e).Store, Scope: scope}, Log: a.log, Stdin: opt.Relay.Stdin}
 	r := relay.New(relay.Options{Engine: e, Open: func(c relayconfig.Source) source.Source { return source.Open(c, so) },
 		Enrich: func(list []relayconfig.Enrichment) (relay.Enricher, error) {
 			return enrich.New(list, enrich.Options{Log: a.log, Agent: profile.PurpleWolf.Agent(opt.Version), RootCAs: a.outbound.rootCAs,
@@ -71,7 +72,9 @@ func (a *App) startRelay(ctx context.Context, cfg config.Config, opt Options, m 
 	if err := r.Use(ctx, first); err != nil {
 		return err
 	}
-	ready := func(ctx context.Context) error { return errors.Join(e.Store().Health(ctx), e.Alive(), r.Ready()) }
+	ready := func(ctx context.Context) error {
+		return errors.Join(engineparts.Of(e).Store.Health(ctx), e.Alive(), r.Ready())
+	}
 	if err := counts.Register(m.registry, r.Ready, e, func(err error) {
 		a.log.Warn("cannot count dead letters or pending deliveries", "error", err)
 	}); err != nil {

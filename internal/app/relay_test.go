@@ -61,7 +61,7 @@ func TestRelayPublicAddressesOnly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if try := <-tries; try.Attempt.Code != want || try.Decision != surehook.Again {
+		if try := <-tries; try.Attempt.Code != want || try.Decision != surehook.DecisionRetry {
 			t.Errorf("public_addresses_only %s: %s, %v, want %s, to be tried again", only, try.Attempt.Code, try.Decision, want)
 		}
 		if n := opened.Load(); (only == "true") != (n == 0) {

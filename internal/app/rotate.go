@@ -63,9 +63,9 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	caps := storage.Resolve(store)
-	if caps.Cluster != nil && !online {
-		if err := caps.Cluster.Alone(ctx); err != nil {
+	caps := store
+	if caps.Cluster() != nil && !online {
+		if err := caps.Cluster().Alone(ctx); err != nil {
 			return out, err
 		}
 	}
@@ -74,9 +74,9 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err != nil {
 		return out, err
 	}
-	nodesRun := online && caps.Cluster != nil
+	nodesRun := online && caps.Cluster() != nil
 	if nodesRun {
-		if err := checkOnlineKeys(ctx, caps.Nodes, keys, out.FromEnv); err != nil {
+		if err := checkOnlineKeys(ctx, caps.NodeRegistry(), keys, out.FromEnv); err != nil {
 			return out, err
 		}
 	}
@@ -111,7 +111,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err := r.prune(ctx, path, keys, &out); err != nil {
 		return out, err
 	}
-	return out, sealCredentials(ctx, store, caps.Credentials, r.ring) // last: from here on, the store returns decrypted credentials
+	return out, sealCredentials(ctx, store, caps.Credentials(), r.ring) // last: from here on, the store returns decrypted credentials
 }
 
 // prependKey generates a key, and writes it to the key file before the others.
@@ -155,7 +155,7 @@ func currentKeys(cfg config.Config, path string) ([][]byte, error) {
 
 // rotation is one run.
 type rotation struct {
-	store    surehook.Store
+	store    storage.Store
 	ring     *seal.Keyring
 	progress func(done, total int)
 

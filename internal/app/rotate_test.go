@@ -19,13 +19,14 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
-func mustOpen(t *testing.T, cfg config.Config) surehook.Store {
+func mustOpen(t *testing.T, cfg config.Config) storage.Store {
 	t.Helper()
 	store, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), nil)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/sentinel"
@@ -28,7 +29,7 @@ func (a *App) sentinels(ctx context.Context, cfg config.Config, opt Options, e *
 	}
 	host := localgh.Host(environ())
 	var svc *sentinel.Service // it is there before the first look
-	local := localgh.New(localgh.Options{Command: cfg.GHCommand, Every: cfg.GHEvery, Polls: e.Store(), Publish: e.EnqueueObserved, Logger: a.log,
+	local := localgh.New(localgh.Options{Command: cfg.GHCommand, Every: cfg.GHEvery, Polls: engineparts.Of(e).Store, Publish: e.EnqueueObserved, Logger: a.log,
 		Repositories: github.NewRepositories(e, ""),
 		Environ:      func() []string { return slices.DeleteFunc(slices.Clone(environ()), secretEnv) },
 		Report: func(ctx context.Context, id string, broken bool, message string) error {
@@ -57,7 +58,7 @@ func (a *App) githubRoute(cfg config.Config, e *engine.Engine) (http.Handler, er
 		}
 		return receipts[0], receipts[0].Err
 	}
-	h, err := github.New(github.Options{Publish: publish, Store: e.Store(), Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
+	h, err := github.New(github.Options{Publish: publish, Store: engineparts.Of(e).Store, Secrets: secrets, Tenant: cfg.GitHubWebhookTenant, Logger: a.log,
 		Repositories: github.NewRepositories(e, cfg.GitHubWebhookTenant)})
 	if err != nil {
 		return nil, fmt.Errorf("github-webhook-secret: %w", err)

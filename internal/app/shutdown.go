@@ -18,7 +18,7 @@ func (a *App) Stop(ctx context.Context) error {
 	if a.acceptsEvents {
 		parts := engineparts.Of(a.Engine)
 		drained = parts.Drain()
-		if cluster := parts.Capabilities.Cluster; cluster != nil {
+		if cluster := parts.Store.Cluster(); cluster != nil {
 			cluster.CedeEndpoints()
 		}
 	}

@@ -19,7 +19,7 @@ func TestNodeWithoutSourcesHasAMetricForAnUnreadOutbox(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		e := enginetest.New(t, engine.Options{})
 		enginetest.StoppedOutbox(t, e, "shop")
-		tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(e).Capabilities.Sources, Logger: slog.New(slog.DiscardHandler)})
+		tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(e).Store, Logger: slog.New(slog.DiscardHandler)})
 		tracker.Start(t.Context())
 		defer tracker.Stop(t.Context())
 		registry := prometheus.NewPedanticRegistry()

@@ -15,13 +15,14 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
 // openStore opens what the configuration names: a PostgreSQL database, or else
 // the file in the data directory. batch hears of each transaction; nil: nobody.
-func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch func(jobs int, took time.Duration, err error)) (surehook.Store, error) {
+func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch func(jobs int, took time.Duration, err error)) (storage.Store, error) {
 	if batch == nil {
 		batch = func(int, time.Duration, error) {}
 	}
@@ -90,7 +91,7 @@ func warnAboutKeyMode(path string, notice func(string)) {
 }
 
 // inUse tells whether an engine has run on the store before.
-func inUse(ctx context.Context, s surehook.Store) (bool, error) {
+func inUse(ctx context.Context, s storage.Store) (bool, error) {
 	_, err := s.Setting(ctx, seal.CheckSetting)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return false, nil

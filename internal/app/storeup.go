@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -30,7 +31,7 @@ func storeUpGauge(e *engine.Engine) prometheus.Collector {
 		if time.Since(checked) >= storeCheckAge {
 			ctx, cancel := context.WithTimeout(context.Background(), storeCheckTimeout)
 			defer cancel()
-			err = e.Store().Health(ctx)
+			err = engineparts.Of(e).Store.Health(ctx)
 			checked = time.Now()
 		}
 		if err != nil || storage.IsDiskFull(e.StoreFailure()) {

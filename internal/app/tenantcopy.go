@@ -53,7 +53,7 @@ func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (Ten
 }
 
 // openWithKeys opens an existing store, and reads the master keys that it uses.
-func openWithKeys(ctx context.Context, cfg config.Config) (surehook.Store, [][]byte, error) {
+func openWithKeys(ctx context.Context, cfg config.Config) (storage.Store, [][]byte, error) {
 	store, err := openExisting(ctx, cfg)
 	if err != nil {
 		return nil, nil, err
@@ -73,7 +73,7 @@ func openWithKeys(ctx context.Context, cfg config.Config) (surehook.Store, [][]b
 }
 
 type tenantCopier struct {
-	source, target surehook.Store
+	source, target storage.Store
 	keys           rotation // from the source's keys to the target's
 	tenant         string
 	actor          string // for the audit log
@@ -81,7 +81,7 @@ type tenantCopier struct {
 }
 
 func (c *tenantCopier) run(ctx context.Context) (err error) {
-	if c.tenant, _, err = storage.Resolve(c.source).Applications.TenantID(ctx, c.tenant); err != nil {
+	if c.tenant, _, err = c.source.ApplicationID(ctx, c.tenant); err != nil {
 		return err
 	}
 	endpoints, err := c.prepareEndpoints(ctx)
@@ -163,7 +163,7 @@ func (c *tenantCopier) prepare(ctx context.Context, ep *surehook.Endpoint) (*sur
 		return nil, surehook.Errorf(surehook.Conflict, "a secret cannot be decrypted; rotate or enter it again first").WithCause(err)
 	}
 	if copied.Pulled() {
-		copied.Inbox = surehook.OwnInbox
+		copied.Inbox = storage.OwnInbox
 	}
 	copied.EarlierFilters = nil // they describe the source's events
 	copied.FilterChangedAt = time.Time{}
@@ -174,7 +174,7 @@ func (c *tenantCopier) requireProfile(ctx context.Context, ep *surehook.Endpoint
 	if ep.ProfileDefinition == nil {
 		return nil
 	}
-	there, err := storage.Resolve(c.target).Profiles.Get(ctx, ep.Profile)
+	there, err := c.target.Profile(ctx, ep.Profile)
 	switch {
 	case surehook.CodeOf(err) == surehook.NotFound:
 		return surehook.Errorf(surehook.Conflict, "the target has no profile %s; apply it there first", ep.Profile)
@@ -242,7 +242,7 @@ func (c *tenantCopier) copyApplication(ctx context.Context, entry, there *sureho
 	if entry.UpdatedAt.IsZero() || !there.UpdatedAt.IsZero() {
 		return nil // it is not an application of the Svix API, or the target has that part too
 	}
-	_, err := storage.Resolve(c.target).Applications.Save(ctx, c.tenant, false, func(t *surehook.Tenant) {
+	_, err := c.target.SaveApplication(ctx, c.tenant, false, func(t *surehook.Tenant) {
 		t.UID = entry.UID
 		t.ThrottleRate = entry.ThrottleRate
 	}, nil)

@@ -17,7 +17,6 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/core/text/usertext"
-	"github.com/surehook/surehook/internal/service"
 )
 
 const tlsPollInterval = 2 * time.Second
@@ -173,9 +172,6 @@ func (a *App) newEngine(cfg config.Config, options engine.Options, adjust func(*
 	options.RootCAs, options.ClientCertificates = d.roots, d.certificates
 	if adjust != nil {
 		adjust(&options)
-	}
-	if err := service.CheckStore(options.Store); err != nil {
-		return nil, err
 	}
 	d.engine, err = engine.New(options)
 	return d.engine, err

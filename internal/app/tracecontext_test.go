@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/app"
 	"github.com/surehook/surehook/internal/config"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -27,7 +28,7 @@ const (
 type tracedServer struct {
 	*app.App
 	t        *testing.T
-	store    surehook.Store
+	store    storage.Store
 	receiver *receivertest.Receiver
 }
 
@@ -36,7 +37,7 @@ func startTraced(t *testing.T, dsn string, carry bool, endpointHeaders string) *
 	cfg := config.Default()
 	cfg.Database, cfg.CarryTraceparent, cfg.SvixAPI = dsn, carry, true
 	cfg.AllowNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
-	s.App = apptest.Start(t, cfg, app.Options{Log: io.Discard, Engine: func(o *engine.Options) { s.store = o.Store }})
+	s.App = apptest.Start(t, cfg, app.Options{Log: io.Discard, Engine: func(o *engine.Options) { s.store = o.Store.(storage.Store) }})
 	s.post("/api/v1/app", `{"name":"Acme","uid":"acme"}`, nil)
 	s.post("/v1/webhooks", fmt.Sprintf(`{"platform":true,"url":%q,"headers":%s}`, s.receiver.URL, endpointHeaders), nil)
 	return s

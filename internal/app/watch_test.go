@@ -41,7 +41,7 @@ func try(code surehook.Code, d surehook.Decision) engine.Try {
 func TestOneWideLineAnAttempt(t *testing.T) {
 	var buf bytes.Buffer
 	log := slog.New(slog.NewJSONHandler(&buf, nil))
-	logAttempt(log, try(surehook.Status5xx, surehook.Again))
+	logAttempt(log, try(surehook.Status5xx, surehook.DecisionRetry))
 	var got map[string]any
 	if err := json.Unmarshal(buf.Bytes(), &got); err != nil {
 		t.Fatal(err)
@@ -53,10 +53,10 @@ func TestOneWideLineAnAttempt(t *testing.T) {
 			t.Errorf("%s is %v, not %v", name, got[name], want)
 		}
 	}
-	moved := try(surehook.Redirect, surehook.Bury)
+	moved := try(surehook.Redirect, surehook.DecisionFail)
 	moved.Attempt.Error = "responded with 301 to https://example.com/path"
 	logAttempt(log, moved)
-	logAttempt(log, try(surehook.Timeout, surehook.Bury))
+	logAttempt(log, try(surehook.Timeout, surehook.DecisionFail))
 	if s := buf.String(); strings.Contains(s, "planted") || strings.Contains(s, "/path") || !strings.Contains(s, `"WARN"`) {
 		t.Error(s)
 	}
@@ -121,9 +121,9 @@ func TestMetrics(t *testing.T) {
 			return map[surehook.SentinelStatus]int{surehook.SentinelActive: 4}
 		},
 		pulls: func() engine.PullStats { return engine.PullStats{Readers: 2, Given: 8, Acked: 6} }})
-	m.attempt(try(surehook.OK, surehook.Finish))
-	m.attempt(try(surehook.SSRFBlocked, surehook.Bury))
-	m.attempt(try(surehook.SecretUnavailable, surehook.Again))
+	m.attempt(try(surehook.OK, surehook.DecisionComplete))
+	m.attempt(try(surehook.SSRFBlocked, surehook.DecisionFail))
+	m.attempt(try(surehook.SecretUnavailable, surehook.DecisionRetry))
 	arrive := func(number int, typ string, after time.Duration) {
 		m.arrived(engine.Arrival{OccurredAt: noon, Attempt: &surehook.Attempt{Number: number, EventType: typ, CreatedAt: noon.Add(after - time.Second), Duration: time.Second}})
 	}
@@ -170,20 +170,19 @@ func TestMetrics(t *testing.T) {
 
 // counting is a store that only counts.
 type counting struct {
-	surehook.Store
-	storage.Backlog
+	storage.Store
 	asked *int
 }
 
-func (c counting) PendingCount(context.Context) (surehook.PendingCount, error) {
+func (c counting) PendingCount(context.Context) (storage.PendingCount, error) {
 	*c.asked++
-	return surehook.PendingCount{Owned: 2, Due: 5, Waiting: 9, Held: 7, OldestDue: noon.Add(-time.Minute)}, nil
+	return storage.PendingCount{Owned: 2, Due: 5, Waiting: 9, Held: 7, OldestDue: noon.Add(-time.Minute)}, nil
 }
 
 func (counting) OldestUnsent(context.Context) (time.Time, error) { return noon.Add(-time.Hour), nil }
 
-func (c counting) Counts(context.Context) (surehook.Counts, error) {
-	return surehook.Counts{Failing: 6, Leases: 3, ExpiredLeases: 1, Undispatched: noon.Add(-90 * time.Second)}, nil
+func (c counting) Counts(context.Context) (storage.Counts, error) {
+	return storage.Counts{Failing: 6, Leases: 3, ExpiredLeases: 1, Undispatched: noon.Add(-90 * time.Second)}, nil
 }
 
 func (c counting) InboxStates(context.Context, ...int64) ([]surehook.InboxState, error) {
@@ -200,11 +199,11 @@ func scrape(t *testing.T, h http.Handler) string {
 func TestSpansAreMadeAfterTheFact(t *testing.T) {
 	rec := tracetest.NewSpanRecorder()
 	tr := traceTo(rec, "test")
-	first := try(surehook.OK, surehook.Finish)
+	first := try(surehook.OK, surehook.DecisionComplete)
 	first.First = true
 	tr.attempt(first)
 	tr.attempt(first) // another endpoint's
-	retry := try(surehook.Timeout, surehook.Again)
+	retry := try(surehook.Timeout, surehook.DecisionRetry)
 	tr.attempt(retry)
 	spans := rec.Ended()
 	if len(spans) != 4 {
@@ -230,7 +229,7 @@ func TestSpansAreMadeAfterTheFact(t *testing.T) {
 func TestSpansHangBelowThePublishers(t *testing.T) {
 	rec := tracetest.NewSpanRecorder()
 	tr := traceTo(rec, "test")
-	x := try(surehook.OK, surehook.Finish)
+	x := try(surehook.OK, surehook.DecisionComplete)
 	x.First, x.Event.Trace = true, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	tr.attempt(x)
 	x.Event.Key++
@@ -252,7 +251,7 @@ func TestSpansHangBelowThePublishers(t *testing.T) {
 func TestSpanHasAStatusCodeOnlyAfterAResponse(t *testing.T) {
 	for _, status := range []int{0, 503} {
 		rec := tracetest.NewSpanRecorder()
-		x := try(surehook.Timeout, surehook.Again)
+		x := try(surehook.Timeout, surehook.DecisionRetry)
 		x.Attempt.HTTPStatus = status
 		traceTo(rec, "test").attempt(x)
 		attributes := attribute.NewSet(rec.Ended()[0].Attributes()...)

@@ -60,7 +60,7 @@ func withServer(env *testscript.Env) error {
 	data, died := env.Getenv("WORK")+"/.data", make(chan struct{}, 16)
 	env.Values[deadKey{}] = died
 	observe := func(t engine.Try) {
-		if t.Decision == surehook.Bury {
+		if t.Decision == surehook.DecisionFail {
 			died <- struct{}{}
 		}
 	}

@@ -27,7 +27,7 @@ type queue struct {
 func newQueue(t *testing.T, dsn string) *queue {
 	e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn), AllowNetworks: enginetest.Loopback(), MaxWebhooks: 1000})
 	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
-	return &queue{MailQueue: engineparts.Of(e).Capabilities.Mail, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
+	return &queue{MailQueue: engineparts.Of(e).Store, t: t, e: e, gone: gone.URL, policy: storage.MailPolicy{
 		Burst: 2, Interval: time.Hour, MaxItems: 10, Recipients: func(t *surehook.Tenant) []string { return []string{t.ID + "@example.com"} },
 	}}
 }
@@ -56,16 +56,16 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 	ctx := q.t.Context()
 	for more := true; more; {
 		var err error
-		more, err = q.Compose(ctx, q.policy)
+		more, err = q.ComposeMail(ctx, q.policy)
 		check(q.t, err)
 	}
 	for {
-		m, err := q.Claim(ctx, time.Hour)
+		m, err := q.ClaimMail(ctx, time.Hour)
 		check(q.t, err)
 		if m == nil {
 			return messages
 		}
-		check(q.t, q.Delete(ctx, m.ID))
+		check(q.t, q.DeleteMail(ctx, m.ID))
 		messages = append(messages, m)
 	}
 }
@@ -73,7 +73,7 @@ func (q *queue) take() (messages []*storage.MailMessage) {
 func TestNoMessageIsDueDuringAPause(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
-		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		check(t, q.ActivateMail(t.Context(), time.Hour, time.Hour))
 		q.disable("acme", 1)
 		check(t, q.e.Pause(t.Context(), "", engine.Actor{}))
 		if n := len(q.take()); n != 0 {
@@ -89,7 +89,7 @@ func TestNoMessageIsDueDuringAPause(t *testing.T) {
 func TestEveryDisablingIsReportedOnceWithinTheAllowance(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
-		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		check(t, q.ActivateMail(t.Context(), time.Hour, time.Hour))
 		random := rand.New(rand.NewPCG(1, 2))
 		unreported := map[string]int{}
 		messages := map[string]int{}
@@ -131,7 +131,7 @@ func TestNoNoticeIsStoredWithoutASender(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
 		q.disable("a", 1)
-		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		check(t, q.ActivateMail(t.Context(), time.Hour, time.Hour))
 		if got := q.take(); len(got) > 0 {
 			t.Errorf("%+v", got[0])
 		}
@@ -142,24 +142,24 @@ func TestARecipientsMessagesKeepTheirOrderAndFailuresAreListed(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
 		ctx := t.Context()
-		check(t, q.Activate(ctx, time.Hour, time.Hour))
+		check(t, q.ActivateMail(ctx, time.Hour, time.Hour))
 		for range 2 {
 			q.disable("a", 1)
-			_, err := q.Compose(ctx, q.policy)
+			_, err := q.ComposeMail(ctx, q.policy)
 			check(t, err)
 		}
-		first, err := q.Claim(ctx, time.Hour)
+		first, err := q.ClaimMail(ctx, time.Hour)
 		check(t, err)
-		check(t, q.Retry(ctx, first.ID, time.Hour, "451"))
+		check(t, q.RetryMail(ctx, first.ID, time.Hour, "451"))
 		if got := q.take(); len(got) > 0 {
 			t.Errorf("%+v overtook a deferred message", got[0])
 		}
-		check(t, q.Reject(ctx, first.ID, "550"))
+		check(t, q.RejectMail(ctx, first.ID, "550"))
 		if got := q.take(); len(got) != 1 {
 			t.Errorf("%d messages after the first was rejected", len(got))
 		}
 		for tenant, want := range map[string]int{"": 1, "a": 1, "b": 0} {
-			got, err := q.Failures(ctx, tenant, 10)
+			got, err := q.MailFailures(ctx, tenant, 10)
 			check(t, err)
 			if len(got) != want || want > 0 && got[0].Error != "550" {
 				t.Errorf("failures of %q: %+v", tenant, got)
@@ -171,7 +171,7 @@ func TestARecipientsMessagesKeepTheirOrderAndFailuresAreListed(t *testing.T) {
 func TestAQueuedMessageHasTheRuleOfACustomProfile(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		q := newQueue(t, dsn)
-		check(t, q.Activate(t.Context(), time.Hour, time.Hour))
+		check(t, q.ActivateMail(t.Context(), time.Hour, time.Hour))
 		definition := surehook.ProfileDefinition{Disable: &surehook.ProfileDisable{Failures: 7, Hours: 1.5, Gone: true}}
 		_, err := q.e.PutProfile(t.Context(), "legacy", definition, new(true), engine.Actor{})
 		check(t, err)

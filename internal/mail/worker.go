@@ -52,7 +52,7 @@ const (
 type Options struct {
 	Sender   *Sender
 	Queue    storage.MailQueue
-	Tenants  surehook.Tenants
+	Tenants  storage.Tenants
 	Operator []string // the addresses for platform and partner endpoints
 	Logger   *slog.Logger
 	Observe  func(result string) // called after each attempt, concurrently
@@ -113,7 +113,7 @@ func (w *Worker) activate(ctx context.Context) error {
 	if max(time.Since(w.activated), time.Since(w.activated.Round(0))) < activateEvery {
 		return nil
 	}
-	if err := w.opt.Queue.Activate(ctx, activeFor, keepRejected); err != nil {
+	if err := w.opt.Queue.ActivateMail(ctx, activeFor, keepRejected); err != nil {
 		return fmt.Errorf("turning on email: %w", err)
 	}
 	w.activated = time.Now()
@@ -157,7 +157,7 @@ func (w *Worker) compose(ctx context.Context) error {
 	}
 	policy := storage.MailPolicy{Gather: gatherPolls * w.opt.Poll, Burst: burst, Interval: interval, MaxItems: maxItems, Recipients: w.recipients}
 	for {
-		more, err := w.opt.Queue.Compose(ctx, policy)
+		more, err := w.opt.Queue.ComposeMail(ctx, policy)
 		if err != nil {
 			return err
 		}
@@ -212,7 +212,7 @@ func (w *Worker) drain(ctx context.Context, s *session) outcome {
 }
 
 func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
-	m, err := w.opt.Queue.Claim(ctx, lease)
+	m, err := w.opt.Queue.ClaimMail(ctx, lease)
 	if err != nil {
 		w.warn(ctx, "cannot read queued email; retrying", err)
 		return blocked
@@ -221,7 +221,7 @@ func (w *Worker) sendNext(ctx context.Context, s *session) outcome {
 		return idle
 	}
 	if !w.stillContact(ctx, m) {
-		if err := w.opt.Queue.Delete(ctx, m.ID); err != nil {
+		if err := w.opt.Queue.DeleteMail(ctx, m.ID); err != nil {
 			w.warn(ctx, "cannot delete email to a removed contact; retrying", err)
 			return blocked
 		}
@@ -269,10 +269,10 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	if failure == nil {
 		w.failure.Store(nil)
 		w.opt.Observe(Sent)
-		return w.opt.Queue.Delete(ctx, m.ID)
+		return w.opt.Queue.DeleteMail(ctx, m.ID)
 	}
 	if stopping {
-		return w.opt.Queue.Retry(ctx, m.ID, 0, m.Error)
+		return w.opt.Queue.RetryMail(ctx, m.ID, 0, m.Error)
 	}
 	result := Deferred
 	if failure.Permanent {
@@ -283,10 +283,10 @@ func (w *Worker) record(ctx context.Context, m *storage.MailMessage, failure *Er
 	switch {
 	case !failure.OfMessage:
 		w.failure.Store(&serverFailure{text: failure.Text, at: time.Now()})
-		return w.opt.Queue.Retry(ctx, m.ID, 0, failure.Text)
+		return w.opt.Queue.RetryMail(ctx, m.ID, 0, failure.Text)
 	case failure.Permanent, retriedEnough(m):
-		return w.opt.Queue.Reject(ctx, m.ID, failure.Text)
+		return w.opt.Queue.RejectMail(ctx, m.ID, failure.Text)
 	}
 	polls := min(1<<min(m.Attempts, 10), maxRetryPolls)
-	return w.opt.Queue.Retry(ctx, m.ID, time.Duration(polls)*w.opt.Poll, failure.Text)
+	return w.opt.Queue.RetryMail(ctx, m.ID, time.Duration(polls)*w.opt.Poll, failure.Text)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -89,14 +90,14 @@ func (f *filled) known(t *testing.T, e *engine.Engine) {
 	if _, err := e.Publish(t.Context(), bulkEvent(2)); err != nil {
 		t.Errorf("an id whose event went: %v", err)
 	}
-	s := e.Store()
+	s := engineparts.Of(e).Store
 	if k, err := s.KeyByHash(t.Context(), []byte("hash")); err != nil || k.ID != "key_1" || k.Tenant != "t1" || len(k.Permissions) != 1 {
 		t.Errorf("%+v, %v", k, err)
 	}
 	if k, err := s.KeyByHash(t.Context(), []byte("hash2")); err != nil || k.RevokedAt.UnixMilli() != 9 {
 		t.Errorf("%+v, %v", k, err)
 	}
-	if h, answer, err := s.Reserve(t.Context(), "key_1", "once", []byte("request")); err != nil || string(h) != "request" || string(answer) != "answer\x00\xff" {
+	if h, answer, err := s.ReserveRequest(t.Context(), "key_1", "once", []byte("request")); err != nil || string(h) != "request" || string(answer) != "answer\x00\xff" {
 		t.Errorf("%q %q %v", h, answer, err)
 	}
 }
@@ -104,7 +105,7 @@ func (f *filled) known(t *testing.T, e *engine.Engine) {
 // looks: history is as it was, and what is new comes after it.
 func (f *filled) looks(t *testing.T, e *engine.Engine) {
 	t.Helper()
-	ctx, s := t.Context(), e.Store()
+	ctx, s := t.Context(), engineparts.Of(e).Store
 	if _, err := s.Endpoint(ctx, f.ids["deleted"]); surehook.CodeOf(err) != surehook.NotFound {
 		t.Errorf("what was deleted: %v", err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/sqlite"
@@ -23,13 +24,13 @@ func TestMessageKeysMoveAndGoWithTheirDay(t *testing.T) {
 	source, err := sqlite.Open(ctx, path, sqlite.Options{FreeFloor: -1, Now: func() time.Time { return time.Now().AddDate(0, 0, -10) }})
 	check(nil, err)
 	ev := &surehook.Event{ID: "msg_1", Tenant: "a", Type: "t", Data: []byte("{}"), Message: &surehook.Message{UID: "u", RequestKey: "k"}}
-	check(source.Append(ctx, 0, []surehook.Append{{Event: ev}}))
+	check(source.Append(ctx, 0, []storage.Append{{Event: ev}}))
 	check(nil, source.Close())
 	check(try(ctx, path, dsn, nil, nil))
 
 	target := enginetest.Postgres(t, dsn)
 	for _, key := range messagelog.Keys(ev) {
-		holder, err := target.MessageLog().KeyHolder(ctx, key)
+		holder, err := target.KeyHolder(ctx, key)
 		check(nil, err)
 		if moved, err := target.EventByKey(ctx, holder); err != nil || moved.Message.UID != "u" {
 			t.Errorf("%s: %+v, %v", key, moved, err)
@@ -39,7 +40,7 @@ func TestMessageKeysMoveAndGoWithTheirDay(t *testing.T) {
 		_, more, err = target.Prune(ctx, time.Now().AddDate(0, 0, -5), 100)
 	}
 	for _, key := range messagelog.Keys(ev) {
-		if _, err := target.MessageLog().KeyHolder(ctx, key); surehook.CodeOf(err) != surehook.NotFound {
+		if _, err := target.KeyHolder(ctx, key); surehook.CodeOf(err) != surehook.NotFound {
 			t.Errorf("%s outlived its event: %v", key, err)
 		}
 	}

@@ -17,11 +17,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/postgres"
 	"github.com/surehook/surehook/store/sqlite"
 )
@@ -63,7 +65,7 @@ func try(ctx context.Context, path, dsn string, wrap func(move.Target) move.Targ
 	return move.Run(ctx, src, target, progress)
 }
 
-func startEngine(t *testing.T, store surehook.Store) *engine.Engine {
+func startEngine(t *testing.T, store storage.Store) *engine.Engine {
 	t.Helper()
 	e, err := engine.New(engine.Options{Store: store, MasterKeys: [][]byte{masterKey}, AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		MaxWebhooks: -1, Logger: slog.New(slog.DiscardHandler)})
@@ -76,7 +78,7 @@ func startEngine(t *testing.T, store surehook.Store) *engine.Engine {
 	return e
 }
 
-func stop(t *testing.T, e *engine.Engine, store surehook.Store) {
+func stop(t *testing.T, e *engine.Engine, store storage.Store) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -256,15 +258,15 @@ func (f *filled) pending(t *testing.T, e *engine.Engine, name string) int {
 }
 
 // catalogue fills what the API would.
-func (f *filled) catalogue(t *testing.T, s surehook.Store) {
+func (f *filled) catalogue(t *testing.T, s storage.Store) {
 	t.Helper()
 	ctx := t.Context()
-	f.must(t, s.CreateKey(ctx, &surehook.APIKey{ID: "key_1", Name: "n", Hash: []byte("hash"), Hint: "abcd", Tenant: "t1", Permissions: []string{surehook.PermRead}},
+	f.must(t, s.CreateKey(ctx, &storage.APIKey{ID: "key_1", Name: "n", Hash: []byte("hash"), Hint: "abcd", Tenant: "t1", Permissions: []string{surehook.PermRead}},
 		&surehook.AuditEntry{Actor: "system", Action: "key.create", Target: "key_1", Details: "{}"}))
-	f.must(t, s.CreateKey(ctx, &surehook.APIKey{ID: "key_2", Hash: []byte("hash2"), RevokedAt: time.UnixMilli(9)}, nil))
-	f.must(t, s.PutEventType(ctx, &surehook.EventType{Name: "one.a", Description: "d", Example: []byte(`{"a":1}`), Schema: []byte(`{}`), Validate: true}, nil))
-	f.must(t, s.PutEventType(ctx, &surehook.EventType{Name: "bulk.a"}, nil))
-	f.must(t, s.Remember(ctx, "key_1", "once", []byte("request"), []byte("answer\x00\xff")))
+	f.must(t, s.CreateKey(ctx, &storage.APIKey{ID: "key_2", Hash: []byte("hash2"), RevokedAt: time.UnixMilli(9)}, nil))
+	f.must(t, storetest.PutEventType(ctx, s, &surehook.EventType{Name: "one.a", Description: "d", Example: []byte(`{"a":1}`), Schema: []byte(`{}`), Validate: true}, nil))
+	f.must(t, storetest.PutEventType(ctx, s, &surehook.EventType{Name: "bulk.a"}, nil))
+	f.must(t, s.SaveResponse(ctx, "key_1", "once", []byte("request"), []byte("answer\x00\xff")))
 }
 
 // replays makes one that ended, one that is to go on, and some by ids.

@@ -13,6 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
@@ -31,13 +32,13 @@ func small(t *testing.T) string {
 	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, targets := range [][]surehook.Target{nil, {{EndpointKey: ep.Key}}} {
+	for i, targets := range [][]storage.Target{nil, {{EndpointKey: ep.Key}}} {
 		ev := &surehook.Event{ID: fmt.Sprintf("evt_%d", i), Type: "a.b", OccurredAt: time.Now(), Data: []byte(`"a secret"`)}
-		if _, err := s.Append(t.Context(), version, []surehook.Append{{Event: ev, Targets: targets}}); err != nil {
+		if _, err := s.Append(t.Context(), version, []storage.Append{{Event: ev, Targets: targets}}); err != nil {
 			t.Fatal(err)
 		}
 	}

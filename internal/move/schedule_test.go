@@ -48,7 +48,7 @@ func TestScheduledEventsSurviveABackupAndAMove(t *testing.T) {
 			t.Errorf("the %s event names %q, want %s", status, ev.WebhookIDs, ep.ID)
 		}
 	}
-	waiting, err := target.Waiting(ctx, ep.Key, 10)
+	waiting, err := target.WaitingDeliveries(ctx, ep.Key, 10)
 	check(nil, err)
 	if waiting.Deliveries != 1 || !waiting.Next.Equal(at) {
 		t.Errorf("waiting: %+v", waiting)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -63,7 +65,7 @@ func (d *depth) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func deadLetterDepth(store surehook.Store, log func(error)) *depth {
+func deadLetterDepth(store storage.Store, log func(error)) *depth {
 	count := func(ctx context.Context) ([]prometheus.Metric, error) {
 		letters, err := store.CountDeadLetters(ctx)
 		if err != nil {
@@ -89,14 +91,14 @@ func backlogDepth(e *engine.Engine, log func(error)) *depth {
 
 // countBacklog adds up the endpoints of each subscriber, which has one for each schema version.
 func countBacklog(ctx context.Context, e *engine.Engine) ([]prometheus.Metric, error) {
-	endpoints, err := listEndpoints(ctx, e.Store())
+	endpoints, err := listEndpoints(ctx, engineparts.Of(e).Store)
 	if err != nil {
 		return nil, err
 	}
 	counts := map[string]int64{}
 	reasons := map[string]string{}
 	for _, ep := range endpoints {
-		stored, err := e.Store().Waiting(ctx, ep.Key, maxBacklog)
+		stored, err := engineparts.Of(e).Store.WaitingDeliveries(ctx, ep.Key, maxBacklog)
 		if err != nil {
 			return nil, err
 		}
@@ -123,7 +125,7 @@ func subscriberGauges(desc *prometheus.Desc, counts map[string]int64) []promethe
 }
 
 // listEndpoints returns the endpoints of all subscribers, including removed ones.
-func listEndpoints(ctx context.Context, store surehook.Store) ([]*surehook.Endpoint, error) {
+func listEndpoints(ctx context.Context, store storage.Store) ([]*surehook.Endpoint, error) {
 	var all []*surehook.Endpoint
 	for page := (surehook.Page{Limit: 500}); ; {
 		endpoints, err := store.ListEndpoints(ctx, surehook.EndpointFilter{Tenant: Tenant}, page)

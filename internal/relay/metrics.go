@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/relay/source"
 )
 
@@ -65,7 +66,7 @@ func (m *Metrics) Register(to prometheus.Registerer, ready func() error, e *engi
 		return 1
 	})
 	for _, c := range []prometheus.Collector{m.lines, m.rejected, m.parsed, m.enriched, m.subscribers, m.deliveries, m.latency, m.build, isReady,
-		deadLetterDepth(e.Store(), log), backlogDepth(e, log)} {
+		deadLetterDepth(engineparts.Of(e).Store, log), backlogDepth(e, log)} {
 		if err := to.Register(c); err != nil {
 			return err
 		}
@@ -112,13 +113,13 @@ func (m *Metrics) Observe(t engine.Try) {
 	}
 	id := t.Endpoint.Description
 	switch t.Decision {
-	case surehook.Finish:
+	case surehook.DecisionComplete:
 		m.deliveries.WithLabelValues(id, delivered).Inc()
 		took := t.Attempt.CreatedAt.Add(t.Attempt.Duration).Sub(t.Event.OccurredAt)
 		m.latency.WithLabelValues(id).Observe(max(took, 0).Seconds())
-	case surehook.Again:
+	case surehook.DecisionRetry:
 		m.deliveries.WithLabelValues(id, retried).Inc()
-	case surehook.Bury:
+	case surehook.DecisionFail:
 		m.deliveries.WithLabelValues(id, dlq).Inc()
 	default: // nothing was attempted
 	}

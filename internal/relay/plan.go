@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
@@ -95,7 +96,7 @@ func waits(r config.Retry) []time.Duration {
 // What waits for them becomes dead letters, and can be replayed when they are
 // back.
 func (r *Relay) withdraw(ctx context.Context, p *plan) error {
-	eps, err := listEndpoints(ctx, r.opt.Engine.Store())
+	eps, err := listEndpoints(ctx, engineparts.Of(r.opt.Engine).Store)
 	if err != nil {
 		return err
 	}

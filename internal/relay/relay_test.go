@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/relay/audit"
 	"github.com/surehook/surehook/internal/relay/config"
 	"github.com/surehook/surehook/internal/relay/source"
@@ -98,7 +99,7 @@ type failing struct {
 	before, after atomic.Int32
 }
 
-func (f *failing) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (f *failing) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	gone := surehook.Errorf(surehook.Unavailable, "the disk is away")
 	if f.before.Add(-1) >= 0 {
 		return nil, gone

@@ -12,6 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
 )
 
@@ -29,7 +31,7 @@ type Options struct {
 // Service is what REST, CLI and MCP do with sentinels.
 type Service struct {
 	e         *engine.Engine
-	store     surehook.Store
+	store     storage.Store
 	opt       Options
 	log       *slog.Logger
 	providers *Registry
@@ -50,7 +52,7 @@ func New(opt Options) *Service {
 	if opt.Providers == nil {
 		opt.Providers = NewRegistry(Pushed{})
 	}
-	return &Service{e: opt.Engine, store: opt.Engine.Store(), opt: opt, log: opt.Logger, providers: opt.Providers, over: make(chan struct{}, 1)}
+	return &Service{e: opt.Engine, store: engineparts.Of(opt.Engine).Store, opt: opt, log: opt.Logger, providers: opt.Providers, over: make(chan struct{}, 1)}
 }
 
 // Caller is who asks: an API key. It sees its own scope's sentinels alone.
@@ -160,7 +162,7 @@ func (s *Service) abandon(in engine.Sentinel) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cancelLimit)
 	defer cancel()
-	if err := s.store.PutOffCancel(ctx, surehook.WatchCancel{Key: in.Plan}, 0); err != nil {
+	if err := s.store.DeferCancel(ctx, storage.WatchCancel{Key: in.Plan}, 0); err != nil {
 		s.log.Warn("cannot cancel unused watch; retrying later", "provider", in.Provider, "error", err)
 	}
 	s.ring()

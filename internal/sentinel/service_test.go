@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -77,15 +78,15 @@ type world struct {
 	*Service
 	t     *testing.T
 	e     *engine.Engine
-	store surehook.Store
-	open  func() (surehook.Store, error)
+	store storage.Store
+	open  func() (storage.Store, error)
 	p     *remote
 	after time.Duration // Options.Abandon
 }
 
 func newWorld(t *testing.T, dsn string) *world {
 	path := filepath.Join(t.TempDir(), "surehook.db")
-	open := func() (surehook.Store, error) {
+	open := func() (storage.Store, error) {
 		if dsn == "" {
 			return sqlite.Open(context.Background(), path, sqlite.Options{})
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // refusal is the code and the field of an error; "" and "": there is none.
@@ -183,11 +184,11 @@ func TestViews(t *testing.T) {
 		{surehook.Attempt{Status: surehook.AttemptDead, Number: 1, Code: surehook.ExpiredSentinel, Error: "the sentinel's time was over"}, DeliveryStatus{LastStatus: "dead", Attempts: 1, LastError: "sentinel_expired"}},
 	} {
 		c.last.CreatedAt, c.want.LastDeliveryAt, c.want.Active, c.want.Dead = now, 5000, 3, 4
-		if got := deliveryStatus(surehook.SentinelDelivery{Any: true, Pending: 3, Dead: 4, Last: &c.last}); *got != c.want {
+		if got := deliveryStatus(storage.SentinelDelivery{Any: true, Pending: 3, Dead: 4, Last: &c.last}); *got != c.want {
 			t.Errorf("%+v, want %+v", *got, c.want)
 		}
 	}
-	if got := deliveryStatus(surehook.SentinelDelivery{Any: true, Pending: 1}); *got != (DeliveryStatus{Active: 1, LastStatus: "pending"}) {
+	if got := deliveryStatus(storage.SentinelDelivery{Any: true, Pending: 1}); *got != (DeliveryStatus{Active: 1, LastStatus: "pending"}) {
 		t.Errorf("before the first attempt: %+v", *got)
 	}
 	ep := &surehook.Endpoint{ID: "sen_1", URL: "https://example.com/in?token=t0ken", Secrets: surehook.Secrets{Current: "pm1.sealed"}, Sentinel: &surehook.Sentinel{Status: surehook.SentinelActive}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // View is a sentinel as it is shown: without its secret.
@@ -78,7 +79,7 @@ const (
 	deliveryDead      = "dead"
 )
 
-func deliveryStatus(d surehook.SentinelDelivery) *DeliveryStatus {
+func deliveryStatus(d storage.SentinelDelivery) *DeliveryStatus {
 	out := &DeliveryStatus{Active: d.Pending, Dead: d.Dead, LastStatus: deliveryPending}
 	if d.Last == nil {
 		return out

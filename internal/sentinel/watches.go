@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/background"
 )
 
@@ -71,7 +72,7 @@ func (s *Service) loop(ctx context.Context) {
 // cancelWatches cancels what is due. Those of a provider that isn't there any more
 // have nobody left to know of them.
 func (s *Service) cancelWatches(ctx context.Context) (int, error) {
-	due, err := s.store.Cancels(ctx, cancelStep)
+	due, err := s.store.DueCancels(ctx, cancelStep)
 	if err != nil {
 		return 0, err
 	}
@@ -83,9 +84,9 @@ func (s *Service) cancelWatches(ctx context.Context) (int, error) {
 		case err != nil:
 			wait := min(cancelWait<<min(w.Tries, 20), cancelMost)
 			s.log.Warn("cannot cancel watch; retrying", "provider", w.Provider, "times", w.Tries+1, "retry_in", wait, "error", err)
-			err = s.store.PutOffCancel(ctx, w, wait)
+			err = s.store.DeferCancel(ctx, w, wait)
 		default:
-			err = s.store.Cancelled(ctx, w.Key)
+			err = s.store.CompleteCancel(ctx, w.Key)
 		}
 		if err != nil {
 			return 0, err
@@ -94,7 +95,7 @@ func (s *Service) cancelWatches(ctx context.Context) (int, error) {
 	return len(due), nil
 }
 
-func (s *Service) cancelOne(ctx context.Context, w surehook.WatchCancel) error {
+func (s *Service) cancelOne(ctx context.Context, w storage.WatchCancel) error {
 	p, err := s.providers.ByName(w.Provider)
 	if err != nil {
 		return nil

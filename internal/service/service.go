@@ -3,11 +3,9 @@ package service
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
@@ -39,7 +37,7 @@ type Options struct {
 
 	// See access.Credentials.
 	Operator func(token string) bool
-	Rules    []*surehook.APIKey
+	Rules    []*storage.APIKey
 	SvixJWT  access.SvixJWT
 
 	Limits access.RequestLimits
@@ -89,16 +87,7 @@ type Parts struct {
 	Svix      *svix.Service
 }
 
-// CheckStore returns an error for a custom store. The use cases call the capabilities that
-// both built-in stores have without checking for nil.
-func CheckStore(store surehook.Store) error {
-	if !storage.Resolve(store).IsBuiltIn() {
-		return fmt.Errorf("the server requires the SQLite or PostgreSQL store, but got %T", store)
-	}
-	return nil
-}
-
-// New creates and connects the parts. The engine's store must pass CheckStore.
+// New creates and connects the parts.
 func New(opt Options) *Parts {
 	e := opt.Engine
 	log := cmp.Or(opt.Logger, slog.New(slog.DiscardHandler))

@@ -65,7 +65,7 @@ func (l *Lease) Hold(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
 	started := time.Now()
-	held, err := l.store.TakeLease(ctx, l.name, l.node, leaseDuration)
+	held, err := l.store.TakeSourceLease(ctx, l.name, l.node, leaseDuration)
 	l.askedAt = time.Now()
 	if err != nil {
 		l.fail(err)
@@ -123,5 +123,5 @@ func (l *Lease) Release() {
 	l.askedAt = time.Time{}
 	ctx, cancel := context.WithTimeout(context.Background(), leaseTimeout)
 	defer cancel()
-	_, _ = l.store.TakeLease(ctx, l.name, l.node, 0) // otherwise it expires
+	_, _ = l.store.TakeSourceLease(ctx, l.name, l.node, 0) // otherwise it expires
 }

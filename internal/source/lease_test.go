@@ -18,7 +18,7 @@ func TestOneNodeHasALease(t *testing.T) {
 		store := openSources(t, dsn)
 		const long = 15 * time.Second
 		take := func(name, node string, duration time.Duration) bool {
-			held, err := store.TakeLease(t.Context(), name, node, duration)
+			held, err := store.TakeSourceLease(t.Context(), name, node, duration)
 			check(t, err)
 			return held
 		}
@@ -41,7 +41,7 @@ func TestOneNodeHasALease(t *testing.T) {
 // lockedLeases is a store whose leases cannot be taken.
 type lockedLeases struct{ storage.Sources }
 
-func (lockedLeases) TakeLease(context.Context, string, string, time.Duration) (bool, error) {
+func (lockedLeases) TakeSourceLease(context.Context, string, string, time.Duration) (bool, error) {
 	return false, errors.New("the row is locked")
 }
 

@@ -28,7 +28,7 @@ func TestOnlyCopiesAreNeitherEvictedNorExpired(t *testing.T) {
 			t.Fatalf("%d are listed, want the only copy and %d others", len(listed), source.MaxRefusals)
 		}
 
-		check(t, store.Expire(ctx, storage.SourceRetention{}))
+		check(t, store.ExpireSources(ctx, storage.SourceRetention{}))
 		for _, maxAge := range []time.Duration{0, time.Hour} {
 			left, err := store.RefusalDigests(ctx, "orders", maxAge)
 			check(t, err)
@@ -38,8 +38,8 @@ func TestOnlyCopiesAreNeitherEvictedNorExpired(t *testing.T) {
 		}
 
 		check(t, n.RemoveRefusals(ctx, "orders", listed[:1]))
-		check(t, store.Expire(ctx, storage.SourceRetention{}))
-		if totals, _, err := store.List(ctx, time.Hour); err != nil || len(totals) > 0 {
+		check(t, store.ExpireSources(ctx, storage.SourceRetention{}))
+		if totals, _, err := store.ListSources(ctx, time.Hour); err != nil || len(totals) > 0 {
 			t.Errorf("without refusals, the sources are %v (%v), want none", totals, err)
 		}
 	})
@@ -55,7 +55,7 @@ func TestAFullListStopsOnlyAtAnOnlyCopyThatCanFit(t *testing.T) {
 		batch := []storage.SourceRefusal{message(copied+"a", 60), message("first", 60), message(copied+"b", 60), {Digest: "gap"},
 			message("huge", 200), message("first", 60), message("second", 60), message("third", 1)}
 		limits := storage.RefusalLimits{WholeBytes: 100, WholeMessages: 10, Newest: 10, StopWhenFull: true}
-		got, err := store.Refuse(t.Context(), storage.SourceID{Name: "orders", Type: source.TypeKafka}, batch, limits)
+		got, err := store.AddRefusals(t.Context(), storage.SourceID{Name: "orders", Type: source.TypeKafka}, batch, limits)
 		check(t, err)
 		if want := (storage.Refused{Added: 5, NotWhole: 2, Left: 2}); got != want {
 			t.Errorf("the result is %+v, want %+v", got, want)

@@ -19,7 +19,7 @@ func (t *Tracker) Retire(ctx context.Context, name string, a *surehook.AuditEntr
 	if err != nil {
 		return fmt.Errorf("measuring refused messages: %w", err)
 	}
-	return t.opt.Store.Retire(ctx, name, nodeTimeout, func(nodes []storage.SourceNode) error {
+	return t.opt.Store.RetireSource(ctx, name, nodeTimeout, func(nodes []storage.SourceNode) error {
 		if err := t.checkStopped(nodes); err != nil {
 			return err
 		}

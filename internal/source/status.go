@@ -174,7 +174,7 @@ func (s *Status) refuse(ctx context.Context, refusals []Refusal, stopWhenFull bo
 		}
 	}
 	limits := storage.RefusalLimits{WholeBytes: MaxWholeBytes, WholeMessages: MaxWholeRefusals, Newest: MaxRefusals, StopWhenFull: stopWhenFull}
-	result, err := s.store.Refuse(ctx, id, rows, limits)
+	result, err := s.store.AddRefusals(ctx, id, rows, limits)
 	if err != nil {
 		return result, fmt.Errorf("listing refused messages: %w", err)
 	}

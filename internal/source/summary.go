@@ -38,7 +38,7 @@ func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
 	for name, s := range t.statuses {
 		own[name] = s.snapshot()
 	}
-	totals, nodes, err := t.opt.Store.List(ctx, nodeTimeout)
+	totals, nodes, err := t.opt.Store.ListSources(ctx, nodeTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("reading the status of sources: %w", err)
 	}

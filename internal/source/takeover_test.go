@@ -26,7 +26,7 @@ func TestOnlyASourceOfAnEarlierReleaseStartsAsTheReader(t *testing.T) {
 		old := outboxAt("old", "a")
 		added := outboxAt("added", "b")
 		earlier := storage.SourceReport{SourceID: storage.SourceID{Name: "old", Type: source.TypeOutbox}, Node: storage.SourceNode{Source: "old", ID: "earlier"}}
-		check(t, store.Report(t.Context(), []storage.SourceReport{earlier}))
+		check(t, store.ReportSources(t.Context(), []storage.SourceReport{earlier}))
 		for range 2 {
 			expectRole(t, store, old, storage.RoleReader)
 			expectRole(t, store, added, storage.RoleNew)
@@ -38,7 +38,7 @@ func TestOnlyASourceOfAnEarlierReleaseStartsAsTheReader(t *testing.T) {
 		expectRole(t, store, old, storage.RoleReader)
 		expectRole(t, store, outboxAt("old", "elsewhere"), storage.RoleNew)
 
-		check(t, store.Retire(t.Context(), "old", 0, func([]storage.SourceNode) error { return nil }, nil))
+		check(t, store.RetireSource(t.Context(), "old", 0, func([]storage.SourceNode) error { return nil }, nil))
 		expectRole(t, store, old, storage.RoleNew)
 	})
 }

@@ -22,7 +22,7 @@ type scriptedLeases struct {
 	err   error
 }
 
-func (s *scriptedLeases) TakeLease(context.Context, string, string, time.Duration) (bool, error) {
+func (s *scriptedLeases) TakeSourceLease(context.Context, string, string, time.Duration) (bool, error) {
 	return !s.taken && s.err == nil, s.err
 }
 

@@ -116,7 +116,7 @@ func (t *Tracker) expire(ctx context.Context) error {
 		}
 		lag = r.Lag()
 	}
-	return t.opt.Store.Expire(ctx, storage.SourceRetention{Sources: keepSources + lag, Nodes: keepNodes, Refusals: t.refusalAge() + lag})
+	return t.opt.Store.ExpireSources(ctx, storage.SourceRetention{Sources: keepSources + lag, Nodes: keepNodes, Refusals: t.refusalAge() + lag})
 }
 
 func (t *Tracker) run(ctx context.Context) {
@@ -179,7 +179,7 @@ func (t *Tracker) flush(ctx context.Context, all bool) error {
 	if len(reports) == 0 {
 		return nil
 	}
-	if err := t.opt.Store.Report(ctx, reports); err != nil {
+	if err := t.opt.Store.ReportSources(ctx, reports); err != nil {
 		return err
 	}
 	for _, r := range reports {
@@ -219,7 +219,7 @@ func (t *Tracker) Refusal(ctx context.Context, name, digest string) (*storage.So
 
 // Erasures returns the tenants and identities that were erased after a source refused messages.
 func (t *Tracker) Erasures(ctx context.Context, name string) (storage.Erasures, error) {
-	erased, err := t.opt.Store.Erasures(ctx, name)
+	erased, err := t.opt.Store.SourceErasures(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("reading the erasures: %w", err)
 	}

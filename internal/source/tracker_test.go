@@ -32,7 +32,7 @@ func check(t *testing.T, err error) {
 }
 
 func openSources(t *testing.T, dsn string) storage.Sources {
-	return storage.Resolve(enginetest.Open(t, dsn)).Sources
+	return enginetest.Open(t, dsn)
 }
 
 // node is a tracker with one source.
@@ -101,14 +101,14 @@ type unreliable struct {
 	random *rand.Rand
 }
 
-func (u *unreliable) Report(ctx context.Context, reports []storage.SourceReport) error {
+func (u *unreliable) ReportSources(ctx context.Context, reports []storage.SourceReport) error {
 	switch u.random.IntN(3) {
 	case 0:
 		return errors.New("not committed")
 	case 1:
-		return errors.Join(u.Sources.Report(ctx, reports), errors.New("the response was lost"))
+		return errors.Join(u.Sources.ReportSources(ctx, reports), errors.New("the response was lost"))
 	}
-	return u.Sources.Report(ctx, reports)
+	return u.Sources.ReportSources(ctx, reports)
 }
 
 func TestCountsAreExactWhenReportsFail(t *testing.T) {
@@ -122,7 +122,7 @@ func TestCountsAreExactWhenReportsFail(t *testing.T) {
 			n.Count(source.Counts{Accepted: more})
 			want += more
 			if n.Flush(t.Context()) == nil && random.IntN(3) == 0 { // the node's row expires
-				check(t, store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour}))
+				check(t, store.ExpireSources(t.Context(), storage.SourceRetention{Sources: time.Hour}))
 			}
 			if got := n.first(t).Counts.Accepted; got != want {
 				t.Fatalf("step %d: %d accepted, want %d", step, got, want)
@@ -177,24 +177,24 @@ func TestRefusalsAreBoundedAndRowsExpire(t *testing.T) {
 		}
 		check(t, n.Refuse(ctx, batch))
 		check(t, n.Flush(ctx))
-		check(t, store.Expire(ctx, storage.SourceRetention{Sources: time.Hour, Nodes: time.Hour, Refusals: time.Hour}))
+		check(t, store.ExpireSources(ctx, storage.SourceRetention{Sources: time.Hour, Nodes: time.Hour, Refusals: time.Hour}))
 		rows := n.refusals(t, "orders")
 		if len(rows) != source.MaxRefusals || rows[len(rows)-1].Position != "5" || len(n.refusals(t, "payments")) != 1 {
 			t.Fatalf("%d are listed", len(rows))
 		}
-		_, nodes, err := store.List(ctx, -time.Second)
+		_, nodes, err := store.ListSources(ctx, -time.Second)
 		check(t, err)
 		if len(nodes) != 1 || !nodes[0].Silent {
 			t.Errorf("after the timeout: %+v", nodes)
 		}
 
-		check(t, store.Expire(ctx, storage.SourceRetention{Sources: time.Hour}))
+		check(t, store.ExpireSources(ctx, storage.SourceRetention{Sources: time.Hour}))
 		if s := n.first(t); len(n.refusals(t, "orders")) != 0 || s.Counts.Refused != int64(len(batch)) {
 			t.Errorf("after the refusals expired: %+v", s)
 		}
 		check(t, n.Refuse(ctx, batch[:1]))
-		check(t, store.Expire(ctx, storage.SourceRetention{Refusals: time.Hour}))
-		totals, nodes, err := store.List(ctx, time.Hour)
+		check(t, store.ExpireSources(ctx, storage.SourceRetention{Refusals: time.Hour}))
+		totals, nodes, err := store.ListSources(ctx, time.Hour)
 		check(t, err)
 		if len(totals)+len(nodes)+len(n.refusals(t, "orders")) != 0 {
 			t.Errorf("after the sources expired: %+v, %+v", totals, nodes)
@@ -212,7 +212,7 @@ func TestWholeWebhooksStayWithinTheBudgetAndAreNotEvicted(t *testing.T) {
 			t.Helper()
 			limits.Newest = 1
 			row := storage.SourceRefusal{Digest: digest, Body: make([]byte, size), Size: size, Envelope: []byte("{}")}
-			got, err := store.Refuse(ctx, id, []storage.SourceRefusal{row}, limits)
+			got, err := store.AddRefusals(ctx, id, []storage.SourceRefusal{row}, limits)
 			check(t, err)
 			if got != want {
 				t.Errorf("%s: got %+v, want %+v", digest, got, want)

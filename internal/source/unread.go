@@ -61,7 +61,7 @@ func (t *Tracker) watch(ctx context.Context, now time.Time) error {
 }
 
 func (t *Tracker) checkSilences(ctx context.Context, previous map[string]silence, now time.Time) (map[string]silence, error) {
-	reported, err := t.opt.Store.Watched(ctx)
+	reported, err := t.opt.Store.WatchedSources(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (t *Tracker) checkSilences(ctx context.Context, previous map[string]silence
 			continue
 		}
 		// The silence proves nothing while the store would refuse the reader's reports.
-		if err := t.opt.Store.Probe(ctx, name); err != nil {
+		if err := t.opt.Store.ProbeSource(ctx, name); err != nil {
 			return nil, err
 		}
 	}

@@ -33,11 +33,11 @@ func startReader(t *testing.T, store storage.Sources) *source.Tracker {
 // report stores a heartbeat with a new time, which the store has only in milliseconds.
 func report(t *testing.T, store storage.Sources, reader *source.Tracker) {
 	t.Helper()
-	before, err := store.Watched(t.Context())
+	before, err := store.WatchedSources(t.Context())
 	check(t, err)
 	testkit.WaitFor(t, time.Minute, "a report with a new time", func() bool {
 		check(t, reader.Heartbeat(t.Context()))
-		after, err := store.Watched(t.Context())
+		after, err := store.WatchedSources(t.Context())
 		check(t, err)
 		return !after["shop"].Equal(before["shop"])
 	})
@@ -114,7 +114,7 @@ func TestUnreadSourceIsListedAndDoesNotExpire(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		store := openSources(t, dsn)
 		stop(t, startReader(t, store))
-		check(t, store.Expire(t.Context(), storage.SourceRetention{}))
+		check(t, store.ExpireSources(t.Context(), storage.SourceRetention{}))
 		o := newObserver(t, store)
 		o.expectQuiet(time.Minute)
 		o.expectUnread()
@@ -161,12 +161,12 @@ func TestOtherSourcesStopSilentlyAndExpire(t *testing.T) {
 		store := openSources(t, dsn)
 		asRelease120 := storage.SourceReport{SourceID: storage.SourceID{Name: "removed", Type: source.TypeOutbox},
 			Node: storage.SourceNode{Source: "removed", ID: "old", State: string(source.Stopped)}}
-		check(t, store.Report(t.Context(), []storage.SourceReport{asRelease120}))
+		check(t, store.ReportSources(t.Context(), []storage.SourceReport{asRelease120}))
 		stop(t, startReader(t, store))
 		stop(t, newTracker(store, source.Config{Name: "shop", Type: source.TypeKafka})) // the name has a new use
 		o := newObserver(t, store)
 		o.expectQuiet(3 * time.Minute)
-		check(t, store.Expire(t.Context(), storage.SourceRetention{}))
+		check(t, store.ExpireSources(t.Context(), storage.SourceRetention{}))
 		if got := len(o.summaries()); got != 0 {
 			t.Errorf("%d sources are listed, want all to expire", got)
 		}
@@ -180,13 +180,13 @@ type switchable struct {
 	writeErr error
 }
 
-func (s *switchable) Watched(ctx context.Context) (map[string]time.Time, error) {
-	reported, err := s.Sources.Watched(ctx)
+func (s *switchable) WatchedSources(ctx context.Context) (map[string]time.Time, error) {
+	reported, err := s.Sources.WatchedSources(ctx)
 	return reported, errors.Join(err, s.readErr)
 }
 
-func (s *switchable) Probe(ctx context.Context, name string) error {
-	return errors.Join(s.Sources.Probe(ctx, name), s.writeErr)
+func (s *switchable) ProbeSource(ctx context.Context, name string) error {
+	return errors.Join(s.Sources.ProbeSource(ctx, name), s.writeErr)
 }
 
 func TestReaderHasAFullMinuteAfterARestore(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// testSupport lists the directories whose ordinary Go files are test code too.
-var testSupport = []string{"internal/testkit/", "store/storetest/"}
+// testSupport is the directory whose ordinary Go files are test code too.
+const testSupport = "internal/testkit/"
 
 // wholePackage stands for a change that can affect every test of a package.
 const wholePackage = "TestMain"
@@ -65,7 +65,7 @@ func isTestCode(file string) bool {
 	if strings.HasSuffix(file, "_test.go") {
 		return true
 	}
-	isSupport := slices.ContainsFunc(testSupport, func(dir string) bool { return strings.HasPrefix(file, dir) })
+	isSupport := strings.HasPrefix(file, testSupport)
 	return isSupport && path.Ext(file) == ".go"
 }
 

@@ -9,25 +9,29 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// sharedMethods lets Store embed admin.Store without exporting a field.
-type sharedMethods = admin.Store
+// These aliases let Store embed the types without exporting a field.
+type (
+	sharedMethods = admin.Shared
+	handle        = storage.Handle
+)
 
-// CreateReplay implements surehook.Replays. It sets Key and the timestamps, and Total if that is not set.
+// CreateReplay implements storage.Replays. It sets Key and the timestamps, and Total if that is not set.
 func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
 	return admin.CreateReplay(ctx, adminDB{s}, r, a)
 }
 
-// EndPullSession implements surehook.PullSessions.
+// EndPullSession implements storage.PullSessions.
 func (s *Store) EndPullSession(ctx context.Context, session int64, reason string, idle time.Duration, a *surehook.AuditEntry) (bool, error) {
 	return admin.EndPullSession(ctx, adminDB{s}, session, reason, idle, a)
 }
 
-// ClaimPolls implements surehook.Polls.
-func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []string, hold time.Duration, limit int) (polls []*surehook.Poll, next time.Duration, err error) {
+// ClaimPolls implements storage.Polls.
+func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []string, hold time.Duration, limit int) (polls []*storage.Poll, next time.Duration, err error) {
 	return admin.ClaimPolls(ctx, adminDB{s}, provider, subjects, hold, limit)
 }
 

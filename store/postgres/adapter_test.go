@@ -57,9 +57,9 @@ func TestQueryReadsNullAsZero(t *testing.T) {
 // The subquery for the first version beyond the page is NULL here.
 func TestFeedReturnsChangesThatFitInAPage(t *testing.T) {
 	s := reopenable(t, migrated(t), Options{})()
-	feed := admin.Capabilities(adminDB{s}).Config
+	feed := admin.NewShared(adminDB{s})
 	for _, id := range []string{"whk_first", "whk_second"} {
-		since, err := feed.Version(t.Context())
+		since, err := feed.ConfigVersion(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +67,7 @@ func TestFeedReturnsChangesThatFitInAPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		var changed []string
-		_, err = feed.Changes(t.Context(), since, func(page []*surehook.Endpoint) {
+		_, err = feed.VisitChanges(t.Context(), since, func(page []*surehook.Endpoint) {
 			for _, e := range page {
 				changed = append(changed, e.ID)
 			}

@@ -11,9 +11,9 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// KeysUsed implements surehook.Keys. Nodes that tell of the same keys lock them
+// RecordKeyUse implements storage.Keys. Nodes that tell of the same keys lock them
 // in one order, and the later use stays. A key that stays locked is left out.
-func (s *Store) KeysUsed(ctx context.Context, used map[int64]time.Time) error {
+func (s *Store) RecordKeyUse(ctx context.Context, used map[int64]time.Time) error {
 	keys := slices.Sorted(maps.Keys(used))
 	ats := make([]int64, len(keys))
 	for i, k := range keys {

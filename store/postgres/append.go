@@ -106,8 +106,8 @@ func appendRare[T comparable](column []T, i int, value T) []T {
 // appendJob is one call of Append.
 type appendJob struct {
 	version int64
-	items   []surehook.Append
-	out     []surehook.Appended
+	items   []storage.Append
+	out     []storage.Appended
 	encoded []encodedEvent
 	checked bool // checkConfig has set changed
 	changed bool // the job is refused with ErrConfigChanged
@@ -131,8 +131,8 @@ func (j *appendJob) dataBytes() int {
 	return n
 }
 
-// Append implements surehook.Appender.
-func (s *Store) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+// Append implements storage.Appender.
+func (s *Store) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	if err := s.reserve.admit(); err != nil {
 		return nil, err
 	}
@@ -140,12 +140,12 @@ func (s *Store) Append(ctx context.Context, version int64, items []surehook.Appe
 	if err != nil {
 		return nil, wrap(err)
 	}
-	j := &appendJob{version: version, items: items, encoded: encoded, out: make([]surehook.Appended, len(items)), done: make(chan error, 1)}
+	j := &appendJob{version: version, items: items, encoded: encoded, out: make([]storage.Appended, len(items)), done: make(chan error, 1)}
 	if err := s.append.do(ctx, j); err != nil {
 		return nil, err
 	}
 	if j.changed {
-		return nil, surehook.ErrConfigChanged
+		return nil, storage.ErrConfigChanged
 	}
 	return j.out, nil
 }
@@ -170,7 +170,7 @@ func (s *Store) appendBatch(jobs []*appendJob) {
 		jobs[0].done <- s.appendEach(jobs[0])
 	default:
 		s.log.Error("cannot store an event", "event_id", jobs[0].items[0].Event.ID, "error", err)
-		jobs[0].out[0] = surehook.Appended{Err: err}
+		jobs[0].out[0] = storage.Appended{Err: err}
 		jobs[0].done <- nil
 	}
 }
@@ -187,12 +187,12 @@ func (s *Store) appendEach(j *appendJob) error {
 			j.changed = true
 			return nil
 		case err == nil && one.changed:
-			err = surehook.ErrConfigChanged
+			err = storage.ErrConfigChanged
 		case err != nil && i == 0:
 			return err
 		}
 		if err != nil {
-			j.out[i] = surehook.Appended{Err: err}
+			j.out[i] = storage.Appended{Err: err}
 		}
 	}
 	return nil
@@ -234,20 +234,20 @@ func (s *Store) answer(ctx context.Context, b *appendBatch) error {
 		r := &b.refs[i]
 		out, item := r.out, r.item
 		if r.kept != nil && r.state != left {
-			*out = surehook.Appended{Err: row.KeptError(r.kept.Append, r.kept.deadLetters)}
+			*out = storage.Appended{Err: row.KeptError(r.kept.Append, r.kept.deadLetters)}
 			continue
 		}
 		switch r.state {
 		case left:
 			if !r.job.changed {
-				*out = surehook.Appended{Duplicate: true} // another fan-out took its outbox row
+				*out = storage.Appended{Duplicate: true} // another fan-out took its outbox row
 			}
 		case queued:
-			*out = surehook.Appended{Queued: true}
+			*out = storage.Appended{Queued: true}
 		case repeated:
-			*out = surehook.Appended{Duplicate: true, EventKey: r.key}
+			*out = storage.Appended{Duplicate: true, EventKey: r.key}
 		case taken:
-			*out = surehook.Appended{EventKey: r.key, Err: errTaken}
+			*out = storage.Appended{EventKey: r.key, Err: errTaken}
 		case twin:
 			twins = append(twins, r)
 		case stored:
@@ -263,9 +263,9 @@ func (s *Store) answer(ctx context.Context, b *appendBatch) error {
 
 // answerStored gives the rows of an event that was stored.
 func (s *Store) answerStored(r *ref, ms int64) {
-	*r.out = surehook.Appended{EventKey: r.key, Ended: r.ended}
+	*r.out = storage.Appended{EventKey: r.key, Ended: r.ended}
 	if len(r.item.Targets) > 0 {
-		r.out.Deliveries = make([]surehook.Delivery, len(r.item.Targets))
+		r.out.Deliveries = make([]storage.Delivery, len(r.item.Targets))
 	}
 	for t, target := range r.item.Targets {
 		if r.left(t) {
@@ -274,7 +274,7 @@ func (s *Store) answerStored(r *ref, ms int64) {
 		if target.Remote {
 			s.calls.add(target.EndpointKey)
 		}
-		d := surehook.Delivery{ID: r.ids[t], EventKey: r.key, EndpointKey: target.EndpointKey, FirstAttempt: 1, Due: r.item.Event.DueAt(at(ms))}
+		d := storage.Delivery{ID: r.ids[t], EventKey: r.key, EndpointKey: target.EndpointKey, FirstAttempt: 1, Due: r.item.Event.DueAt(at(ms))}
 		if r.claims(t) {
 			d.Epoch = r.epoch
 		}
@@ -313,13 +313,13 @@ func (s *Store) answerTwins(ctx context.Context, twins []*ref) error {
 		f, ok := known[[2]string{r.item.Event.ID, r.item.Event.Tenant}]
 		switch {
 		case !ok && r.item.Event.Message != nil:
-			*r.out = surehook.Appended{Err: messagelog.ErrKeyTaken}
+			*r.out = storage.Appended{Err: messagelog.ErrKeyTaken}
 		case !ok: // it went between the two statements: retention is that quick only with very old ids
-			*r.out = surehook.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
+			*r.out = storage.Appended{Err: unavailable("an event with this ID was changed concurrently; try again", nil)}
 		case r.repeats(f):
-			*r.out = surehook.Appended{Duplicate: true, EventKey: f.key}
+			*r.out = storage.Appended{Duplicate: true, EventKey: f.key}
 		default:
-			*r.out = surehook.Appended{EventKey: f.key, Err: errTaken}
+			*r.out = storage.Appended{EventKey: f.key, Err: errTaken}
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -21,10 +22,10 @@ func TestAppendCopiesALargeBatchOnlyTwice(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	least := math.Inf(1)
 	for round := range rounds {
-		items := make([]surehook.Append, events)
+		items := make([]storage.Append, events)
 		for i := range items {
 			event := &surehook.Event{ID: fmt.Sprint("e", round*events+i), Type: "a.b", Data: noise}
-			items[i] = surehook.Append{Event: event, Targets: []surehook.Target{{EndpointKey: 1}}}
+			items[i] = storage.Append{Event: event, Targets: []storage.Target{{EndpointKey: 1}}}
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/row"
@@ -27,8 +27,8 @@ const (
 // ref is one event of a batch: where it comes from, and what was answered.
 type ref struct {
 	job  *appendJob
-	item *surehook.Append
-	out  *surehook.Appended
+	item *storage.Append
+	out  *storage.Appended
 	hash []byte
 	data compression.Stored // see storedData
 	low  int64              // the id that its key is made of

@@ -11,7 +11,7 @@ import (
 func TestACancellationIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	cancel := func() error {
-		_, err := o.s.capabilities().Capabilities.Cancellations.Cancel(t.Context(), []storage.CancelTarget{{DeliveryKey: storage.DeliveryKey{Event: 1, Endpoint: 1}}}, nil)
+		_, err := o.s.CancelDeliveries(t.Context(), []storage.CancelTarget{{DeliveryKey: storage.DeliveryKey{Event: 1, Endpoint: 1}}}, nil)
 		return err
 	}
 	downgradeNodes(t, o.dsn, endpointsettings.FormatOperatorControls)

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -32,7 +32,7 @@ const (
 
 // claimRows locks due rows of endpoint $1 for epoch $2. $3 and $4 are the crash policy,
 // $5 is the lowest due time or the selected event, and $6 the number of rows.
-func claimRows(sel claim.Selection) string {
+func claimRows(sel storage.ClaimSelection) string {
 	selected := row.ClassCondition(sel.Class) + ` AND due >= $5`
 	if sel.Event != 0 {
 		selected = `event_key = $5 AND coalesce(owner, 0) = 0` // leaves the planner only the primary key
@@ -46,7 +46,7 @@ func claimRows(sel claim.Selection) string {
 
 // claimNext finds the first due time from $3 on among the rows of endpoint $1 that have
 // fewer than $2 crashes or are to be given up, and the first among the other rows.
-func claimNext(class claim.Class) string {
+func claimNext(class storage.Class) string {
 	return `SELECT coalesce((SELECT due FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(class) + `
 			AND (lost < $2 OR lost >= 8) AND due >= $3 AND due < $4 ORDER BY due LIMIT 1), 0),
 		CASE WHEN $2 < 8 THEN coalesce((SELECT min(due) FROM (SELECT due FROM surehook.pending
@@ -55,10 +55,10 @@ func claimNext(class claim.Class) string {
 
 // candidate is a row that may be claimed.
 type candidate struct {
-	surehook.Delivery
+	storage.Delivery
 	size            int
 	order, sequence int64
-	follows         bool // see surehook.Claimed
+	follows         bool // see storage.Claimed
 }
 
 // claimTx is one claim. It takes two round trips: the first locks due rows, and the
@@ -68,7 +68,7 @@ type claimTx struct {
 	s       *Store
 	tx      *terseTx
 	epoch   int64
-	request claim.Request
+	request storage.ClaimRequest
 	parts   []claimPart
 	corrupt []int64 // the keys of events whose data PostgreSQL cannot read
 
@@ -83,23 +83,18 @@ type claimTx struct {
 
 // claimPart is the state of one selection.
 type claimPart struct {
-	claim.Selection
+	storage.ClaimSelection
 	bound      dueBound
 	candidates []candidate
 	found      int           // due rows, including those that must wait
 	parked     row.Sequences // of each row that a direct claim has parked
-	result     surehook.Claim
+	result     storage.Claim
 	next       int64 // the first due time of the remaining rows; 0 if there is none
 	suspect    int64 // the same for the rows that the crash policy skipped
 }
 
-// Claim implements surehook.Queue.
-func (s *Store) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	return claim.Oldest(ctx, s, endpoint, limit, maxBytes)
-}
-
-// ClaimByClass claims first attempts and retries separately. It is for the engine's use.
-func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
+// Claim implements storage.Queue.
+func (s *Store) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
 	if s.closed.Load() {
 		return nil, errClosed
 	}
@@ -116,7 +111,7 @@ func (s *Store) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.C
 }
 
 // claim tries the kinds of claim, from the cheapest, until one applies.
-func (s *Store) claim(ctx context.Context, r claim.Request) (*claimTx, error) {
+func (s *Store) claim(ctx context.Context, r storage.ClaimRequest) (*claimTx, error) {
 	if suitsDirectClaim(r) {
 		c, err := s.tryClaim(ctx, r, nil, (*claimTx).runDirect)
 		if err == nil {
@@ -134,7 +129,7 @@ func (s *Store) claim(ctx context.Context, r claim.Request) (*claimTx, error) {
 }
 
 // tryClaim runs one claim. It does not read the data of the corrupt events.
-func (s *Store) tryClaim(ctx context.Context, r claim.Request, corrupt []int64, run func(*claimTx, context.Context) error) (*claimTx, error) {
+func (s *Store) tryClaim(ctx context.Context, r storage.ClaimRequest, corrupt []int64, run func(*claimTx, context.Context) error) (*claimTx, error) {
 	c := &claimTx{}
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) error {
@@ -184,7 +179,7 @@ func (c *claimTx) queueLease(b *pgx.Batch) {
 func (c *claimTx) prepareParts(now time.Time) {
 	c.parts = make([]claimPart, len(c.request.Selections))
 	for i, sel := range c.request.Selections {
-		c.parts[i].Selection = sel
+		c.parts[i].ClaimSelection = sel
 		if c.request.MayPostpone {
 			c.parts[i].bound = c.s.bounds.get(c.request.Endpoint, sel.Class, now)
 		}
@@ -228,7 +223,7 @@ func (c *claimTx) lockCandidates(ctx context.Context) error {
 }
 
 func (c *claimTx) scanCandidate(r pgx.CollectableRow) (candidate, error) {
-	d := candidate{Delivery: surehook.Delivery{EndpointKey: c.request.Endpoint, Epoch: c.epoch}}
+	d := candidate{Delivery: storage.Delivery{EndpointKey: c.request.Endpoint, Epoch: c.epoch}}
 	err := r.Scan(&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt, intoTime{&d.Due}, &d.Lost, &d.size, &d.order, &d.sequence, &d.Manual, &d.Last)
 	return d, err
 }
@@ -236,7 +231,7 @@ func (c *claimTx) scanCandidate(r pgx.CollectableRow) (candidate, error) {
 // selectRows chooses among the candidates of one selection, and adds the statements that take them to last.
 func (c *claimTx) selectRows(ctx context.Context, p *claimPart, last *pgx.Batch) error {
 	rows := slices.DeleteFunc(p.candidates, func(d candidate) bool { // an earlier selection may have taken a suspect
-		return d.Lost >= c.skipFrom() && d.Lost < claim.MaxCrashes
+		return d.Lost >= c.skipFrom() && d.Lost < storage.MaxCrashes
 	})
 	if c.ordered && slices.ContainsFunc(rows, func(d candidate) bool { return d.order != 0 }) {
 		if !c.exclusive {
@@ -252,7 +247,7 @@ func (c *claimTx) selectRows(ctx context.Context, p *claimPart, last *pgx.Batch)
 	c.held = c.held || suspect
 	if c.ordered && p.Followers > 0 {
 		var err error
-		if take, err = c.addFollowers(ctx, p.Selection, take); err != nil {
+		if take, err = c.addFollowers(ctx, p.ClaimSelection, take); err != nil {
 			return err
 		}
 	}
@@ -261,8 +256,8 @@ func (c *claimTx) selectRows(ctx context.Context, p *claimPart, last *pgx.Batch)
 }
 
 // results returns the claims after the commit, and advances the bounds.
-func (c *claimTx) results() []surehook.Claim {
-	out := make([]surehook.Claim, len(c.parts))
+func (c *claimTx) results() []storage.Claim {
+	out := make([]storage.Claim, len(c.parts))
 	if !c.live() {
 		return out
 	}
@@ -315,13 +310,13 @@ func (p *claimPart) askAgainBy(t time.Time) {
 
 // choose picks what one claim gives: rows up to maxBytes, and a suspect alone.
 // Rows that were lost too often are given up.
-func choose(rows []candidate, maxBytes, isolateFrom int) (take []candidate, crashed []surehook.Delivery, suspect bool) {
+func choose(rows []candidate, maxBytes, isolateFrom int) (take []candidate, crashed []storage.Delivery, suspect bool) {
 	size := 0
 	for _, c := range rows {
 		switch {
 		case suspect || (size >= maxBytes && len(take) > 0):
 			return take, crashed, suspect
-		case c.Lost >= claim.MaxCrashes:
+		case c.Lost >= storage.MaxCrashes:
 			crashed = append(crashed, c.Delivery)
 			continue
 		case c.Lost >= isolateFrom && len(take) > 0:
@@ -335,12 +330,12 @@ func choose(rows []candidate, maxBytes, isolateFrom int) (take []candidate, cras
 }
 
 // queueTake adds the statement that makes the rows this node's. The result lacks their events; see queueEvents.
-func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []surehook.Claimed {
+func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []storage.Claimed {
 	if len(rows) == 0 {
 		return nil
 	}
 	keys := make([]int64, len(rows))
-	out := make([]surehook.Claimed, len(rows))
+	out := make([]storage.Claimed, len(rows))
 	for i, d := range rows {
 		keys[i] = d.EventKey
 		out[i].Delivery = d.Delivery
@@ -354,7 +349,7 @@ func (c *claimTx) queueTake(b *pgx.Batch, rows []candidate) []surehook.Claimed {
 // statements, because they turn generic plans off. The rows are complete when the batch has run.
 func (c *claimTx) queueEvents(b *pgx.Batch) {
 	var keys []int64
-	taken := make(map[int64]*surehook.Claimed)
+	taken := make(map[int64]*storage.Claimed)
 	for i := range c.parts {
 		rows := c.parts[i].result.Rows
 		for j := range rows {

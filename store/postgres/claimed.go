@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A statement that claims rows by itself has them in a table named changed, and returns each row p with
@@ -32,8 +33,8 @@ type claimedEvents map[int64][]*surehook.Event
 
 // scan reads rows that have some leading columns and then claimedColumns. It calls each for every
 // row, with nil if the row was not claimed. The event is complete once scanEvents has read claimedEventsSQL.
-func (t claimedEvents) scan(rows pgx.Rows, leading []any, each func(*surehook.Claimed)) error {
-	var d surehook.Delivery
+func (t claimedEvents) scan(rows pgx.Rows, leading []any, each func(*storage.Claimed)) error {
+	var d storage.Delivery
 	targets := slices.Concat(leading, []any{&d.Epoch, &d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, intoTime{&d.Due}, &d.Lost, &d.Manual, &d.Last, nil})
 	_, err := pgx.ForEachRow(rows, targets, func() error {
 		if d.Epoch == 0 {
@@ -42,7 +43,7 @@ func (t claimedEvents) scan(rows pgx.Rows, leading []any, each func(*surehook.Cl
 		}
 		event := &surehook.Event{Key: d.EventKey, Erased: true} // it stays so if its partition is gone
 		t[d.EventKey] = append(t[d.EventKey], event)
-		each(&surehook.Claimed{Delivery: d, Event: event})
+		each(&storage.Claimed{Delivery: d, Event: event})
 		return nil
 	})
 	return err

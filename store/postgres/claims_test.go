@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/internal/row"
-	"github.com/surehook/surehook/store/storetest"
 )
 
 var buffers = regexp.MustCompile(`Buffers: shared( hit=(\d+))?( read=(\d+))?`)
@@ -56,16 +56,16 @@ func TestN02_ClaimsReadWhatIsDue(t *testing.T) {
 		args []any
 		most int
 	}{
-		{claimRows(claim.Selection{Class: claim.Any}), []any{1, 1, 3, 8, 0, 50}, 400},   // of thousands that are due
-		{claimRows(claim.Selection{Class: claim.Any}), []any{50, 1, 3, 8, 0, 50}, 400},  // of some
-		{claimRows(claim.Selection{Class: claim.Any}), []any{101, 1, 3, 8, 0, 50}, 30},  // of none
-		{claimRows(claim.Selection{Class: claim.Any}), []any{9999, 1, 3, 8, 0, 50}, 30}, // at no endpoint
+		{claimRows(storage.ClaimSelection{Class: storage.AnyClass}), []any{1, 1, 3, 8, 0, 50}, 400},   // of thousands that are due
+		{claimRows(storage.ClaimSelection{Class: storage.AnyClass}), []any{50, 1, 3, 8, 0, 50}, 400},  // of some
+		{claimRows(storage.ClaimSelection{Class: storage.AnyClass}), []any{101, 1, 3, 8, 0, 50}, 30},  // of none
+		{claimRows(storage.ClaimSelection{Class: storage.AnyClass}), []any{9999, 1, 3, 8, 0, 50}, 30}, // at no endpoint
 		{claimGate, []any{1, 1, 3}, 30},
-		{claimRows(claim.Selection{Class: claim.First, Newest: true}), []any{1, 1, 3, 8, 0, 50}, 30}, // does not walk over retries
-		{claimRows(claim.Selection{Class: claim.Retry}), []any{1, 1, 3, 8, 0, 50}, 400},
-		{claimNext(claim.First), []any{1, 8, 0, row.Parked}, 30},
-		{claimNext(claim.Any), []any{1, 8, 0, row.Parked}, 30},
-		{claimNext(claim.Any), []any{101, 3, 0, row.Parked}, 30},
+		{claimRows(storage.ClaimSelection{Class: storage.FirstAttempts, Newest: true}), []any{1, 1, 3, 8, 0, 50}, 30}, // does not walk over retries
+		{claimRows(storage.ClaimSelection{Class: storage.Retries}), []any{1, 1, 3, 8, 0, 50}, 400},
+		{claimNext(storage.FirstAttempts), []any{1, 8, 0, row.Parked}, 30},
+		{claimNext(storage.AnyClass), []any{1, 8, 0, row.Parked}, 30},
+		{claimNext(storage.AnyClass), []any{101, 3, 0, row.Parked}, 30},
 	} {
 		pages, plan := looked(t, s, c.sql, c.args...)
 		if pages > c.most || strings.Contains(plan, "Seq Scan on pending") || strings.Contains(plan, "attempts") {
@@ -93,14 +93,14 @@ func TestN01_AnOldSnapshotDoesNotSlowClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	churn(t, s, ep, 1, true)
-	before, _ := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50)
+	before, _ := looked(t, s, claimRows(storage.ClaimSelection{Class: storage.AnyClass}), ep.Key, 1, 3, 8, 0, 50)
 	churn(t, s, ep, 50, true)
-	after, plan := looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50)
+	after, plan := looked(t, s, claimRows(storage.ClaimSelection{Class: storage.AnyClass}), ep.Key, 1, 3, 8, 0, 50)
 	if after > before+20 {
 		t.Errorf("%d pages after 5,000 deliveries, %d before\n%s", after, before, plan)
 	}
 	churn(t, s, ep, 50, false)
-	if after, plan = looked(t, s, claimRows(claim.Selection{Class: claim.Any}), ep.Key, 1, 3, 8, 0, 50); after > before+5_000/20 {
+	if after, plan = looked(t, s, claimRows(storage.ClaimSelection{Class: storage.AnyClass}), ep.Key, 1, 3, 8, 0, 50); after > before+5_000/20 {
 		t.Errorf("%d pages after 5,000 more that were claimed\n%s", after, plan)
 	}
 }
@@ -112,26 +112,26 @@ var churned int
 func churn(t *testing.T, s *Store, ep *surehook.Endpoint, rounds int, owned bool) {
 	t.Helper()
 	for range rounds {
-		_, version, err := s.Changes(t.Context(), 0)
+		_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var items []surehook.Append
+		var items []storage.Append
 		for range 100 {
 			churned++
-			items = append(items, surehook.Append{Event: &surehook.Event{ID: fmt.Sprint("c", churned), Type: "a.b", Data: []byte(`1`)},
-				Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: owned}}})
+			items = append(items, storage.Append{Event: &surehook.Event{ID: fmt.Sprint("c", churned), Type: "a.b", Data: []byte(`1`)},
+				Targets: []storage.Target{{EndpointKey: ep.Key, Owned: owned}}})
 		}
 		out, err := s.Append(t.Context(), version, items)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var rows []surehook.Delivery
+		var rows []storage.Delivery
 		for _, a := range out {
 			rows = append(rows, a.Deliveries...)
 		}
 		if !owned {
-			c, err := s.Claim(t.Context(), ep.Key, 100, 1<<20)
+			c, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 100, 1<<20)
 			if err != nil || len(c.Rows) != 100 {
 				t.Fatal(len(c.Rows), err)
 			}
@@ -140,9 +140,9 @@ func churn(t *testing.T, s *Store, ep *surehook.Endpoint, rounds int, owned bool
 				rows = append(rows, r.Delivery)
 			}
 		}
-		var batch []surehook.Outcome
+		var batch []storage.Outcome
 		for _, d := range rows {
-			batch = append(batch, surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
+			batch = append(batch, storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 				EventKey: d.EventKey, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}})
 		}
 		if _, err := s.Record(t.Context(), batch, nil); err != nil {
@@ -198,12 +198,12 @@ func TestN11_TheDatabaseSaysWhoseLeaseIsOver(t *testing.T) {
 	if err := nodes[0].CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := nodes[0].Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), nodes[0], 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nodes[0].Append(t.Context(), version, []surehook.Append{{Event: &surehook.Event{ID: "e1", Type: "a.b", Data: []byte(`1`)},
-		Targets: []surehook.Target{{EndpointKey: ep.Key}}}}); err != nil {
+	if _, err := nodes[0].Append(t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: "e1", Type: "a.b", Data: []byte(`1`)},
+		Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
 		t.Fatal(err)
 	}
 	claim := func(s *Store) int {
@@ -211,7 +211,7 @@ func TestN11_TheDatabaseSaysWhoseLeaseIsOver(t *testing.T) {
 		if err := s.reap(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		c, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+		c, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // slowClock never returns the same time twice, so a statement that reads it for each row
@@ -25,13 +27,13 @@ func TestDeliveriesThatFailTogetherAreDueTogether(t *testing.T) {
 	s, dsn := withSlowClock(t)
 	endpoint := holding(t, s, deliveries)
 	exec(t, dsn, `UPDATE surehook.pending SET owner = NULL`)
-	claimed, err := s.Claim(t.Context(), endpoint.Key, deliveries, 1<<20)
+	claimed, err := storetest.ClaimOldest(t.Context(), s, endpoint.Key, deliveries, 1<<20)
 	must(t, err)
-	var outcomes []surehook.Outcome
+	var outcomes []storage.Outcome
 	for _, r := range claimed.Rows {
 		attempt := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: r.Delivery.EventKey, EndpointKey: endpoint.Key,
 			Number: 1, Status: surehook.AttemptFailed, CreatedAt: time.Now()}
-		outcomes = append(outcomes, surehook.Outcome{Delivery: r.Delivery, Attempt: attempt, Decision: surehook.Again, Wait: time.Minute})
+		outcomes = append(outcomes, storage.Outcome{Delivery: r.Delivery, Attempt: attempt, Decision: surehook.DecisionRetry, Wait: time.Minute})
 	}
 	_, err = s.Record(t.Context(), outcomes, nil)
 	must(t, err)
@@ -44,13 +46,13 @@ func TestOutboxEventsThatAreRefusedTogetherAreDueTogether(t *testing.T) {
 	const events = 8
 	s, dsn := withSlowClock(t)
 	exec(t, dsn, `SELECT surehook.enqueue('a.b', '{}') FROM generate_series(1, `+itoa(events)+`)`)
-	waiting, err := s.Outbox(t.Context(), events)
+	waiting, err := s.ReadOutbox(t.Context(), events)
 	must(t, err)
-	var refused []surehook.PutOff
+	var refused []storage.Deferral
 	for _, o := range waiting {
-		refused = append(refused, surehook.PutOff{ID: o.ID, Wait: time.Minute})
+		refused = append(refused, storage.Deferral{ID: o.ID, Wait: time.Minute})
 	}
-	must(t, s.PutOff(t.Context(), refused))
+	must(t, s.DeferOutbox(t.Context(), refused))
 	if n := s.countRows(t, `surehook.outbox WHERE refused = 1 AND retry_at = (SELECT min(retry_at) FROM surehook.outbox)`); n != events {
 		t.Errorf("%d of %d events have the earliest retry time", n, events)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/configcheck"
 )
 
@@ -122,9 +122,9 @@ func (j *appendJob) outdated(config int64, changes []configcheck.Change) bool {
 		return j.version > config
 	}
 	switch configcheck.Strictest(j.items) {
-	case surehook.CheckNone:
+	case storage.CheckNone:
 		return false
-	case surehook.CheckScopes:
+	case storage.CheckScopes:
 		return configcheck.Affects(changes, j.version, j.items)
 	default:
 		return true
@@ -148,7 +148,7 @@ func (b *appendBatch) oldestVersions() (oldest, oldestScoped int64) {
 			continue
 		}
 		oldest = min(oldest, j.version)
-		if !j.checked && configcheck.Strictest(j.items) == surehook.CheckScopes {
+		if !j.checked && configcheck.Strictest(j.items) == storage.CheckScopes {
 			oldestScoped = min(oldestScoped, j.version)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // The round trips are the direct append that stores nothing, the IDs with the changes, and the rows.
@@ -14,7 +15,7 @@ func TestAnAppendAfterAnotherTenantsChangeTakesThreeRoundTrips(t *testing.T) {
 	var version int64
 	publish := func(id string) int64 {
 		items := of(id, "acme")
-		items[0].Check = surehook.CheckScopes
+		items[0].Check = storage.CheckScopes
 		roundTrips.Store(0)
 		out, err := s.Append(t.Context(), version, items)
 		if err != nil || out[0].Err != nil {
@@ -28,7 +29,7 @@ func TestAnAppendAfterAnotherTenantsChangeTakesThreeRoundTrips(t *testing.T) {
 		must(t, node.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: fmt.Sprint("whk", i), Tenant: "globex", Enabled: true}, 0, nil))
 		last = publish(fmt.Sprint("after", i))
 		var err error
-		_, version, err = node.Changes(t.Context(), version)
+		_, version, err = storage.ChangedEndpoints(t.Context(), node, version)
 		must(t, err)
 	}
 	if last != 3 {

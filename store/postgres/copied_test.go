@@ -82,7 +82,7 @@ func TestEventsEnqueuedInACopyKeepTheirOrder(t *testing.T) {
 			for range 4 {
 				must(t, add())
 			}
-			rows, err := s.Outbox(t.Context(), 100)
+			rows, err := s.ReadOutbox(t.Context(), 100)
 			must(t, err)
 			var got []string
 			for _, r := range rows {
@@ -120,7 +120,7 @@ func TestCopiedOutboxKeepsItsEndpoints(t *testing.T) {
 	create("new")
 	expectExcluded := func(want string) {
 		t.Helper()
-		rows, err := s.Outbox(t.Context(), 10)
+		rows, err := s.ReadOutbox(t.Context(), 10)
 		must(t, err)
 		var got []string
 		for _, key := range rows[len(rows)-1].NotFor {

@@ -5,12 +5,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Counts implements surehook.Store. The index endpoints_failing has no others.
-func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
-	var out surehook.Counts
+// Counts implements storage.Store. The index endpoints_failing has no others.
+func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
+	var out storage.Counts
 	var oldest int64
 	err := s.read(ctx, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, s.q(`SELECT
@@ -23,9 +23,9 @@ func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
 	return out, err
 }
 
-// Nodes implements surehook.Store.
-func (s *Store) Nodes(ctx context.Context) ([]surehook.Node, error) {
-	return list(ctx, s, func(r pgx.CollectableRow) (n surehook.Node, err error) {
+// Nodes implements storage.Store.
+func (s *Store) Nodes(ctx context.Context) ([]storage.Node, error) {
+	return list(ctx, s, func(r pgx.CollectableRow) (n storage.Node, err error) {
 		return n, r.Scan(&n.Epoch, &n.Name, &n.Delivers, intoTime{&n.StartedAt}, &n.Lost)
 	}, `SELECT epoch, name, delivers, started_at, expires_at <= surehook.clock() FROM surehook.nodes ORDER BY epoch`)
 }

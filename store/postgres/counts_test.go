@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A node that is gone without a word counts as an expired lease until somebody
@@ -30,7 +30,7 @@ func TestExpiredLeasesAreCounted(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), `SELECT 1 FROM surehook.nodes WHERE epoch = 999999 FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	if c, err := s.Counts(t.Context()); err != nil || c != (surehook.Counts{Leases: 1, ExpiredLeases: 1}) {
+	if c, err := s.Counts(t.Context()); err != nil || c != (storage.Counts{Leases: 1, ExpiredLeases: 1}) {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if nodes, err := s.Nodes(t.Context()); err != nil || len(nodes) != 2 || nodes[0].Lost || !nodes[1].Lost || nodes[1].Name != "gone" {
@@ -42,7 +42,7 @@ func TestExpiredLeasesAreCounted(t *testing.T) {
 	if err := s.reap(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if c, err := s.Counts(t.Context()); err != nil || c != (surehook.Counts{Leases: 1}) {
+	if c, err := s.Counts(t.Context()); err != nil || c != (storage.Counts{Leases: 1}) {
 		t.Errorf("after it was buried: %+v, %v", c, err)
 	}
 }

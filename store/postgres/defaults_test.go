@@ -11,7 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 type logBuffer struct {
@@ -81,7 +83,7 @@ func TestWritesOverrideDatabaseDefaults(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := reopenable(t, dsn, Options{})()
-			if got, err := s.Outbox(ctx, 1); err != nil || got[0].Event.Subjects[0] != `日本\` {
+			if got, err := s.ReadOutbox(ctx, 1); err != nil || got[0].Event.Subjects[0] != `日本\` {
 				t.Fatal(got, err)
 			}
 			if err := s.Health(ctx); err != nil {
@@ -91,11 +93,11 @@ func TestWritesOverrideDatabaseDefaults(t *testing.T) {
 			if err := s.newEpoch(ctx, s.Lease().Epoch); err != nil {
 				t.Fatal(err)
 			}
-			c, err := s.Claim(ctx, ep.Key, 1, 1<<20)
+			c, err := storetest.ClaimOldest(ctx, s, ep.Key, 1, 1<<20)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := s.Record(ctx, []surehook.Outcome{{Delivery: c.Rows[0].Delivery, Decision: surehook.Release}}, nil); err != nil || claimable(t, s, ep) != 1 {
+			if _, err := s.Record(ctx, []storage.Outcome{{Delivery: c.Rows[0].Delivery, Decision: surehook.DecisionRelease}}, nil); err != nil || claimable(t, s, ep) != 1 {
 				t.Fatal("the delivery was not released:", err)
 			}
 			// A pooler's sessions are shared with other applications.
@@ -163,12 +165,12 @@ func TestEnqueueInASnapshotTransaction(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows, err := o.s.Outbox(ctx, 10)
+		rows, err := o.s.ReadOutbox(ctx, 10)
 		if err != nil || len(rows) != 2 {
 			t.Fatal(rows, err)
 		}
 		for _, r := range rows {
-			out, err := o.s.Append(ctx, 0, []surehook.Append{{Event: r.Event, Outbox: r.ID}})
+			out, err := o.s.Append(ctx, 0, []storage.Append{{Event: r.Event, Outbox: r.ID}})
 			if err != nil || out[0].Err != nil || out[0].Duplicate != (r.Event.ID == id) {
 				t.Errorf("%s: %+v, %v", r.Event.ID, out, err)
 			}

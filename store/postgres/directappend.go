@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -109,7 +110,7 @@ func (b *appendBatch) direct(version int64) bool {
 	return len(b.refs) > 0
 }
 
-func isSentinel(t surehook.Target) bool { return t.Sighting.Sentinel }
+func isSentinel(t storage.Target) bool { return t.Match.Sentinel }
 
 // directResult is what a direct append returns. A row with -1 as its low bits has only the time and
 // the epoch. A row without a time has the place and the sequence of an event; see sequenced.

@@ -15,13 +15,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // appendDirectly stores one event with an owned and a free delivery through plainSQL.
-func (s *Store) appendDirectly(t *testing.T, version int64) (surehook.Appended, error) {
+func (s *Store) appendDirectly(t *testing.T, version int64) (storage.Appended, error) {
 	t.Helper()
-	job := &appendJob{version: version, items: of("evt_1", "acme"), encoded: make([]encodedEvent, 1), out: make([]surehook.Appended, 1)}
-	job.items[0].Targets = []surehook.Target{{EndpointKey: 1, Owned: true}, {EndpointKey: 2}}
+	job := &appendJob{version: version, items: of("evt_1", "acme"), encoded: make([]encodedEvent, 1), out: make([]storage.Appended, 1)}
+	job.items[0].Targets = []storage.Target{{EndpointKey: 1, Owned: true}, {EndpointKey: 2}}
 	b, err := s.newAppendBatch(t.Context(), []*appendJob{job})
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +33,7 @@ func (s *Store) appendDirectly(t *testing.T, version int64) (surehook.Appended, 
 	s.append.floor.Store(&periodFloor{generation: s.Lease().Generation, config: version})
 	s.append.config.Store(version)
 	if err := s.terse(t.Context(), func(tx *terseTx) error { return s.appendDirect(t.Context(), tx, b, false) }); err != nil {
-		return surehook.Appended{}, err
+		return storage.Appended{}, err
 	}
 	err = s.answer(t.Context(), b)
 	return job.out[0], err
@@ -138,7 +139,7 @@ func countRoundTrips(t *testing.T, s *Store) (*Store, *atomic.Int64) {
 // idModel predicts the results of appends.
 type idModel map[string]map[string]*surehook.Event // by ID and tenant
 
-func (m idModel) check(t *testing.T, e *surehook.Event, got surehook.Appended) {
+func (m idModel) check(t *testing.T, e *surehook.Event, got storage.Appended) {
 	t.Helper()
 	first := m[e.ID][e.Tenant]
 	switch {
@@ -181,12 +182,12 @@ func TestRepeatedAndSharedIDsTakeOneRoundTrip(t *testing.T) {
 	s, roundTrips := countRoundTrips(t, node)
 	r := rand.New(rand.NewPCG(1, 2))
 	model := idModel{}
-	store := func(items []surehook.Append) {
+	store := func(items []storage.Append) {
 		for i := range items {
-			items[i].Targets = []surehook.Target{{EndpointKey: 1, Owned: true}}
+			items[i].Targets = []storage.Target{{EndpointKey: 1, Owned: true}}
 		}
 		// Within a batch, the first tenant in this order gets an ID without an alias.
-		slices.SortStableFunc(items, func(a, b surehook.Append) int { return cmp.Compare(a.Event.Tenant, b.Event.Tenant) })
+		slices.SortStableFunc(items, func(a, b storage.Append) int { return cmp.Compare(a.Event.Tenant, b.Event.Tenant) })
 		out, err := s.Append(t.Context(), 0, items)
 		if err != nil {
 			t.Fatal(err)
@@ -201,7 +202,7 @@ func TestRepeatedAndSharedIDsTakeOneRoundTrip(t *testing.T) {
 	const batches = 200
 	roundTrips.Store(0)
 	for batch := range batches {
-		var items []surehook.Append
+		var items []storage.Append
 		for range 1 + r.IntN(8) {
 			item := of(fmt.Sprint("order-", batch+r.IntN(3)), []string{"", "acme", "globex"}[r.IntN(3)])[0]
 			item.Event.Data = fmt.Append(nil, r.IntN(2))

@@ -8,8 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -24,7 +23,7 @@ const directAllowed = `(EXISTS (SELECT FROM surehook.nodes WHERE epoch = $2)
 
 // directClaimSQL examines up to $5 rows that are due from $4 on. It parks those that must wait,
 // and takes the others until their event data reaches $6 bytes.
-func directClaimSQL(sel claim.Selection) string {
+func directClaimSQL(sel storage.ClaimSelection) string {
 	return `WITH candidate AS MATERIALIZED (
 		SELECT p.event_key, p.endpoint_key, p.size, p.order_key IS NOT NULL AND ` + blockedInSequence + ` AS blocked
 		FROM (SELECT event_key, endpoint_key, size, order_key, sequence FROM surehook.pending
@@ -39,8 +38,8 @@ func directClaimSQL(sel claim.Selection) string {
 }
 
 // suitsDirectClaim reports whether a request needs no decision between locking rows and taking them.
-func suitsDirectClaim(r claim.Request) bool {
-	return r.Ordered && !slices.ContainsFunc(r.Selections, func(sel claim.Selection) bool { return sel.Followers > 0 || sel.Event != 0 })
+func suitsDirectClaim(r storage.ClaimRequest) bool {
+	return r.Ordered && !slices.ContainsFunc(r.Selections, func(sel storage.ClaimSelection) bool { return sel.Followers > 0 || sel.Event != 0 })
 }
 
 var errNotDirect = errors.New("the endpoint's state does not allow a direct claim")
@@ -63,7 +62,7 @@ func (c *claimTx) runDirect(ctx context.Context) error {
 	for i := range c.parts {
 		p := &c.parts[i]
 		args := []any{r.Endpoint, c.epoch, r.Crashes.IsolateFrom, p.bound.from, p.Limit, max(p.MaxBytes, 1)}
-		b.Queue(s.q(directClaimSQL(p.Selection)), args...).Query(func(rows pgx.Rows) error { return p.scanChanged(rows, r.Endpoint, events) })
+		b.Queue(s.q(directClaimSQL(p.ClaimSelection)), args...).Query(func(rows pgx.Rows) error { return p.scanChanged(rows, r.Endpoint, events) })
 	}
 	b.Queue(s.q(claimedEventsSQL)).Query(events.scanEvents)
 	c.queueNext(b)
@@ -82,7 +81,7 @@ func (c *claimTx) runDirect(ctx context.Context) error {
 // scanChanged reads the rows that a direct claim has taken or parked.
 func (p *claimPart) scanChanged(rows pgx.Rows, endpoint int64, events claimedEvents) error {
 	var order int64
-	return events.scan(rows, []any{&order}, func(claimed *surehook.Claimed) {
+	return events.scan(rows, []any{&order}, func(claimed *storage.Claimed) {
 		p.found++
 		if claimed == nil {
 			p.parked.Add(endpoint, order)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -19,13 +19,13 @@ const dueSQL = `WITH RECURSIVE d AS (
 		WHERE owner IS NULL AND endpoint_key > d.endpoint_key ORDER BY endpoint_key, due LIMIT 1) n
 ) SELECT endpoint_key, due FROM d LIMIT $2`
 
-// Due implements surehook.Queue by a skip scan: one index probe for each endpoint.
-func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
+// DueEndpoints implements storage.Queue by a skip scan: one index probe for each endpoint.
+func (s *Store) DueEndpoints(ctx context.Context) ([]storage.EndpointDue, error) {
 	type first struct{ Endpoint, Due int64 }
 	if err := s.syncClock(ctx); err != nil {
 		return nil, err
 	}
-	var out []surehook.EndpointDue
+	var out []storage.EndpointDue
 	after := int64(-1)
 	for {
 		page, err := listByIndex(ctx, s, pgx.RowToStructByPos[first], dueSQL, after, row.DuePage)
@@ -34,7 +34,7 @@ func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 		}
 		for _, f := range page {
 			if f.Due < row.Parked {
-				out = append(out, surehook.EndpointDue{EndpointKey: f.Endpoint, Due: at(f.Due)})
+				out = append(out, storage.EndpointDue{EndpointKey: f.Endpoint, Due: at(f.Due)})
 			}
 			after = max(after, f.Endpoint)
 		}
@@ -70,9 +70,9 @@ const heldSQL = `SELECT e.key FROM surehook.partners p JOIN surehook.endpoints e
 	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE NOT e.enabled AND e.disabled_reason = 'url_changed' AND NOT e.deleted
 	UNION ALL SELECT e.key FROM surehook.settings s CROSS JOIN surehook.endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
-// PendingCount implements surehook.Queue.
-func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error) {
-	var n surehook.PendingCount
+// PendingCount implements storage.Queue.
+func (s *Store) PendingCount(ctx context.Context) (storage.PendingCount, error) {
+	var n storage.PendingCount
 	var oldest int64
 	err := s.read(ctx, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, s.q(`SELECT count(*) FILTER (WHERE owned), count(*) FILTER (WHERE ready AND NOT held), count(*) FILTER (WHERE NOT owned AND NOT ready AND NOT (parked AND held)),

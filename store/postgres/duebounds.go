@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -27,7 +27,7 @@ type dueBounds struct {
 
 type boundKey struct {
 	endpoint int64
-	class    claim.Class
+	class    storage.Class
 }
 
 // dueBound is the lowest due time that a claim reads. The zero value is no bound.
@@ -38,7 +38,7 @@ type dueBound struct {
 }
 
 // get returns a copy of the bound for the next claim.
-func (b *dueBounds) get(endpoint int64, class claim.Class, now time.Time) dueBound {
+func (b *dueBounds) get(endpoint int64, class storage.Class, now time.Time) dueBound {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	key := boundKey{endpoint, class}
@@ -71,11 +71,11 @@ func (b *dueBounds) advance(used dueBound, now int64, remaining ...int64) {
 }
 
 // released resets the bounds of endpoints whose rows became available with their old due times.
-func (b *dueBounds) released(outcomes []surehook.Outcome) {
+func (b *dueBounds) released(outcomes []storage.Outcome) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range outcomes {
-		if outcomes[i].Decision == surehook.Release {
+		if outcomes[i].Decision == surehook.DecisionRelease {
 			b.reset(outcomes[i].Delivery.EndpointKey)
 		}
 	}
@@ -83,7 +83,7 @@ func (b *dueBounds) released(outcomes []surehook.Outcome) {
 
 // scanned resets the bounds of endpoints at which a scan found overdue rows, such as those
 // of a node that has left. It also forgets expired bounds.
-func (b *dueBounds) scanned(found []surehook.EndpointDue, databaseNow, now time.Time) {
+func (b *dueBounds) scanned(found []storage.EndpointDue, databaseNow, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range found {
@@ -106,7 +106,7 @@ func (b *dueBounds) forget() {
 }
 
 func (b *dueBounds) reset(endpoint int64) {
-	for _, class := range []claim.Class{claim.First, claim.Retry, claim.Any} {
+	for _, class := range []storage.Class{storage.FirstAttempts, storage.Retries, storage.AnyClass} {
 		delete(b.bounds, boundKey{endpoint, class})
 	}
 }

@@ -5,16 +5,16 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/internal/row"
-	"github.com/surehook/surehook/store/storetest"
 )
 
 // boundedClaim claims first attempts as the dispatcher does.
-func boundedClaim(t *testing.T, s *Store, endpoint int64) surehook.Claim {
+func boundedClaim(t *testing.T, s *Store, endpoint int64) storage.Claim {
 	t.Helper()
-	out, err := s.ClaimByClass(t.Context(), claim.Request{Endpoint: endpoint, Crashes: claim.DefaultCrashPolicy, MayPostpone: true,
-		Selections: []claim.Selection{{Class: claim.First, Limit: 100, MaxBytes: 1 << 20}}})
+	out, err := s.Claim(t.Context(), storage.ClaimRequest{Endpoint: endpoint, Crashes: storage.DefaultCrashPolicy, MayPostpone: true,
+		Selections: []storage.ClaimSelection{{Class: storage.FirstAttempts, Limit: 100, MaxBytes: 1 << 20}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func boundedClaim(t *testing.T, s *Store, endpoint int64) surehook.Claim {
 func setExpiry(s *Store, endpoint int64, expires time.Time) int64 {
 	s.bounds.mu.Lock()
 	defer s.bounds.mu.Unlock()
-	bound := s.bounds.bounds[boundKey{endpoint, claim.First}]
+	bound := s.bounds.bounds[boundKey{endpoint, storage.FirstAttempts}]
 	bound.expires = expires
 	return bound.from
 }
@@ -45,8 +45,8 @@ func TestClaimsSkipRowsThatAnOldSnapshotKeeps(t *testing.T) {
 		clock.Advance(2 * boundMargin)
 		boundedClaim(t, s, ep.Key)
 		from := setExpiry(s, ep.Key, time.Now().Add(time.Hour))
-		rows, _ := looked(t, s, claimRows(claim.Selection{Class: claim.First}), ep.Key, 1, 3, 8, from, 100)
-		next, _ := looked(t, s, claimNext(claim.First), ep.Key, 8, from, row.Parked)
+		rows, _ := looked(t, s, claimRows(storage.ClaimSelection{Class: storage.FirstAttempts}), ep.Key, 1, 3, 8, from, 100)
+		next, _ := looked(t, s, claimNext(storage.FirstAttempts), ep.Key, 8, from, row.Parked)
 		return rows + next
 	}
 	churn(t, s, ep, 5, false)
@@ -58,22 +58,22 @@ func TestClaimsSkipRowsThatAnOldSnapshotKeeps(t *testing.T) {
 }
 
 func TestRowsBelowTheBoundAreFound(t *testing.T) {
-	release := func(t *testing.T, s *Store, d surehook.Delivery) {
-		if _, err := s.Record(t.Context(), []surehook.Outcome{{Delivery: d, Decision: surehook.Release}}, nil); err != nil {
+	release := func(t *testing.T, s *Store, d storage.Delivery) {
+		if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRelease}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for name, free := range map[string]func(t *testing.T, nodes [2]*Store, d surehook.Delivery){
-		"after a release by this node": func(t *testing.T, nodes [2]*Store, d surehook.Delivery) {
+	for name, free := range map[string]func(t *testing.T, nodes [2]*Store, d storage.Delivery){
+		"after a release by this node": func(t *testing.T, nodes [2]*Store, d storage.Delivery) {
 			release(t, nodes[0], d)
 		},
-		"after a scan": func(t *testing.T, nodes [2]*Store, d surehook.Delivery) {
+		"after a scan": func(t *testing.T, nodes [2]*Store, d storage.Delivery) {
 			release(t, nodes[1], d)
-			if _, err := nodes[0].Due(t.Context()); err != nil {
+			if _, err := nodes[0].DueEndpoints(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"when the bound expires": func(t *testing.T, nodes [2]*Store, d surehook.Delivery) {
+		"when the bound expires": func(t *testing.T, nodes [2]*Store, d storage.Delivery) {
 			release(t, nodes[1], d)
 			if c := boundedClaim(t, nodes[0], d.EndpointKey); len(c.Rows) > 0 || c.Next.IsZero() {
 				t.Fatalf("a bounded claim returned %d rows and the next time %v", len(c.Rows), c.Next)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -13,11 +12,11 @@ func TestClampPausesBetweenPagesUntilItFindsAWrongTime(t *testing.T) {
 	const deliveries = 1100 // three pages
 	dsn := migrated(t)
 	s := reopenable(t, dsn, Options{})()
-	var items []surehook.Append
+	var items []storage.Append
 	for i := range deliveries {
 		item := of(fmt.Sprint("e", i), "")[0]
 		item.Event.DeliverAt = time.Now().Add(time.Hour)
-		item.Targets = []surehook.Target{{EndpointKey: 1}}
+		item.Targets = []storage.Target{{EndpointKey: 1}}
 		items = append(items, item)
 	}
 	_, err := s.Append(t.Context(), 0, items)
@@ -25,7 +24,7 @@ func TestClampPausesBetweenPagesUntilItFindsAWrongTime(t *testing.T) {
 	check := func(wantMoved int64, wantPauses int) {
 		t.Helper()
 		pauses := 0
-		moved, err := storage.Resolve(s).DueTimes.Clamp(t.Context(), func() error {
+		moved, err := s.ClampDueTimes(t.Context(), func() error {
 			pauses++
 			return nil
 		})

@@ -8,13 +8,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// End implements surehook.Queue.
-func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
-	var ended []surehook.Delivery
+// EndDeliveries implements storage.Queue.
+func (s *Store) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+	var ended []storage.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended = nil
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
@@ -32,7 +33,7 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 			before = maxKey
 		}
 		var err error
-		ended, err = admin.EndDue(s.adminTx(ctx, tx), endpoint, before, limit, func(rows []surehook.Delivery, more int) error {
+		ended, err = admin.EndDue(s.adminTx(ctx, tx), endpoint, before, limit, func(rows []storage.Delivery, more int) error {
 			return s.end(ctx, tx, endpoint, rows, code, now, letters, more)
 		})
 		return err
@@ -45,13 +46,13 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 }
 
 // EndDeliveries implements admin.Tx.
-func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error {
+func (t *adminTx) EndDeliveries(rows []storage.Delivery, code surehook.Code, letters bool) error {
 	return t.endByEndpoint(rows, code, letters, len(rows))
 }
 
 // endByEndpoint is end for rows of any endpoints. At each, it unparks no more rows than it has ended.
-func (t *adminTx) endByEndpoint(rows []surehook.Delivery, code surehook.Code, letters bool, more int) error {
-	byEndpoint := make(map[int64][]surehook.Delivery)
+func (t *adminTx) endByEndpoint(rows []storage.Delivery, code surehook.Code, letters bool, more int) error {
+	byEndpoint := make(map[int64][]storage.Delivery)
 	for _, d := range rows {
 		byEndpoint[d.EndpointKey] = append(byEndpoint[d.EndpointKey], d)
 	}
@@ -71,7 +72,7 @@ func (t *adminTx) endByEndpoint(rows []surehook.Delivery, code surehook.Code, le
 // end deletes locked rows. If letters is true, each leaves a dead letter, and an attempt that explains
 // why no request was made. It then unparks about more of the rows that were waiting for them, and at
 // least one in each sequence.
-func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []surehook.Delivery, code surehook.Code, now int64, letters bool, more int) error {
+func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []storage.Delivery, code surehook.Code, now int64, letters bool, more int) error {
 	if len(rows) == 0 {
 		return nil
 	}
@@ -107,7 +108,7 @@ func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []sureh
 	return s.unpark(ctx, tx, orders, now, more)
 }
 
-func (s *Store) endLetters(ctx context.Context, tx pgx.Tx, endpoint int64, rows []surehook.Delivery, code surehook.Code, now int64) error {
+func (s *Store) endLetters(ctx context.Context, tx pgx.Tx, endpoint int64, rows []storage.Delivery, code surehook.Code, now int64) error {
 	ids, err := s.ids.take(ctx, tx, 2*len(rows))
 	if err != nil {
 		return err

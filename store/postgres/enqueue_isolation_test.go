@@ -9,6 +9,7 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // enqueueCalls has the start of a call of each function, up to the arguments of enqueue.
@@ -52,20 +53,20 @@ func TestEnqueueDoesNotAbortUnrelatedSerializableTransactions(t *testing.T) {
 }
 
 // drain moves the outbox's events in one batch, and returns the results.
-func (o *outboxTest) drain() []surehook.Appended {
+func (o *outboxTest) drain() []storage.Appended {
 	o.t.Helper()
-	rows, err := o.s.Outbox(o.t.Context(), 1000)
+	rows, err := o.s.ReadOutbox(o.t.Context(), 1000)
 	must(o.t, err)
-	items := make([]surehook.Append, len(rows))
+	items := make([]storage.Append, len(rows))
 	for i, r := range rows {
-		items[i] = surehook.Append{Event: r.Event, Outbox: r.ID, Check: surehook.CheckNone}
+		items[i] = storage.Append{Event: r.Event, Outbox: r.ID, Check: storage.CheckNone}
 	}
 	out, err := o.s.Append(o.t.Context(), 0, items)
 	must(o.t, err)
 	return out
 }
 
-func describeAppended(results []surehook.Appended) string {
+func describeAppended(results []storage.Appended) string {
 	words := make([]string, len(results))
 	for i, a := range results {
 		switch {

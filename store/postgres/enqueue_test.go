@@ -15,6 +15,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // outboxTest is a store with a connection of an application beside it.
@@ -68,7 +69,7 @@ func (o *outboxTest) role(schema string) *pgx.Conn {
 
 func (o *outboxTest) waiting() []*surehook.Event {
 	o.t.Helper()
-	rows, err := o.s.Outbox(o.t.Context(), 1000)
+	rows, err := o.s.ReadOutbox(o.t.Context(), 1000)
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -246,16 +247,16 @@ func TestEnqueueRepeats(t *testing.T) {
 	if err := put(strings.Replace(same, "acme", "globex", 1)); err != nil {
 		t.Error(err)
 	}
-	rows, err := o.s.Outbox(t.Context(), 10)
+	rows, err := o.s.ReadOutbox(t.Context(), 10)
 	if err != nil || len(rows) != 2 {
 		t.Fatal(rows, err)
 	}
-	out, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
 	if err != nil || out[0].Err != nil || out[0].Duplicate {
 		t.Fatal(out, err)
 	}
 	check("fanned out")
-	out, err = o.s.Append(t.Context(), 0, []surehook.Append{{Event: &surehook.Event{Type: "a.b", Data: []byte(`{"a":"<é>"}`), Tenant: "acme", ID: "own:1",
+	out, err = o.s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{Type: "a.b", Data: []byte(`{"a":"<é>"}`), Tenant: "acme", ID: "own:1",
 		Identity: "i", Subjects: []string{"s", `<"&`}, Owner: "o", OccurredAt: time.Now()}}})
 	if err != nil || !out[0].Duplicate || out[0].EventKey != rows[0].Event.Key {
 		t.Error(out, err)
@@ -352,11 +353,11 @@ func TestEnqueueWaitsForNobody(t *testing.T) {
 	}); err != nil {
 		t.Fatal("another caller waited, or was refused: ", err)
 	}
-	rows, err := o.s.Outbox(t.Context(), 10)
+	rows, err := o.s.ReadOutbox(t.Context(), 10)
 	if err != nil || len(rows) != 1 {
 		t.Fatal(rows, err)
 	}
-	out, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
 	if err != nil || out[0].Err != nil || rows[0].Event.Sequence != 1 {
 		t.Fatal("the fan-out waited: ", out, err)
 	}
@@ -364,10 +365,10 @@ func TestEnqueueWaitsForNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Whoever comes last is the one that is refused; see storetest for the rest.
-	if rows, err = o.s.Outbox(t.Context(), 10); err != nil || len(rows) != 1 {
+	if rows, err = o.s.ReadOutbox(t.Context(), 10); err != nil || len(rows) != 1 {
 		t.Fatal(rows, err)
 	}
-	out, err = o.s.Append(t.Context(), 0, []surehook.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err = o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
 	if err != nil || surehook.CodeOf(out[0].Err) != surehook.Conflict {
 		t.Fatal(out, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // releasedEnqueue returns the definition of enqueue in version 1.0.0.
@@ -168,12 +169,12 @@ func TestEnqueueTellsARepeatFromAConflict(t *testing.T) {
 		}
 	}
 	check("in the outbox", len(contents))
-	rows, err := o.s.Outbox(t.Context(), len(contents))
+	rows, err := o.s.ReadOutbox(t.Context(), len(contents))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range rows {
-		if _, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: r.Event, Outbox: r.ID}}); err != nil {
+		if _, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: r.Event, Outbox: r.ID}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -185,9 +186,9 @@ func TestAppendTellsARepeatOfAnOutboxRowFromAConflict(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	owned := enqueue(t, o.admin, `SELECT surehook.enqueue('a.b', '1', owner => 'o')`)
 	unowned := enqueue(t, o.admin, `SELECT surehook.enqueue('a.b', '1')`)
-	publish := func(id string) surehook.Appended {
+	publish := func(id string) storage.Appended {
 		e := &surehook.Event{ID: id, Type: "a.b", Owner: "o", Data: []byte(`1`), OccurredAt: time.Now()}
-		out, err := o.s.Append(t.Context(), 0, []surehook.Append{{Event: e}})
+		out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: e}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-// Erase implements surehook.Erasing. What is held is its node's to end: it hears of
+// Erase implements storage.Eraser. What is held is its node's to end: it hears of
 // the erasure, and reads from the counter that there was one. The table's dead row
 // versions go with the next vacuum.
-func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (out surehook.Erased, err error) {
+func (s *Store) Erase(ctx context.Context, sel storage.Erasure, limit int, a *surehook.AuditEntry) (out storage.Erased, err error) {
 	err = s.reserve.spend(ctx, func() error {
 		return s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
 			if err := s.reserve.excludeRefills(ctx, tx); err != nil {
@@ -27,7 +28,7 @@ func (s *Store) Erase(ctx context.Context, sel surehook.Erasure, limit int, a *s
 }
 
 // EraseEvents implements admin.Tx.
-func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
+func (t *adminTx) EraseEvents(keys []int64, out *storage.Erased) error {
 	if err := t.Lock(admin.ResponsesLock); err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func (t *adminTx) requestRecall() error {
 	return err
 }
 
-// ErasedAmong implements surehook.Erasing.
+// ErasedAmong implements storage.Eraser.
 func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error) {
 	return listByIndex(ctx, s, pgx.RowTo[int64], erasedAmong, events)
 }
@@ -72,10 +73,10 @@ func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error
 const erasedAmong = `SELECT x.key FROM unnest($1::bigint[]) x(key)
 	WHERE NOT EXISTS (SELECT 1 FROM surehook.events e WHERE e.key = x.key AND e.data IS NOT NULL OFFSET 0)`
 
-// Erasures implements surehook.Erasing.
-func (s *Store) Erasures(ctx context.Context) (int64, error) {
+// ErasureCount implements storage.Eraser.
+func (s *Store) ErasureCount(ctx context.Context) (int64, error) {
 	return find(ctx, s, "counter", pgx.RowTo[int64], `SELECT value FROM surehook.counters WHERE name = 'erased'`)
 }
 
-// Scrub implements surehook.Erasing: what vacuum leaves to do is the database's.
+// Scrub implements storage.Eraser: what vacuum leaves to do is the database's.
 func (s *Store) Scrub(context.Context) error { return nil }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -26,7 +27,7 @@ func hasResponse(a *surehook.Attempt) bool {
 }
 
 // excludeErasures queues the shared lock, if any outcome has a response.
-func excludeErasures(batch *pgx.Batch, schema string, outcomes []surehook.Outcome) {
+func excludeErasures(batch *pgx.Batch, schema string, outcomes []storage.Outcome) {
 	for i := range outcomes {
 		if hasResponse(outcomes[i].Attempt) {
 			queueResponsesLock(batch, schema)

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/compression"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -55,7 +56,7 @@ type encodedEvent struct {
 }
 
 // encodeEvents runs on the publisher's goroutine, so that a transaction does not wait for it.
-func encodeEvents(items []surehook.Append) (encoded []encodedEvent, err error) {
+func encodeEvents(items []storage.Append) (encoded []encodedEvent, err error) {
 	encoded = make([]encodedEvent, len(items))
 	for i := range items {
 		e := items[i].Event

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/internal/compression"
 )
 
@@ -22,10 +23,10 @@ func orderJSON(r *rand.Rand, size int) []byte {
 	return append(out[:len(out)-1], ']')
 }
 
-func appendData(t *testing.T, s *Store, id string, data []byte, targets ...surehook.Target) *surehook.Event {
+func appendData(t *testing.T, s *Store, id string, data []byte, targets ...storage.Target) *surehook.Event {
 	t.Helper()
 	e := &surehook.Event{ID: id, Type: "a.b", Data: data}
-	out, err := s.Append(t.Context(), 0, []surehook.Append{{Event: e, Targets: targets, Check: surehook.CheckNone}})
+	out, err := s.Append(t.Context(), 0, []storage.Append{{Event: e, Targets: targets, Check: storage.CheckNone}})
 	if err != nil || out[0].Err != nil {
 		t.Fatal(err, out)
 	}
@@ -57,12 +58,12 @@ func TestEveryReaderReturnsTheOriginalData(t *testing.T) {
 		all = append(all, orderJSON(r, 1<<r.IntN(18)))
 	}
 	for i, data := range all {
-		e := appendData(t, s, fmt.Sprint("e", i), data, surehook.Target{EndpointKey: pushed.Key}, surehook.Target{EndpointKey: pulled.Key})
+		e := appendData(t, s, fmt.Sprint("e", i), data, storage.Target{EndpointKey: pushed.Key}, storage.Target{EndpointKey: pulled.Key})
 		byKey, keyErr := s.EventByKey(ctx, e.Key)
 		byID, idErr := s.Event(ctx, nil, e.ID)
-		claimed, claimErr := s.Claim(ctx, pushed.Key, 1, 1)
+		claimed, claimErr := storetest.ClaimOldest(ctx, s, pushed.Key, 1, 1)
 		page, pullErr := s.Pull(ctx, pulled.Inbox, 0, 1, 1)
-		listed, listErr := s.MessageLog().Payloads(ctx, []int64{e.Key}, 1)
+		listed, listErr := s.Payloads(ctx, []int64{e.Key}, 1)
 		if err := errors.Join(keyErr, idErr, claimErr, pullErr, listErr); err != nil {
 			t.Fatal(err)
 		}
@@ -90,13 +91,13 @@ func TestBudgetsCountTheOriginalSize(t *testing.T) {
 	for i := range 4 {
 		keys = append(keys, appendData(t, s, fmt.Sprint("e", i), bytes.Repeat([]byte("1"), size)).Key)
 	}
-	if listed, err := s.MessageLog().Payloads(ctx, keys, 2*size); err != nil || len(listed) != 2 {
+	if listed, err := s.Payloads(ctx, keys, 2*size); err != nil || len(listed) != 2 {
 		t.Errorf("listed %d payloads, want 2: %v", len(listed), err)
 	}
 	if _, err := s.Replay(ctx, ep.Key, keys, nil); err != nil {
 		t.Fatal(err)
 	}
-	if claimed, err := s.Claim(ctx, ep.Key, 10, 2*size); err != nil || len(claimed.Rows) != 2 {
+	if claimed, err := storetest.ClaimOldest(ctx, s, ep.Key, 10, 2*size); err != nil || len(claimed.Rows) != 2 {
 		t.Errorf("claimed %d replayed events, want 2: %v", len(claimed.Rows), err)
 	}
 }
@@ -124,7 +125,7 @@ func TestLargeEventsAreListedWithTheirSubjectEndpoint(t *testing.T) {
 	data := bytes.Repeat([]byte("1"), 10_000)
 	appendData(t, s, "e", data)
 	notice := &surehook.Event{ID: "notice", Type: "a.b", About: "whk_1", Data: data}
-	if _, err := s.Append(t.Context(), 0, []surehook.Append{{Event: notice}}); err != nil {
+	if _, err := s.Append(t.Context(), 0, []storage.Append{{Event: notice}}); err != nil {
 		t.Fatal(err)
 	}
 	listed, err := s.ListEvents(t.Context(), surehook.EventFilter{}, surehook.Page{Limit: 10})
@@ -151,15 +152,15 @@ func TestDataThatPostgreSQLCannotReadAffectsOnlyItsEvent(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := orderJSON(rand.New(rand.NewPCG(1, 2)), 100_000)
-	appendData(t, s, "lost", data, surehook.Target{EndpointKey: ep.Key})
+	appendData(t, s, "lost", data, storage.Target{EndpointKey: ep.Key})
 	// A TOAST table can be changed only while it passes for an ordinary one.
 	exec(t, dsn, `DO $$ DECLARE toast regclass := (SELECT c.reltoastrelid FROM surehook.events e JOIN pg_class c ON c.oid = e.tableoid); BEGIN
 		UPDATE pg_class SET relkind = 'r' WHERE oid = toast;
 		EXECUTE format('DELETE FROM %s', toast);
 		UPDATE pg_class SET relkind = 't' WHERE oid = toast;
 	END $$`)
-	appendData(t, s, "sound", data, surehook.Target{EndpointKey: ep.Key})
-	claimed, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+	appendData(t, s, "sound", data, storage.Target{EndpointKey: ep.Key})
+	claimed, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20)
 	if err != nil || len(claimed.Rows) != 2 {
 		t.Fatalf("claimed %d rows, want 2: %v", len(claimed.Rows), err)
 	}
@@ -172,7 +173,7 @@ func TestDataThatPostgreSQLCannotReadAffectsOnlyItsEvent(t *testing.T) {
 	if err != nil {
 		t.Fatalf("got %v, want the event without its data", err)
 	}
-	if erased, err := s.Erase(t.Context(), surehook.Erasure{Keys: []int64{lost.Key}}, 1, nil); err != nil || erased.Events != 1 {
+	if erased, err := s.Erase(t.Context(), storage.Erasure{Keys: []int64{lost.Key}}, 1, nil); err != nil || erased.Events != 1 {
 		t.Errorf("erased %d events, want 1: %v", erased.Events, err)
 	}
 }

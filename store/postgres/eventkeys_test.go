@@ -6,14 +6,15 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // of makes an event with an id, of a tenant, as the store takes it.
-func of(id, tenant string) []surehook.Append {
-	return []surehook.Append{{Event: &surehook.Event{ID: id, Tenant: tenant, Type: "order.paid", OccurredAt: time.UnixMilli(1767225600000), Data: []byte(`{}`)}}}
+func of(id, tenant string) []storage.Append {
+	return []storage.Append{{Event: &surehook.Event{ID: id, Tenant: tenant, Type: "order.paid", OccurredAt: time.UnixMilli(1767225600000), Data: []byte(`{}`)}}}
 }
 
-func (s *Store) appendOne(t *testing.T, id, tenant string) surehook.Appended {
+func (s *Store) appendOne(t *testing.T, id, tenant string) storage.Appended {
 	t.Helper()
 	out, err := s.Append(t.Context(), 0, of(id, tenant))
 	if err != nil || out[0].Err != nil {
@@ -62,7 +63,7 @@ func TestABatchWithAKnownIDIsBegunAgain(t *testing.T) {
 		t.Error("a known id didn't make the node careful")
 	}
 	s.append.careful.Store(0)
-	if _, err := s.Append(t.Context(), 1, of("evt_3", "")); !errors.Is(err, surehook.ErrConfigChanged) {
+	if _, err := s.Append(t.Context(), 1, of("evt_3", "")); !errors.Is(err, storage.ErrConfigChanged) {
 		t.Errorf("%v, want that the configuration changed", err)
 	}
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // windowArgs are the cutoff's parameters.
-func windowArgs(w surehook.Window) []any {
+func windowArgs(w storage.Window) []any {
 	return []any{row.WindowMillis(w.Most), row.WindowMillis(w.Kept)}
 }
 
@@ -31,11 +31,11 @@ const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, co
 	LEFT JOIN LATERAL (SELECT * FROM surehook.events WHERE key = p.event_key OFFSET 0) e ON true
 	LEFT JOIN LATERAL (SELECT events_days FROM surehook.tenants WHERE id = e.tenant OFFSET 0) t ON true ORDER BY p.due, p.event_key`
 
-// Expire implements surehook.Queue. It looks without a lock, and takes locks only
+// ExpireDeliveries implements storage.Queue. It looks without a lock, and takes locks only
 // where there is something to end.
-func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
-	var next surehook.Place
-	var rows []surehook.Delivery
+func (s *Store) ExpireDeliveries(ctx context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+	var next storage.QueuePosition
+	var rows []storage.Delivery
 	args := append(windowArgs(w), endpoint, after.Due, after.Event, limit)
 	err := s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
 		rows, next, err = admin.ExpiredPage(s.adminTx(ctx, tx), endpoint, limit, row.InWindow(expired, w), args)
@@ -61,7 +61,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 // endEvents buries the free rows of some events at an endpoint, as event_unavailable.
 // With expired, they count as expired deliveries.
 func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, expired bool) (int, error) {
-	var ended []surehook.Delivery
+	var ended []storage.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended = nil
 		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
@@ -117,8 +117,8 @@ func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *e
 }
 
 // collect reads deliveries and their due times, and notes the parked ones.
-func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args ...any) ([]surehook.Delivery, error) {
-	return collect(ctx, tx, func(r pgx.CollectableRow) (d surehook.Delivery, err error) {
+func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args ...any) ([]storage.Delivery, error) {
+	return collect(ctx, tx, func(r pgx.CollectableRow) (d storage.Delivery, err error) {
 		var due int64
 		if err := r.Scan(&d.EventKey, &d.EndpointKey, &d.ID, &d.Attempt, &d.FirstAttempt, &due); err != nil {
 			return d, err
@@ -130,7 +130,7 @@ func (step *expiryStep) collect(ctx context.Context, tx pgx.Tx, sql string, args
 	}, sql, args...)
 }
 
-func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []surehook.Delivery) error {
+func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, rows []storage.Delivery) error {
 	step.expired.Add(rows)
 	return s.adminTx(ctx, tx).EndDeliveries(rows, surehook.EventUnavailable, true)
 }

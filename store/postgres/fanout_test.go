@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
 
@@ -37,8 +38,8 @@ func (o *outboxTest) hears() {
 // A commit wakes a fan-out that sleeps, and costs no notice while it is awake.
 func TestEnqueueNotifiesTheSleeping(t *testing.T) {
 	o := newOutboxTest(t, Options{Schema: "hooks"})
-	heard := make(chan surehook.Change, 100)
-	o.s.Watch(func(c surehook.Change) { heard <- c })
+	heard := make(chan storage.Change, 100)
+	o.s.Watch(func(c storage.Change) { heard <- c })
 	conn := connect(t, o.dsn)
 	if _, err := conn.Exec(t.Context(), `LISTEN hooks`); err != nil {
 		t.Fatal(err)
@@ -128,16 +129,16 @@ func TestFanOutOfTwoNodes(t *testing.T) {
 	for _, s := range []*Store{o.s, second} {
 		nodes.Go(func() {
 			for {
-				rows, err := s.Outbox(context.Background(), 50)
+				rows, err := s.ReadOutbox(context.Background(), 50)
 				if err != nil {
 					t.Error(err)
 				}
 				if err != nil || len(rows) == 0 {
 					return
 				}
-				items := make([]surehook.Append, len(rows))
+				items := make([]storage.Append, len(rows))
 				for i, r := range rows {
-					items[i] = surehook.Append{Event: r.Event, Outbox: r.ID}
+					items[i] = storage.Append{Event: r.Event, Outbox: r.ID}
 				}
 				out, err := s.Append(context.Background(), 0, items)
 				if err != nil {

@@ -4,12 +4,13 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
-// Fates implements surehook.History. Each count stops at its bound.
-func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
-	out := make(map[int64]surehook.Fate)
+// CountDeliveries implements storage.History. Each count stops at its bound.
+func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]storage.DeliveryCounts, error) {
+	out := make(map[int64]storage.DeliveryCounts)
 	if len(events) == 0 {
 		return out, nil
 	}
@@ -30,7 +31,7 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 }
 
 // countOpen counts pending rows, dead letters and cancellations.
-func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64]surehook.Fate) error {
+func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64]storage.DeliveryCounts) error {
 	q := visible.Clone()
 	q.Add(`x.event_key = k.key`)
 	rest := q.Where() + ` LIMIT ` + q.Arg(most)
@@ -38,9 +39,9 @@ func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out
 		(SELECT count(*) FROM (SELECT FROM surehook.dead_letters x` + rest + `) x),
 		(SELECT count(*) FROM (SELECT FROM surehook.cancellations x` + rest + `) x) FROM ` + eachKey(&q, events)
 	var key int64
-	var fate surehook.Fate
+	var fate storage.DeliveryCounts
 	return t.Query(sql, q.Args, []any{&key, &fate.Pending, &fate.Dead, &fate.Canceled}, func() {
-		if fate != (surehook.Fate{}) {
+		if fate != (storage.DeliveryCounts{}) {
 			out[key] = fate
 		}
 	})
@@ -48,7 +49,7 @@ func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out
 
 // countSettled adds the other deliveries, by the attempt that was recorded last. Late
 // attempts count only if there are no others.
-func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, out map[int64]surehook.Fate) error {
+func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, out map[int64]storage.DeliveryCounts) error {
 	type result struct {
 		late, succeeded bool
 		key             int64

@@ -16,8 +16,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/store/storetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // fault is what happens to one write of the driver's to the database.
@@ -142,7 +143,7 @@ func (x *script) must(what string, f func() error) {
 		if err == nil {
 			return
 		}
-		if surehook.CodeOf(err) != surehook.Unavailable && !errors.Is(err, surehook.ErrConfigChanged) || try == 20 {
+		if surehook.CodeOf(err) != surehook.Unavailable && !errors.Is(err, storage.ErrConfigChanged) || try == 20 {
 			x.t.Fatalf("%s: %v, of %v", what, err, errors.Unwrap(err))
 		}
 		<-time.After(5 * time.Millisecond)
@@ -150,14 +151,14 @@ func (x *script) must(what string, f func() error) {
 }
 
 func (x *script) publish(id, owner string) {
-	var out []surehook.Appended
+	var out []storage.Appended
 	x.must("append", func() error {
-		_, version, err := x.s.Changes(x.t.Context(), 0)
+		_, version, err := storage.ChangedEndpoints(x.t.Context(), x.s, 0)
 		if err != nil {
 			return err
 		}
-		out, err = x.s.Append(x.t.Context(), version, []surehook.Append{{Event: &surehook.Event{ID: id, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
-			Targets: []surehook.Target{{EndpointKey: x.plain.Key, Owned: owner == ""}, {EndpointKey: x.ordered.Key, Ordered: owner != ""}}}})
+		out, err = x.s.Append(x.t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: id, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
+			Targets: []storage.Target{{EndpointKey: x.plain.Key, Owned: owner == ""}, {EndpointKey: x.ordered.Key, Ordered: owner != ""}}}})
 		if err == nil {
 			err = out[0].Err
 		}
@@ -169,16 +170,16 @@ func (x *script) publish(id, owner string) {
 	}
 }
 
-func (x *script) hold(d surehook.Delivery) {
+func (x *script) hold(d storage.Delivery) {
 	if d.Epoch != 0 {
 		x.known[[2]int64{d.EventKey, d.EndpointKey}] = d.Epoch
 	}
 }
 
 // claim takes rows, and lets go of those whose epoch is over, as a lane does.
-func (x *script) claim(endpoint int64, limit int) (out []surehook.Delivery) {
+func (x *script) claim(endpoint int64, limit int) (out []storage.Delivery) {
 	x.must("claim", func() error {
-		c, err := x.s.Claim(x.t.Context(), endpoint, limit, 1<<20)
+		c, err := storetest.ClaimOldest(x.t.Context(), x.s, endpoint, limit, 1<<20)
 		if err != nil {
 			return err
 		}
@@ -191,24 +192,24 @@ func (x *script) claim(endpoint int64, limit int) (out []surehook.Delivery) {
 	return out
 }
 
-func (x *script) record(rows []surehook.Delivery, decide func(i int) surehook.Decision) {
-	var batch []surehook.Outcome
+func (x *script) record(rows []storage.Delivery, decide func(i int) surehook.Decision) {
+	var batch []storage.Outcome
 	for i, d := range rows {
 		a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
 			Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-		o := surehook.Outcome{Delivery: d, Decision: decide(i), Attempt: a, Version: 1}
+		o := storage.Outcome{Delivery: d, Decision: decide(i), Attempt: a, Version: 1}
 		switch o.Decision {
-		case surehook.Release:
+		case surehook.DecisionRelease:
 			o.Attempt = nil
-		case surehook.Again:
+		case surehook.DecisionRetry:
 			a.Status, a.Code = surehook.AttemptFailed, surehook.Status5xx
-		case surehook.Bury:
+		case surehook.DecisionFail:
 			a.Status, a.Code = surehook.AttemptDead, surehook.Status5xx
 		}
 		batch = append(batch, o)
 	}
 	x.must("record", func() error {
-		_, err := x.s.Record(x.t.Context(), batch, map[int64]surehook.HealthRule{x.plain.Key: {After: 1000}, x.ordered.Key: {After: 1000}})
+		_, err := x.s.Record(x.t.Context(), batch, map[int64]storage.HealthRule{x.plain.Key: {After: 1000}, x.ordered.Key: {After: 1000}})
 		return err
 	})
 	for _, d := range rows {
@@ -228,7 +229,7 @@ func (x *script) all() {
 	rows := x.claim(x.plain.Key, 4)
 	rows = append(rows, x.claim(x.ordered.Key, 10)...)
 	x.record(rows, func(i int) surehook.Decision {
-		return []surehook.Decision{surehook.Finish, surehook.Again, surehook.Bury, surehook.Release}[i%4]
+		return []surehook.Decision{surehook.DecisionComplete, surehook.DecisionRetry, surehook.DecisionFail, surehook.DecisionRelease}[i%4]
 	})
 	x.must("update", func() error {
 		_, err := x.s.UpdateEndpoint(ctx, x.ordered.ID, func(e *surehook.Endpoint) error { e.Ordered = !e.Ordered; return nil }, nil)
@@ -244,11 +245,11 @@ func (x *script) all() {
 	})
 	x.must("reap", func() error { return x.s.reap(ctx) })
 	x.must("renew", func() error { return x.s.renew(ctx) })
-	x.must("outbox", func() error { _, err := x.s.Outbox(ctx, 10); return err })
-	x.must("due", func() error { _, err := x.s.Due(ctx); return err })
+	x.must("outbox", func() error { _, err := x.s.ReadOutbox(ctx, 10); return err })
+	x.must("due", func() error { _, err := x.s.DueEndpoints(ctx); return err })
 	x.must("disable", func() error { return x.enable(false) })
 	x.must("end", func() error {
-		_, err := x.s.End(ctx, x.ordered.Key, surehook.EndpointDisabled, true, true, 2)
+		_, err := x.s.EndDeliveries(ctx, x.ordered.Key, surehook.EndpointDisabled, true, true, 2)
 		return err
 	})
 	x.must("enable", func() error { return x.enable(true) })
@@ -298,7 +299,7 @@ func (x *script) deliver(what string) {
 	x.t.Helper()
 	for k, epoch := range x.known { // queued in a lane: sent, or dropped with its epoch
 		if epoch == x.s.Lease().Epoch {
-			x.record([]surehook.Delivery{x.row(k)}, func(int) surehook.Decision { return surehook.Finish })
+			x.record([]storage.Delivery{x.row(k)}, func(int) surehook.Decision { return surehook.DecisionComplete })
 		}
 	}
 	for end := time.Now().Add(time.Minute); ; {
@@ -310,7 +311,7 @@ func (x *script) deliver(what string) {
 			break
 		}
 		for _, e := range []int64{x.plain.Key, x.ordered.Key} {
-			x.record(x.claim(e, 100), func(int) surehook.Decision { return surehook.Finish })
+			x.record(x.claim(e, 100), func(int) surehook.Decision { return surehook.DecisionComplete })
 		}
 	}
 	for _, event := range x.accepted {
@@ -326,8 +327,8 @@ func (x *script) deliver(what string) {
 	}
 }
 
-func (x *script) row(k [2]int64) surehook.Delivery {
-	d := surehook.Delivery{EventKey: k[0], EndpointKey: k[1], Epoch: x.known[k]}
+func (x *script) row(k [2]int64) storage.Delivery {
+	d := storage.Delivery{EventKey: k[0], EndpointKey: k[1], Epoch: x.known[k]}
 	if err := x.look.read(x.t.Context(), func(tx pgx.Tx) error {
 		err := tx.QueryRow(x.t.Context(), `SELECT id, attempt, first_attempt FROM surehook.pending WHERE event_key = $1 AND endpoint_key = $2`, k[0], k[1]).
 			Scan(&d.ID, &d.Attempt, &d.FirstAttempt)
@@ -393,10 +394,10 @@ func TestModelUnderFaults(t *testing.T) {
 		happened.Add(1)
 		return []fault{cutBefore, refuse}[rand.IntN(2)], true
 	}}
-	storetest.Model(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+	storetest.Model(t, func(t *testing.T, clock *storetest.Clock) (storage.Store, func() storage.Store) {
 		dsn := timed(t, clock)
 		reopen := reopenable(t, dsn, Options{ListenDSN: dsn, dial: f.dial})
-		s := func() surehook.Store {
+		s := func() storage.Store {
 			calm.Store(true)
 			defer calm.Store(false)
 			return reopen()

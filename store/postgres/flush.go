@@ -18,7 +18,7 @@ const (
 	flushLastPoll  = 250 * time.Millisecond
 )
 
-// flusher implements claim.Flusher; ADR 0036 describes the design.
+// flusher implements storage.Flusher; ADR 0036 describes the design.
 //
 // A node delays only while its row in nodes says so. A request carries a ticket, which is a
 // transaction ID, so tickets ascend. A node that receives a ticket records its successes, and

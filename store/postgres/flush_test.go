@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
@@ -91,11 +92,11 @@ func TestNoResponseOutlivesAnErasureOnAnotherNode(t *testing.T) {
 	ctx := t.Context()
 	erasures := []func(tenant string) error{
 		func(tenant string) error {
-			_, err := nodes[1].Erase(ctx, surehook.Erasure{Tenant: tenant}, 10, nil)
+			_, err := nodes[1].Erase(ctx, storage.Erasure{Tenant: tenant}, 10, nil)
 			return err
 		},
 		func(tenant string) error {
-			_, err := nodes[1].capabilities().Capabilities.Deletion.DeleteEvents(ctx, surehook.Erasure{Tenant: tenant}, nil)
+			_, err := nodes[1].DeleteEvents(ctx, storage.Erasure{Tenant: tenant}, nil)
 			return err
 		},
 	}
@@ -126,10 +127,10 @@ func TestNoResponseOutlivesAnErasureOnAnotherNode(t *testing.T) {
 }
 
 // redirected stores an event of a tenant, and returns the outcome of an attempt whose response echoes it.
-func redirected(t *testing.T, s *Store, tenant string) []surehook.Outcome {
+func redirected(t *testing.T, s *Store, tenant string) []storage.Outcome {
 	t.Helper()
 	items := of("evt_"+tenant, tenant)
-	items[0].Targets = []surehook.Target{{EndpointKey: 1, Owned: true}}
+	items[0].Targets = []storage.Target{{EndpointKey: 1, Owned: true}}
 	out, err := s.Append(t.Context(), 0, items)
 	if err != nil {
 		t.Fatal(err)
@@ -137,5 +138,5 @@ func redirected(t *testing.T, s *Store, tenant string) []surehook.Outcome {
 	d := out[0].Deliveries[0]
 	a := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1, CreatedAt: time.Now(),
 		Status: surehook.AttemptFailed, Code: surehook.Redirect, HTTPStatus: 302, Error: "redirected to /echo", Response: []byte("echo"), ResponseRecord: []byte("echo")}
-	return []surehook.Outcome{{Delivery: d, Decision: surehook.Again, Wait: time.Hour, Attempt: a}}
+	return []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRetry, Wait: time.Hour, Attempt: a}}
 }

@@ -5,8 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -32,7 +31,7 @@ type follower struct {
 }
 
 // addFollowers inserts after each first row of a sequence the rows that may be sent with it.
-func (c *claimTx) addFollowers(ctx context.Context, sel claim.Selection, firsts []candidate) ([]candidate, error) {
+func (c *claimTx) addFollowers(ctx context.Context, sel storage.ClaimSelection, firsts []candidate) ([]candidate, error) {
 	budget := &row.FollowerBudget{Rows: sel.Limit, Bytes: sel.MaxBytes, Now: c.now, Crashes: c.request.Crashes}
 	for _, first := range firsts {
 		budget.Spend(first.size)
@@ -72,7 +71,7 @@ func (c *claimTx) lockFollowers(ctx context.Context, orders, sequences []int64, 
 		return nil, err
 	}
 	var f follower
-	f.Delivery = surehook.Delivery{EndpointKey: c.request.Endpoint, Epoch: c.epoch, Due: at(c.now)}
+	f.Delivery = storage.Delivery{EndpointKey: c.request.Endpoint, Epoch: c.epoch, Due: at(c.now)}
 	f.follows = true
 	byOrder := make(map[int64][]follower)
 	columns := []any{&f.position, &f.EventKey, &f.ID, &f.Attempt, &f.FirstAttempt, &f.due, &f.Lost, &f.size, &f.order, &f.Manual, &f.Last}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -108,7 +108,7 @@ func (s *Store) orphans(ctx context.Context) error {
 	if err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error { return s.free(ctx, tx, lost, 1) }); err != nil {
 		return err
 	}
-	s.watch.tell(surehook.Change{Rows: true})
+	s.watch.tell(storage.Change{Rows: true})
 	s.calls.add(anyone) // another node may be the one that sends to the endpoint
 	return nil
 }

@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestClearingAnEventsDataErasesItsHeaders(t *testing.T) {
 	o := newOutboxTest(t, Options{})
-	_, version, err := o.s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), o.s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ev := &surehook.Event{ID: "e", Type: "a", OccurredAt: time.Now(), Data: []byte("1"), Headers: map[string]string{"A": "private"}}
-	if _, err := o.s.Append(t.Context(), version, []surehook.Append{{Event: ev}}); err != nil {
+	if _, err := o.s.Append(t.Context(), version, []storage.Append{{Event: ev}}); err != nil {
 		t.Fatal(err)
 	}
 	stored := func() (headers string) {
@@ -36,7 +37,7 @@ func TestClearingAnEventsDataErasesItsHeaders(t *testing.T) {
 func TestCompactionKeepsHeaders(t *testing.T) {
 	const events, dataBytes = 12, 1 << 20
 	o := newOutboxTest(t, Options{})
-	_, version, err := o.s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), o.s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func TestCompactionKeepsHeaders(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data) // incompressible; it never fails
 	for i := range int64(events) {
 		ev := &surehook.Event{ID: "e" + itoa(i), Type: "a", OccurredAt: time.Now(), Data: data, Headers: map[string]string{"A": itoa(i)}}
-		if _, err := o.s.Append(t.Context(), version, []surehook.Append{{Event: ev}}); err != nil {
+		if _, err := o.s.Append(t.Context(), version, []storage.Append{{Event: ev}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -20,7 +20,7 @@ const successChangesHealth = `(consecutive_failures > 0 OR expression_failures >
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
 // batch of successes of healthy endpoints locks nothing, except MCP subscriptions.
-func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]surehook.HealthRule, out *surehook.Recorded) error {
+func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]storage.HealthRule, out *storage.Recorded) error {
 	if len(health) == 0 {
 		return nil
 	}

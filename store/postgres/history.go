@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Event implements surehook.History.
+// Event implements storage.History.
 func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook.Event, error) {
 	var q admin.Query
 	if tenant != nil {
@@ -40,8 +40,8 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return storage.RequireIntact(e, err)
 }
 
-// eventTenants implements storage.Capabilities.EventTenants.
-func (s *Store) eventTenants(ctx context.Context, id string, limit int) ([]string, error) {
+// EventTenants implements storage.Store.EventTenants.
+func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	return list(ctx, s, pgx.RowTo[string], `SELECT tenant FROM surehook.event_keys WHERE id = $1
 		UNION ALL (SELECT tenant FROM surehook.event_keys WHERE id >= $2 AND id < $3 ORDER BY id LIMIT $4)`, id, id+" ", id+"!", limit)
 }
@@ -58,7 +58,7 @@ func (s *Store) eventByAlias(ctx context.Context, tx pgx.Tx, id, alias string) (
 
 const eventByKey = `SELECT ` + eventColumns + `, ` + eventData + ` FROM surehook.events e WHERE e.key = $1`
 
-// EventByKey implements surehook.History.
+// EventByKey implements storage.History.
 func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, error) {
 	return storage.RequireIntact(s.eventWithData(ctx, key))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -55,10 +56,10 @@ const (
 		WHERE endpoint_key = e.key AND owner IS NULL AND due <= (SELECT surehook.clock()) ORDER BY due LIMIT 1) p WHERE e.inbox = $1 AND e.inbox <> 0 AND NOT e.deleted)`
 )
 
-// Pull implements surehook.Inboxes. Where enough has its number already, nothing is
+// Pull implements storage.Inboxes. Where enough has its number already, nothing is
 // written.
-func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes int) (surehook.Pulled, error) {
-	var out surehook.Pulled
+func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes int) (storage.InboxPage, error) {
+	var out storage.InboxPage
 	fresh := false
 	err := s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
 		if out, err = s.page(ctx, tx, inbox, after, limit, maxBytes); err != nil || out.More {
@@ -67,26 +68,26 @@ func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes in
 		return tx.QueryRow(ctx, s.q(`SELECT `+unread), inbox).Scan(&fresh)
 	})
 	if err != nil {
-		return surehook.Pulled{}, err
+		return storage.InboxPage{}, err
 	}
 	if !fresh {
 		return s.withoutErased(ctx, out)
 	}
 	if _, err := s.number(ctx, inbox, max(limit, row.NumberStep)); err != nil {
-		return surehook.Pulled{}, err
+		return storage.InboxPage{}, err
 	}
 	if err := s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
 		out, err = s.page(ctx, tx, inbox, after, limit, maxBytes)
 		return err
 	}); err != nil {
-		return surehook.Pulled{}, err
+		return storage.InboxPage{}, err
 	}
 	return s.withoutErased(ctx, out)
 }
 
 // withoutErased ends what an erasure has left because the row was just being given its
 // number.
-func (s *Store) withoutErased(ctx context.Context, out surehook.Pulled) (surehook.Pulled, error) {
+func (s *Store) withoutErased(ctx context.Context, out storage.InboxPage) (storage.InboxPage, error) {
 	for i := 0; i < len(out.Items); {
 		it := out.Items[i]
 		if !it.Event.Erased {
@@ -94,7 +95,7 @@ func (s *Store) withoutErased(ctx context.Context, out surehook.Pulled) (surehoo
 			continue
 		}
 		if _, err := s.endEvents(ctx, it.Delivery.EndpointKey, []int64{it.Event.Key}, false); err != nil {
-			return surehook.Pulled{}, err
+			return storage.InboxPage{}, err
 		}
 		out.Items = slices.Delete(out.Items, i, i+1)
 		out.Dropped++
@@ -136,8 +137,8 @@ func (s *Store) numberIn(ctx context.Context, tx pgx.Tx, inbox int64, limit int)
 	return n, nil
 }
 
-func (s *Store) page(ctx context.Context, tx pgx.Tx, inbox, after int64, limit, maxBytes int) (surehook.Pulled, error) {
-	var out surehook.Pulled
+func (s *Store) page(ctx context.Context, tx pgx.Tx, inbox, after int64, limit, maxBytes int) (storage.InboxPage, error) {
+	var out storage.InboxPage
 	var last, lowest, highest int64
 	err := tx.QueryRow(ctx, s.q(`SELECT dropped, last, coalesce((SELECT number FROM surehook.pending WHERE inbox = $1 ORDER BY number DESC LIMIT 1), 0), lowest, highest
 		FROM surehook.inboxes, (SELECT coalesce(min(event_key), 0) AS lowest, coalesce(max(event_key), 0) AS highest FROM (
@@ -157,17 +158,17 @@ func (s *Store) page(ctx context.Context, tx pgx.Tx, inbox, after int64, limit, 
 	return out, err
 }
 
-func scanItem(r pgx.CollectableRow) (surehook.Item, error) {
+func scanItem(r pgx.CollectableRow) (storage.InboxItem, error) {
 	e := &surehook.Event{}
-	it := surehook.Item{Event: e}
+	it := storage.InboxItem{Event: e}
 	d := &it.Delivery
 	err := r.Scan(slices.Concat([]any{&it.Number, &d.ID, &d.EndpointKey, &d.Attempt, &d.FirstAttempt}, eventTargets(e), dataTargets(e))...)
 	d.EventKey = e.Key
 	return it, err
 }
 
-// Numbered implements surehook.Inboxes.
-func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (rows []surehook.Delivery, err error) {
+// NumberedDeliveries implements storage.Inboxes.
+func (s *Store) NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit int) (rows []storage.Delivery, err error) {
 	err = s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
 		rows, err = admin.Numbered(s.adminTx(ctx, tx), inbox, upTo, limit)
 		return err
@@ -175,8 +176,8 @@ func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (row
 	return rows, err
 }
 
-// Trim implements surehook.Inboxes.
-func (s *Store) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
+// TrimInbox implements storage.Inboxes.
+func (s *Store) TrimInbox(ctx context.Context, inbox int64, b *storage.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
 	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended, more = 0, false
 		n, err := s.numberIn(ctx, tx, inbox, limit)
@@ -184,7 +185,7 @@ func (s *Store) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, c
 			return err
 		}
 		t := s.adminTx(ctx, tx)
-		var rows []surehook.Delivery
+		var rows []storage.Delivery
 		if rows, more, err = admin.InboxExcess(t, inbox, b, n == int64(limit), limit); err != nil {
 			return err
 		}

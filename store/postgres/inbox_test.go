@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -18,7 +19,7 @@ import (
 // inboxed makes an endpoint that is pulled.
 func inboxed(t *testing.T, s *Store) *surehook.Endpoint {
 	t.Helper()
-	ep := &surehook.Endpoint{ID: "whk_inbox", EventTypes: []string{"*"}, Enabled: true, Inbox: surehook.OwnInbox}
+	ep := &surehook.Endpoint{ID: "whk_inbox", EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
 	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +37,7 @@ func TestInboxOnSeveralNodes(t *testing.T) {
 	}
 	ctx := t.Context()
 	ep := inboxed(t, nodes[0])
-	_, version, err := nodes[0].Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, nodes[0], 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func TestInboxOnSeveralNodes(t *testing.T) {
 		wg.Go(func() {
 			for i := range each {
 				ev := &surehook.Event{ID: fmt.Sprintf("evt_%d_%d", w, i), Type: "a", Owner: fmt.Sprint("owner", w%2), Data: []byte(`1`)}
-				out, err := nodes[w%3].Append(ctx, version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Remote: true}}}})
+				out, err := nodes[w%3].Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Remote: true}}}})
 				if err != nil || out[0].Err != nil {
 					t.Error(err, out)
 					return
@@ -94,19 +95,19 @@ func TestInboxAndALateCommit(t *testing.T) {
 	s := reopenable(t, dsn, Options{})()
 	ctx := t.Context()
 	ep := inboxed(t, s)
-	_, version, err := s.Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	publish := func(id string, targets ...surehook.Target) int64 {
+	publish := func(id string, targets ...storage.Target) int64 {
 		t.Helper()
-		out, err := s.Append(ctx, version, []surehook.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: []byte(`1`)}, Targets: targets}})
+		out, err := s.Append(ctx, version, []storage.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: []byte(`1`)}, Targets: targets}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return out[0].EventKey
 	}
-	to := surehook.Target{EndpointKey: ep.Key}
+	to := storage.Target{EndpointKey: ep.Key}
 	early := publish("evt_early")
 	late, err := connect(t, dsn).Begin(ctx) // an older event's row, in a transaction that takes its time
 	if err != nil {
@@ -118,7 +119,7 @@ func TestInboxAndALateCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	young := publish("evt_young", to)
-	pull := func(after int64) surehook.Pulled {
+	pull := func(after int64) storage.InboxPage {
 		t.Helper()
 		p, err := s.Pull(ctx, ep.Key, after, 10, 1<<20)
 		if err != nil {

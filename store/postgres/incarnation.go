@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // An incarnation is a period in which the database only moves forward. A failover or a
@@ -19,7 +20,7 @@ import (
 // the server starts a new incarnation. ADR 0031 describes the design.
 type incarnation struct {
 	id         int64 // see incarnationID
-	generation int64 // see surehook.Lease; 0 until the node has joined
+	generation int64 // see storage.Lease; 0 until the node has joined
 
 	// Both include the fence.
 	beginWrite    string
@@ -68,7 +69,7 @@ func failedOn(err error, setting string) bool {
 // accepts reports whether an outcome belongs to a delivery of this incarnation. An outcome
 // from before it counts only if the database still had the claim and the endpoint's settings.
 // Any other could describe lost rows, whose keys may have been reused.
-func (in *incarnation) accepts(o *surehook.Outcome) bool {
+func (in *incarnation) accepts(o *storage.Outcome) bool {
 	d := &o.Delivery
 	if d.Epoch == 0 || d.Epoch >= in.firstEpoch {
 		return true
@@ -77,9 +78,9 @@ func (in *incarnation) accepts(o *surehook.Outcome) bool {
 	return held && version == o.Version
 }
 
-// KeyByHash implements surehook.Keys. During a restore, or in another store, a key can be missing,
+// KeyByHash implements storage.Keys. During a restore, or in another store, a key can be missing,
 // and a publisher that is told that its key is unknown would not retry.
-func (s *Store) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+func (s *Store) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
 	key, err := s.sharedMethods.KeyByHash(ctx, hash)
 	if surehook.CodeOf(err) != surehook.NotFound {
 		return key, err
@@ -128,7 +129,7 @@ func (s *Store) join(ctx context.Context) error {
 	s.days.forget()
 	// The lease goes first: a transaction that passes the new fence must find the new epoch.
 	s.registered = j.node
-	s.lease.Store(&surehook.Lease{Epoch: j.node.epoch, Until: j.sent.Add(s.opt.Lease), Length: s.opt.Lease,
+	s.lease.Store(&storage.Lease{Epoch: j.node.epoch, Until: j.sent.Add(s.opt.Lease), Length: s.opt.Lease,
 		Nodes: []int64{j.node.epoch}, Generation: next.generation})
 	s.incarnation.Store(next)
 	if previous == unfenced {
@@ -137,7 +138,7 @@ func (s *Store) join(ctx context.Context) error {
 	s.log.Warn("the database was restarted, restored or failed over, and may have lost recent changes; reloading from it",
 		"epoch", j.node.epoch, "deliveries_still_claimed", len(next.inherited))
 	s.reconnect()
-	s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
+	s.watch.tell(storage.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 	s.renewSoon()
 	time.AfterFunc(outcomesFirst, func() { s.retire(next, j.retired) })
 	return nil
@@ -227,7 +228,7 @@ func (s *Store) retire(in *incarnation, epochs []int64) {
 		return s.transactionIn(ctx, in, func(tx pgx.Tx) error { return s.free(ctx, tx, epochs, 0) })
 	})
 	if err == nil {
-		s.watch.tell(surehook.Change{Rows: true})
+		s.watch.tell(storage.Change{Rows: true})
 		s.calls.add(anyone) // another node may be the one that sends to the endpoint
 		return
 	}

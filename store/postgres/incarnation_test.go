@@ -7,28 +7,29 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // replaceTables starts a new incarnation, as a restore into the same database does.
 const replaceTables = `VACUUM FULL surehook.counters`
 
 // claimedDelivery returns a store that holds one delivery, and a success for it.
-func claimedDelivery(t *testing.T, dsn string) (*Store, surehook.Outcome) {
+func claimedDelivery(t *testing.T, dsn string) (*Store, storage.Outcome) {
 	t.Helper()
 	s := reopenable(t, dsn, Options{})()
 	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true}
 	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	out, err := s.Append(t.Context(), 0, []surehook.Append{{Event: &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
-		Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}, Check: surehook.CheckNone}})
+	out, err := s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
+		Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}, Check: storage.CheckNone}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	d := out[0].Deliveries[0]
 	attempt := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1,
 		Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-	return s, surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: attempt, Version: ep.Version}
+	return s, storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: attempt, Version: ep.Version}
 }
 
 func TestOutcomeFromAnEarlierIncarnationNeedsItsClaim(t *testing.T) {
@@ -50,7 +51,7 @@ func TestOutcomeFromAnEarlierIncarnationNeedsItsClaim(t *testing.T) {
 			exec(t, dsn, c.state)
 			exec(t, dsn, replaceTables)
 			s.renewing.Unlock()
-			outcomes := []surehook.Outcome{outcome}
+			outcomes := []storage.Outcome{outcome}
 			if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
 				t.Fatal(err)
 			}
@@ -81,13 +82,13 @@ func TestAppendFromAnEarlierGenerationIsRefused(t *testing.T) {
 	exec(t, dsn, `SELECT surehook.enqueue('a.b', '{}', id => 'other')`)
 	store := func(generation int64) error {
 		event := &surehook.Event{ID: fmt.Sprint("evt", generation), Type: "a.b", Data: []byte(`{}`)}
-		_, err := s.Append(t.Context(), 0, []surehook.Append{{Event: event, Outbox: 1, Check: surehook.CheckNone, Generation: generation}})
+		_, err := s.Append(t.Context(), 0, []storage.Append{{Event: event, Outbox: 1, Check: storage.CheckNone, Generation: generation}})
 		return err
 	}
-	if err := store(old); !errors.Is(err, surehook.ErrConfigChanged) {
+	if err := store(old); !errors.Is(err, storage.ErrConfigChanged) {
 		t.Fatalf("got %v, want ErrConfigChanged", err)
 	}
-	if rows, err := s.Outbox(t.Context(), 10); err != nil || len(rows) != 1 {
+	if rows, err := s.ReadOutbox(t.Context(), 10); err != nil || len(rows) != 1 {
 		t.Fatalf("the outbox row with the reused ID is gone: %v, %v", rows, err)
 	}
 	if err := store(s.Lease().Generation); err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const notifyMost = 400 // endpoints that one notice names
@@ -19,7 +19,7 @@ const notifyMost = 400 // endpoints that one notice names
 // watchers are who wants to hear of changes.
 type watchers struct {
 	mu    sync.Mutex
-	f     func(surehook.Change)
+	f     func(storage.Change)
 	timer *time.Timer // of wakeOutboxAt
 	pacer outboxPacer
 
@@ -28,7 +28,7 @@ type watchers struct {
 
 const priorityNotice = "priority"
 
-func (w *watchers) tell(c surehook.Change) {
+func (w *watchers) tell(c storage.Change) {
 	w.mu.Lock()
 	f := w.f
 	w.mu.Unlock()
@@ -44,11 +44,11 @@ func (w *watchers) wakeOutboxAt(t time.Time) {
 	if w.timer != nil {
 		w.timer.Stop()
 	}
-	w.timer = time.AfterFunc(time.Until(t), func() { w.tell(surehook.Change{Outbox: true}) })
+	w.timer = time.AfterFunc(time.Until(t), func() { w.tell(storage.Change{Outbox: true}) })
 }
 
-// Watch implements surehook.Store.
-func (s *Store) Watch(f func(surehook.Change)) {
+// Watch implements storage.Store.
+func (s *Store) Watch(f func(storage.Change)) {
 	s.watch.mu.Lock()
 	defer s.watch.mu.Unlock()
 	s.watch.f = f
@@ -132,11 +132,11 @@ func (s *Store) heard(n *pgconn.Notification) {
 	what, rest, _ := strings.Cut(n.Payload, " ")
 	switch what {
 	case "config":
-		s.watch.tell(surehook.Change{Config: true})
+		s.watch.tell(storage.Change{Config: true})
 	case "erased":
-		s.watch.tell(surehook.Change{Erased: true})
+		s.watch.tell(storage.Change{Erased: true})
 	case "outbox":
-		s.watch.tell(surehook.Change{Outbox: true})
+		s.watch.tell(storage.Change{Outbox: true})
 	case reserveNotice:
 		s.reserve.releasedElsewhere()
 	case priorityNotice:
@@ -150,7 +150,7 @@ func (s *Store) heard(n *pgconn.Notification) {
 	case "nodes":
 		s.renewSoon()
 	case "rows":
-		c := surehook.Change{Rows: rest == ""}
+		c := storage.Change{Rows: rest == ""}
 		for f := range strings.FieldsSeq(rest) {
 			if key, err := strconv.ParseInt(f, 36, 64); err == nil {
 				c.Endpoints = append(c.Endpoints, key)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 )
@@ -20,7 +21,7 @@ import (
 type hearing struct {
 	*Store
 	t     *testing.T
-	heard chan surehook.Change
+	heard chan storage.Change
 	mu    sync.Mutex
 	log   bytes.Buffer
 }
@@ -39,13 +40,13 @@ func (h *hearing) said(text string) int {
 
 func listening(t *testing.T, dsn string, opt Options) *hearing {
 	t.Helper()
-	h := &hearing{t: t, heard: make(chan surehook.Change, 10_000)}
+	h := &hearing{t: t, heard: make(chan storage.Change, 10_000)}
 	opt.Logger = slog.New(slog.NewTextHandler(h, nil))
 	var err error
 	if h.Store, err = dial(t.Context(), dsn, opt); err != nil {
 		t.Fatal(err)
 	}
-	h.Watch(func(c surehook.Change) { h.heard <- c }) // before the listener's first notification
+	h.Watch(func(c storage.Change) { h.heard <- c }) // before the listener's first notification
 	if err := h.start(t.Context()); err != nil {
 		h.disconnect()
 		t.Fatal(err)
@@ -59,7 +60,7 @@ func listening(t *testing.T, dsn string, opt Options) *hearing {
 }
 
 // next waits for a change of a kind.
-func (h *hearing) next(what string, kind func(surehook.Change) bool) {
+func (h *hearing) next(what string, kind func(storage.Change) bool) {
 	h.t.Helper()
 	for over := time.After(time.Minute); ; {
 		select {
@@ -91,9 +92,9 @@ func (h *hearing) awaitNotification(other *Store) {
 }
 
 // everything is what a store says when something may have been missed.
-func everything(c surehook.Change) bool { return c.Config && c.Outbox && c.Rows }
+func everything(c storage.Change) bool { return c.Config && c.Outbox && c.Rows }
 
-func onlyConfig(c surehook.Change) bool { return c.Config && !c.Rows }
+func onlyConfig(c storage.Change) bool { return c.Config && !c.Rows }
 
 // listeners is the process of the connection that listens.
 const endListeners = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND query ILIKE 'listen %'`

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 )
 
@@ -69,7 +69,7 @@ func (l *listener) pollAfter(ctx context.Context, err error) {
 // poll has the engine look for everything that a notification could have announced.
 func (l *listener) poll() {
 	l.polled = time.Now()
-	l.s.watch.tell(surehook.Change{Config: true, Outbox: true, Rows: true, Erased: true})
+	l.s.watch.tell(storage.Change{Config: true, Outbox: true, Rows: true, Erased: true})
 }
 
 func (l *listener) setHears(hears bool) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -46,7 +45,7 @@ func (a *appender) storeAroundLocks(ctx context.Context, j *appendJob) error {
 	}
 	for _, indexes := range w.waiting {
 		for _, i := range indexes {
-			j.out[i] = surehook.Appended{Err: err}
+			j.out[i] = storage.Appended{Err: err}
 		}
 	}
 	return nil
@@ -145,7 +144,7 @@ func (w *lockedAppend) store(keys []lockKey, alone bool) error {
 		return nil
 	}
 	slices.Sort(indexes)
-	part := &appendJob{version: w.job.version, alone: alone, out: make([]surehook.Appended, len(indexes)), done: make(chan error, 1)}
+	part := &appendJob{version: w.job.version, alone: alone, out: make([]storage.Appended, len(indexes)), done: make(chan error, 1)}
 	for _, i := range indexes {
 		part.items = append(part.items, w.job.items[i])
 		part.encoded = append(part.encoded, w.job.encoded[i])
@@ -154,7 +153,7 @@ func (w *lockedAppend) store(keys []lockKey, alone bool) error {
 		return err
 	}
 	if part.changed {
-		return surehook.ErrConfigChanged
+		return storage.ErrConfigChanged
 	}
 	for n, i := range indexes {
 		w.job.out[i] = part.out[n]

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -170,7 +171,7 @@ func (l *lockedKeys) screen(jobs []*appendJob) []*appendJob {
 	maps.DeleteFunc(found, func(_ lockKey, lock keyLock) bool { return !holders[lock.holder] })
 	l.edit(func() { maps.Copy(l.locks, found) })
 	return slices.DeleteFunc(slices.Clone(jobs), func(j *appendJob) bool {
-		locked := slices.ContainsFunc(j.items, func(item surehook.Append) bool { return found[lockKeyOf(item.Event)].holder != 0 })
+		locked := slices.ContainsFunc(j.items, func(item storage.Append) bool { return found[lockKeyOf(item.Event)].holder != 0 })
 		if locked {
 			j.done <- errOwnerLocked
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // queueThree stores three events of one tenant and owner for an endpoint, and returns their keys.
@@ -16,7 +17,7 @@ func queueThree(t *testing.T, s *Store, ep *surehook.Endpoint) (events []int64) 
 	t.Helper()
 	for i := range 3 {
 		e := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Tenant: "acme", Owner: "shop", Data: []byte("1")}
-		out, err := s.Append(t.Context(), 1, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: ep.Ordered}}}})
+		out, err := s.Append(t.Context(), 1, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: ep.Ordered}}}})
 		must(t, err)
 		must(t, out[0].Err)
 		events = append(events, out[0].EventKey)
@@ -40,16 +41,16 @@ func TestDeletionReturnsToALockedDelivery(t *testing.T) {
 	dsn := migrated(t)
 	s := reopenable(t, dsn, Options{})()
 	events := queueThree(t, s, inboxed(t, s))
-	deletion := s.capabilities().Capabilities.Deletion
+	deletion := s
 
 	_, unlock := lockDeliveries(t, dsn, events[1])
-	first, err := deletion.DeleteEvents(t.Context(), surehook.Erasure{Tenant: "acme"}, nil)
+	first, err := deletion.DeleteEvents(t.Context(), storage.Erasure{Tenant: "acme"}, nil)
 	must(t, err)
 	if first.Next == 0 {
 		t.Fatalf("the deletion ended without the locked delivery: %+v", first)
 	}
 	unlock()
-	second, err := deletion.DeleteEvents(t.Context(), surehook.Erasure{Tenant: "acme", After: first.Next}, nil)
+	second, err := deletion.DeleteEvents(t.Context(), storage.Erasure{Tenant: "acme", After: first.Next}, nil)
 	must(t, err)
 	if second.Next != 0 || first.Events+second.Events != 3 || first.Deliveries+second.Deliveries != 3 {
 		t.Errorf("the steps returned %+v and %+v", first, second)
@@ -76,7 +77,7 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
 			must(t, s.CreateEndpoint(t.Context(), ep, 0, nil))
 			events := queueThree(t, s, ep)
-			first, err := s.Claim(t.Context(), ep.Key, 10, 1<<20) // parks the other two
+			first, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20) // parks the other two
 			must(t, err)
 
 			// The transaction locks the second delivery, and waits for the third.
@@ -88,12 +89,12 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			})
 			success := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: events[0], EndpointKey: ep.Key, Number: 1,
 				Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-			_, err = s.Record(t.Context(), []surehook.Outcome{{Delivery: first.Rows[0].Delivery, Decision: surehook.Finish, Attempt: success}}, nil)
+			_, err = s.Record(t.Context(), []storage.Outcome{{Delivery: first.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: success}}, nil)
 			must(t, err)
 			unlock()
 			must(t, <-done)
 
-			next, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+			next, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20)
 			must(t, err)
 			if len(next.Rows) != 1 || next.Rows[0].Event.Key != events[1] {
 				t.Errorf("claimed %+v, want only the second event", next.Rows)

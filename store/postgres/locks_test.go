@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // holdLock runs statements in a transaction that stays open. session is how errors name it.
@@ -25,13 +26,13 @@ func holdLock(t *testing.T, dsn, sql string) (session string, end func()) {
 	}
 }
 
-func ownedEvent(id, owner string) surehook.Append {
-	return surehook.Append{Event: &surehook.Event{ID: id, Type: "a", Tenant: "acme", Owner: owner, Data: []byte("1")}}
+func ownedEvent(id, owner string) storage.Append {
+	return storage.Append{Event: &surehook.Event{ID: id, Type: "a", Tenant: "acme", Owner: owner, Data: []byte("1")}}
 }
 
 // appendOne returns the error of the call or of its event.
-func appendOne(t *testing.T, s *Store, item surehook.Append) error {
-	out, err := s.Append(t.Context(), 0, []surehook.Append{item})
+func appendOne(t *testing.T, s *Store, item storage.Append) error {
+	out, err := s.Append(t.Context(), 0, []storage.Append{item})
 	if err != nil {
 		return err
 	}
@@ -43,7 +44,7 @@ func awaitJobError(t *testing.T, s *Store, job, text string) {
 	t.Helper()
 	var err error
 	if !testkit.Eventually(time.Minute, func() bool {
-		err = s.capabilities().Capabilities.Jobs.RunNow(t.Context(), job)
+		err = s.Jobs().RunNow(t.Context(), job)
 		known, ok := errors.AsType[*surehook.Error](err)
 		return ok && strings.Contains(known.Message, text)
 	}) {
@@ -55,16 +56,16 @@ func TestALockDelaysOnlyItsOwnEvents(t *testing.T) {
 	t.Parallel() // it mostly waits
 	for name, c := range map[string]struct {
 		lock   string
-		locked func(n int) surehook.Append
+		locked func(n int) storage.Append
 	}{
 		"locked owners": {`SELECT FROM surehook.owners WHERE owner LIKE 'old%' FOR UPDATE`,
-			func(n int) surehook.Append { return ownedEvent(fmt.Sprint("evt_", n), fmt.Sprint("old", n%8)) }},
+			func(n int) storage.Append { return ownedEvent(fmt.Sprint("evt_", n), fmt.Sprint("old", n%8)) }},
 		"updated owners": {`UPDATE surehook.owners SET last = last WHERE owner LIKE 'old%'`,
-			func(n int) surehook.Append { return ownedEvent(fmt.Sprint("evt_", n), fmt.Sprint("old", n%8)) }},
+			func(n int) storage.Append { return ownedEvent(fmt.Sprint("evt_", n), fmt.Sprint("old", n%8)) }},
 		"an uncommitted owner": {`INSERT INTO surehook.owners (tenant, owner, last) VALUES ('acme', 'new', 0)`,
-			func(n int) surehook.Append { return ownedEvent(fmt.Sprint("evt_", n), "new") }},
+			func(n int) storage.Append { return ownedEvent(fmt.Sprint("evt_", n), "new") }},
 		"an uncommitted ID": {`INSERT INTO surehook.event_keys (id, tenant, key, hash) VALUES ('evt_held', 'acme', 1, '')`,
-			func(int) surehook.Append { return ownedEvent("evt_held", "") }},
+			func(int) storage.Append { return ownedEvent("evt_held", "") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -84,7 +85,7 @@ func TestALockDelaysOnlyItsOwnEvents(t *testing.T) {
 					}
 				})
 			}
-			out, err := s.Append(t.Context(), 0, []surehook.Append{ownedEvent("evt_a", "free"), c.locked(100), ownedEvent("evt_b", "free"), ownedEvent("evt_c", "")})
+			out, err := s.Append(t.Context(), 0, []storage.Append{ownedEvent("evt_a", "free"), c.locked(100), ownedEvent("evt_b", "free"), ownedEvent("evt_c", "")})
 			must(t, err)
 			for i, result := range out {
 				if locked := i == 1; storage.IsLocked(result.Err) != locked || (result.EventKey == 0) != locked {
@@ -113,7 +114,7 @@ func TestALockedDeliveryDoesNotHoldUpTheRestOfItsLease(t *testing.T) {
 	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true}
 	must(t, nodes[0].CreateEndpoint(t.Context(), ep, 0, nil))
 	events := queueThree(t, nodes[0], ep)
-	_, err := nodes[0].Claim(t.Context(), ep.Key, 10, 1<<20)
+	_, err := storetest.ClaimOldest(t.Context(), nodes[0], ep.Key, 10, 1<<20)
 	must(t, err)
 	_, unlock := lockDeliveries(t, dsn, events[1])
 	nodes[0].die()

@@ -8,10 +8,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// members describes the nodes, as the fields Nodes, Silent and Shared of surehook.Lease do.
+// members describes the nodes, as the fields Nodes, Silent and Shared of storage.Lease do.
 type members struct {
 	nodes  []int64
 	silent map[int64][]int64
@@ -21,7 +21,7 @@ type members struct {
 }
 
 // equal compares the delivering nodes.
-func (m members) equal(l surehook.Lease) bool {
+func (m members) equal(l storage.Lease) bool {
 	return slices.Equal(m.nodes, l.Nodes) && maps.EqualFunc(m.silent, l.Silent, slices.Equal)
 }
 
@@ -30,7 +30,7 @@ func (m members) equal(l surehook.Lease) bool {
 func (s *Store) silentAfter() time.Duration { return s.renewEvery() * 5 / 2 }
 
 // readMembers lists the nodes during the renewal of the lease old.
-func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old surehook.Lease) (members, error) {
+func (s *Store) readMembers(ctx context.Context, tx pgx.Tx, old storage.Lease) (members, error) {
 	var m members
 	var silent []int64
 	var epoch int64

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // crashedPair returns a running node, and the epoch and the one held endpoint of a node that has crashed.
@@ -27,13 +28,13 @@ func crashedPair(t *testing.T, dsn string) (running *Store, crashed, held int64)
 			t.Fatal(err)
 		}
 	}
-	_, version, err := nodes[1].Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), nodes[1], 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = nodes[1].Append(t.Context(), version, []surehook.Append{{
+	_, err = nodes[1].Append(t.Context(), version, []storage.Append{{
 		Event:   &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
-		Targets: []surehook.Target{{EndpointKey: busy.Key, Owned: true}, {EndpointKey: idle.Key}},
+		Targets: []storage.Target{{EndpointKey: busy.Key, Owned: true}, {EndpointKey: idle.Key}},
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -22,12 +22,12 @@ func (s *Store) renewEvery() time.Duration { return s.opt.Lease / 9 }
 // leased is the lease as it stands after a word to the database at that time.
 func (s *Store) leased(epoch int64, sent time.Time, m members) {
 	s.abstaining.Store(&m.abstaining)
-	s.lease.Store(&surehook.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent,
+	s.lease.Store(&storage.Lease{Epoch: epoch, Until: sent.Add(s.opt.Lease), Length: s.opt.Lease, Nodes: m.nodes, Silent: m.silent,
 		Shared: m.shared, Generation: s.incarnation.Load().generation})
 }
 
-// Lease implements surehook.Queue.
-func (s *Store) Lease() surehook.Lease { return *s.lease.Load() }
+// Lease implements storage.Queue.
+func (s *Store) Lease() storage.Lease { return *s.lease.Load() }
 
 // registration identifies a row of nodes.
 type registration struct{ epoch, startedAt int64 }
@@ -124,7 +124,7 @@ func (s *Store) doubt(epoch int64) {
 			}
 			s.renewing.Unlock()
 			if err == nil {
-				s.watch.tell(surehook.Change{Rows: true})
+				s.watch.tell(storage.Change{Rows: true})
 				s.calls.add(anyone) // an endpoint may be another node's
 				return
 			}
@@ -202,7 +202,7 @@ func (s *Store) renew(ctx context.Context) error {
 	s.leased(old.Epoch, sent, found)
 	s.flusher.renewed(old.Epoch, delays)
 	if !found.equal(old) {
-		s.watch.tell(surehook.Change{Rows: true}) // endpoints may have got another home
+		s.watch.tell(storage.Change{Rows: true}) // endpoints may have got another home
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (s *Store) reap(ctx context.Context) error {
 		return s.free(ctx, tx, dead, 1)
 	})
 	if err == nil && freed {
-		s.watch.tell(surehook.Change{Rows: true})
+		s.watch.tell(storage.Change{Rows: true})
 		s.calls.add(anyone) // an endpoint may be another node's
 	}
 	return err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // sender claims an ordered endpoint's rows and reports on them, as one of many.
@@ -24,7 +24,7 @@ func (w *sender) run(stop <-chan struct{}) {
 	for {
 		request := orderedClaim(w.key)
 		request.Ordered = rand.IntN(2) == 0
-		claims, err := w.s.ClaimByClass(w.t.Context(), request)
+		claims, err := w.s.Claim(w.t.Context(), request)
 		if err != nil {
 			w.t.Error(err)
 			return
@@ -44,36 +44,36 @@ func (w *sender) run(stop <-chan struct{}) {
 	}
 }
 
-func (w *sender) send(r surehook.Claimed) {
+func (w *sender) send(r storage.Claimed) {
 	if _, out := w.flying.LoadOrStore(r.Event.Owner, true); out {
 		w.t.Errorf("two at once of %s", r.Event.Owner)
 	}
 	w.n++
 	ms := time.Now().UnixMilli()
-	o := surehook.Outcome{Delivery: r.Delivery, Version: 1, Wait: time.Duration(rand.IntN(3)) * time.Millisecond,
+	o := storage.Outcome{Delivery: r.Delivery, Version: 1, Wait: time.Duration(rand.IntN(3)) * time.Millisecond,
 		Attempt: &surehook.Attempt{ID: newAttemptID(ms), EventKey: r.Event.Key, EndpointKey: w.key, Number: r.Delivery.Attempt + 1, CreatedAt: time.Now()}}
 	switch n := rand.IntN(10); {
 	case n < 6:
-		o.Decision, o.Attempt.Status = surehook.Finish, surehook.AttemptSucceeded
+		o.Decision, o.Attempt.Status = surehook.DecisionComplete, surehook.AttemptSucceeded
 	case n < 8:
-		o.Decision, o.Attempt.Status = surehook.Again, surehook.AttemptFailed
+		o.Decision, o.Attempt.Status = surehook.DecisionRetry, surehook.AttemptFailed
 	case n < 9:
-		o.Decision, o.Attempt.Status = surehook.Bury, surehook.AttemptDead
+		o.Decision, o.Attempt.Status = surehook.DecisionFail, surehook.AttemptDead
 	default:
-		o.Decision, o.Attempt = surehook.Release, nil
+		o.Decision, o.Attempt = surehook.DecisionRelease, nil
 	}
 	w.flying.Delete(r.Event.Owner) // whoever claims the next one may be quicker than our answer
-	if o.Decision == surehook.Finish && w.step(&o) {
+	if o.Decision == surehook.DecisionComplete && w.step(&o) {
 		return
 	}
-	if _, err := w.s.Record(w.t.Context(), []surehook.Outcome{o}, nil); err != nil {
+	if _, err := w.s.Record(w.t.Context(), []storage.Outcome{o}, nil); err != nil {
 		w.t.Error(err)
 	}
 }
 
 // step reports whether a step has recorded a success. It also sends the step's next delivery.
-func (w *sender) step(o *surehook.Outcome) bool {
-	results, err := stepper{w.s}.Step(w.t.Context(), []claim.Step{{Outcome: o, MaxBytes: rand.IntN(4) << 10}})
+func (w *sender) step(o *storage.Outcome) bool {
+	results, err := w.s.Step(w.t.Context(), []storage.Step{{Outcome: o, MaxBytes: rand.IntN(4) << 10}})
 	if err != nil {
 		w.t.Error(err)
 		return false
@@ -96,7 +96,7 @@ func TestOrderUnderContention(t *testing.T) {
 	if err := a.CreateEndpoint(ctx, ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := a.Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, a, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,13 +110,13 @@ func TestOrderUnderContention(t *testing.T) {
 	var events []int64
 	for i := range 300 {
 		e := &surehook.Event{ID: fmt.Sprintf("evt_%d", i), Type: "a", Owner: fmt.Sprintf("o%d", i%5), OccurredAt: time.Now(), Data: []byte("1")}
-		out, err := []*Store{a, b}[i%2].Append(ctx, version, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true, Owned: true}}}})
+		out, err := []*Store{a, b}[i%2].Append(ctx, version, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: true}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
 		if d := out[0].Deliveries[0]; d.Epoch != 0 {
 			w := &sender{t: t, s: []*Store{a, b}[i%2], key: ep.Key, flying: &flying}
-			senders.Go(func() { w.send(surehook.Claimed{Delivery: d, Event: e}) })
+			senders.Go(func() { w.send(storage.Claimed{Delivery: d, Event: e}) })
 		}
 		events = append(events, out[0].EventKey)
 		if i%3 == 0 {
@@ -131,7 +131,7 @@ func TestOrderUnderContention(t *testing.T) {
 			t.Errorf("still pending: %+v, %v", n, err)
 			break
 		}
-		if n == (surehook.PendingCount{}) {
+		if n == (storage.PendingCount{}) {
 			break
 		}
 	}
@@ -152,7 +152,7 @@ func TestStrandedSequencesAreReleased(t *testing.T) {
 	}
 	for i := range 9 {
 		e := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Owner: fmt.Sprint(i % 3), Data: []byte("1")}
-		if _, err := s.Append(t.Context(), 1, []surehook.Append{{Event: e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true}}}}); err != nil {
+		if _, err := s.Append(t.Context(), 1, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true}}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -180,7 +180,7 @@ func TestAnErasureLeavesTheRestOfABacklogParked(t *testing.T) {
 	s := reopenable(t, dsn, Options{})()
 	orderedBacklog(t, s, 30)
 	exec(t, dsn, `UPDATE surehook.pending SET due = 1::bigint << 60 WHERE owner IS NULL`)
-	erased, err := s.Erase(t.Context(), surehook.Erasure{Tenant: "acme"}, 10, nil)
+	erased, err := s.Erase(t.Context(), storage.Erasure{Tenant: "acme"}, 10, nil)
 	must(t, err)
 	if due := s.countRows(t, `surehook.pending WHERE owner IS NULL AND due < 1::bigint << 60`); erased.Deliveries != 9 || due != 0 {
 		t.Errorf("the erasure ended %d deliveries and made %d due, want 9 and none", erased.Deliveries, due)

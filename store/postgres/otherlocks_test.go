@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestALockedDeliveryIsReportedAndNotClaimedInALoop(t *testing.T) {
@@ -16,14 +18,14 @@ func TestALockedDeliveryIsReportedAndNotClaimedInALoop(t *testing.T) {
 	ep := &surehook.Endpoint{ID: "whk_a", Enabled: true}
 	must(t, s.CreateEndpoint(t.Context(), ep, 0, nil))
 	item := ownedEvent("evt_a", "")
-	item.Check = surehook.CheckNone
-	item.Targets = []surehook.Target{{EndpointKey: ep.Key}}
+	item.Check = storage.CheckNone
+	item.Targets = []storage.Target{{EndpointKey: ep.Key}}
 	must(t, appendOne(t, s, item))
 	exec(t, dsn, `UPDATE surehook.pending SET due = due - 60000`)
 	session, unlock := holdLock(t, dsn, `SELECT FROM surehook.pending FOR UPDATE`)
 	defer unlock()
 
-	got, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+	got, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20)
 	must(t, err)
 	if got.More || got.Next.IsZero() {
 		t.Errorf("the claim is %+v, want Next without More", got)
@@ -37,13 +39,13 @@ func TestALockedKeyDoesNotHideTheUseOfOthers(t *testing.T) {
 	s := reopenable(t, dsn, Options{})()
 	used := map[int64]time.Time{}
 	for _, id := range []string{"locked", "free"} {
-		key := &surehook.APIKey{ID: id, Hash: []byte(id)}
+		key := &storage.APIKey{ID: id, Hash: []byte(id)}
 		must(t, s.CreateKey(t.Context(), key, nil))
 		used[key.Key] = time.Now()
 	}
 	_, unlock := holdLock(t, dsn, `SELECT FROM surehook.api_keys WHERE id = 'locked' FOR UPDATE`)
 	defer unlock()
-	must(t, s.KeysUsed(t.Context(), used))
+	must(t, s.RecordKeyUse(t.Context(), used))
 	if n := countOf(t, connect(t, dsn), `surehook.api_keys WHERE last_used_at > 0`); n != 1 {
 		t.Errorf("%d keys have a last use, want only the free one", n)
 	}

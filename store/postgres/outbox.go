@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -30,8 +31,8 @@ func outboxSQL(limit int, filter string) string {
 	WHERE b.before < %d ORDER BY b.id`, outboxTenant, filter, limit, row.OutboxBytes)
 }
 
-// Outbox implements surehook.Appender. It also arranges the next read; see outboxPacer.
-func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+// ReadOutbox implements storage.Appender. It also arranges the next read; see outboxPacer.
+func (s *Store) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	s.windows.Sweep(ctx, adminDB{s}, s.log)
 	read, err := s.readOutbox(ctx, limit)
 	if err != nil {
@@ -44,7 +45,7 @@ func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, 
 		}
 	}
 	if step.mark == markAsleep {
-		return s.Outbox(ctx, limit) // events that were enqueued before the mark notified nobody
+		return s.ReadOutbox(ctx, limit) // events that were enqueued before the mark notified nobody
 	}
 	if step.wait > 0 {
 		s.watch.wakeOutboxAt(read.at.Add(step.wait))
@@ -76,13 +77,13 @@ func (s *Store) readOutbox(ctx context.Context, limit int) (outboxRead, error) {
 // outboxRead is the result of outboxSQL.
 type outboxRead struct {
 	at     time.Time // when the read began
-	events []surehook.OutboxEvent
+	events []storage.OutboxEvent
 	poller int64 // the epoch of the node that polls quickly; 0 if there is none, or no event
 }
 
-func (read *outboxRead) scan(r pgx.CollectableRow) (surehook.OutboxEvent, error) {
+func (read *outboxRead) scan(r pgx.CollectableRow) (storage.OutboxEvent, error) {
 	e := &surehook.Event{}
-	o := surehook.OutboxEvent{Event: e}
+	o := storage.OutboxEvent{Event: e}
 	var hash []byte
 	var tenantID string
 	err := r.Scan(&o.ID, &e.Tenant, &e.ID, &e.Type, &e.Identity, &e.Owner, intoSubjects{e}, intoTime{&e.OccurredAt}, &e.Trace, &e.About, &e.Partner, &e.Data,
@@ -105,8 +106,8 @@ func restoreHash(e *surehook.Event, stored []byte) {
 	}
 }
 
-// PutOff implements surehook.Appender.
-func (s *Store) PutOff(ctx context.Context, events []surehook.PutOff) error {
+// DeferOutbox implements storage.Appender.
+func (s *Store) DeferOutbox(ctx context.Context, events []storage.Deferral) error {
 	ids, refused, waits := make([]int64, len(events)), make([]int32, len(events)), make([]int64, len(events))
 	for i, p := range events {
 		ids[i], refused[i], waits[i] = p.ID, int32(p.Refused), p.Wait.Milliseconds()
@@ -188,14 +189,14 @@ func (s *Store) refuse(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
 	for _, i := range refused {
 		r := &b.refs[i]
 		r.kept = &keptEvent{Append: row.Kept(r.item), originalID: r.item.Event.ID}
-		r.item = &surehook.Append{Event: r.kept.Event, Outbox: r.item.Outbox, Check: r.item.Check, Generation: r.item.Generation}
+		r.item = &storage.Append{Event: r.kept.Event, Outbox: r.item.Outbox, Check: r.item.Check, Generation: r.item.Generation}
 	}
 	return errInTheWay
 }
 
 // keptEvent is an outbox event that is stored under a new ID; see row.Kept.
 type keptEvent struct {
-	*surehook.Append
+	*storage.Append
 	originalID  string
 	deadLetters int
 }
@@ -207,7 +208,7 @@ func (s *Store) buryKept(ctx context.Context, tx pgx.Tx, b *appendBatch) error {
 		if r.kept == nil || r.state == left {
 			continue
 		}
-		var rows []surehook.Delivery
+		var rows []storage.Delivery
 		if r.state == stored {
 			rows = row.KeptDeliveries(r.kept.Append, r.key)
 		}

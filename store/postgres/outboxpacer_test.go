@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestOutboxPacer(t *testing.T) {
@@ -33,7 +33,7 @@ func TestOutboxPacer(t *testing.T) {
 	} {
 		read := outboxRead{at: start.Add(c.at), poller: c.poller}
 		if c.oldest != 0 {
-			read.events = []surehook.OutboxEvent{{ID: c.oldest}}
+			read.events = []storage.OutboxEvent{{ID: c.oldest}}
 		}
 		if got := pacer.next(read, me); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
@@ -49,7 +49,7 @@ func TestOneNodePollsTheOutboxQuicklyUntilItStops(t *testing.T) {
 	enqueue(t, conn, `SELECT surehook.enqueue('a.b', '1')`)
 	expectPoller := func(reader, want *Store) {
 		t.Helper()
-		if rows, err := reader.Outbox(t.Context(), 10); err != nil || len(rows) != 1 {
+		if rows, err := reader.ReadOutbox(t.Context(), 10); err != nil || len(rows) != 1 {
 			t.Fatal(rows, err)
 		}
 		if got := enqueue(t, conn, `SELECT (-value)::text FROM surehook.counters WHERE name = 'asleep'`); got != itoa(want.Lease().Epoch) {
@@ -68,8 +68,8 @@ func TestAReadThatFindsEventsIsFollowedByAnother(t *testing.T) {
 	dsn := migrated(t)
 	enqueue(t, connect(t, dsn), `SELECT surehook.enqueue('a.b', '1')`) // no node was asleep, so it notifies nobody
 	h := listening(t, dsn, Options{})
-	if _, err := h.Outbox(t.Context(), 10); err != nil {
+	if _, err := h.ReadOutbox(t.Context(), 10); err != nil {
 		t.Fatal(err)
 	}
-	h.next("the next read", func(c surehook.Change) bool { return c.Outbox && !c.Config })
+	h.next("the next read", func(c storage.Change) bool { return c.Outbox && !c.Config })
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -18,7 +18,7 @@ const (
 
 // parkBacklogSQL locks up to $3 rows of endpoint $1 that are due from $2 on, and parks all but
 // the first of each sequence. Nobody can remove that first row before the commit, so it needs no other lock.
-func parkBacklogSQL(class claim.Class) string {
+func parkBacklogSQL(class storage.Class) string {
 	return `UPDATE surehook.pending SET due = ` + row.ParkedSQL + ` WHERE ctid = ANY(ARRAY(
 		SELECT ctid FROM (SELECT ctid, sequence > min(sequence) OVER (PARTITION BY order_key) AS behind
 			FROM (SELECT ctid, order_key, sequence FROM surehook.pending WHERE endpoint_key = $1 AND ` + row.ClassCondition(class) + `

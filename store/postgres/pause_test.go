@@ -10,7 +10,7 @@ import (
 
 func currentPause(t *testing.T, s *Store) *storage.Pause {
 	t.Helper()
-	holds, err := s.capabilities().Capabilities.TenantAccess.Holds(t.Context(), storage.Holds{})
+	holds, err := s.Holds(t.Context(), storage.Holds{})
 	must(t, err)
 	return holds.Pause
 }
@@ -18,7 +18,7 @@ func currentPause(t *testing.T, s *Store) *storage.Pause {
 func TestAPauseIsRefusedWhileAnOlderNodeWouldIgnoreIt(t *testing.T) {
 	o := newOutboxTest(t, Options{})
 	pause := func() error {
-		return o.s.capabilities().Capabilities.Pauser.Pause(t.Context(), "", &surehook.AuditEntry{Action: "installation.pause"})
+		return o.s.Pause(t.Context(), "", &surehook.AuditEntry{Action: "installation.pause"})
 	}
 	downgradeNodes(t, o.dsn, endpointsettings.FormatOperatorControls)
 	if err := pause(); surehook.CodeOf(err) != surehook.Conflict || currentPause(t, o.s) != nil {

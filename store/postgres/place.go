@@ -13,7 +13,6 @@ import (
 	"github.com/gofrs/flock"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -91,7 +90,7 @@ func (s *Store) succeed(ctx context.Context) error {
 	}
 	if err == nil && freed {
 		s.tookOver = true
-		s.watch.tell(surehook.Change{Rows: true})
+		s.watch.tell(storage.Change{Rows: true})
 		s.calls.add(anyone) // an endpoint may be another node's
 	}
 	return err

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // Whoever comes after a process that died in its place needn't wait for that
@@ -34,8 +36,8 @@ func TestAPlaceIsTakenOver(t *testing.T) {
 	if err := first.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := first.Append(t.Context(), 1, []surehook.Append{{Event: &surehook.Event{ID: "e", Type: "a.b", Data: []byte(`{}`)},
-		Targets: []surehook.Target{{EndpointKey: e.Key, Owned: true}}}}); err != nil {
+	if _, err := first.Append(t.Context(), 1, []storage.Append{{Event: &surehook.Event{ID: "e", Type: "a.b", Data: []byte(`{}`)},
+		Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}}); err != nil {
 		t.Fatal(err)
 	}
 	beside := open(dir)
@@ -52,7 +54,7 @@ func TestAPlaceIsTakenOver(t *testing.T) {
 		t.Fatal("the row of a node that may live was taken")
 	}
 	second := open(dir)
-	c, err := second.Claim(t.Context(), e.Key, 1, 1)
+	c, err := storetest.ClaimOldest(t.Context(), second, e.Key, 1, 1)
 	if err != nil || len(c.Rows) != 1 || c.Rows[0].Delivery.Lost != 1 {
 		t.Errorf("%+v, %v", c, err)
 	}

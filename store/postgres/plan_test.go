@@ -16,7 +16,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/store/internal/admin"
 )
 
 const (
@@ -174,7 +173,7 @@ func traced(t *testing.T, s *Store) (*Store, *statements) {
 	t.Cleanup(pool.Close)
 	r := &Store{opt: s.opt, log: s.log, pool: pool, schema: s.schema}
 	r.incarnation.Store(s.incarnation.Load())
-	r.ids.s, r.sharedMethods = r, admin.New(adminDB{r})
+	r.ids.s, r.sharedMethods = r, r.newShared()
 	return r, seen
 }
 
@@ -209,7 +208,7 @@ func useEverything(t *testing.T, s *Store, event int64) {
 			use(s.EndpointAttempts(ctx, max(endpoint, 1), p))
 		}
 		for _, v := range []surehook.Viewer{{}, {Tenant: tenant}, viewer} {
-			use(s.Fates(ctx, []int64{event, event - 1<<32}, v, 100))
+			use(s.CountDeliveries(ctx, []int64{event, event - 1<<32}, v, 100))
 		}
 		use(s.EventDeliveries(ctx, event, p))
 		use(s.ListAudit(ctx, "", p))
@@ -224,14 +223,14 @@ func useEverything(t *testing.T, s *Store, event int64) {
 		use(s.ListEndpoints(ctx, surehook.EndpointFilter{Of: "p"}, p))
 	}
 	for status := range replayableBy {
-		use(s.Replayable(ctx, 1, surehook.ReplayFilter{Since: now.Add(-48 * time.Hour), Until: now.Add(-47 * time.Hour), Status: status}, 0, 10))
-		use(s.Replayable(ctx, 101, surehook.ReplayFilter{Status: status}, 0, 10))
-		use(s.Replayable(ctx, 50, surehook.ReplayFilter{Status: status}, 0, 10))
+		use(s.Replayable(ctx, 1, storage.ReplayFilter{Since: now.Add(-48 * time.Hour), Until: now.Add(-47 * time.Hour), Status: status}, 0, 10))
+		use(s.Replayable(ctx, 101, storage.ReplayFilter{Status: status}, 0, 10))
+		use(s.Replayable(ctx, 50, storage.ReplayFilter{Status: status}, 0, 10))
 	}
-	use(s.Stats(ctx, surehook.StatsFilter{Endpoint: 50}, now.Add(-time.Hour), now, time.Minute))
+	use(s.AttemptStats(ctx, storage.StatsFilter{Endpoint: 50}, now.Add(-time.Hour), now, time.Minute))
 	use(s.LatestAttempts(ctx, []int64{1, 50, 101}))
-	use(s.Waiting(ctx, 1, 10))
-	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}))
+	use(s.WaitingDeliveries(ctx, 1, 10))
+	use(s.ExpiredPayloads(ctx, now, storage.ExpiredPayload{}))
 	use(s.Event(ctx, nil, "e7"))
 	use(s.Event(ctx, &tenant, "e10"))
 	use(s.EventByKey(ctx, event))

@@ -5,9 +5,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
-	"github.com/surehook/surehook/store/storetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // Behind a pooler in transaction mode each statement may meet another session.
@@ -15,8 +16,8 @@ import (
 func TestBehindAPooler(t *testing.T) {
 	direct := migrated(t)
 	nodes := twoOn(t, pgserver.Pooler(t, direct), Options{ListenDSN: direct})
-	heard := make(chan surehook.Change, 1000)
-	nodes[0].Watch(func(c surehook.Change) { heard <- c })
+	heard := make(chan storage.Change, 1000)
+	nodes[0].Watch(func(c storage.Change) { heard <- c })
 	replaysAtOnce(t, nodes)
 	for i, s := range nodes {
 		if !s.pooled.Load() {
@@ -50,9 +51,9 @@ func TestStoreBehindAPooler(t *testing.T) {
 	} else {
 		few(t, "rapid.checks", "5")
 	}
-	run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+	run(t, func(t *testing.T, clock *storetest.Clock) (storage.Store, func() storage.Store) {
 		dsn := timed(t, clock)
 		s := reopenable(t, pgserver.Pooler(t, dsn), Options{ListenDSN: dsn})
-		return s(), func() surehook.Store { return s() }
+		return s(), func() storage.Store { return s() }
 	})
 }

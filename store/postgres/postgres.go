@@ -30,6 +30,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/storage/pgdsn"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/store/internal/admin"
@@ -77,9 +78,10 @@ type BatchStats struct {
 }
 
 // Store is a schema in a PostgreSQL database. Make one with Open.
-// It has all methods of [surehook.Store], including those not listed here.
+// It has all methods of [storage.Store], including those not listed here.
 type Store struct {
 	sharedMethods
+	handle
 	opt    Options
 	log    *slog.Logger
 	pool   *pgxpool.Pool
@@ -87,7 +89,7 @@ type Store struct {
 	schema string              // quoted
 	sql    sync.Map
 	ids    allocator
-	lease  atomic.Pointer[surehook.Lease]
+	lease  atomic.Pointer[storage.Lease]
 	append *appender
 	watch  watchers
 	calls  calls
@@ -162,7 +164,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opt: opt, log: opt.Logger, schema: pgx.Identifier{opt.Schema}.Sanitize()}
-	s.sharedMethods = admin.New(adminDB{s})
+	s.sharedMethods, s.handle = s.newShared(), storage.NewHandle(s)
 	s.reserve = newReserve(s)
 	s.flusher = newFlusher(s)
 	s.addJobs()
@@ -347,13 +349,11 @@ func (s *Store) q(sql string) string {
 
 func inSchema(sql, schema string) string { return strings.ReplaceAll(sql, "surehook.", schema+".") }
 
-var _ surehook.Store = (*Store)(nil)
-
-// MaxTargets implements surehook.Store: a long transaction keeps nobody waiting
+// MaxTargets implements storage.Store: a long transaction keeps nobody waiting
 // here.
 func (s *Store) MaxTargets() int { return 1 << 20 }
 
-// Backup implements surehook.Store by refusing: the server's own tools do that,
+// Backup implements storage.Store by refusing: the server's own tools do that,
 // while it runs.
 func (s *Store) Backup(context.Context, string, func(done, total int)) error {
 	return surehook.Errorf(surehook.Conflict, "back up a PostgreSQL store with pg_dump or pg_basebackup")

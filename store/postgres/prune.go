@@ -20,7 +20,7 @@ import (
 // ownDays are the tenants that say themselves how long their events are kept.
 const ownDays = `(SELECT t.id FROM surehook.tenants t WHERE t.events_days > 0)`
 
-// Prune implements surehook.Retention by whole days: an event goes when its day
+// Prune implements storage.Retention by whole days: an event goes when its day
 // is over and past. First its rows in the other tables go, in steps of limit;
 // when nothing points into the day any more, its partitions are detached, beside
 // everything that runs, and dropped. Another session can postpone that; see postponeDrop.
@@ -433,7 +433,7 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 	return gone.RowsAffected(), err
 }
 
-// PruneTenant implements surehook.Retention. The attempts that say why deliveries
+// PruneTenant implements storage.Retention. The attempts that say why deliveries
 // ended stay until their day is dropped.
 func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
 	var n int64

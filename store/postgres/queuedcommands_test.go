@@ -99,7 +99,7 @@ func TestAnUrgentReadNeedsNoConnectionOfThePool(t *testing.T) {
 	t.Parallel()
 	s := reopenable(t, migrated(t), Options{MaxConns: 2})()
 	hash := []byte{0, 0xff, '\\'}
-	must(t, s.CreateKey(t.Context(), &surehook.APIKey{ID: "key_1", Hash: hash, Permissions: []string{surehook.PermRead}}, nil))
+	must(t, s.CreateKey(t.Context(), &storage.APIKey{ID: "key_1", Hash: hash, Permissions: []string{surehook.PermRead}}, nil))
 	exhaustPool(t, s)
 	if key, err := s.KeyByHash(storage.Urgent(t.Context()), hash); err != nil || key.ID != "key_1" {
 		t.Errorf("the lookup gives %+v and %v, want key_1", key, err)

@@ -10,7 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 const (
@@ -103,7 +105,7 @@ func TestChangesAscendInTheOrderOfCommits(t *testing.T) {
 	seen := make(map[string]bool)
 	var last int64
 	look := func() {
-		es, now, err := nodes[0].Changes(ctx, last)
+		es, now, err := storage.ChangedEndpoints(ctx, nodes[0], last)
 		if err != nil || now < last {
 			t.Errorf("version %d after %d, %v", now, last, err)
 		}
@@ -140,7 +142,7 @@ func TestTenantsPutAtOnce(t *testing.T) {
 	nodes, ctx := two(t), t.Context()
 	for round := range raceRounds {
 		id := fmt.Sprint("t", round)
-		_, before, err := nodes[0].Changes(ctx, 0)
+		_, before, err := storage.ChangedEndpoints(ctx, nodes[0], 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +158,7 @@ func TestTenantsPutAtOnce(t *testing.T) {
 		if got["ok"] != racers {
 			t.Fatalf("round %d: %v", round, got)
 		}
-		_, after, err := nodes[0].Changes(ctx, before)
+		_, after, err := storage.ChangedEndpoints(ctx, nodes[0], before)
 		// Once it was made; perhaps it was deleted and made again.
 		if n := after - before; err != nil || n < 1 || n > 3 {
 			t.Errorf("round %d: %d changes, %v", round, n, err)
@@ -222,12 +224,12 @@ func replaysAtOnce(t *testing.T, nodes [2]*Store) {
 // publishSome stores events for nobody.
 func publishSome(t *testing.T, s *Store, n int) (keys []int64) {
 	t.Helper()
-	_, version, err := s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range n {
-		out, err := s.Append(t.Context(), version, []surehook.Append{{Event: &surehook.Event{ID: fmt.Sprint("e", i), Type: "a.b", Data: []byte(`{}`)}}})
+		out, err := s.Append(t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: fmt.Sprint("e", i), Type: "a.b", Data: []byte(`{}`)}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
@@ -245,19 +247,19 @@ func sendAll(t *testing.T, s *Store, endpoint int64, stop <-chan struct{}) {
 			return
 		default:
 		}
-		c, err := s.Claim(context.Background(), endpoint, 10, 1<<20)
+		c, err := storetest.ClaimOldest(context.Background(), s, endpoint, 10, 1<<20)
 		if err != nil {
 			t.Error(err)
 			return
 		}
-		var batch []surehook.Outcome
+		var batch []storage.Outcome
 		for _, r := range c.Rows {
 			n++
 			a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: r.Delivery.EventKey, EndpointKey: endpoint,
 				Number: r.Delivery.Attempt + 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-			o := surehook.Outcome{Delivery: r.Delivery, Decision: surehook.Finish, Attempt: a, Version: 1}
+			o := storage.Outcome{Delivery: r.Delivery, Decision: surehook.DecisionComplete, Attempt: a, Version: 1}
 			if n%3 == 0 {
-				o.Decision, a.Status, a.Code = surehook.Bury, surehook.AttemptDead, surehook.Status5xx
+				o.Decision, a.Status, a.Code = surehook.DecisionFail, surehook.AttemptDead, surehook.Status5xx
 			}
 			batch = append(batch, o)
 		}

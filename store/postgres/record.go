@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -29,13 +30,13 @@ const (
 // moves are what the decisions do to their rows. A success counts whoever holds
 // the row.
 var moves = map[surehook.Decision]string{
-	surehook.Release: `UPDATE surehook.pending p SET owner = NULL FROM ` + moved + guarded + found,
-	surehook.Again: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, first_attempt = p.first_attempt + x.extra::int,
+	surehook.DecisionRelease: `UPDATE surehook.pending p SET owner = NULL FROM ` + moved + guarded + found,
+	surehook.DecisionRetry: `UPDATE surehook.pending p SET owner = NULL, attempt = p.attempt + 1, first_attempt = p.first_attempt + x.extra::int,
 		lost = 0, due = (SELECT surehook.clock()) + x.wait
 		FROM ` + moved + guarded + ` RETURNING x.n, p.due, coalesce(p.order_key, 0)`,
-	surehook.Bury:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
-	surehook.Finish: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
-	surehook.Skip:   `DELETE FROM surehook.pending p USING ` + moved + removable + found,
+	surehook.DecisionFail:     `DELETE FROM surehook.pending p USING ` + moved + removable + found,
+	surehook.DecisionComplete: `DELETE FROM surehook.pending p USING ` + moved + itsRow + found,
+	surehook.DecisionSkip:     `DELETE FROM surehook.pending p USING ` + moved + removable + found,
 }
 
 // lockRows locks rows in the order of the list, which is the same for all transactions.
@@ -45,13 +46,13 @@ const lockRows = `SELECT FROM unnest($1::bigint[], $2::bigint[]) x(event_key, en
 
 // outcome is one of a batch, with what its move found.
 type outcome struct {
-	*surehook.Outcome
+	*storage.Outcome
 	hit bool
 	due int64
 }
 
-// Record implements surehook.Queue.
-func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+// Record implements storage.Queue.
+func (s *Store) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	defer s.bounds.released(outcomes)
 	start := time.Now()
 	for i := range outcomes {
@@ -68,13 +69,13 @@ func newAttemptID(ms int64) string {
 	return "dlv_" + ulid.MustNew(uint64(ms), ulid.DefaultEntropy()).String()
 }
 
-func (s *Store) record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (s *Store) record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	if s.closed.Load() {
-		return surehook.Recorded{}, errClosed
+		return storage.Recorded{}, errClosed
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	var out surehook.Recorded
+	var out storage.Recorded
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) (err error) {
 			out, err = s.recordIn(ctx, tx, outcomes, rules)
@@ -87,8 +88,8 @@ func (s *Store) record(ctx context.Context, outcomes []surehook.Outcome, rules m
 // recordIn works in rounds: a delivery's second outcome in a batch meets the row
 // as the first one left it. The common batch, of successes at endpoints that are
 // well, takes two round trips.
-func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
-	var out surehook.Recorded
+func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+	var out storage.Recorded
 	health := make(map[int64]*admin.Tally)
 	all := rounds(outcomes, tx.in)
 	for i, list := range all {
@@ -130,7 +131,7 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []surehook.O
 
 // rounds splits a batch so that no delivery is twice in one round, and sorts
 // each round by row. It leaves out the outcomes that the incarnation does not accept.
-func rounds(outcomes []surehook.Outcome, in *incarnation) [][]*outcome {
+func rounds(outcomes []storage.Outcome, in *incarnation) [][]*outcome {
 	var out [][]*outcome
 	seen := make(map[[2]int64]int, len(outcomes))
 	for i := range outcomes {
@@ -155,7 +156,7 @@ func rounds(outcomes []surehook.Outcome, in *incarnation) [][]*outcome {
 }
 
 // compareRows is the order in which transactions lock pending rows.
-func compareRows(a, b *surehook.Delivery) int {
+func compareRows(a, b *storage.Delivery) int {
 	return cmp.Or(cmp.Compare(a.EventKey, b.EventKey), cmp.Compare(a.EndpointKey, b.EndpointKey))
 }
 
@@ -172,7 +173,7 @@ type round struct {
 	dead     []letter
 	mended   [2][]int64 // deliveries whose dead letter goes: event, pending id
 
-	missed []*surehook.Outcome // found no pending row
+	missed []*storage.Outcome // found no pending row
 
 	erasedUpTo int64 // see dropErasedResponses
 }
@@ -193,26 +194,26 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 	}
 	for _, o := range r.list {
 		d, a := &o.Delivery, o.Attempt
-		o.Skipped = o.hit && o.Decision == surehook.Skip
-		if !o.hit && o.Decision != surehook.Note {
+		o.Skipped = o.hit && o.Decision == surehook.DecisionSkip
+		if !o.hit && o.Decision != surehook.DecisionRecordOnly {
 			r.missed = append(r.missed, o.Outcome)
 		}
-		if o.Decision == surehook.Release || o.Decision == surehook.Skip {
+		if o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip {
 			continue
 		}
-		o.Arrived = o.hit && o.Decision == surehook.Finish
-		a.Late = !o.hit && (o.Decision == surehook.Again || o.Decision == surehook.Bury)
+		o.Arrived = o.hit && o.Decision == surehook.DecisionComplete
+		a.Late = !o.hit && (o.Decision == surehook.DecisionRetry || o.Decision == surehook.DecisionFail)
 		a.NextDue = at(o.due)
 		r.attempts = append(r.attempts, a)
 		switch {
-		case o.Decision == surehook.Bury && o.hit:
+		case o.Decision == surehook.DecisionFail && o.hit:
 			ids, err := s.ids.take(ctx, tx, 1)
 			if err != nil {
 				return err
 			}
 			r.dead = append(r.dead, letter{key: keyOf(r.now, ids[0]), event: d.EventKey, endpoint: d.EndpointKey, pending: d.ID, code: a.Code,
 				status: a.HTTPStatus, attempts: a.Number})
-		case o.Decision == surehook.Finish && (!o.hit || d.FirstAttempt > 1):
+		case o.Decision == surehook.DecisionComplete && (!o.hit || d.FirstAttempt > 1):
 			r.mended[0], r.mended[1] = append(r.mended[0], d.EventKey), append(r.mended[1], d.ID)
 		}
 	}
@@ -221,7 +222,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 }
 
 // keep stores a round's attempts, and what else comes of them.
-func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*admin.Tally, out *surehook.Recorded) error {
+func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*admin.Tally, out *storage.Recorded) error {
 	replays := &pgx.Batch{}
 	s.queueFirstSuccesses(replays, r.list)
 	if replays.Len() > 0 {
@@ -274,10 +275,10 @@ func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
 }
 
 // tally counts the attempts that were stored for the first time.
-func tally(round []*outcome, kept map[int64]bool, health map[int64]*admin.Tally, out *surehook.Recorded) {
+func tally(round []*outcome, kept map[int64]bool, health map[int64]*admin.Tally, out *storage.Recorded) {
 	for _, o := range round {
 		a := o.Attempt
-		if o.Decision == surehook.Release || o.Decision == surehook.Skip || !kept[a.Key] {
+		if o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip || !kept[a.Key] {
 			continue
 		}
 		if a.Late {
@@ -335,7 +336,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, batch *pgx.Batch, r *round)
 		AND `+successChangesHealth+`)`), endpointsOf(r.list)).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&r.now, &r.erasedUpTo, &r.unwell)
 	})
-	for _, d := range []surehook.Decision{surehook.Release, surehook.Finish, surehook.Again, surehook.Bury, surehook.Skip} {
+	for _, d := range []surehook.Decision{surehook.DecisionRelease, surehook.DecisionComplete, surehook.DecisionRetry, surehook.DecisionFail, surehook.DecisionSkip} {
 		args := moveArgs(r.list, d)
 		if args == nil {
 			continue
@@ -359,7 +360,7 @@ func (s *Store) move(ctx context.Context, tx pgx.Tx, batch *pgx.Batch, r *round)
 // decisions.
 func rowsOf(list []*outcome) (events, endpoints []int64, mixed bool) {
 	for _, o := range list {
-		if o.Decision == surehook.Note {
+		if o.Decision == surehook.DecisionRecordOnly {
 			continue
 		}
 		events, endpoints = append(events, o.Delivery.EventKey), append(endpoints, o.Delivery.EndpointKey)

@@ -16,13 +16,13 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Replay implements surehook.Replays: all events are queued, or none.
-func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+// Replay implements storage.Replays: all events are queued, or none.
+func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(ctx, endpoint, events, replayNamed, a)
 }
 
-// replayInBulk implements storage.BulkReplay.
-func (s *Store) replayInBulk(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+// ReplayInBulk implements storage.BulkReplay.
+func (s *Store) ReplayInBulk(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(ctx, endpoint, events, replayBulk, a)
 }
 
@@ -35,8 +35,8 @@ const (
 	replayManual                   // by an ID, for one extra attempt
 )
 
-func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind replayKind, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
-	var out []surehook.ReplayResult
+func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind replayKind, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
+	var out []storage.ReplayResult
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		if err := admin.RequireEndpoint(s.adminTx(ctx, tx), endpoint); err != nil {
 			return err
@@ -63,10 +63,10 @@ func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind
 		if err != nil {
 			return err
 		}
-		out = make([]surehook.ReplayResult, 0, len(events))
+		out = make([]storage.ReplayResult, 0, len(events))
 		for _, event := range events {
 			if _, ok := found[event]; ok {
-				out = append(out, surehook.ReplayResult{EventKey: event, InProgress: held[event]})
+				out = append(out, storage.ReplayResult{EventKey: event, InProgress: held[event]})
 			}
 		}
 		return s.putAudit(ctx, tx, now, a)
@@ -77,7 +77,7 @@ func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind
 	return out, nil
 }
 
-// AdvanceReplay implements surehook.Replays.
+// AdvanceReplay implements storage.Replays.
 func (s *Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
 	if err := s.sharedMethods.AdvanceReplay(ctx, r, events); err != nil {
 		return err
@@ -319,8 +319,8 @@ var unsent = missed + ` AND NOT ` + hasAttempt(3)
 const latestStatus = `(SELECT x.status FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.flags = 0
 	AND x.key >= e.key - ` + keyHour + ` ORDER BY x.key DESC LIMIT 1)`
 
-// Replayable implements surehook.Replays.
-func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
+// Replayable implements storage.Replays.
+func (s *Store) Replayable(ctx context.Context, endpoint int64, f storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	sql, ok := replayableBy[f.Status]
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")

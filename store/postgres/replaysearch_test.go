@@ -3,7 +3,7 @@ package postgres
 import (
 	"testing"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // failFirstSearch makes the first search for replayable events fail with an error that the
@@ -26,7 +26,7 @@ func TestARetriedReplaySearchSkipsNoEvents(t *testing.T) {
 	s := reopenable(t, dsn, Options{})()
 	endpoint := holding(t, s, events)
 	exec(t, dsn, failFirstSearch)
-	found, err := s.Replayable(t.Context(), endpoint.Key, surehook.ReplayFilter{}, 0, 10)
+	found, err := s.Replayable(t.Context(), endpoint.Key, storage.ReplayFilter{}, 0, 10)
 	must(t, err)
 	if n := enqueue(t, connect(t, dsn), `SELECT count(*)::text `+failureRecord); n != "1" {
 		t.Fatalf("the search failed %s times, want once", n)

@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // Faults that other senders had with their leases.
@@ -21,14 +23,14 @@ func holding(t *testing.T, s *Store, n int) *surehook.Endpoint {
 	if err := s.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	items := make([]surehook.Append, n)
+	items := make([]storage.Append, n)
 	for i := range items {
-		items[i] = surehook.Append{Event: &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a.b", Data: []byte(`1`), OccurredAt: time.Now()},
-			Targets: []surehook.Target{{EndpointKey: e.Key, Owned: true}}}
+		items[i] = storage.Append{Event: &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a.b", Data: []byte(`1`), OccurredAt: time.Now()},
+			Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}
 	}
 	out, err := s.Append(t.Context(), version, items)
 	if err != nil || out[0].Err != nil {
@@ -43,7 +45,7 @@ func holding(t *testing.T, s *Store, n int) *surehook.Endpoint {
 // claimable claims what is free, and tells how many rows that were.
 func claimable(t *testing.T, s *Store, e *surehook.Endpoint) int {
 	t.Helper()
-	c, err := s.Claim(t.Context(), e.Key, 1000, 1<<20)
+	c, err := storetest.ClaimOldest(t.Context(), s, e.Key, 1000, 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}

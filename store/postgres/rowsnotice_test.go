@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestManyAnnouncedEndpointsDoNotStartAScan(t *testing.T) {
@@ -17,7 +17,7 @@ func TestManyAnnouncedEndpointsDoNotStartAScan(t *testing.T) {
 	}
 	notices := rowsNotices(keys)
 	var s Store
-	s.Watch(func(c surehook.Change) {
+	s.Watch(func(c storage.Change) {
 		if c.Rows {
 			t.Error("a notification asks for a scan")
 		}

@@ -13,8 +13,10 @@ import (
 	"github.com/pressly/goose/v3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // beginBackup takes the snapshot and the locks that pg_dump holds while it runs.
@@ -61,15 +63,15 @@ func deliverOne(ctx context.Context, s *Store) error {
 	if err := s.CreateEndpoint(ctx, ep, 0, nil); err != nil {
 		return err
 	}
-	_, version, err := s.Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, s, 0)
 	if err != nil {
 		return err
 	}
 	event := &surehook.Event{ID: id, Type: "a.b", Data: []byte(`1`)}
-	if _, err := s.Append(ctx, version, []surehook.Append{{Event: event, Targets: []surehook.Target{{EndpointKey: ep.Key}}}}); err != nil {
+	if _, err := s.Append(ctx, version, []storage.Append{{Event: event, Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
 		return err
 	}
-	claimed, err := s.Claim(ctx, ep.Key, 1, 1<<20)
+	claimed, err := storetest.ClaimOldest(ctx, s, ep.Key, 1, 1<<20)
 	if err != nil {
 		return err
 	}
@@ -77,7 +79,7 @@ func deliverOne(ctx context.Context, s *Store) error {
 		return fmt.Errorf("claimed %d rows", len(claimed.Rows))
 	}
 	attempt := &surehook.Attempt{ID: id, EventKey: event.Key, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-	_, err = s.Record(ctx, []surehook.Outcome{{Delivery: claimed.Rows[0].Delivery, Decision: surehook.Finish, Attempt: attempt, Version: 1}}, nil)
+	_, err = s.Record(ctx, []storage.Outcome{{Delivery: claimed.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: attempt, Version: 1}}, nil)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -39,7 +40,7 @@ type sighting struct {
 	target int // its place
 }
 
-func (x sighting) of() *surehook.Target { return &x.r.item.Targets[x.target] }
+func (x sighting) of() *storage.Target { return &x.r.item.Targets[x.target] }
 
 // sightings are those of the events that were stored, in the batch's order.
 func (b *appendBatch) sightings() []sighting {
@@ -55,7 +56,7 @@ func (b *appendBatch) sightings() []sighting {
 func (r *ref) sightings() []sighting {
 	var out []sighting
 	for t := range r.item.Targets {
-		if r.item.Targets[t].Sighting.Sentinel {
+		if r.item.Targets[t].Match.Sentinel {
 			out = append(out, sighting{r, t})
 		}
 	}
@@ -89,10 +90,10 @@ func (s *Store) see(ctx context.Context, tx pgx.Tx, list []sighting, now int64, 
 	for i, x := range list {
 		t, e := x.of(), x.r.item.Event
 		n, mine := had.rows[t.EndpointKey], false
-		if n != nil && (t.Sighting.Silent || !had.known[int32(i)]) {
+		if n != nil && (t.Match.Unwanted || !had.known[int32(i)]) {
 			was := n.Status
 			open := n.OpenClauses
-			mine = n.See(t.Sighting, at(now))
+			mine = t.Match.Apply(n, at(now))
 			if mine || n.Status != was || n.OpenClauses != open {
 				changed[t.EndpointKey] = n
 			}
@@ -180,12 +181,12 @@ func (s *Store) queueSeen(then *pgx.Batch, now int64, changed map[int64]*surehoo
 	}
 }
 
-// Sight implements surehook.Sentinels.
-func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehook.Target) (surehook.Appended, error) {
-	var out surehook.Appended
-	item := surehook.Append{Event: ev, Targets: targets}
+// AddMatches implements storage.Sentinels.
+func (s *Store) AddMatches(ctx context.Context, ev *surehook.Event, targets []storage.Target) (storage.Appended, error) {
+	var out storage.Appended
+	item := storage.Append{Event: ev, Targets: targets}
 	err := s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		out = surehook.Appended{EventKey: ev.Key}
+		out = storage.Appended{EventKey: ev.Key}
 		found, err := s.replayEvents(ctx, tx, []int64{ev.Key})
 		if e, there := found[ev.Key]; err != nil || !there || !e.deliverable() {
 			return err // it is gone, erased or canceled: nothing is to be delivered of it
@@ -210,7 +211,7 @@ func (s *Store) Sight(ctx context.Context, ev *surehook.Event, targets []surehoo
 	return out, err
 }
 
-// TrimSentinel implements surehook.Sentinels.
+// TrimSentinel implements storage.Sentinels.
 func (s *Store) TrimSentinel(ctx context.Context, endpoint int64, most, limit int) (ended int, more bool, err error) {
 	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
 		ended, more, err = admin.TrimSentinel(s.adminTx(ctx, tx), endpoint, most, limit)

@@ -16,12 +16,12 @@ import (
 )
 
 // drawOwnedEvents returns a batch with known owners, new owners, identities, and events outside any sequence.
-func drawOwnedEvents(r *rand.Rand, round int, id func() string) []surehook.Append {
+func drawOwnedEvents(r *rand.Rand, round int, id func() string) []storage.Append {
 	owners := []string{"", "ann", "Bob", "_cat", fmt.Sprint("a", round), fmt.Sprint("Z", round)}
-	items := make([]surehook.Append, 1+r.IntN(12))
+	items := make([]storage.Append, 1+r.IntN(12))
 	for i := range items {
 		items[i] = ownedEvent(id(), owners[r.IntN(len(owners))])
-		items[i].Targets = []surehook.Target{{EndpointKey: 1, Ordered: true}, {EndpointKey: 2, Owned: true}}[:r.IntN(3)]
+		items[i].Targets = []storage.Target{{EndpointKey: 1, Ordered: true}, {EndpointKey: 2, Owned: true}}[:r.IntN(3)]
 		e := items[i].Event
 		e.Tenant = []string{"acme", "Globex"}[r.IntN(2)]
 		switch r.IntN(10) {
@@ -52,7 +52,7 @@ func (s *Store) checkSequences(t *testing.T) {
 // sequenceModel has the last sequence of each tenant's owners.
 type sequenceModel map[[2]string]int64
 
-func (m sequenceModel) check(t *testing.T, s *Store, e *surehook.Event, got surehook.Appended) {
+func (m sequenceModel) check(t *testing.T, s *Store, e *surehook.Event, got storage.Appended) {
 	t.Helper()
 	if got.Duplicate || errors.Is(got.Err, errTaken) {
 		return
@@ -141,7 +141,7 @@ func TestAChangedConfigurationTakesNoSequence(t *testing.T) {
 	nodes := two(t)
 	must(t, appendOne(t, nodes[0], ownedEvent("evt_1", "ann")))
 	must(t, nodes[1].CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_1", Enabled: true}, 0, nil))
-	if err := appendOne(t, nodes[0], ownedEvent("evt_2", "ann")); !errors.Is(err, surehook.ErrConfigChanged) {
+	if err := appendOne(t, nodes[0], ownedEvent("evt_2", "ann")); !errors.Is(err, storage.ErrConfigChanged) {
 		t.Errorf("got %v, want ErrConfigChanged", err)
 	}
 	nodes[0].checkSequences(t)
@@ -149,7 +149,7 @@ func TestAChangedConfigurationTakesNoSequence(t *testing.T) {
 
 // appendBehind appends items while another transaction, which has run the statement before, is open.
 // Once the append waits for it, that transaction runs the statement after and commits.
-func appendBehind(t *testing.T, before, after string, items ...surehook.Append) []surehook.Appended {
+func appendBehind(t *testing.T, before, after string, items ...storage.Append) []storage.Appended {
 	t.Helper()
 	dsn := migrated(t)
 	s := reopenable(t, dsn, Options{})()
@@ -159,7 +159,7 @@ func appendBehind(t *testing.T, before, after string, items ...surehook.Append) 
 	must(t, err)
 	encoded, err := encodeEvents(items)
 	must(t, err)
-	jobs := []*appendJob{{items: items, encoded: encoded, out: make([]surehook.Appended, len(items))}}
+	jobs := []*appendJob{{items: items, encoded: encoded, out: make([]storage.Appended, len(items))}}
 	var appendErr error
 	var publisher sync.WaitGroup
 	t.Cleanup(publisher.Wait)

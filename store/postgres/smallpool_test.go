@@ -3,9 +3,9 @@ package postgres
 import (
 	"testing"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
-	"github.com/surehook/surehook/store/storetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // A call that waits for a second connection while it holds one can deadlock a pool
@@ -16,8 +16,8 @@ func TestStoreWithOneConnection(t *testing.T) {
 		run = storetest.Model
 		few(t, "rapid.checks", "3")
 	}
-	run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+	run(t, func(t *testing.T, clock *storetest.Clock) (storage.Store, func() storage.Store) {
 		open := reopenable(t, timed(t, clock), Options{MaxConns: 1})
-		return open(), func() surehook.Store { return open() }
+		return open(), func() storage.Store { return open() }
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // BenchmarkBatch is a batch's way through the store: 40 events for one endpoint
@@ -28,11 +29,11 @@ func BenchmarkBatch(b *testing.B) {
 	}
 	var appending, recording time.Duration
 	for i := 0; b.Loop(); i++ {
-		items := make([]surehook.Append, n)
+		items := make([]storage.Append, n)
 		for k := range items {
-			items[k] = surehook.Append{
+			items[k] = storage.Append{
 				Event:   &surehook.Event{ID: fmt.Sprintf("evt_%020d", i*n+k), Type: "order.paid", OccurredAt: time.Now(), Data: data},
-				Targets: []surehook.Target{{EndpointKey: 7, Owned: true}},
+				Targets: []storage.Target{{EndpointKey: 7, Owned: true}},
 			}
 		}
 		start := time.Now()
@@ -41,10 +42,10 @@ func BenchmarkBatch(b *testing.B) {
 			b.Fatal(err)
 		}
 		middle := time.Now()
-		outcomes := make([]surehook.Outcome, n)
+		outcomes := make([]storage.Outcome, n)
 		for k := range outcomes {
 			d := out[k].Deliveries[0]
-			outcomes[k] = surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
+			outcomes[k] = storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 				EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1, Status: surehook.AttemptSucceeded, HTTPStatus: 200, CreatedAt: time.Now(), Duration: time.Millisecond}}
 		}
 		if _, err := s.Record(b.Context(), outcomes, nil); err != nil {

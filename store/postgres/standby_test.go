@@ -8,8 +8,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // own starts a server for one test, which may change and stop it.
@@ -71,19 +73,19 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 	if err := pg.SetSettings(t.Context(), map[string]string{"synchronous_standby_names": "nobody"}); err != nil {
 		t.Fatal(err)
 	}
-	publish := func(owner string) ([]surehook.Appended, error) {
-		return s.Append(t.Context(), 1, []surehook.Append{{Event: &surehook.Event{ID: "e" + owner, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
-			Targets: []surehook.Target{{EndpointKey: e.Key, Owned: true}}}})
+	publish := func(owner string) ([]storage.Appended, error) {
+		return s.Append(t.Context(), 1, []storage.Append{{Event: &surehook.Event{ID: "e" + owner, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
+			Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}})
 	}
 	refused := map[string]func() error{
 		"an event":          func() error { _, err := publish(""); return err },
 		"its repeat":        func() error { _, err := publish(""); return err },
 		"one of an owner":   func() error { _, err := publish("o"); return err },
 		"that one's repeat": func() error { _, err := publish("o"); return err },
-		"a change":          func() error { return s.CreateKey(t.Context(), &surehook.APIKey{ID: "key", Hash: []byte{1}}, nil) },
+		"a change":          func() error { return s.CreateKey(t.Context(), &storage.APIKey{ID: "key", Hash: []byte{1}}, nil) },
 		"outcomes": func() error {
 			a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: 1, EndpointKey: e.Key, Number: 1, Status: surehook.AttemptFailed, CreatedAt: time.Now()}
-			_, err := s.Record(t.Context(), []surehook.Outcome{{Delivery: surehook.Delivery{EventKey: 1, EndpointKey: e.Key}, Decision: surehook.Note, Attempt: a}}, nil)
+			_, err := s.Record(t.Context(), []storage.Outcome{{Delivery: storage.Delivery{EventKey: 1, EndpointKey: e.Key}, Decision: surehook.DecisionRecordOnly, Attempt: a}}, nil)
 			return err
 		},
 	}
@@ -110,7 +112,7 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 	}
 	// Nothing is held that no lane knows of.
 	for end := time.Now().Add(time.Minute); ; {
-		c, err := s.Claim(t.Context(), e.Key, 10, 1<<20)
+		c, err := storetest.ClaimOldest(t.Context(), s, e.Key, 10, 1<<20)
 		if err == nil && len(c.Rows) == 2 {
 			break
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -210,19 +209,19 @@ func (w *hotPath) run() {
 	w.appendEvents()
 	exec(w.t, w.dsn, `INSERT /* fixture */ INTO surehook.pending (event_key, endpoint_key, id, due, attempt, first_attempt, size)
 		VALUES (`+itoa(w.wideEvent)+`, `+itoa(w.plain.Key)+`, 0, 1, 0, 1, 2) ON CONFLICT DO NOTHING`)
-	w.deliver(w.plain, claim.Selection{Class: claim.First})
-	w.deliver(w.plain, claim.Selection{Class: claim.Retry})
-	w.deliver(w.plain, claim.Selection{Class: claim.First, Newest: true})
-	w.deliver(w.plain, claim.Selection{Class: claim.Any})
+	w.deliver(w.plain, storage.ClaimSelection{Class: storage.FirstAttempts})
+	w.deliver(w.plain, storage.ClaimSelection{Class: storage.Retries})
+	w.deliver(w.plain, storage.ClaimSelection{Class: storage.FirstAttempts, Newest: true})
+	w.deliver(w.plain, storage.ClaimSelection{Class: storage.AnyClass})
 	w.step()
-	w.deliver(w.ordered, claim.Selection{Class: claim.First})
-	w.deliver(w.ordered, claim.Selection{Class: claim.Any, Followers: 3})
+	w.deliver(w.ordered, storage.ClaimSelection{Class: storage.FirstAttempts})
+	w.deliver(w.ordered, storage.ClaimSelection{Class: storage.AnyClass, Followers: 3})
 	ctx := w.t.Context()
-	_, err := w.s.End(ctx, w.disabled.Key, surehook.EndpointDisabled, true, true, 5)
+	_, err := w.s.EndDeliveries(ctx, w.disabled.Key, surehook.EndpointDisabled, true, true, 5)
 	w.check(err)
-	_, err = w.s.Due(ctx)
+	_, err = w.s.DueEndpoints(ctx)
 	w.check(err)
-	_, _, err = w.s.Expire(ctx, w.plain.Key, surehook.Window{Most: 24 * time.Hour}, surehook.Place{}, 5)
+	_, _, err = w.s.ExpireDeliveries(ctx, w.plain.Key, storage.Window{Most: 24 * time.Hour}, storage.QueuePosition{}, 5)
 	w.check(err)
 	w.pull()
 	w.prune()
@@ -231,11 +230,11 @@ func (w *hotPath) run() {
 // pull adds an event to the inbox, and reads the inbox's first page and its end.
 func (w *hotPath) pull() {
 	ctx := w.t.Context()
-	_, err := w.s.Append(ctx, 0, []surehook.Append{{Event: w.event("acme", ""), Targets: []surehook.Target{{EndpointKey: w.inbox.Key}}, Check: surehook.CheckNone}})
+	_, err := w.s.Append(ctx, 0, []storage.Append{{Event: w.event("acme", ""), Targets: []storage.Target{{EndpointKey: w.inbox.Key}}, Check: storage.CheckNone}})
 	w.check(err)
 	page, err := w.s.Pull(ctx, w.inbox.Key, 0, 5, 1<<20)
 	w.check(err)
-	_, err = w.s.Numbered(ctx, w.inbox.Key, page.Last, 5)
+	_, err = w.s.NumberedDeliveries(ctx, w.inbox.Key, page.Last, 5)
 	w.check(err)
 	_, err = w.s.Pull(ctx, w.inbox.Key, page.Last, 5, 1<<20)
 	w.check(err)
@@ -248,12 +247,12 @@ func (w *hotPath) event(tenant, owner string) *surehook.Event {
 
 func (w *hotPath) appendEvents() {
 	ctx := w.t.Context()
-	targets := []surehook.Target{{EndpointKey: w.plain.Key, Sighting: surehook.Sighting{Sentinel: true}},
+	targets := []storage.Target{{EndpointKey: w.plain.Key, Match: storage.SentinelMatch{Sentinel: true}},
 		{EndpointKey: w.ordered.Key, Ordered: true}, {EndpointKey: w.inbox.Key + 1, Ordered: true, Owned: true}, {EndpointKey: w.disabled.Key}}
 	store := func(outbox int64, events ...*surehook.Event) {
-		var items []surehook.Append
+		var items []storage.Append
 		for _, e := range events {
-			items = append(items, surehook.Append{Event: e, Targets: targets, Outbox: outbox, Check: surehook.CheckNone})
+			items = append(items, storage.Append{Event: e, Targets: targets, Outbox: outbox, Check: storage.CheckNone})
 		}
 		_, err := w.s.Append(ctx, 0, items)
 		w.check(err)
@@ -266,9 +265,9 @@ func (w *hotPath) appendEvents() {
 	store(0, &surehook.Event{ID: first.ID, Type: "a.b", Tenant: "acme", Data: []byte(`{}`)}, &surehook.Event{ID: first.ID, Type: "a.b", Tenant: "globex", Data: []byte(`{}`)})
 	for _, owner := range []string{"", "dan"} {
 		for _, events := range [][]*surehook.Event{{w.event("acme", owner)}, {{ID: first.ID, Type: "a.b", Tenant: "globex", Data: []byte(`{}`)}, w.event("acme", owner)}} {
-			var items []surehook.Append // without a sentinel, which makes it a direct append
+			var items []storage.Append // without a sentinel, which makes it a direct append
 			for _, e := range events {
-				items = append(items, surehook.Append{Event: e, Targets: targets[1:]})
+				items = append(items, storage.Append{Event: e, Targets: targets[1:]})
 			}
 			_, err := w.s.Append(ctx, w.s.append.config.Load(), items)
 			w.check(err)
@@ -281,32 +280,32 @@ func (w *hotPath) appendEvents() {
 		return err
 	}))
 	store(0, w.event("acme", "cat")) // joins the outbox
-	rows, err := w.s.Outbox(ctx, 2)
+	rows, err := w.s.ReadOutbox(ctx, 2)
 	w.check(err)
 	for _, r := range rows {
 		store(r.ID, r.Event)
 	}
 	// An outdated version makes the store read the recent changes.
-	_, err = w.s.Append(ctx, 1, []surehook.Append{{Event: w.event("acme", ""), Check: surehook.CheckScopes}})
-	if !errors.Is(err, surehook.ErrConfigChanged) {
+	_, err = w.s.Append(ctx, 1, []storage.Append{{Event: w.event("acme", ""), Check: storage.CheckScopes}})
+	if !errors.Is(err, storage.ErrConfigChanged) {
 		w.t.Fatalf("got %v, want ErrConfigChanged", err)
 	}
 }
 
 // deliver claims rows, and records every kind of outcome for them.
-func (w *hotPath) deliver(e *surehook.Endpoint, selection claim.Selection) {
+func (w *hotPath) deliver(e *surehook.Endpoint, selection storage.ClaimSelection) {
 	ctx := w.t.Context()
 	selection.Limit = 5
 	selection.MaxBytes = 1 << 20
-	claims, err := w.s.ClaimByClass(ctx, claim.Request{Endpoint: e.Key, Selections: []claim.Selection{selection},
-		Crashes: claim.CrashPolicy{IsolateFrom: 3, DeferFrom: 5}})
+	claims, err := w.s.Claim(ctx, storage.ClaimRequest{Endpoint: e.Key, Selections: []storage.ClaimSelection{selection},
+		Crashes: storage.CrashPolicy{IsolateFrom: 3, DeferFrom: 5}})
 	w.check(err)
-	decisions := []surehook.Decision{surehook.Finish, surehook.Again, surehook.Bury, surehook.Release, surehook.Skip}
+	decisions := []surehook.Decision{surehook.DecisionComplete, surehook.DecisionRetry, surehook.DecisionFail, surehook.DecisionRelease, surehook.DecisionSkip}
 	statuses := []surehook.AttemptStatus{surehook.AttemptSucceeded, surehook.AttemptFailed, surehook.AttemptDead}
-	var outcomes []surehook.Outcome
+	var outcomes []storage.Outcome
 	for i, r := range claims[0].Rows {
 		kind := i % len(decisions)
-		o := surehook.Outcome{Delivery: r.Delivery, Decision: decisions[kind], Version: e.Version}
+		o := storage.Outcome{Delivery: r.Delivery, Decision: decisions[kind], Version: e.Version}
 		o.Delivery.FirstAttempt = 2 // as after a replay, which looks for earlier successes and dead letters
 		if kind < len(statuses) {
 			o.Attempt = &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: r.Delivery.EventKey, EndpointKey: e.Key,
@@ -324,11 +323,11 @@ func (w *hotPath) step() {
 	exec(w.t, w.dsn, `UPDATE /* fixture */ surehook.endpoints SET consecutive_failures = 0, last_failure_at = 0, last_success_at = 1 WHERE key = `+itoa(w.ordered.Key))
 	owner := fmt.Sprint("stepping", w.events)
 	for range 3 {
-		_, err := w.s.Append(ctx, 0, []surehook.Append{{Event: w.event("acme", owner), Targets: []surehook.Target{{EndpointKey: w.ordered.Key, Ordered: true}}, Check: surehook.CheckNone}})
+		_, err := w.s.Append(ctx, 0, []storage.Append{{Event: w.event("acme", owner), Targets: []storage.Target{{EndpointKey: w.ordered.Key, Ordered: true}}, Check: storage.CheckNone}})
 		w.check(err)
 	}
-	claims, err := w.s.ClaimByClass(ctx, claim.Request{Endpoint: w.ordered.Key, Ordered: true, Crashes: claim.DefaultCrashPolicy,
-		Selections: []claim.Selection{{Class: claim.First, Newest: true, Limit: 3, MaxBytes: 1 << 20}, {Class: claim.Retry, Limit: 1, MaxBytes: 1 << 20}}})
+	claims, err := w.s.Claim(ctx, storage.ClaimRequest{Endpoint: w.ordered.Key, Ordered: true, Crashes: storage.DefaultCrashPolicy,
+		Selections: []storage.ClaimSelection{{Class: storage.FirstAttempts, Newest: true, Limit: 3, MaxBytes: 1 << 20}, {Class: storage.Retries, Limit: 1, MaxBytes: 1 << 20}}})
 	w.check(err)
 	for _, c := range claims {
 		for _, first := range c.Rows {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -21,9 +21,9 @@ var statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*)
 	count(*) FILTER (WHERE status = 3), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
 	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL(`code`)
 
-// Stats implements surehook.Endpoints. Every step of the window has its bucket. A long
+// AttemptStats implements storage.Endpoints. Every step of the window has its bucket. A long
 // window is read in parts, so that no transaction locks many partitions.
-func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
+func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	out, err := row.Buckets(since, until, step)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 }
 
 // sumAttempts fills consecutive buckets, the last of which ends at until.
-func (s *Store) sumAttempts(ctx context.Context, tx pgx.Tx, f surehook.StatsFilter, until time.Time, step time.Duration, out []surehook.StatsBucket) error {
+func (s *Store) sumAttempts(ctx context.Context, tx pgx.Tx, f storage.StatsFilter, until time.Time, step time.Duration, out []storage.StatsBucket) error {
 	endpoints, err := admin.VisibleEndpoints(s.adminTx(ctx, tx), f.For, f.Endpoint)
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (s *Store) sumAttempts(ctx context.Context, tx pgx.Tx, f surehook.StatsFilt
 		start, since.Sub(time.UnixMilli(start)).Nanoseconds(), step.Nanoseconds()}}
 	q.Among(`endpoint_key`, endpoints)
 	var i int64
-	var b surehook.StatsBucket
+	var b storage.StatsBucket
 	var micros []int64
 	return s.adminTx(ctx, tx).Query(q.Conds+` GROUP BY step`, q.Args, []any{&i, &b.Attempts, &b.Succeeded, &b.Failed, &b.Dead, &micros}, func() {
 		to := &out[min(max(i, 0), int64(len(out)-1))]

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -57,17 +57,14 @@ var stepSQL = `WITH t AS MATERIALIZED (
 	SELECT p.n, true, p.attempt > 0 OR p.replayed > 0, ` + claimedColumns + ` FROM changed p
 	UNION ALL SELECT n, continues, false, ` + nothingClaimed + ` FROM (SELECT n, false AS continues FROM removed UNION ALL SELECT n, true FROM head) x`
 
-// stepper implements claim.Stepper.
-type stepper struct{ s *Store }
-
 // Step takes one round trip. Successes that change an endpoint's health follow in a longer transaction.
-func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
-	if st.s.closed.Load() {
+func (s *Store) Step(ctx context.Context, steps []storage.Step) ([]storage.StepResult, error) {
+	if s.closed.Load() {
 		return nil, errClosed
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
-	t := &stepTx{s: st.s, steps: steps, results: make([]claim.StepResult, len(steps))}
+	t := &stepTx{s: s, steps: steps, results: make([]storage.StepResult, len(steps))}
 	if err := t.commit(ctx); err != nil {
 		return nil, wrap(err)
 	}
@@ -81,8 +78,8 @@ func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepRes
 // stepTx is a call of Step.
 type stepTx struct {
 	s          *Store
-	steps      []claim.Step
-	results    []claim.StepResult
+	steps      []storage.Step
+	results    []storage.StepResult
 	withHealth bool
 
 	// Of the latest try.
@@ -117,7 +114,7 @@ func (t *stepTx) end(err error) {
 	}
 	for _, i := range t.sent {
 		if err != nil {
-			t.results[i] = claim.StepResult{}
+			t.results[i] = storage.StepResult{}
 		}
 		mayBeStored := unknown || t.results[i].Recorded
 		if a := t.steps[i].Outcome.Attempt; a != nil && !mayBeStored {
@@ -176,7 +173,7 @@ func (t *stepTx) sendWithHealth(ctx context.Context, tx *terseTx, b *pgx.Batch, 
 		}
 	}
 	health := make(map[int64]*admin.Tally)
-	var recorded surehook.Recorded
+	var recorded storage.Recorded
 	tally(list, stored, health, &recorded)
 	return t.s.settleHealth(ctx, tx, health, nil, &recorded)
 }
@@ -197,7 +194,7 @@ func (t *stepTx) selectSteps(in *incarnation) []*outcome {
 	list := make([]*outcome, len(t.sent))
 	for n, i := range t.sent {
 		o := t.steps[i].Outcome
-		o.Arrived = o.Decision == surehook.Finish // unless queueFirstSuccesses finds an earlier success
+		o.Arrived = o.Decision == surehook.DecisionComplete // unless queueFirstSuccesses finds an earlier success
 		list[n] = &outcome{Outcome: o}
 	}
 	return list
@@ -230,7 +227,7 @@ func (t *stepTx) args(now int64) ([]any, error) {
 func (t *stepTx) scan(rows pgx.Rows, events claimedEvents) error {
 	var n int
 	var continues, retry bool
-	return events.scan(rows, []any{&n, &continues, &retry}, func(next *surehook.Claimed) {
+	return events.scan(rows, []any{&n, &continues, &retry}, func(next *storage.Claimed) {
 		i := t.sent[n-1]
 		result := &t.results[i]
 		result.Recorded = true
@@ -242,6 +239,6 @@ func (t *stepTx) scan(rows pgx.Rows, events claimedEvents) error {
 			result.Waiting = result.Next == nil
 		}
 		o := t.steps[i].Outcome
-		o.Skipped = o.Decision == surehook.Skip
+		o.Skipped = o.Decision == surehook.DecisionSkip
 	})
 }

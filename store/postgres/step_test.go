@@ -8,21 +8,21 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-func successStep(d surehook.Delivery) claim.Step {
+func successStep(d storage.Delivery) storage.Step {
 	a := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: d.EventKey, EndpointKey: d.EndpointKey,
 		Number: d.Attempt + 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now(), Response: []byte("ok")}
-	return claim.Step{Outcome: &surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: a, Version: 1}, MaxBytes: 1 << 20}
+	return storage.Step{Outcome: &storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: a, Version: 1}, MaxBytes: 1 << 20}
 }
 
 // followSequence makes up to n steps from a claimed delivery, and returns the last one that it claimed.
-func followSequence(ctx context.Context, s *Store, d surehook.Delivery, n int) (surehook.Delivery, error) {
+func followSequence(ctx context.Context, s *Store, d storage.Delivery, n int) (storage.Delivery, error) {
 	for range n {
-		results, err := stepper{s}.Step(ctx, []claim.Step{successStep(d)})
+		results, err := s.Step(ctx, []storage.Step{successStep(d)})
 		if err != nil || results[0].Next == nil {
 			return d, err
 		}
@@ -31,13 +31,13 @@ func followSequence(ctx context.Context, s *Store, d surehook.Delivery, n int) (
 	return d, nil
 }
 
-func orderedClaim(endpoint int64) claim.Request {
-	return claim.Request{Endpoint: endpoint, Ordered: true, Crashes: claim.DefaultCrashPolicy,
-		Selections: []claim.Selection{{Class: claim.Any, Limit: 4, MaxBytes: 1 << 20}}}
+func orderedClaim(endpoint int64) storage.ClaimRequest {
+	return storage.ClaimRequest{Endpoint: endpoint, Ordered: true, Crashes: storage.DefaultCrashPolicy,
+		Selections: []storage.ClaimSelection{{Class: storage.AnyClass, Limit: 4, MaxBytes: 1 << 20}}}
 }
 
 // orderedBacklog gives a healthy ordered endpoint n deliveries of one owner, and returns the first, which is claimed.
-func orderedBacklog(t *testing.T, s *Store, n int) surehook.Delivery {
+func orderedBacklog(t *testing.T, s *Store, n int) storage.Delivery {
 	t.Helper()
 	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
 	must(t, s.CreateEndpoint(t.Context(), ep, 0, nil))
@@ -46,12 +46,12 @@ func orderedBacklog(t *testing.T, s *Store, n int) surehook.Delivery {
 }
 
 // appendOrdered appends a new owner's events, and returns the first delivery.
-func appendOrdered(t *testing.T, s *Store, endpoint int64, owner string, n int) surehook.Delivery {
+func appendOrdered(t *testing.T, s *Store, endpoint int64, owner string, n int) storage.Delivery {
 	t.Helper()
-	items := make([]surehook.Append, n)
+	items := make([]storage.Append, n)
 	for i := range items {
 		items[i] = ownedEvent(fmt.Sprint(owner, i), owner)
-		items[i].Targets = []surehook.Target{{EndpointKey: endpoint, Ordered: true, Owned: true}}
+		items[i].Targets = []storage.Target{{EndpointKey: endpoint, Ordered: true, Owned: true}}
 	}
 	out, err := s.Append(t.Context(), 1, items)
 	must(t, err)
@@ -67,7 +67,7 @@ func TestStepsAndOrderedClaimsTakeOneRoundTrip(t *testing.T) {
 		_, err := s.ids.take(t.Context(), s.pool, 1)
 		must(t, err)
 		trips.Store(0)
-		_, err = s.ClaimByClass(t.Context(), orderedClaim(d.EndpointKey))
+		_, err = s.Claim(t.Context(), orderedClaim(d.EndpointKey))
 		must(t, err)
 		next, err := followSequence(t.Context(), s, d, 1)
 		must(t, err)
@@ -98,9 +98,9 @@ func TestAStepLeavesDecisionsToRecord(t *testing.T) {
 			s, _ := countRoundTrips(t, node) // it has no job that would notice the change
 			must(t, s.measureClockOffset(t.Context(), s.pool))
 			exec(t, dsn, prepare)
-			results, err := stepper{s}.Step(t.Context(), []claim.Step{step})
+			results, err := s.Step(t.Context(), []storage.Step{step})
 			must(t, err)
-			if results[0] != (claim.StepResult{}) || step.Outcome.Attempt.Key != 0 {
+			if results[0] != (storage.StepResult{}) || step.Outcome.Attempt.Key != 0 {
 				t.Errorf("got %+v and the attempt key %d, want neither", results[0], step.Outcome.Attempt.Key)
 			}
 			if s.countRows(t, `surehook.attempts`) != 0 || s.countRows(t, `surehook.pending`) != 2 {
@@ -179,7 +179,7 @@ func TestAStepSeesTheReplayThatItWaitedFor(t *testing.T) {
 	_, err = s.requeue(t.Context(), replay, first.EndpointKey, found, millis(first.Due), replayBulk)
 	must(t, err)
 
-	var next surehook.Delivery
+	var next storage.Delivery
 	stepped := inBackground(func() (err error) {
 		next, err = stepFrom(t.Context(), s, second)
 		return err
@@ -195,7 +195,7 @@ func TestAStepSeesTheReplayThatItWaitedFor(t *testing.T) {
 }
 
 // stepFrom returns the delivery that a step claims. It tries again, because a pause of the process makes a step do nothing.
-func stepFrom(ctx context.Context, s *Store, d surehook.Delivery) (surehook.Delivery, error) {
+func stepFrom(ctx context.Context, s *Store, d storage.Delivery) (storage.Delivery, error) {
 	for range 5 {
 		if next, err := followSequence(ctx, s, d, 1); err != nil || next.ID != d.ID {
 			return next, err

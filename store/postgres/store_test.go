@@ -10,10 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
-	"github.com/surehook/surehook/store/storetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestMain(m *testing.M) {
@@ -36,10 +36,10 @@ func TestStore(t *testing.T) {
 	if !testkit.Full() {
 		few(t, "rapid.checks", testkit.RaceSize(t, "2", "10")) // each takes the server a second
 	}
-	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (storage.Store, func() storage.Store) {
 		dsn := timed(t, clock)
 		s := reopenable(t, dsn, Options{migrated: true})
-		return s(), func() surehook.Store { return s() }
+		return s(), func() storage.Store { return s() }
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -98,7 +98,7 @@ func (s *Store) releaseSequences(ctx context.Context, endpoint int64, sequences 
 	if err != nil {
 		return err
 	}
-	s.watch.tell(surehook.Change{Endpoints: []int64{endpoint}})
+	s.watch.tell(storage.Change{Endpoints: []int64{endpoint}})
 	s.calls.add(endpoint)
 	return nil
 }

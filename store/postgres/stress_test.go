@@ -15,8 +15,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // stress is two nodes that do everything at once to few endpoints, events and
@@ -30,7 +32,7 @@ type stress struct {
 
 	mu     sync.Mutex
 	events []int64
-	done   []surehook.Outcome // of before, to be recorded again
+	done   []storage.Outcome // of before, to be recorded again
 }
 
 const (
@@ -91,7 +93,7 @@ func (x *stress) drain() {
 			x.t.Fatal(err)
 		}
 	}
-	var n surehook.PendingCount
+	var n storage.PendingCount
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		var err error
 		if n, err = s.PendingCount(x.t.Context()); err != nil {
@@ -101,13 +103,13 @@ func (x *stress) drain() {
 			return
 		}
 		for _, e := range x.endpoints {
-			c, err := s.Claim(x.t.Context(), e.Key, 1000, 1<<20)
+			c, err := storetest.ClaimOldest(x.t.Context(), s, e.Key, 1000, 1<<20)
 			if err != nil {
 				x.t.Fatal(err)
 			}
-			var batch []surehook.Outcome
+			var batch []storage.Outcome
 			for _, r := range c.Rows {
-				batch = append(batch, surehook.Outcome{Delivery: r.Delivery, Decision: surehook.Finish, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
+				batch = append(batch, storage.Outcome{Delivery: r.Delivery, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 					EventKey: r.Delivery.EventKey, EndpointKey: e.Key, Number: r.Delivery.Attempt + 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}})
 			}
 			if _, err := s.Record(x.t.Context(), batch, nil); err != nil {
@@ -148,7 +150,7 @@ func expected(err error) bool {
 	}
 	// In the way ten times over is what a crowd like this one may meet: nothing
 	// was changed, and a lane asks again.
-	return errors.Is(err, surehook.ErrConfigChanged) || errors.Is(err, errInTheWay)
+	return errors.Is(err, storage.ErrConfigChanged) || errors.Is(err, errInTheWay)
 }
 
 func (x *stress) endpoint() *surehook.Endpoint { return x.endpoints[rand.IntN(len(x.endpoints))] }
@@ -166,24 +168,24 @@ func (x *stress) some(n int) []int64 {
 }
 
 func (x *stress) append(s *Store) error {
-	_, version, err := s.Changes(context.Background(), 0)
+	_, version, err := storage.ChangedEndpoints(context.Background(), s, 0)
 	if err != nil {
 		return err
 	}
 	// The endpoints change so often that most checked appends are refused. The engine
 	// then retries with CheckNone.
-	check := []surehook.VersionCheck{surehook.CheckAll, surehook.CheckScopes, surehook.CheckNone}[rand.IntN(3)]
-	var items []surehook.Append
+	check := []storage.VersionCheck{storage.CheckAll, storage.CheckScopes, storage.CheckNone}[rand.IntN(3)]
+	var items []storage.Append
 	base := time.Now().UnixMilli() / 20 // all goroutines meet at the same ids
 	for _, i := range rand.Perm(12) {
 		ev := &surehook.Event{ID: fmt.Sprint("e", base, "-", i), Type: "a.b", Data: []byte(`{}`)}
 		if i%3 > 0 {
 			ev.Owner = fmt.Sprint("o", i%3)
 		}
-		item := surehook.Append{Event: ev, Check: check}
+		item := storage.Append{Event: ev, Check: check}
 		for _, p := range rand.Perm(len(x.endpoints)) {
 			e := x.endpoints[p]
-			item.Targets = append(item.Targets, surehook.Target{EndpointKey: e.Key, Ordered: e.Ordered && ev.Owner != "", Remote: p == 0})
+			item.Targets = append(item.Targets, storage.Target{EndpointKey: e.Key, Ordered: e.Ordered && ev.Owner != "", Remote: p == 0})
 		}
 		items = append(items, item)
 	}
@@ -205,18 +207,18 @@ func (x *stress) append(s *Store) error {
 	return nil
 }
 
-var stressRule = surehook.HealthRule{After: 3, Gone: true, Disabled: func(e *surehook.Endpoint, _ string, _ *surehook.Attempt) *surehook.Event {
+var stressRule = storage.HealthRule{After: 3, Gone: true, Disabled: func(e *surehook.Endpoint, _ string, _ *surehook.Attempt) *surehook.Event {
 	return &surehook.Event{ID: newAttemptID(time.Now().UnixMilli()), Type: "webhook.disabled", Owner: "o1", Data: []byte(`{}`)}
 }}
 
 // claim takes rows of several endpoints, and records what became of them in one
 // batch.
 func (x *stress) claim(s *Store) error {
-	var batch []surehook.Outcome
-	rules := map[int64]surehook.HealthRule{}
+	var batch []storage.Outcome
+	rules := map[int64]storage.HealthRule{}
 	for range 3 {
 		e := x.endpoint()
-		c, err := s.Claim(context.Background(), e.Key, 1+rand.IntN(20), 1<<20)
+		c, err := storetest.ClaimOldest(context.Background(), s, e.Key, 1+rand.IntN(20), 1<<20)
 		if err != nil {
 			return err
 		}
@@ -244,17 +246,17 @@ func (x *stress) claim(s *Store) error {
 	return err
 }
 
-func outcomeOf(d surehook.Delivery) surehook.Outcome {
+func outcomeOf(d storage.Delivery) storage.Outcome {
 	a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: d.Attempt + 1,
 		Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-	o := surehook.Outcome{Delivery: d, Decision: surehook.Finish, Attempt: a, Version: 1}
+	o := storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: a, Version: 1}
 	switch rand.IntN(6) {
 	case 0:
-		o.Decision, o.Attempt = surehook.Release, nil
+		o.Decision, o.Attempt = surehook.DecisionRelease, nil
 	case 1:
-		o.Decision, a.Status, a.Code = surehook.Again, surehook.AttemptFailed, surehook.Status5xx
+		o.Decision, a.Status, a.Code = surehook.DecisionRetry, surehook.AttemptFailed, surehook.Status5xx
 	case 2:
-		o.Decision, a.Status, a.Code = surehook.Bury, surehook.AttemptDead, surehook.Status5xx
+		o.Decision, a.Status, a.Code = surehook.DecisionFail, surehook.AttemptDead, surehook.Status5xx
 	}
 	return o
 }
@@ -262,7 +264,7 @@ func outcomeOf(d surehook.Delivery) surehook.Outcome {
 // late records outcomes again, in another order and mix.
 func (x *stress) late(s *Store) error {
 	x.mu.Lock()
-	var batch []surehook.Outcome
+	var batch []storage.Outcome
 	for _, i := range rand.Perm(len(x.done))[:min(20, len(x.done))] {
 		o := x.done[i]
 		if o.Attempt != nil {
@@ -277,7 +279,7 @@ func (x *stress) late(s *Store) error {
 }
 
 func (x *stress) end(s *Store) error {
-	_, err := s.End(context.Background(), x.endpoint().Key, surehook.EndpointDisabled, rand.IntN(2) == 0, true, 1+rand.IntN(50))
+	_, err := s.EndDeliveries(context.Background(), x.endpoint().Key, surehook.EndpointDisabled, rand.IntN(2) == 0, true, 1+rand.IntN(50))
 	return err
 }
 
@@ -325,17 +327,17 @@ func (x *stress) tenants(s *Store) error {
 }
 
 func (x *stress) fanOut(s *Store) error {
-	rows, err := s.Outbox(context.Background(), 20)
+	rows, err := s.ReadOutbox(context.Background(), 20)
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	_, version, err := s.Changes(context.Background(), 0)
+	_, version, err := storage.ChangedEndpoints(context.Background(), s, 0)
 	if err != nil {
 		return err
 	}
-	var items []surehook.Append
+	var items []storage.Append
 	for _, r := range rows {
-		items = append(items, surehook.Append{Event: r.Event, Outbox: r.ID, Targets: []surehook.Target{{EndpointKey: x.endpoint().Key, Ordered: true}}})
+		items = append(items, storage.Append{Event: r.Event, Outbox: r.ID, Targets: []storage.Target{{EndpointKey: x.endpoint().Key, Ordered: true}}})
 	}
 	_, err = s.Append(context.Background(), version, items)
 	return err

@@ -10,7 +10,7 @@ import (
 
 func TestTakeoverOfAnOutboxTableIsRefusedWhileAnOlderNodeRuns(t *testing.T) {
 	o := newOutboxTest(t, Options{})
-	sources := storage.Resolve(o.s).Sources
+	sources := o.s
 	table := storage.OutboxRef{Source: "shop", Address: "a"}
 	downgradeNodes(t, o.dsn, endpointsettings.FormatOperatorControls)
 	if err := sources.TakeOverOutbox(t.Context(), table, nil); surehook.CodeOf(err) != surehook.Conflict {

@@ -24,8 +24,8 @@ func (s *Store) partnerChanged(ctx context.Context, tx pgx.Tx, tenant string) er
 const partnerChangesSQL = `SELECT p.changed, p.tenant, coalesce((SELECT t.partner FROM surehook.tenants t WHERE t.id = p.tenant), '')
 	FROM (SELECT changed, tenant FROM surehook.partner_changes WHERE changed > $1 ORDER BY changed FETCH FIRST ($2::int) ROWS WITH TIES) p`
 
-// Partners implements surehook.Tenants.
-func (s *Store) Partners(ctx context.Context, version int64) (map[string]string, error) {
+// PartnerChanges implements storage.Tenants.
+func (s *Store) PartnerChanges(ctx context.Context, version int64) (map[string]string, error) {
 	type change struct {
 		Version         int64
 		Tenant, Partner string

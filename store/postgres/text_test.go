@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // PostgreSQL's texts hold no U+0000. That is said, by whatever way one comes in;
@@ -16,10 +17,12 @@ func TestTextsThatCantBeStored(t *testing.T) {
 			"create": func() error { return s.CreateEndpoint(ctx, &surehook.Endpoint{ID: "whk_1", Description: bad}, 0, nil) },
 			"limit":  func() error { return s.CreateEndpoint(ctx, &surehook.Endpoint{ID: "whk_1", Tenant: bad}, 1, nil) },
 			"tenant": func() error { return s.PutTenant(ctx, &surehook.Tenant{ID: "t", Name: bad}, nil) },
-			"type":   func() error { return s.PutEventType(ctx, &surehook.EventType{Name: "a.b", Description: bad}, nil) },
-			"read":   func() error { _, err := s.Endpoint(ctx, bad); return err },
-			"list":   func() error { _, err := s.ListEvents(ctx, surehook.EventFilter{Tenant: bad}, page); return err },
-			"event":  func() error { _, err := s.Event(ctx, &bad, "e"); return err },
+			"type": func() error {
+				return storetest.PutEventType(ctx, s, &surehook.EventType{Name: "a.b", Description: bad}, nil)
+			},
+			"read":  func() error { _, err := s.Endpoint(ctx, bad); return err },
+			"list":  func() error { _, err := s.ListEvents(ctx, surehook.EventFilter{Tenant: bad}, page); return err },
+			"event": func() error { _, err := s.Event(ctx, &bad, "e"); return err },
 		}
 		for name, call := range calls {
 			if err := call(); surehook.CodeOf(err) != surehook.InvalidRequest {

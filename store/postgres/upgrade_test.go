@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // nextSchema is what a later version may do to the schema while nodes of this
@@ -37,27 +39,27 @@ func TestANodeRunsOnWhileANewerOneMigrates(t *testing.T) {
 	}
 	work := func(id string) {
 		t.Helper()
-		_, version, err := s.Changes(t.Context(), 0)
+		_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		ev := &surehook.Event{ID: id, Type: "a.b", Data: []byte(`1`), Owner: "o", OccurredAt: time.Now()}
-		out, err := s.Append(t.Context(), version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key}}}})
+		out, err := s.Append(t.Context(), version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
-		got, err := s.Claim(t.Context(), ep.Key, 10, 1<<20)
+		got, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20)
 		if err != nil || len(got.Rows) != 1 {
 			t.Fatal(err, got)
 		}
-		for i, decision := range []surehook.Decision{surehook.Again, surehook.Bury} {
+		for i, decision := range []surehook.Decision{surehook.DecisionRetry, surehook.DecisionFail} {
 			a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: ev.Key, EndpointKey: ep.Key, Number: i + 1,
 				Status: surehook.AttemptFailed, Code: surehook.Status5xx, CreatedAt: time.Now()}
-			if _, err := s.Record(t.Context(), []surehook.Outcome{{Delivery: got.Rows[0].Delivery, Decision: decision, Attempt: a, Version: 1}}, nil); err != nil {
+			if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: got.Rows[0].Delivery, Decision: decision, Attempt: a, Version: 1}}, nil); err != nil {
 				t.Fatal(err)
 			}
-			if decision == surehook.Again {
-				if got, err = s.Claim(t.Context(), ep.Key, 10, 1<<20); err != nil || len(got.Rows) != 1 {
+			if decision == surehook.DecisionRetry {
+				if got, err = storetest.ClaimOldest(t.Context(), s, ep.Key, 10, 1<<20); err != nil || len(got.Rows) != 1 {
 					t.Fatal(err, got)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -23,21 +24,24 @@ var dialect = strings.NewReplacer(
 	" FOR NO KEY UPDATE OF r", "", " FOR NO KEY UPDATE", "", " FOR UPDATE SKIP LOCKED", "", " FOR UPDATE", "", " FOR SHARE", "",
 )
 
-// sharedMethods lets Store embed admin.Store without exporting a field.
-type sharedMethods = admin.Store
+// These aliases let Store embed the types without exporting a field.
+type (
+	sharedMethods = admin.Shared
+	handle        = storage.Handle
+)
 
-// CreateReplay implements surehook.Replays. It sets Key and the timestamps, and Total if that is not set.
+// CreateReplay implements storage.Replays. It sets Key and the timestamps, and Total if that is not set.
 func (s *Store) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
 	return admin.CreateReplay(ctx, adminDB{s}, r, a)
 }
 
-// EndPullSession implements surehook.PullSessions.
+// EndPullSession implements storage.PullSessions.
 func (s *Store) EndPullSession(ctx context.Context, session int64, reason string, idle time.Duration, a *surehook.AuditEntry) (bool, error) {
 	return admin.EndPullSession(ctx, adminDB{s}, session, reason, idle, a)
 }
 
-// ClaimPolls implements surehook.Polls.
-func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []string, hold time.Duration, limit int) (polls []*surehook.Poll, next time.Duration, err error) {
+// ClaimPolls implements storage.Polls.
+func (s *Store) ClaimPolls(ctx context.Context, provider string, subjects []string, hold time.Duration, limit int) (polls []*storage.Poll, next time.Duration, err error) {
 	return admin.ClaimPolls(ctx, adminDB{s}, provider, subjects, hold, limit)
 }
 
@@ -174,7 +178,7 @@ func (t *adminTx) RequireFormat(int, string) error { return nil }
 func (t *adminTx) ConfigChanged() error            { return t.s.configChanged(t.c) }
 func (t *adminTx) PartnerChanged(id string) error  { return t.s.partnerChanged(t.c, id) }
 func (t *adminTx) Enqueue(e *surehook.Event) error {
-	return t.s.putOutbox(t.c, surehook.OutboxEvent{Event: e})
+	return t.s.putOutbox(t.c, storage.OutboxEvent{Event: e})
 }
 func (t *adminTx) LockClaims(int64) error      { return nil }
 func (t *adminTx) Unseal(e *surehook.Endpoint) { t.s.vault.Open(e) }
@@ -199,6 +203,6 @@ func (t *adminTx) ReleaseParked(endpoint int64, now time.Time) error {
 	return disorder(t.c, endpoint, now)
 }
 
-func (t *adminTx) EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error {
+func (t *adminTx) EndDeliveries(rows []storage.Delivery, code surehook.Code, letters bool) error {
 	return t.s.end(t.c, rows, code, t.s.now(), letters, len(rows))
 }

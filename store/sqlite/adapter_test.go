@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -20,8 +21,8 @@ func TestSharedStatementsUseTheirIndexes(t *testing.T) {
 	plans := make(map[string]string)
 	if err := errors.Join(err,
 		s.CreateEndpoint(ctx, &surehook.Endpoint{ID: "whk_limited", Tenant: "acme"}, 5, nil),
-		s.Remember(ctx, "scope", "key", []byte("hash"), []byte("response")),
-		s.OpenSession(ctx, &surehook.Session{Hash: []byte("session"), KeyHash: []byte("key")}, nil, nil),
+		s.SaveResponse(ctx, "scope", "key", []byte("hash"), []byte("response")),
+		s.OpenSession(ctx, &storage.Session{Hash: []byte("session"), KeyHash: []byte("key")}, nil, nil),
 		s.OpenPullSession(ctx, &surehook.PullSession{ID: "agent"}, time.Hour, false, nil),
 		s.bare(func(c *conn) error { return explainAll(c, plans) }),
 	); err != nil {
@@ -76,9 +77,9 @@ func TestQueryReadsNullAsZero(t *testing.T) {
 // The subquery for the first version beyond the page is NULL here.
 func TestFeedReturnsChangesThatFitInAPage(t *testing.T) {
 	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
-	feed := admin.Capabilities(adminDB{s}).Config
+	feed := admin.NewShared(adminDB{s})
 	for _, id := range []string{"whk_first", "whk_second"} {
-		since, err := feed.Version(t.Context())
+		since, err := feed.ConfigVersion(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,7 +87,7 @@ func TestFeedReturnsChangesThatFitInAPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		var changed []string
-		_, err = feed.Changes(t.Context(), since, func(page []*surehook.Endpoint) {
+		_, err = feed.VisitChanges(t.Context(), since, func(page []*surehook.Endpoint) {
 			for _, e := range page {
 				changed = append(changed, e.ID)
 			}

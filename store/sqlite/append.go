@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -25,8 +26,8 @@ const (
 var pendingInsert = newBulkInsert(`pending (event_key, endpoint_key, id, owner, attempt, first_attempt, due, order_key, sequence)`,
 	`(?,?,?,?,0,1,?,?,?)`)
 
-// Append implements surehook.Appender.
-func (s *Store) Append(_ context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+// Append implements storage.Appender.
+func (s *Store) Append(_ context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	if err := s.space.check(); err != nil {
 		return nil, err
 	}
@@ -39,7 +40,7 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 		}
 		weight += 1 + len(items[i].Targets) + items[i].Event.Size()/bytesPerWeight
 	}
-	out := make([]surehook.Appended, len(items))
+	out := make([]storage.Appended, len(items))
 	changed := false
 	run := func(careful bool) error {
 		return s.writeEvents(weight, func(c *conn) error {
@@ -63,18 +64,18 @@ func (s *Store) Append(_ context.Context, version int64, items []surehook.Append
 	case err != nil:
 		return nil, err
 	case changed:
-		return nil, surehook.ErrConfigChanged
+		return nil, storage.ErrConfigChanged
 	}
 	return out, nil
 }
 
 // appendAll stores the events. When careful, one that the store can't take is
 // refused alone.
-func (s *Store) appendAll(c *conn, items []surehook.Append, encoded []encodedEvent, out []surehook.Appended, careful bool) error {
+func (s *Store) appendAll(c *conn, items []storage.Append, encoded []encodedEvent, out []storage.Appended, careful bool) error {
 	now := s.now()
 	for i := range items {
 		put := func() error {
-			out[i] = surehook.Appended{}
+			out[i] = storage.Appended{}
 			return s.append(c, &items[i], &encoded[i], now, &out[i])
 		}
 		if !careful {
@@ -98,7 +99,7 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, encoded []encodedEve
 		}
 		if refused != nil {
 			s.log.Error("cannot store an event", "event_id", items[i].Event.ID, "error", refused)
-			out[i] = surehook.Appended{Err: wrap(refused)}
+			out[i] = storage.Appended{Err: wrap(refused)}
 		}
 	}
 	return nil
@@ -106,7 +107,7 @@ func (s *Store) appendAll(c *conn, items []surehook.Append, encoded []encodedEve
 
 // append stores one event. An event that is refused alone sets out.Err and
 // leaves nothing behind.
-func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
+func (s *Store) append(c *conn, a *storage.Append, enc *encodedEvent, now time.Time, out *storage.Appended) error {
 	e := a.Event
 	if e.Message != nil {
 		return s.appendMessage(c, a, enc, now, out)
@@ -122,7 +123,7 @@ func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.
 		case err != nil:
 			return err
 		case waits:
-			return s.enqueue(c, surehook.OutboxEvent{Event: e}, enc.hash[:], out)
+			return s.enqueue(c, storage.OutboxEvent{Event: e}, enc.hash[:], out)
 		}
 	}
 	inserted, err := s.insert(c, e, enc, now)
@@ -144,7 +145,7 @@ func (s *Store) append(c *conn, a *surehook.Append, enc *encodedEvent, now time.
 
 // putTargets makes the pending rows of an event, for those of the sentinels among
 // the targets whose event it is.
-func (s *Store) putTargets(c *conn, e *surehook.Event, targets []surehook.Target, now time.Time, out *surehook.Appended) error {
+func (s *Store) putTargets(c *conn, e *surehook.Event, targets []storage.Target, now time.Time, out *storage.Appended) error {
 	defer c.discardStaged()
 	if err := s.stageTargets(c, e, targets, now, out); err != nil {
 		return err
@@ -153,15 +154,15 @@ func (s *Store) putTargets(c *conn, e *surehook.Event, targets []surehook.Target
 }
 
 // stageTargets is putTargets, but leaves the rows to a later insertStaged.
-func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Target, now time.Time, out *surehook.Appended) error {
+func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []storage.Target, now time.Time, out *storage.Appended) error {
 	if len(targets) == 0 {
 		return nil
 	}
-	out.Deliveries = make([]surehook.Delivery, len(targets))
+	out.Deliveries = make([]storage.Delivery, len(targets))
 	first := s.keys.take(len(targets))
 	for i := range targets {
 		t := &targets[i]
-		if t.Sighting.Sentinel {
+		if t.Match.Sentinel {
 			if err := s.insertStaged(c); err != nil { // see reads the pending table
 				return err
 			}
@@ -176,7 +177,7 @@ func (s *Store) stageTargets(c *conn, e *surehook.Event, targets []surehook.Targ
 				continue
 			}
 		}
-		d := surehook.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: e.DueAt(now)}
+		d := storage.Delivery{ID: first + int64(i), EventKey: e.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: e.DueAt(now)}
 		if t.Owned {
 			d.Epoch = s.epoch.Load()
 		}
@@ -300,7 +301,7 @@ func (s *Store) bindPending(h *hot, d *pendingRow) {
 
 // duplicate looks for an event with this one's id, and answers: the same content
 // is the same event, other content is refused.
-func duplicate(c *conn, e *surehook.Event, hash []byte, out *surehook.Appended) (found bool, err error) {
+func duplicate(c *conn, e *surehook.Event, hash []byte, out *storage.Appended) (found bool, err error) {
 	return c.one(`SELECT key, hash FROM events WHERE key IN (`+eventKeyByID+`)`, []any{e.ID, e.Tenant}, func(st *sqlite3.Stmt) error {
 		out.EventKey = st.ColumnInt64(0)
 		if out.Duplicate = bytes.Equal(st.ColumnRawBlob(1), hash); !out.Duplicate {

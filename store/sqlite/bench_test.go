@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // BenchmarkThrough takes events of 1 KB through the store, as 64 callers would
@@ -38,7 +39,7 @@ func through(b *testing.B, mode Sync) {
 	}
 	version := s.config.Load()
 	data := make([]byte, 1024)
-	outcomes := make(chan surehook.Outcome, 1024)
+	outcomes := make(chan storage.Outcome, 1024)
 	recorded := make(chan error)
 	go func() { recorded <- recorder(b, s, outcomes) }()
 	var n atomic.Int64
@@ -53,7 +54,7 @@ func through(b *testing.B, mode Sync) {
 					return
 				}
 				ev := &surehook.Event{ID: fmt.Sprintf("evt_%026d", i), Type: "order.paid", OccurredAt: time.Now(), Data: data}
-				out, err := s.Append(b.Context(), version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}}})
+				out, err := s.Append(b.Context(), version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
 				if err != nil {
 					b.Error(err)
 					return
@@ -72,10 +73,10 @@ func through(b *testing.B, mode Sync) {
 	b.ReportMetric(float64((cpuTime()-cpu).Microseconds())/float64(b.N), "cpu-µs/event")
 }
 
-func success(i int64, d surehook.Delivery) surehook.Outcome {
+func success(i int64, d storage.Delivery) storage.Outcome {
 	var id ulid.ULID
 	binary.BigEndian.PutUint64(id[8:], uint64(i))
-	return surehook.Outcome{Delivery: d, Decision: surehook.Finish, Version: 1, Attempt: &surehook.Attempt{
+	return storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Version: 1, Attempt: &surehook.Attempt{
 		ID: "dlv_" + id.String(), EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1, Status: surehook.AttemptSucceeded, HTTPStatus: 200,
 		CreatedAt: time.Now(), Duration: time.Millisecond,
 		Phases: surehook.Phases{Write: 50 * time.Microsecond, Wait: 900 * time.Microsecond, Read: 20 * time.Microsecond},
@@ -83,9 +84,9 @@ func success(i int64, d surehook.Delivery) surehook.Outcome {
 }
 
 // recorder gathers what waits, up to a batch.
-func recorder(b *testing.B, s *Store, outcomes <-chan surehook.Outcome) error {
+func recorder(b *testing.B, s *Store, outcomes <-chan storage.Outcome) error {
 	for o := range outcomes {
-		batch := []surehook.Outcome{o}
+		batch := []storage.Outcome{o}
 	gather:
 		for len(batch) < 256 {
 			select {

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // bulkInsert holds one INSERT statement for each of 1, 2, 4, ... 32 rows. Within
@@ -51,7 +51,7 @@ func (b *bulkInsert) run(c *conn, count int, bindRow func(h *hot, i int)) (inser
 // pendingRow is a delivery that the open transaction has yet to insert. Staging
 // these rows lets concurrent Append calls share INSERT statements.
 type pendingRow struct {
-	surehook.Delivery
+	storage.Delivery
 	order, sequence int64 // 0 unless the endpoint is ordered
 	parked          bool
 }

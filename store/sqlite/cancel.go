@@ -63,7 +63,7 @@ func (t *adminTx) AddAttempts(attempts []*surehook.Attempt) error {
 }
 
 // settleCancellation must follow an outcome that found no pending row.
-func (s *Store) settleCancellation(c *conn, o *surehook.Outcome) error {
+func (s *Store) settleCancellation(c *conn, o *storage.Outcome) error {
 	freed, err := admin.SettleCancellations(s.adminTx(c), o)
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -23,18 +23,18 @@ const (
 	heldSuspect = `SELECT EXISTS (SELECT 1 FROM pending WHERE lost >= 3 AND owner = ? AND lost >= ?)`
 )
 
-var classIndexes = [...]string{claim.First: "pending_first", claim.Retry: "pending_retry", claim.Any: "pending_due"}
+var classIndexes = [...]string{storage.FirstAttempts: "pending_first", storage.Retries: "pending_retry", storage.AnyClass: "pending_due"}
 
 // eligibleRows returns the FROM and WHERE clauses for the rows of a class at endpoint
 // ?1, except those with ?2 or more crashes that are not yet to be given up.
-func eligibleRows(class claim.Class, join string) string {
+func eligibleRows(class storage.Class, join string) string {
 	return ` FROM pending p INDEXED BY ` + classIndexes[class] + join +
 		` WHERE endpoint_key = ?1 AND p.` + row.ClassCondition(class) + ` AND (lost < ?2 OR lost >= 8)`
 }
 
 // dueRows returns the clauses from FROM to LIMIT, and their arguments, for the rows that a
 // selection would take. The caller's own parameters start at ?6.
-func dueRows(q *claimScope, sel claim.Selection, join string) (string, []any) {
+func dueRows(q *claimScope, sel storage.ClaimSelection, join string) (string, []any) {
 	from := eligibleRows(sel.Class, join) + ` AND ?5 = 0`
 	if sel.Event != 0 {
 		from = ` FROM pending p` + join + ` WHERE p.event_key = ?5 AND endpoint_key = ?1 AND +p.owner IS NULL AND (lost < ?2 OR lost >= 8)`
@@ -46,7 +46,7 @@ func dueRows(q *claimScope, sel claim.Selection, join string) (string, []any) {
 type claimScope struct {
 	endpoint int64
 	now      time.Time
-	crashes  claim.CrashPolicy
+	crashes  storage.CrashPolicy
 	held     bool // this epoch holds an isolated delivery
 }
 
@@ -55,14 +55,9 @@ func (q *claimScope) skipFrom() int { return q.crashes.SkipFrom(q.held) }
 // errEnough ends a query that has given what was wanted.
 var errEnough = errors.New("enough")
 
-// Claim implements surehook.Queue.
-func (s *Store) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	return claim.Oldest(ctx, s, endpoint, limit, maxBytes)
-}
-
-// ClaimByClass claims first attempts and retries separately. It is for the engine's use.
-func (s *Store) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Claim, error) {
-	out, rows := make([]surehook.Claim, len(r.Selections)), 0
+// Claim implements storage.Queue.
+func (s *Store) Claim(_ context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
+	out, rows := make([]storage.Claim, len(r.Selections)), 0
 	for _, sel := range r.Selections {
 		rows += sel.Limit
 	}
@@ -102,7 +97,7 @@ func (s *Store) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Cla
 
 // claimNext says when the endpoint should ask again. While a suspect is held,
 // the others that are due count as due in a moment: only they wait for it.
-func claimNext(c *conn, q *claimScope, class claim.Class, out *surehook.Claim) error {
+func claimNext(c *conn, q *claimScope, class storage.Class, out *storage.Claim) error {
 	now := q.now
 	first := func(sql string) (due time.Time, err error) {
 		_, err = c.one(sql, []any{q.endpoint, q.skipFrom()}, func(st *sqlite3.Stmt) error {
@@ -118,7 +113,7 @@ func claimNext(c *conn, q *claimScope, class claim.Class, out *surehook.Claim) e
 		return err
 	}
 	out.More = !out.Next.IsZero() && !out.Next.After(now)
-	if q.skipFrom() == claim.MaxCrashes || out.More {
+	if q.skipFrom() == storage.MaxCrashes || out.More {
 		return nil
 	}
 	suspect, err := first(nextSuspect)
@@ -138,8 +133,8 @@ func claimNext(c *conn, q *claimScope, class claim.Class, out *surehook.Claim) e
 const claimedColumns = `p.event_key, p.id, p.attempt, p.first_attempt, p.due, p.lost, ` + eventColumns + `, ` + eventData +
 	`, p.manual_attempt > p.attempt, p.last_attempt > p.attempt`
 
-func scanClaimedDelivery(st *sqlite3.Stmt, endpoint, epoch int64) surehook.Delivery {
-	return surehook.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
+func scanClaimedDelivery(st *sqlite3.Stmt, endpoint, epoch int64) storage.Delivery {
+	return storage.Delivery{EventKey: st.ColumnInt64(0), EndpointKey: endpoint, ID: st.ColumnInt64(1), Epoch: epoch,
 		Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3), Due: at(st.ColumnInt64(4)), Lost: st.ColumnInt(5),
 		Manual: st.ColumnBool(eventColumnCount + 8), Last: st.ColumnBool(eventColumnCount + 9)}
 }
@@ -151,9 +146,9 @@ func scanClaimedEvent(st *sqlite3.Stmt) *surehook.Event {
 	return e
 }
 
-func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
+func (s *Store) claim(c *conn, q *claimScope, sel storage.ClaimSelection, out *storage.Claim) error {
 	endpoint, now := q.endpoint, q.now
-	var crashed []surehook.Delivery
+	var crashed []storage.Delivery
 	epoch, size, full := s.epoch.Load(), 0, false
 	rows, args := dueRows(q, sel, ` LEFT JOIN events e ON e.key = p.event_key`)
 	err := c.each(`SELECT `+claimedColumns+rows, args, func(st *sqlite3.Stmt) error {
@@ -161,14 +156,14 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 		switch {
 		case full:
 			return errEnough
-		case d.Lost >= claim.MaxCrashes:
+		case d.Lost >= storage.MaxCrashes:
 			crashed = append(crashed, d)
 			return nil
 		case d.Lost >= q.crashes.IsolateFrom && len(out.Rows) > 0:
 			return errEnough
 		}
 		e := scanClaimedEvent(st)
-		out.Rows = append(out.Rows, surehook.Claimed{Delivery: d, Event: e})
+		out.Rows = append(out.Rows, storage.Claimed{Delivery: d, Event: e})
 		size += e.Size()
 		isolated := d.Lost >= q.crashes.IsolateFrom
 		full, q.held = size >= sel.MaxBytes || isolated, q.held || isolated
@@ -189,7 +184,7 @@ func (s *Store) claim(c *conn, q *claimScope, sel claim.Selection, out *surehook
 // end removes free rows; with letters each leaves a dead letter, and an attempt
 // that tells why no request was made. Of the rows that waited for them, about as
 // many as more come due: of each sequence one at least.
-func (s *Store) end(c *conn, rows []surehook.Delivery, code surehook.Code, now time.Time, letters bool, more int) error {
+func (s *Store) end(c *conn, rows []storage.Delivery, code surehook.Code, now time.Time, letters bool, more int) error {
 	names, err := admin.ExpiredNames(s.adminTx(c), rows, code)
 	if err != nil {
 		return err
@@ -223,9 +218,9 @@ func (s *Store) end(c *conn, rows []surehook.Delivery, code surehook.Code, now t
 	return unpark(c, orders, now, more)
 }
 
-// End implements surehook.Queue.
-func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
-	var ended []surehook.Delivery
+// EndDeliveries implements storage.Queue.
+func (s *Store) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+	var ended []storage.Delivery
 	err := s.write(limit, func(c *conn) error {
 		ended = nil
 		// It may have been enabled again since the caller looked.
@@ -237,7 +232,7 @@ func (s *Store) End(ctx context.Context, endpoint int64, code surehook.Code, due
 			before = millis(now)
 		}
 		var err error
-		ended, err = admin.EndDue(s.adminTx(c), endpoint, before, limit, func(rows []surehook.Delivery, more int) error {
+		ended, err = admin.EndDue(s.adminTx(c), endpoint, before, limit, func(rows []storage.Delivery, more int) error {
 			return s.end(c, rows, code, now, letters, more)
 		})
 		return err
@@ -259,10 +254,10 @@ const heldSQL = `SELECT e.key FROM partners p CROSS JOIN endpoints e ON e.tenant
 	UNION ALL SELECT e.key FROM endpoints e WHERE e.enabled = 0 AND e.disabled_reason = 'url_changed' AND e.deleted = 0
 	UNION ALL SELECT e.key FROM settings s CROSS JOIN endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
-// PendingCount implements surehook.Queue.
-func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error) {
+// PendingCount implements storage.Queue.
+func (s *Store) PendingCount(ctx context.Context) (storage.PendingCount, error) {
 	const ready = `owner IS NULL AND due <= ?1`
-	var n surehook.PendingCount
+	var n storage.PendingCount
 	err := s.read(ctx, func(c *conn) error {
 		// SQLite takes the snapshot at a transaction's first query, so this one runs before the clock is read.
 		// Otherwise a row that became due between the reading and the snapshot would count as waiting.
@@ -274,7 +269,7 @@ func (s *Store) PendingCount(ctx context.Context) (surehook.PendingCount, error)
 			ifnull(min(due) FILTER (WHERE `+ready+` AND endpoint_key NOT IN (`+heldSQL+`)), 0) FROM pending`,
 			[]any{s.now()}, func(st *sqlite3.Stmt) error {
 				free, due, held := st.ColumnInt64(0), st.ColumnInt64(2), st.ColumnInt64(3)
-				n = surehook.PendingCount{Owned: st.ColumnInt64(1), Due: due, Waiting: free - due - held, Held: held, OldestDue: at(st.ColumnInt64(4))}
+				n = storage.PendingCount{Owned: st.ColumnInt64(1), Due: due, Waiting: free - due - held, Held: held, OldestDue: at(st.ColumnInt64(4))}
 				return nil
 			})
 		return err

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/internal/compression"
 )
 
@@ -29,10 +31,10 @@ func noise(size int) []byte {
 	return out
 }
 
-func appendData(t *testing.T, s *Store, id string, data []byte, targets ...surehook.Target) *surehook.Event {
+func appendData(t *testing.T, s *Store, id string, data []byte, targets ...storage.Target) *surehook.Event {
 	t.Helper()
 	e := &surehook.Event{ID: id, Type: "a.b", Data: data}
-	out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: e, Targets: targets}})
+	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: e, Targets: targets}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,16 +61,16 @@ func TestCompressedDataIsReadBackExactly(t *testing.T) {
 		all = append(all, order(r, 1<<r.IntN(18)))
 	}
 	for i, data := range all {
-		e := appendData(t, s, fmt.Sprint("e", i), data, surehook.Target{EndpointKey: ep.Key})
+		e := appendData(t, s, fmt.Sprint("e", i), data, storage.Target{EndpointKey: ep.Key})
 		read, err := s.EventByKey(t.Context(), e.Key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		claimed, err := s.Claim(t.Context(), ep.Key, 1, 1)
+		claimed, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 1, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		listed, err := s.MessageLog().Payloads(t.Context(), []int64{e.Key}, 1)
+		listed, err := s.Payloads(t.Context(), []int64{e.Key}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

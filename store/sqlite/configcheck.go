@@ -3,7 +3,7 @@ package sqlite
 import (
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/configcheck"
 )
 
@@ -40,11 +40,11 @@ func (s *Store) partnerChanged(c *conn, tenant string) error {
 
 // outdated reports whether a change after version affects the items. It treats CheckNone
 // like CheckScopes, so that an event is always matched as of its commit.
-func (s *Store) outdated(c *conn, version int64, items []surehook.Append) (bool, error) {
+func (s *Store) outdated(c *conn, version int64, items []storage.Append) (bool, error) {
 	if config := s.config.Load(); version >= config {
 		return version > config, nil
 	}
-	if version < s.moves.completeFrom || configcheck.Strictest(items) == surehook.CheckAll {
+	if version < s.moves.completeFrom || configcheck.Strictest(items) == storage.CheckAll {
 		return true, nil
 	}
 	var changes []configcheck.Change

@@ -6,12 +6,12 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Counts implements surehook.Store. The index endpoints_failing has no others.
-func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
-	out := surehook.Counts{Leases: 1}
+// Counts implements storage.Store. The index endpoints_failing has no others.
+func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
+	out := storage.Counts{Leases: 1}
 	err := s.read(ctx, func(c *conn) error {
 		var err error
 		if out.Failing, err = c.int64(`SELECT count(*) FROM endpoints WHERE consecutive_failures >= 10 AND enabled = 1 AND deleted = 0`); err != nil {
@@ -26,8 +26,8 @@ func (s *Store) Counts(ctx context.Context) (surehook.Counts, error) {
 	return out, err
 }
 
-// Nodes implements surehook.Store: a file is one process's.
-func (s *Store) Nodes(context.Context) ([]surehook.Node, error) {
+// Nodes implements storage.Store: a file is one process's.
+func (s *Store) Nodes(context.Context) ([]storage.Node, error) {
 	name, _ := os.Hostname() // "" is a name too
-	return []surehook.Node{{Epoch: s.epoch.Load(), Name: name, Delivers: true, StartedAt: s.opened}}, nil
+	return []storage.Node{{Epoch: s.epoch.Load(), Name: name, Delivers: true, StartedAt: s.opened}}, nil
 }

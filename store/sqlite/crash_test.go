@@ -11,6 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // What was answered is there after kill -9, each delivery in one place only,
@@ -112,7 +114,7 @@ func TestOpenedAnewAfterAnIOError(t *testing.T) {
 	case next.Deliveries[0].Epoch != s.Lease().Epoch:
 		t.Error("the row is of an old epoch")
 	}
-	c, err := s.Claim(t.Context(), held.Deliveries[0].EndpointKey, 10, 1<<20)
+	c, err := storetest.ClaimOldest(t.Context(), s, held.Deliveries[0].EndpointKey, 10, 1<<20)
 	if err != nil || len(c.Rows) != 1 || c.Rows[0].Delivery.ID != held.Deliveries[0].ID {
 		t.Fatalf("the held row isn't free: %+v, %v", c, err)
 	}
@@ -163,7 +165,7 @@ func TestRolledBackChangeLeavesAppendsAlone(t *testing.T) {
 	}); surehook.CodeOf(err) != surehook.Unavailable {
 		t.Fatal(err)
 	}
-	if _, now, err := s.Changes(t.Context(), 0); err != nil || now != version || s.config.Load() != version {
+	if _, now, err := storage.ChangedEndpoints(t.Context(), s, 0); err != nil || now != version || s.config.Load() != version {
 		t.Fatalf("file %d, memory %d, before %d, %v", now, s.config.Load(), version, err)
 	}
 	if _, err := add(t, s, "e1", 10, false); err != nil {
@@ -180,10 +182,10 @@ func TestOneBadEventIsRefusedAlone(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	event := func(id, typ string) surehook.Append {
-		return surehook.Append{Event: &surehook.Event{ID: id, Type: typ, Data: []byte(`1`), OccurredAt: time.Now()}}
+	event := func(id, typ string) storage.Append {
+		return storage.Append{Event: &surehook.Event{ID: id, Type: typ, Data: []byte(`1`), OccurredAt: time.Now()}}
 	}
-	out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{event("a", "x"), event("b", "bad"), event("c", "x")})
+	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{event("a", "x"), event("b", "bad"), event("c", "x")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +196,7 @@ func TestOneBadEventIsRefusedAlone(t *testing.T) {
 	for i := range 32 {
 		go func() {
 			typ := []string{"x", "bad"}[i%2]
-			out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{event(fmt.Sprintf("n%d", i), typ)})
+			out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{event(fmt.Sprintf("n%d", i), typ)})
 			if err == nil && (out[0].Err != nil) != (typ == "bad") {
 				err = fmt.Errorf("%s: %w", typ, out[0].Err)
 			}
@@ -231,9 +233,9 @@ func TestBackupUnderLoad(t *testing.T) {
 				default:
 				}
 				ev := &surehook.Event{ID: fmt.Sprintf("during-%d-%d", g, i), Type: "a.b", OccurredAt: time.Now(), Data: make([]byte, 2000)}
-				out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}}})
+				out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
 				if err == nil {
-					_, err = s.Record(t.Context(), []surehook.Outcome{success(g<<32|i, out[0].Deliveries[0])}, nil)
+					_, err = s.Record(t.Context(), []storage.Outcome{success(g<<32|i, out[0].Deliveries[0])}, nil)
 				}
 				if err != nil {
 					failed <- err

@@ -5,13 +5,13 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Due implements surehook.Queue. It skips from each endpoint's first free row to the next endpoint's.
-func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
-	var out []surehook.EndpointDue
+// DueEndpoints implements storage.Queue. It skips from each endpoint's first free row to the next endpoint's.
+func (s *Store) DueEndpoints(ctx context.Context) ([]storage.EndpointDue, error) {
+	var out []storage.EndpointDue
 	last := int64(-1)
 	for more := true; more; {
 		err := s.read(ctx, func(c *conn) (err error) {
@@ -20,7 +20,7 @@ func (s *Store) Due(ctx context.Context) ([]surehook.EndpointDue, error) {
 					func(st *sqlite3.Stmt) error {
 						last = st.ColumnInt64(0)
 						if due := st.ColumnInt64(1); due < row.Parked {
-							out = append(out, surehook.EndpointDue{EndpointKey: last, Due: at(due)})
+							out = append(out, storage.EndpointDue{EndpointKey: last, Due: at(due)})
 						}
 						return nil
 					})

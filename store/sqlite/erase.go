@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -16,8 +17,8 @@ const (
 	scrubWait  = 100 * time.Millisecond // between two
 )
 
-// Erase implements surehook.Erasing.
-func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (out surehook.Erased, err error) {
+// Erase implements storage.Eraser.
+func (s *Store) Erase(_ context.Context, sel storage.Erasure, limit int, a *surehook.AuditEntry) (out storage.Erased, err error) {
 	err = s.write(limit, func(c *conn) (err error) {
 		out, err = admin.Erase(s.adminTx(c), sel, limit, a)
 		return err
@@ -26,7 +27,7 @@ func (s *Store) Erase(_ context.Context, sel surehook.Erasure, limit int, a *sur
 }
 
 // EraseEvents implements admin.Tx.
-func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
+func (t *adminTx) EraseEvents(keys []int64, out *storage.Erased) error {
 	for _, key := range keys {
 		n, err := t.c.exec(`UPDATE events SET data = NULL, original_size = 0, headers = '' WHERE key = ? AND data IS NOT NULL`, key)
 		if err != nil {
@@ -49,20 +50,20 @@ func (t *adminTx) EraseEvents(keys []int64, out *surehook.Erased) error {
 }
 
 // pendingOf gives the free rows of an event, and tells whether others are held, even if they are canceled.
-func pendingOf(c *conn, event int64) (free []surehook.Delivery, held bool, err error) {
+func pendingOf(c *conn, event int64) (free []storage.Delivery, held bool, err error) {
 	err = c.each(`SELECT endpoint_key, id, attempt, first_attempt, owner IS NOT NULL FROM pending WHERE event_key = ?1
 		UNION ALL SELECT 0, 0, 0, 0, 1 FROM cancellations WHERE event_key = ?1 AND owner IS NOT NULL`, []any{event}, func(st *sqlite3.Stmt) error {
 		if st.ColumnBool(4) {
 			held = true
 			return nil
 		}
-		free = append(free, surehook.Delivery{EventKey: event, EndpointKey: st.ColumnInt64(0), ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)})
+		free = append(free, storage.Delivery{EventKey: event, EndpointKey: st.ColumnInt64(0), ID: st.ColumnInt64(1), Attempt: st.ColumnInt(2), FirstAttempt: st.ColumnInt(3)})
 		return nil
 	})
 	return free, held, err
 }
 
-// ErasedAmong implements surehook.Erasing.
+// ErasedAmong implements storage.Eraser.
 func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error) {
 	var out []int64
 	err := s.read(ctx, func(c *conn) error {
@@ -80,10 +81,10 @@ func (s *Store) ErasedAmong(ctx context.Context, events []int64) ([]int64, error
 	return out, err
 }
 
-// Erasures implements surehook.Erasing: nobody else has the file.
-func (s *Store) Erasures(context.Context) (int64, error) { return 0, nil }
+// ErasureCount implements storage.Eraser: nobody else has the file.
+func (s *Store) ErasureCount(context.Context) (int64, error) { return 0, nil }
 
-// Scrub implements surehook.Erasing. Pages that are freed, and what is deleted in
+// Scrub implements storage.Eraser. Pages that are freed, and what is deleted in
 // others, are overwritten always (secure_delete); what is left is the write-ahead
 // log, which holds the pages as they were. It is written back and cut to nothing,
 // as soon as no reader needs it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // What is erased is nowhere in the files: not in the tables, not in pages that came
@@ -33,12 +34,12 @@ func TestErasedBytesAreInNoFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rows, err := s.Outbox(t.Context(), 100)
+	rows, err := s.ReadOutbox(t.Context(), 100)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range rows {
-		out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: r.Event, Outbox: r.ID, Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}}})
+		out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: r.Event, Outbox: r.ID, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +47,7 @@ func TestErasedBytesAreInNoFile(t *testing.T) {
 		keys = append(keys, d.EventKey)
 		a := &surehook.Attempt{ID: newAttemptID(time.Now()), EventKey: d.EventKey, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptFailed,
 			Code: surehook.Status5xx, Response: mark, CreatedAt: time.Now()}
-		if _, err := s.Record(t.Context(), []surehook.Outcome{{Delivery: d, Decision: surehook.Again, Attempt: a, Wait: time.Hour, Version: 1}}, nil); err != nil {
+		if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRetry, Attempt: a, Wait: time.Hour, Version: 1}}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -64,8 +65,8 @@ func TestErasedBytesAreInNoFile(t *testing.T) {
 		})
 	}()
 	<-reading
-	got, err := s.Erase(t.Context(), surehook.Erasure{Keys: keys}, len(keys), nil)
-	if err != nil || got != (surehook.Erased{Events: 40, Deliveries: 40}) {
+	got, err := s.Erase(t.Context(), storage.Erasure{Keys: keys}, len(keys), nil)
+	if err != nil || got != (storage.Erased{Events: 40, Deliveries: 40}) {
 		t.Fatal(got, err)
 	}
 	if err := s.Scrub(t.Context()); err != nil {

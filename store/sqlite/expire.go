@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -16,15 +17,15 @@ import (
 const cutoff = `(?1 - min(?2, iif(ifnull(t.events_days, 0) > 0, min(t.events_days, 3650) * 86400000, ?3)))`
 
 // windowArgs are the cutoff's parameters.
-func windowArgs(now time.Time, w surehook.Window) []any {
+func windowArgs(now time.Time, w storage.Window) []any {
 	return []any{now, row.WindowMillis(w.Most), row.WindowMillis(w.Kept)}
 }
 
-// Expire implements surehook.Queue. It looks on a reader's connection, and asks
+// ExpireDeliveries implements storage.Queue. It looks on a reader's connection, and asks
 // the writer only where there is something to end.
-func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
-	var next surehook.Place
-	var out []surehook.Delivery
+func (s *Store) ExpireDeliveries(ctx context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+	var next storage.QueuePosition
+	var out []storage.Delivery
 	now := s.now()
 	sql := row.InWindow(`SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, ifnull(`+row.WindowStart+` < `+cutoff+`, 1)
 		FROM pending p LEFT JOIN events e ON e.key = p.event_key LEFT JOIN tenants t ON t.id = e.tenant
@@ -39,7 +40,7 @@ func (s *Store) Expire(ctx context.Context, endpoint int64, w surehook.Window, a
 	if len(out) == 0 {
 		return 0, next, nil
 	}
-	var free []surehook.Delivery
+	var free []storage.Delivery
 	err := s.write(len(out), func(c *conn) error {
 		free = nil
 		for _, d := range out { // as they are now

@@ -6,6 +6,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -13,9 +14,9 @@ import (
 // dead letter of the event: late ones count where there are no others.
 const ended = `(SELECT y.status FROM attempts y WHERE y.event_key = d.event_key AND y.endpoint_key = d.endpoint_key AND y.flags & 2 = 0 ORDER BY +y.flags & 1, y.key DESC LIMIT 1)`
 
-// Fates implements surehook.History. Each part stops at its bound. Attempts bring two
+// CountDeliveries implements storage.History. Each part stops at its bound. Attempts bring two
 // numbers at once: those that succeeded count as one each, and the others as 2³².
-func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]surehook.Fate, error) {
+func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]storage.DeliveryCounts, error) {
 	var q admin.Query
 	part := func(what, table, cond string) string {
 		q.Conds = `x.event_key = k.value` + cond
@@ -27,12 +28,12 @@ func (s *Store) Fates(ctx context.Context, events []int64, of surehook.Viewer, m
 		AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(` + q.Arg(events) + `) k`
-	out := make(map[int64]surehook.Fate)
+	out := make(map[int64]storage.DeliveryCounts)
 	err := s.read(ctx, func(c *conn) error {
 		return c.each(dialect.Replace(sql), q.Args, func(st *sqlite3.Stmt) error {
 			tried := st.ColumnInt64(4)
-			f := surehook.Fate{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most), Canceled: st.ColumnInt(3)}
-			if f != (surehook.Fate{}) {
+			f := storage.DeliveryCounts{Pending: st.ColumnInt(1), Succeeded: int(tried & (1<<32 - 1)), Dead: min(st.ColumnInt(2)+int(tried>>32), most), Canceled: st.ColumnInt(3)}
+			if f != (storage.DeliveryCounts{}) {
 				out[st.ColumnInt64(0)] = f
 			}
 			return nil

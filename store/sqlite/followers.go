@@ -5,8 +5,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -19,7 +18,7 @@ const followingRows = `SELECT ` + claimedColumns + ` FROM pending p INDEXED BY p
 const takeParked = `UPDATE pending SET owner = ?, due = ? WHERE event_key = ? AND endpoint_key = ?`
 
 // claimOrdered claims the first rows of sequences, and then their followers.
-func (s *Store) claimOrdered(c *conn, q *claimScope, sel claim.Selection, out *surehook.Claim) error {
+func (s *Store) claimOrdered(c *conn, q *claimScope, sel storage.ClaimSelection, out *storage.Claim) error {
 	parked, err := park(c, q, sel)
 	if err != nil {
 		return err
@@ -36,7 +35,7 @@ func (s *Store) claimOrdered(c *conn, q *claimScope, sel claim.Selection, out *s
 	for _, first := range out.Rows {
 		budget.Spend(first.Event.Size())
 	}
-	var rows []surehook.Claimed
+	var rows []storage.Claimed
 	for _, first := range out.Rows {
 		followers, err := claimFollowers(c, &first.Delivery, sel.Followers, budget)
 		if err != nil {
@@ -48,7 +47,7 @@ func (s *Store) claimOrdered(c *conn, q *claimScope, sel claim.Selection, out *s
 	return nil
 }
 
-func claimFollowers(c *conn, first *surehook.Delivery, limit int, budget *row.FollowerBudget) ([]surehook.Claimed, error) {
+func claimFollowers(c *conn, first *storage.Delivery, limit int, budget *row.FollowerBudget) ([]storage.Claimed, error) {
 	var order, sequence int64
 	_, err := c.one(`SELECT ifnull(order_key, 0), sequence FROM pending WHERE event_key = ? AND endpoint_key = ?`,
 		[]any{first.EventKey, first.EndpointKey}, func(st *sqlite3.Stmt) error {
@@ -75,8 +74,8 @@ func claimFollowers(c *conn, first *surehook.Delivery, limit int, budget *row.Fo
 	return followers, nil
 }
 
-func readFollowers(c *conn, first *surehook.Delivery, args []any, budget *row.FollowerBudget) ([]surehook.Claimed, error) {
-	var followers []surehook.Claimed
+func readFollowers(c *conn, first *storage.Delivery, args []any, budget *row.FollowerBudget) ([]storage.Claimed, error) {
+	var followers []storage.Claimed
 	err := c.each(followingRows, args, func(st *sqlite3.Stmt) error {
 		d := scanClaimedDelivery(st, first.EndpointKey, first.Epoch)
 		if !budget.Admits(st.ColumnInt64(4), d.Lost) {
@@ -85,7 +84,7 @@ func readFollowers(c *conn, first *surehook.Delivery, args []any, budget *row.Fo
 		e := scanClaimedEvent(st)
 		budget.Spend(e.Size())
 		d.Due = at(budget.Now)
-		followers = append(followers, surehook.Claimed{Delivery: d, Event: e, Follows: true})
+		followers = append(followers, storage.Claimed{Delivery: d, Event: e, Follows: true})
 		return nil
 	})
 	if errors.Is(err, errEnough) {

@@ -2,11 +2,9 @@ package sqlite
 
 import (
 	"context"
-
-	"github.com/surehook/surehook"
 )
 
-// Health implements surehook.Store by writing: a file that can be read but not
+// Health implements storage.Store by writing: a file that can be read but not
 // written takes no events.
 func (s *Store) Health(ctx context.Context) error {
 	if err := s.space.check(); err != nil {
@@ -32,5 +30,3 @@ func (s *Store) Health(ctx context.Context) error {
 		return unavailable("the store is not responding", ctx.Err())
 	}
 }
-
-var _ surehook.Store = (*Store)(nil)

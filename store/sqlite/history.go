@@ -10,7 +10,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Event implements surehook.History.
+// Event implements storage.History.
 func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook.Event, error) {
 	if tenant == nil {
 		e, err := s.event(ctx, `e.id = ? AND e.alias = ''`, id)
@@ -22,8 +22,8 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return s.event(ctx, `e.key IN (`+eventKeyByID+`)`, id, *tenant)
 }
 
-// eventTenants implements storage.Capabilities.EventTenants.
-func (s *Store) eventTenants(ctx context.Context, id string, limit int) ([]string, error) {
+// EventTenants implements storage.Store.EventTenants.
+func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	var tenants []string
 	err := s.read(ctx, func(c *conn) error {
 		var tenant string
@@ -34,7 +34,7 @@ func (s *Store) eventTenants(ctx context.Context, id string, limit int) ([]strin
 	return tenants, err
 }
 
-// EventByKey implements surehook.History.
+// EventByKey implements storage.History.
 func (s *Store) EventByKey(ctx context.Context, key int64) (*surehook.Event, error) {
 	return s.event(ctx, `e.key = ?`, key)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -30,10 +31,10 @@ const (
 		FROM pending p CROSS JOIN events e ON e.key = p.event_key WHERE p.inbox = ? AND p.number > ? ORDER BY p.number LIMIT ?`
 )
 
-// Pull implements surehook.Inboxes. Where enough has its number already, nothing is
+// Pull implements storage.Inboxes. Where enough has its number already, nothing is
 // written.
-func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes int) (surehook.Pulled, error) {
-	var out surehook.Pulled
+func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes int) (storage.InboxPage, error) {
+	var out storage.InboxPage
 	var fresh int64
 	page := func(c *conn) (err error) {
 		out, err = pullPage(c, inbox, after, limit, maxBytes)
@@ -58,7 +59,7 @@ func (s *Store) Pull(ctx context.Context, inbox, after int64, limit, maxBytes in
 		out.More = out.More || cut
 	}
 	if err != nil {
-		return surehook.Pulled{}, err
+		return storage.InboxPage{}, err
 	}
 	return out, nil
 }
@@ -157,8 +158,8 @@ func lastNumber(c *conn, inbox int64) (last int64, err error) {
 	return last, err
 }
 
-func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (surehook.Pulled, error) {
-	var out surehook.Pulled
+func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (storage.InboxPage, error) {
+	var out storage.InboxPage
 	found, err := c.one(`SELECT dropped, last FROM inboxes WHERE key = ?`, []any{inbox}, func(st *sqlite3.Stmt) error {
 		out.Dropped, out.Last = st.ColumnInt64(0), st.ColumnInt64(1)
 		return nil
@@ -177,7 +178,7 @@ func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (surehook.Pulled
 		}
 		e := scanEventData(st, 5)
 		size += e.Size()
-		out.Items = append(out.Items, surehook.Item{Number: st.ColumnInt64(0), Event: e, Delivery: surehook.Delivery{ID: st.ColumnInt64(1), EventKey: e.Key,
+		out.Items = append(out.Items, storage.InboxItem{Number: st.ColumnInt64(0), Event: e, Delivery: storage.Delivery{ID: st.ColumnInt64(1), EventKey: e.Key,
 			EndpointKey: st.ColumnInt64(2), Attempt: st.ColumnInt(3), FirstAttempt: st.ColumnInt(4)}})
 		return nil
 	})
@@ -187,8 +188,8 @@ func pullPage(c *conn, inbox, after int64, limit, maxBytes int) (surehook.Pulled
 	return out, err
 }
 
-// Numbered implements surehook.Inboxes.
-func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (rows []surehook.Delivery, err error) {
+// NumberedDeliveries implements storage.Inboxes.
+func (s *Store) NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit int) (rows []storage.Delivery, err error) {
 	err = s.read(ctx, func(c *conn) (err error) {
 		rows, err = admin.Numbered(s.adminTx(c), inbox, upTo, limit)
 		return err
@@ -196,15 +197,15 @@ func (s *Store) Numbered(ctx context.Context, inbox, upTo int64, limit int) (row
 	return rows, err
 }
 
-// Trim implements surehook.Inboxes.
-func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
+// TrimInbox implements storage.Inboxes.
+func (s *Store) TrimInbox(_ context.Context, inbox int64, b *storage.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
 	err = s.write(2*limit, func(c *conn) error {
 		ended, more = 0, false
 		n, cut, err := s.number(c, inbox, limit)
 		if err != nil {
 			return err
 		}
-		var rows []surehook.Delivery
+		var rows []storage.Delivery
 		if rows, more, err = admin.InboxExcess(s.adminTx(c), inbox, b, cut || n == limit, limit); err != nil {
 			return err
 		}
@@ -215,7 +216,7 @@ func (s *Store) Trim(_ context.Context, inbox int64, b *surehook.InboxBound, cod
 }
 
 // dropping counts a row that is about to leave its inbox unfinished.
-func dropping(c *conn, d *surehook.Delivery) error {
+func dropping(c *conn, d *storage.Delivery) error {
 	_, err := c.exec(`UPDATE inboxes SET dropped = dropped + 1 WHERE key = (SELECT nullif(e.inbox, 0) FROM pending p JOIN endpoints e ON e.key = p.endpoint_key
 		WHERE p.event_key = ? AND p.endpoint_key = ?)`, d.EventKey, d.EndpointKey)
 	return err

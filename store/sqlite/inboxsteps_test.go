@@ -7,19 +7,20 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestInboxNumbersLargeEventsInBoundedSteps(t *testing.T) {
 	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
-	ep := &surehook.Endpoint{ID: "whk_pull", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: surehook.OwnInbox}
+	ep := &surehook.Endpoint{ID: "whk_pull", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
 	if err := s.CreateEndpoint(t.Context(), ep, 10, nil); err != nil {
 		t.Fatal(err)
 	}
-	var items []surehook.Append
+	var items []storage.Append
 	for i := range 5 {
-		items = append(items, surehook.Append{
+		items = append(items, storage.Append{
 			Event:   &surehook.Event{ID: strconv.Itoa(i), Type: "a.b", OccurredAt: s.now(), Data: make([]byte, numberBytes/2)},
-			Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}},
+			Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}},
 		})
 	}
 	if _, err := s.Append(t.Context(), s.config.Load(), items); err != nil {

@@ -12,7 +12,7 @@ func TestAReserveThatCannotBeCreatedFailsItsJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := reopenable(t, path, Options{FreeFloor: 1})()
-	if err := s.capabilities().Capabilities.Jobs.RunNow(t.Context(), "disk reserve"); err == nil {
+	if err := s.Jobs().RunNow(t.Context(), "disk reserve"); err == nil {
 		t.Error("the job succeeded, want the error of the reserve file")
 	}
 }

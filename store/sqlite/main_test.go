@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -58,7 +59,7 @@ func writeUntilKilled(path string, answered io.Writer) error {
 func writeEvents(ctx context.Context, s *Store, ep *surehook.Endpoint, version, g int64, answered io.Writer) error {
 	for i := int64(1); ; i++ {
 		ev := &surehook.Event{ID: fmt.Sprintf("e-%d-%d-%d", s.Lease().Epoch, g, i), Type: "a.b", OccurredAt: time.Now(), Data: make([]byte, 500)}
-		out, err := s.Append(ctx, version, []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}}})
+		out, err := s.Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
 		if err != nil {
 			return err
 		}
@@ -71,11 +72,11 @@ func writeEvents(ctx context.Context, s *Store, ep *surehook.Endpoint, version, 
 		case 0:
 			continue // stays held
 		case 1:
-			o.Decision, o.Attempt.Status, o.Attempt.Code = surehook.Bury, surehook.AttemptDead, surehook.Status5xx
+			o.Decision, o.Attempt.Status, o.Attempt.Code = surehook.DecisionFail, surehook.AttemptDead, surehook.Status5xx
 		case 2:
-			o.Decision, o.Attempt.Status, o.Attempt.Code, o.Wait = surehook.Again, surehook.AttemptFailed, surehook.Timeout, time.Minute
+			o.Decision, o.Attempt.Status, o.Attempt.Code, o.Wait = surehook.DecisionRetry, surehook.AttemptFailed, surehook.Timeout, time.Minute
 		}
-		if _, err := s.Record(ctx, []surehook.Outcome{o}, nil); err != nil {
+		if _, err := s.Record(ctx, []storage.Outcome{o}, nil); err != nil {
 			return err
 		}
 	}
@@ -153,18 +154,18 @@ func openFile(t *testing.T, path string, opt Options) *Store {
 func tempFile(t *testing.T) string { return filepath.Join(t.TempDir(), "surehook.db") }
 
 // add appends an event with a row for the test's endpoint.
-func add(t *testing.T, s *Store, id string, size int, owned bool) (surehook.Appended, error) {
+func add(t *testing.T, s *Store, id string, size int, owned bool) (storage.Appended, error) {
 	t.Helper()
 	ep, err := s.Endpoint(t.Context(), "whk_1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{
+	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{
 		Event:   &surehook.Event{ID: id, Type: "a.b", OccurredAt: s.now(), Data: noise(size)},
-		Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: owned}},
+		Targets: []storage.Target{{EndpointKey: ep.Key, Owned: owned}},
 	}})
 	if err != nil {
-		return surehook.Appended{}, err
+		return storage.Appended{}, err
 	}
 	return out[0], out[0].Err
 }

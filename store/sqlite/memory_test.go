@@ -9,9 +9,10 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // tooLarge is an expression that no connection has the memory for.
@@ -105,9 +106,9 @@ func TestLargestEventsCanBeClaimedAndMoved(t *testing.T) {
 	compressible := base64.StdEncoding.AppendEncode(make([]byte, largest/4), raw[:largest*9/16])
 	events := [][]byte{raw, raw, raw, compressible[:50<<20], compressible, compressible}
 	for i, data := range events {
-		appendData(t, s, fmt.Sprint("large", i), data, surehook.Target{EndpointKey: ep.Key})
+		appendData(t, s, fmt.Sprint("large", i), data, storage.Target{EndpointKey: ep.Key})
 	}
-	if claimed, err := s.Claim(t.Context(), ep.Key, 100, largest+largest/2); err != nil || len(claimed.Rows) != 2 {
+	if claimed, err := storetest.ClaimOldest(t.Context(), s, ep.Key, 100, largest+largest/2); err != nil || len(claimed.Rows) != 2 {
 		t.Errorf("got %d deliveries and %v, want 2", len(claimed.Rows), err)
 	}
 	if err := s.Close(); err != nil {

@@ -3,12 +3,12 @@ package sqlite
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // appendMessage stores an event with its message keys, unless one of them is taken.
-func (s *Store) appendMessage(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
+func (s *Store) appendMessage(c *conn, a *storage.Append, enc *encodedEvent, now time.Time, out *storage.Appended) error {
 	e, m := a.Event, a.Event.Message
 	free, err := s.insert(c, e, enc, now)
 	if err != nil || !free {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // A file of each earlier schema opens, with what was in it.
@@ -30,7 +31,7 @@ func TestUpgrade(t *testing.T) {
 			SELECT key, 2, key + 3, CASE WHEN key = 3 THEN 1 END, 0, 1, 1, 3 FROM events;
 		UPDATE counters SET value = 9 WHERE name = 'key'`)
 	s := openFile(t, path, Options{FreeFloor: -1})
-	c, err := s.Claim(t.Context(), 2, 10, 1<<20)
+	c, err := storetest.ClaimOldest(t.Context(), s, 2, 10, 1<<20)
 	if err != nil || len(c.Rows) != 1 {
 		t.Fatalf("claimed %+v, %v; want one suspect", c, err)
 	}
@@ -38,7 +39,7 @@ func TestUpgrade(t *testing.T) {
 		t.Errorf("the other suspects aren't to wait for: %+v", c)
 	}
 	n, err := s.PendingCount(t.Context())
-	if want := (surehook.PendingCount{Owned: 1, Due: 2, OldestDue: at(1)}); err != nil || n != want {
+	if want := (storage.PendingCount{Owned: 1, Due: 2, OldestDue: at(1)}); err != nil || n != want {
 		t.Errorf("pending %+v, %v; want %+v", n, err, want)
 	}
 }

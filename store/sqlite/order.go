@@ -5,7 +5,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -30,7 +30,7 @@ const (
 )
 
 // park parks what a claim would find and can't have, and gives its number.
-func park(c *conn, q *claimScope, sel claim.Selection) (int, error) {
+func park(c *conn, q *claimScope, sel storage.ClaimSelection) (int, error) {
 	rows, args := dueRows(q, sel, "")
 	n, err := c.exec(parkRows+rows+parkBlocked, append(args, row.Parked)...)
 	return int(n), err

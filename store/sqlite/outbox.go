@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -16,7 +17,7 @@ import (
 const outboxColumns = `id, tenant, event_id, type, identity, owner, subjects, occurred_at, trace, about, partner, data, refused, hash, deliver_at, headers, webhook_ids,
 	platform, unchecked FROM outbox`
 
-func scanOutbox(st *sqlite3.Stmt) surehook.OutboxEvent {
+func scanOutbox(st *sqlite3.Stmt) storage.OutboxEvent {
 	e := &surehook.Event{
 		Tenant: st.ColumnText(1), ID: st.ColumnText(2), Type: st.ColumnText(3), Identity: st.ColumnText(4),
 		Owner: st.ColumnText(5), OccurredAt: at(st.ColumnInt64(7)),
@@ -26,14 +27,14 @@ func scanOutbox(st *sqlite3.Stmt) surehook.OutboxEvent {
 	copy(e.Given[:], st.ColumnRawBlob(13))
 	row.DecodeSubjects(e, st.ColumnRawText(6))
 	row.DecodeHeaders(e, st.ColumnRawText(15))
-	return surehook.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12), Unchecked: st.ColumnBool(18)}
+	return storage.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12), Unchecked: st.ColumnBool(18)}
 }
 
-// Outbox implements surehook.Appender. One writer gives out all keys, so that an
+// ReadOutbox implements storage.Appender. One writer gives out all keys, so that an
 // endpoint with a higher one than the row is younger than the row's commit.
-func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (s *Store) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	s.windows.Sweep(ctx, adminDB{s}, s.log)
-	var out []surehook.OutboxEvent
+	var out []storage.OutboxEvent
 	err := s.read(ctx, func(c *conn) error {
 		out = out[:0]
 		size := 0
@@ -60,8 +61,8 @@ func (s *Store) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, 
 	return out, err
 }
 
-// PutOff implements surehook.Appender.
-func (s *Store) PutOff(_ context.Context, events []surehook.PutOff) error {
+// DeferOutbox implements storage.Appender.
+func (s *Store) DeferOutbox(_ context.Context, events []storage.Deferral) error {
 	return s.write(len(events), func(c *conn) error {
 		now := s.now()
 		for _, p := range events {
@@ -75,7 +76,7 @@ func (s *Store) PutOff(_ context.Context, events []surehook.PutOff) error {
 }
 
 // putOutbox leaves an event for the fan-out. A repeat changes nothing.
-func (s *Store) putOutbox(c *conn, o surehook.OutboxEvent) error {
+func (s *Store) putOutbox(c *conn, o storage.OutboxEvent) error {
 	e := o.Event
 	data := e.Data
 	if data == nil {
@@ -101,7 +102,7 @@ func (s *Store) resolveTenant(c *conn, e *surehook.Event) error {
 
 // enqueue leaves an event for the fan-out, unless its id is there or waits: then
 // the answer is as that of an append.
-func (s *Store) enqueue(c *conn, o surehook.OutboxEvent, hash []byte, out *surehook.Appended) error {
+func (s *Store) enqueue(c *conn, o storage.OutboxEvent, hash []byte, out *storage.Appended) error {
 	e := o.Event
 	if found, err := duplicate(c, e, hash, out); found || err != nil {
 		return err
@@ -145,7 +146,7 @@ func keepSequence(c *conn, e *surehook.Event) error {
 
 // keepRefused keeps an outbox event whose ID is taken as dead letters, because it was
 // accepted and no caller is waiting for the refusal.
-func (s *Store) keepRefused(c *conn, a *surehook.Append, enc *encodedEvent, now time.Time, out *surehook.Appended) error {
+func (s *Store) keepRefused(c *conn, a *storage.Append, enc *encodedEvent, now time.Time, out *storage.Appended) error {
 	kept := row.Kept(a)
 	e := kept.Event
 	e.Key = s.keys.take(1)
@@ -155,7 +156,7 @@ func (s *Store) keepRefused(c *conn, a *surehook.Append, enc *encodedEvent, now 
 	if err != nil {
 		return err
 	}
-	var rows []surehook.Delivery
+	var rows []storage.Delivery
 	if inserted {
 		rows = row.KeptDeliveries(kept, e.Key)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // Listings must cost what they show, whatever the number of rows: no statement
@@ -113,7 +114,7 @@ func useEverything(t *testing.T, s *Store) {
 		}
 		use(s.EndpointAttempts(ctx, d.EndpointKey, p))
 		for _, v := range []surehook.Viewer{{}, {Tenant: "t"}, viewer} {
-			use(s.Fates(ctx, []int64{d.EventKey}, v, 100))
+			use(s.CountDeliveries(ctx, []int64{d.EventKey}, v, 100))
 		}
 		use(s.EventDeliveries(ctx, d.EventKey, p))
 		use(s.ListAudit(ctx, "", p))
@@ -128,27 +129,27 @@ func useEverything(t *testing.T, s *Store) {
 		use(s.ListEndpoints(ctx, surehook.EndpointFilter{Of: "p"}, p))
 	}
 	for status := range replayableBy {
-		use(s.Replayable(ctx, d.EndpointKey, surehook.ReplayFilter{Since: now.Add(-time.Hour), Until: now.Add(time.Hour), Status: status}, 0, 10))
+		use(s.Replayable(ctx, d.EndpointKey, storage.ReplayFilter{Since: now.Add(-time.Hour), Until: now.Add(time.Hour), Status: status}, 0, 10))
 	}
-	use(s.Stats(ctx, surehook.StatsFilter{Endpoint: d.EndpointKey}, now.Add(-time.Hour), now, time.Minute))
-	use(s.Standing(ctx, surehook.Viewer{Tenant: "t"}))
-	activity := s.capabilities().Capabilities.Activity
-	use(activity.Troubled(ctx, surehook.Viewer{}, 5))
-	use(activity.Troubled(ctx, surehook.Viewer{Tenant: "t"}, 5))
-	use(activity.OfEndpoints(ctx, surehook.Viewer{HideScheduled: true}, []int64{d.EndpointKey}))
-	use(activity.OfTenants(ctx, surehook.Viewer{}, []string{"t"}))
-	use(activity.Visible(ctx, viewer, []string{"whk_1"}))
+	use(s.AttemptStats(ctx, storage.StatsFilter{Endpoint: d.EndpointKey}, now.Add(-time.Hour), now, time.Minute))
+	use(s.CountEndpoints(ctx, surehook.Viewer{Tenant: "t"}))
+	activity := s
+	use(activity.TroubledEndpoints(ctx, surehook.Viewer{}, 5))
+	use(activity.TroubledEndpoints(ctx, surehook.Viewer{Tenant: "t"}, 5))
+	use(activity.EndpointActivity(ctx, surehook.Viewer{HideScheduled: true}, []int64{d.EndpointKey}))
+	use(activity.TenantActivity(ctx, surehook.Viewer{}, []string{"t"}))
+	use(activity.VisibleEndpoints(ctx, viewer, []string{"whk_1"}))
 	use(activity.PendingCauses(ctx, viewer, []int64{d.EventKey}, 100))
 	use(s.LatestAttempts(ctx, []int64{d.EndpointKey}))
-	use(s.Waiting(ctx, d.EndpointKey, 10))
-	use(s.capabilities().Capabilities.PayloadExpiry.Expired(ctx, now, storage.ExpiredPayload{}))
-	use(s.Due(ctx))
+	use(s.WaitingDeliveries(ctx, d.EndpointKey, 10))
+	use(s.ExpiredPayloads(ctx, now, storage.ExpiredPayload{}))
+	use(s.DueEndpoints(ctx))
 	use(s.PendingCount(ctx))
 	use(s.Event(ctx, nil, "e1"))
-	use(s.Record(ctx, []surehook.Outcome{success(1, d)}, nil))
+	use(s.Record(ctx, []storage.Outcome{success(1, d)}, nil))
 	use(s.Replay(ctx, d.EndpointKey, []int64{d.EventKey}, nil))
-	use(s.Claim(ctx, d.EndpointKey, 10, 10))
-	use(s.End(ctx, d.EndpointKey, surehook.EndpointDisabled, false, true, 10))
+	use(storetest.ClaimOldest(ctx, s, d.EndpointKey, 10, 10))
+	use(s.EndDeliveries(ctx, d.EndpointKey, surehook.EndpointDisabled, false, true, 10))
 	for _, err := range errs {
 		if err != nil {
 			t.Fatal(err)

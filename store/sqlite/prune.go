@@ -45,7 +45,7 @@ func (p *prunePace) done(newest int64, more bool) {
 	p.newest.Store(newest)
 }
 
-// Prune implements surehook.Retention: the oldest events first, those of one
+// Prune implements storage.Retention: the oldest events first, those of one
 // transaction. One that is being delivered right now stays until that is over.
 // What tenants keep for longer is looked at once, and then passed over.
 func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, bool, error) {
@@ -143,7 +143,7 @@ func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old
 // Such an event does not show that the events after it are young.
 func (s *Store) futureFrom() int64 { return millis(s.now().Add(clock.Tolerance)) }
 
-// PruneTenant implements surehook.Retention.
+// PruneTenant implements storage.Retention.
 func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, most int) (int64, bool, error) {
 	expiry := storage.ExpiryOf(ctx)
 	expired := row.Expired{}
@@ -246,7 +246,7 @@ func (s *Store) prune(c *conn, key int64, before time.Time, expired row.Expired)
 	return eventRemoved, s.removeEvent(c, key, rows, before)
 }
 
-func (s *Store) removeEvent(c *conn, key int64, rows []surehook.Delivery, before time.Time) error {
+func (s *Store) removeEvent(c *conn, key int64, rows []storage.Delivery, before time.Time) error {
 	now := s.now()
 	if err := s.end(c, rows, surehook.EventUnavailable, now, true, len(rows)); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // steps is how many steps of its machine the writer makes for what f does, and the
@@ -49,24 +50,24 @@ func grown(t *testing.T, n int) *Store {
 		if i == 600 {
 			at = now.Add(-time.Hour)
 		}
-		var items []surehook.Append
+		var items []storage.Append
 		for k := range 100 {
-			items = append(items, surehook.Append{Event: &surehook.Event{ID: fmt.Sprint("e", i+k), Type: "a.b", Data: []byte(`1`), OccurredAt: at},
-				Targets: []surehook.Target{{EndpointKey: ep.Key, Owned: true}}})
+			items = append(items, storage.Append{Event: &surehook.Event{ID: fmt.Sprint("e", i+k), Type: "a.b", Data: []byte(`1`), OccurredAt: at},
+				Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}})
 		}
 		out, err := s.Append(t.Context(), s.config.Load(), items)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var outcomes []surehook.Outcome
+		var outcomes []storage.Outcome
 		for k, a := range out {
 			o := success(int64(i+k+1), a.Deliveries[0])
 			o.Attempt.CreatedAt = at
 			switch k % 10 {
 			case 0:
-				o.Decision, o.Attempt.Status, o.Attempt.Code = surehook.Bury, surehook.AttemptDead, surehook.Status5xx
+				o.Decision, o.Attempt.Status, o.Attempt.Code = surehook.DecisionFail, surehook.AttemptDead, surehook.Status5xx
 			case 1:
-				o.Decision, o.Attempt.Status, o.Attempt.Code, o.Wait = surehook.Again, surehook.AttemptFailed, surehook.Status5xx, time.Hour
+				o.Decision, o.Attempt.Status, o.Attempt.Code, o.Wait = surehook.DecisionRetry, surehook.AttemptFailed, surehook.Status5xx, time.Hour
 			}
 			outcomes = append(outcomes, o)
 		}
@@ -128,7 +129,7 @@ func TestRetentionKeepsPaceWithPublishing(t *testing.T) {
 				for range n {
 					published++
 					event := &surehook.Event{ID: fmt.Sprint("e", published), Tenant: "acme", Type: "a.b", Data: []byte(`1`), OccurredAt: at}
-					if _, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: event}}); err != nil {
+					if _, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: event}}); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -160,7 +161,7 @@ func TestNothingOldIsRemovedOnTheWay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := s.Record(t.Context(), []surehook.Outcome{success(int64(5_000+i), a.Deliveries[0])}, nil); err != nil {
+			if _, err := s.Record(t.Context(), []storage.Outcome{success(int64(5_000+i), a.Deliveries[0])}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

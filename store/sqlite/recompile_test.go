@@ -9,7 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // SQLite compiles a statement for each run if its plan may depend on a bound value,
@@ -25,7 +25,7 @@ func TestHotStatementsAreCompiledOnce(t *testing.T) {
 	check(err)
 	defer func() { check(s.Close()) }()
 	check(s.write(1, func(c *conn) error {
-		return s.putOutbox(c, surehook.OutboxEvent{Event: &surehook.Event{ID: "first", Type: "a", Owner: "queued", Data: []byte(`1`)}})
+		return s.putOutbox(c, storage.OutboxEvent{Event: &surehook.Event{ID: "first", Type: "a", Owner: "queued", Data: []byte(`1`)}})
 	}))
 	ep := &surehook.Endpoint{ID: "whk_1", Enabled: true, Ordered: true}
 	check(s.CreateEndpoint(t.Context(), ep, 0, nil))
@@ -39,7 +39,7 @@ func TestHotStatementsAreCompiledOnce(t *testing.T) {
 			e.ID = fmt.Sprint(e.ID, round)
 			e.Type = "a"
 			e.Data = []byte(`1`)
-			out, err := s.Append(t.Context(), 1, []surehook.Append{{Event: &e, Targets: []surehook.Target{{EndpointKey: ep.Key, Ordered: true, Owned: e.Identity != ""}}}})
+			out, err := s.Append(t.Context(), 1, []storage.Append{{Event: &e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: e.Identity != ""}}}})
 			check(err)
 			check(out[0].Err)
 		}
@@ -57,15 +57,15 @@ func TestHotStatementsAreCompiledOnce(t *testing.T) {
 
 // claimAndStep claims an endpoint's rows, and skips up to two of each sequence.
 func claimAndStep(ctx context.Context, s *Store, endpoint int64) error {
-	claims, err := s.ClaimByClass(ctx, claim.Request{Endpoint: endpoint, Crashes: claim.DefaultCrashPolicy,
-		Selections: []claim.Selection{{Class: claim.First, Limit: 20, MaxBytes: 1 << 20}, {Class: claim.Retry, Limit: 20, MaxBytes: 1 << 20}}})
+	claims, err := s.Claim(ctx, storage.ClaimRequest{Endpoint: endpoint, Crashes: storage.DefaultCrashPolicy,
+		Selections: []storage.ClaimSelection{{Class: storage.FirstAttempts, Limit: 20, MaxBytes: 1 << 20}, {Class: storage.Retries, Limit: 20, MaxBytes: 1 << 20}}})
 	if err != nil {
 		return err
 	}
 	for _, first := range claims[0].Rows {
 		for next, maxBytes := &first, 1<<20; next != nil; maxBytes = 0 {
-			skip := &surehook.Outcome{Delivery: next.Delivery, Decision: surehook.Skip, Version: 1}
-			results, err := stepper{s}.Step(ctx, []claim.Step{{Outcome: skip, MaxBytes: maxBytes}})
+			skip := &storage.Outcome{Delivery: next.Delivery, Decision: surehook.DecisionSkip, Version: 1}
+			results, err := s.Step(ctx, []storage.Step{{Outcome: skip, MaxBytes: maxBytes}})
 			if err != nil {
 				return err
 			}

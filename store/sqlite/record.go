@@ -12,6 +12,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -23,8 +24,8 @@ var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, ke
 // The guard: the row is still ours, and at the attempt that we made.
 const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
 
-// Record implements surehook.Queue.
-func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+// Record implements storage.Queue.
+func (s *Store) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	repeat := false
 	// Keys are fixed before the first try, so that a repeat is seen as one.
 	for i := range outcomes {
@@ -34,9 +35,9 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 			repeat = true
 		}
 	}
-	var out surehook.Recorded
+	var out storage.Recorded
 	err := s.write(2*len(outcomes), func(c *conn) error {
-		out = surehook.Recorded{}
+		out = storage.Recorded{}
 		now := s.now()
 		for i := range outcomes {
 			outcomes[i].Arrived = false
@@ -59,11 +60,11 @@ func (s *Store) Record(ctx context.Context, outcomes []surehook.Outcome, rules m
 // recordNew records outcomes whose attempts cannot have been stored before. It
 // handles each run of plain successes in bulk, and the other outcomes in order. A success
 // unparks the next row of its sequence only at the endpoints in sequenced.
-func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, sequenced map[int64]bool, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
+func (s *Store) recordNew(c *conn, outcomes []storage.Outcome, sequenced map[int64]bool, now time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
 	start := 0
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.Decision == surehook.Finish && o.Delivery.FirstAttempt == 1 && !sequenced[o.Delivery.EndpointKey] {
+		if o.Decision == surehook.DecisionComplete && o.Delivery.FirstAttempt == 1 && !sequenced[o.Delivery.EndpointKey] {
 			continue
 		}
 		if err := s.recordSuccesses(c, outcomes[start:i], health); err != nil {
@@ -78,7 +79,7 @@ func (s *Store) recordNew(c *conn, outcomes []surehook.Outcome, sequenced map[in
 }
 
 // recordSuccesses finishes deliveries that are not replayed, and unparks nothing.
-func (s *Store) recordSuccesses(c *conn, outcomes []surehook.Outcome, health map[int64]*admin.Tally) error {
+func (s *Store) recordSuccesses(c *conn, outcomes []storage.Outcome, health map[int64]*admin.Tally) error {
 	attempts := make([]*surehook.Attempt, len(outcomes))
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -106,7 +107,7 @@ func newAttemptID(now time.Time) string {
 }
 
 // record moves one row and keeps its attempt.
-func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
+func (s *Store) record(c *conn, o *storage.Outcome, now time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
 	d, a := &o.Delivery, o.Attempt
 	order, err := s.orderOf(c, d.EventKey, d.EndpointKey)
 	if err != nil {
@@ -115,44 +116,44 @@ func (s *Store) record(c *conn, o *surehook.Outcome, now time.Time, health map[i
 	var due time.Time
 	var hit int64 // rows that moved
 	switch o.Decision {
-	case surehook.Release:
+	case surehook.DecisionRelease:
 		hit, err = c.exec(`UPDATE pending SET owner = NULL`+guard, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
-	case surehook.Finish:
+	case surehook.DecisionComplete:
 		hit, err = s.finish(c, d)
 		if o.Arrived = hit == 1; err == nil && o.Arrived && d.FirstAttempt > 1 {
 			o.Arrived, err = neverSucceeded(c, d)
 		}
-	case surehook.Again:
+	case surehook.DecisionRetry:
 		due = now.Add(o.Wait)
 		hit, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, first_attempt = first_attempt + ?, lost = 0, due = ?`+guard,
 			o.Extra, due, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
-	case surehook.Bury, surehook.Skip: // rows in an inbox have no owner
+	case surehook.DecisionFail, surehook.DecisionSkip: // rows in an inbox have no owner
 		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
 			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
-		o.Skipped = hit == 1 && o.Decision == surehook.Skip
-		if err == nil && hit == 1 && o.Decision == surehook.Bury {
+		o.Skipped = hit == 1 && o.Decision == surehook.DecisionSkip
+		if err == nil && hit == 1 && o.Decision == surehook.DecisionFail {
 			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
 		}
-	case surehook.Note:
+	case surehook.DecisionRecordOnly:
 	default:
 		err = fmt.Errorf("unknown decision %d", o.Decision)
 	}
-	if err == nil && hit == 0 && o.Decision != surehook.Note {
+	if err == nil && hit == 0 && o.Decision != surehook.DecisionRecordOnly {
 		err = s.settleCancellation(c, o)
 	}
 	if err == nil && hit == 1 && order != 0 {
 		err = unpark(c, row.Sequences{{Endpoint: d.EndpointKey, Order: order}}, now, 1)
 	}
-	if err != nil || o.Decision == surehook.Release || o.Decision == surehook.Skip {
+	if err != nil || o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip {
 		return err
 	}
-	late := hit == 0 && (o.Decision == surehook.Again || o.Decision == surehook.Bury)
+	late := hit == 0 && (o.Decision == surehook.DecisionRetry || o.Decision == surehook.DecisionFail)
 	return s.keep(c, o, late, due, health, out)
 }
 
 // finish removes the row by its id alone: a success counts whoever holds the
 // lease. A dead letter of the delivery goes too.
-func (s *Store) finish(c *conn, d *surehook.Delivery) (int64, error) {
+func (s *Store) finish(c *conn, d *storage.Delivery) (int64, error) {
 	h, err := c.hot(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ?`)
 	if err != nil {
 		return 0, err
@@ -169,12 +170,12 @@ func (s *Store) finish(c *conn, d *surehook.Delivery) (int64, error) {
 }
 
 // neverSucceeded tells whether a delivery that was replayed has no success yet.
-func neverSucceeded(c *conn, d *surehook.Delivery) (bool, error) {
+func neverSucceeded(c *conn, d *storage.Delivery) (bool, error) {
 	n, err := c.int64(`SELECT EXISTS (SELECT 1 FROM attempts WHERE event_key = ? AND endpoint_key = ? AND status = 1 AND flags & 2 = 0)`, d.EventKey, d.EndpointKey)
 	return n == 0, err
 }
 
-func (s *Store) bury(c *conn, d *surehook.Delivery, code surehook.Code, status, attempts int, now time.Time) error {
+func (s *Store) bury(c *conn, d *storage.Delivery, code surehook.Code, status, attempts int, now time.Time) error {
 	_, err := c.exec(`INSERT INTO dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
 		VALUES (?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
 		s.keys.take(1), d.EventKey, d.EndpointKey, d.ID, string(code), status, attempts, now)
@@ -182,7 +183,7 @@ func (s *Store) bury(c *conn, d *surehook.Delivery, code surehook.Code, status, 
 }
 
 // keep stores the attempt. Only one that wasn't there yet counts for health.
-func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, health map[int64]*admin.Tally, out *surehook.Recorded) error {
+func (s *Store) keep(c *conn, o *storage.Outcome, late bool, due time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
 	a := o.Attempt
 	a.Late, a.NextDue = late, due
 	if late {
@@ -200,7 +201,7 @@ func (s *Store) keep(c *conn, o *surehook.Outcome, late bool, due time.Time, hea
 }
 
 // tally counts a newly stored attempt towards its endpoint's health.
-func tally(health map[int64]*admin.Tally, o *surehook.Outcome) {
+func tally(health map[int64]*admin.Tally, o *storage.Outcome) {
 	a := o.Attempt
 	if a.Test {
 		return
@@ -255,7 +256,7 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.
-func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin.Judge, out *surehook.Recorded) error {
+func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin.Judge, out *storage.Recorded) error {
 	keys := make([]int64, 0, len(health))
 	for k := range health {
 		keys = append(keys, k)
@@ -269,7 +270,7 @@ func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin
 	return admin.EmitOutcomes(s.adminTx(c), health)
 }
 
-func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge, out *surehook.Recorded) error {
+func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge, out *storage.Recorded) error {
 	st := admin.Standing{Key: key}
 	found, err := c.one(`SELECT version, enabled, consecutive_failures, first_failure_at, last_failure_at, last_success_at, reported_failing, expression_failures,
 		excluded_failure_ms, `+admin.TracksSuccessesSQL+` FROM endpoints WHERE key = ? AND deleted = 0`, []any{key}, func(r *sqlite3.Stmt) error {

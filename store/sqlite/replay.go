@@ -15,20 +15,20 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Replay implements surehook.Replays: all events are queued, or none.
-func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+// Replay implements storage.Replays: all events are queued, or none.
+func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(endpoint, events, true, a)
 }
 
-// replayInBulk implements storage.BulkReplay.
-func (s *Store) replayInBulk(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
+// ReplayInBulk implements storage.BulkReplay.
+func (s *Store) ReplayInBulk(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(endpoint, events, false, a)
 }
 
-func (s *Store) replay(endpoint int64, events []int64, named bool, a *surehook.AuditEntry) ([]surehook.ReplayResult, error) {
-	var out []surehook.ReplayResult
+func (s *Store) replay(endpoint int64, events []int64, named bool, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
+	var out []storage.ReplayResult
 	err := s.change(func(c *conn) error {
-		out = make([]surehook.ReplayResult, 0, len(events))
+		out = make([]storage.ReplayResult, 0, len(events))
 		if err := admin.RequireEndpoint(s.adminTx(c), endpoint); err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func (s *Store) replay(endpoint int64, events []int64, named bool, a *surehook.A
 			if err != nil {
 				return err
 			}
-			out = append(out, surehook.ReplayResult{EventKey: event, InProgress: !queued})
+			out = append(out, storage.ReplayResult{EventKey: event, InProgress: !queued})
 		}
 		return admin.Audit(s.adminTx(c), a)
 	})
@@ -217,8 +217,8 @@ var unsent = missed + ` AND NOT ` + hasAttempt(3)
 // latestStatus is that of the last attempt that counted.
 const latestStatus = `(SELECT x.status FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.flags = 0 ORDER BY +x.key DESC LIMIT 1)`
 
-// Replayable implements surehook.Replays.
-func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
+// Replayable implements storage.Replays.
+func (s *Store) Replayable(ctx context.Context, endpoint int64, f storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	sql, ok := replayableBy[f.Status]
 	if !ok {
 		return nil, surehook.Invalid("status", "must be missed, dead, failed or succeeded")
@@ -248,7 +248,7 @@ func (s *Store) Replayable(ctx context.Context, endpoint int64, f surehook.Repla
 
 // replayRange bounds the keys of those events of a window that were accepted about
 // when they occurred, low ≤ key ≤ high, and gives the newest key of all.
-func (s *Store) replayRange(ctx context.Context, endpoint int64, f surehook.ReplayFilter) (low, high, newest int64, err error) {
+func (s *Store) replayRange(ctx context.Context, endpoint int64, f storage.ReplayFilter) (low, high, newest int64, err error) {
 	since, until := row.SearchFrom(f), f.Until
 	if !since.IsZero() {
 		since = since.Add(-oddness - keySlack)
@@ -274,7 +274,7 @@ func (s *Store) replayRange(ctx context.Context, endpoint int64, f surehook.Repl
 // withDisabledPeriods widens low ≤ key < high, so that a search for undelivered events
 // includes the disabled periods in its time range. keysOfTimes bisects by time, and can
 // miss them after the clock has been set back.
-func withDisabledPeriods(c *conn, endpoint int64, f surehook.ReplayFilter, low, high int64) (int64, int64, error) {
+func withDisabledPeriods(c *conn, endpoint int64, f storage.ReplayFilter, low, high int64) (int64, int64, error) {
 	switch f.Status {
 	case storage.StatusUnsent: // the caller has the keys
 		return 0, math.MaxInt64, nil

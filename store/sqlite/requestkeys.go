@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
-
-	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
 const (
@@ -108,20 +106,12 @@ func (c *conn) commitWithKeys() error {
 	return nil
 }
 
-// bufferedLog makes buffered keys visible to KeyHolder.
-type bufferedLog struct {
-	messagelog.Store
-	s *Store
-}
-
-// MessageLog returns the queries of the Svix API. It is for Surehook's own use.
-func (s *Store) MessageLog() messagelog.Store { return bufferedLog{s.sharedMethods.MessageLog(), s} }
-
-func (l bufferedLog) KeyHolder(ctx context.Context, key string) (int64, error) {
+// KeyHolder implements storage.MessageLog. It indexes a buffered key first.
+func (s *Store) KeyHolder(ctx context.Context, key string) (int64, error) {
 	if key != "" && !strings.Contains(key, " ") { // only request keys have no space
-		if err := l.s.write(1, func(c *conn) error { return c.indexKey(key) }); err != nil {
+		if err := s.write(1, func(c *conn) error { return c.indexKey(key) }); err != nil {
 			return 0, err
 		}
 	}
-	return l.Store.KeyHolder(ctx, key)
+	return s.sharedMethods.KeyHolder(ctx, key)
 }

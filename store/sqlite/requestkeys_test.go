@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/messagelog"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestRequestKeysStayUniqueAcrossIndexingAndRestarts(t *testing.T) {
@@ -17,9 +18,9 @@ func TestRequestKeysStayUniqueAcrossIndexingAndRestarts(t *testing.T) {
 		keys[i] = rand.Text()
 	}
 	publish := func(s *Store, stride int, want error) {
-		var batch []surehook.Append
+		var batch []storage.Append
 		for i := 0; i < len(keys); i += stride {
-			batch = append(batch, surehook.Append{Event: &surehook.Event{ID: rand.Text(), Tenant: "a", OccurredAt: time.Now(), Message: &surehook.Message{RequestKey: keys[i]}}})
+			batch = append(batch, storage.Append{Event: &surehook.Event{ID: rand.Text(), Tenant: "a", OccurredAt: time.Now(), Message: &surehook.Message{RequestKey: keys[i]}}})
 		}
 		out, err := s.Append(t.Context(), s.config.Load(), batch)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -25,7 +26,7 @@ func (t *adminTx) CancelWatches(endpoints []int64) error {
 
 // see decides whether an event, which is new, is a sentinel's. It tells whether
 // the event was its last.
-func see(c *conn, e *surehook.Event, t *surehook.Target, now time.Time) (mine, ended bool, err error) {
+func see(c *conn, e *surehook.Event, t *storage.Target, now time.Time) (mine, ended bool, err error) {
 	var n surehook.Sentinel
 	found, err := c.one(`SELECT n.until_kind, n.until_at, n.until_count, n.status, n.events, n.last_event_at, n.open_clauses FROM sentinels n
 		JOIN endpoints e ON e.key = n.endpoint_key WHERE n.endpoint_key = ? AND e.enabled = 1 AND e.deleted = 0`, []any{t.EndpointKey}, func(st *sqlite3.Stmt) error {
@@ -37,7 +38,7 @@ func see(c *conn, e *surehook.Event, t *surehook.Target, now time.Time) (mine, e
 		return false, false, err
 	}
 	was := n
-	if mine = n.See(t.Sighting, now); mine {
+	if mine = t.Match.Apply(&n, now); mine {
 		fresh, err := c.exec(`INSERT INTO sentinel_events (endpoint_key, event_id, tenant, event_key) VALUES (?,?,?,?) ON CONFLICT DO NOTHING`,
 			t.EndpointKey, e.ID, e.Tenant, e.Key)
 		if err != nil || fresh == 0 {
@@ -67,11 +68,11 @@ func forgetEvents(c *conn, endpoint int64) error {
 	return err
 }
 
-// Sight implements surehook.Sentinels.
-func (s *Store) Sight(_ context.Context, ev *surehook.Event, targets []surehook.Target) (surehook.Appended, error) {
-	var out surehook.Appended
+// AddMatches implements storage.Sentinels.
+func (s *Store) AddMatches(_ context.Context, ev *surehook.Event, targets []storage.Target) (storage.Appended, error) {
+	var out storage.Appended
 	err := s.write(len(targets), func(c *conn) error {
-		out = surehook.Appended{EventKey: ev.Key}
+		out = storage.Appended{EventKey: ev.Key}
 		state, _, err := replayState(c, ev.Key, s.now())
 		if err != nil || state != eventThere {
 			return err // it is gone, erased or canceled: nothing is to be delivered of it
@@ -81,7 +82,7 @@ func (s *Store) Sight(_ context.Context, ev *surehook.Event, targets []surehook.
 	return out, err
 }
 
-// TrimSentinel implements surehook.Sentinels.
+// TrimSentinel implements storage.Sentinels.
 func (s *Store) TrimSentinel(_ context.Context, endpoint int64, most, limit int) (ended int, more bool, err error) {
 	err = s.write(limit, func(c *conn) (err error) {
 		ended, more, err = admin.TrimSentinel(s.adminTx(c), endpoint, most, limit)

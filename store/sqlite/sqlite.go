@@ -69,9 +69,10 @@ type BatchStats struct {
 }
 
 // Store is a SQLite file. Make one with Open.
-// It has all methods of [surehook.Store], including those not listed here.
+// It has all methods of [storage.Store], including those not listed here.
 type Store struct {
 	sharedMethods
+	handle
 	path    string
 	opt     Options
 	log     *slog.Logger
@@ -91,7 +92,7 @@ type Store struct {
 	unopened chan struct{} // one token for each reader that may still be opened
 	shares   *budget.Connections
 
-	watch      atomic.Pointer[func(surehook.Change)]
+	watch      atomic.Pointer[func(storage.Change)]
 	config     atomic.Int64 // the configuration version that appends are checked against
 	moves      tenantMoves
 	aliased    atomic.Bool    // there may be events with an alias
@@ -133,7 +134,7 @@ func Open(ctx context.Context, path string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("sqlite: %w", err)
 	}
 	s := &Store{path: path, opt: opt, log: opt.Logger, now: opt.Now, opened: opt.Now(), closing: make(chan struct{}), failed: make(chan struct{})}
-	s.sharedMethods = admin.New(adminDB{s})
+	s.sharedMethods, s.handle = s.newShared(), storage.NewHandle(s)
 	s.lock = flock.New(path + ".lock")
 	ok, err := s.lock.TryLock()
 	if err != nil {
@@ -256,26 +257,26 @@ func (s *Store) takeOver(c *conn, crashed bool) error {
 }
 
 // Lease of a file is its process's for as long as it runs.
-func (s *Store) Lease() surehook.Lease {
-	return surehook.Lease{Epoch: s.epoch.Load(), Until: time.Now().Add(time.Hour)}
+func (s *Store) Lease() storage.Lease {
+	return storage.Lease{Epoch: s.epoch.Load(), Until: time.Now().Add(time.Hour)}
 }
 
-// Watch implements surehook.Store. Nobody else changes the file, but Tx adds
+// Watch implements storage.Store. Nobody else changes the file, but Tx adds
 // events past the engine.
-func (s *Store) Watch(f func(surehook.Change)) {
+func (s *Store) Watch(f func(storage.Change)) {
 	if f == nil {
-		f = func(surehook.Change) {}
+		f = func(storage.Change) {}
 	}
 	s.watch.Store(&f)
 }
 
-func (s *Store) tell(c surehook.Change) {
+func (s *Store) tell(c storage.Change) {
 	if f := s.watch.Load(); f != nil {
 		(*f)(c)
 	}
 }
 
-// MaxTargets implements surehook.Store: everybody waits for the one writer, so
+// MaxTargets implements storage.Store: everybody waits for the one writer, so
 // no transaction should be long.
 func (s *Store) MaxTargets() int { return 2000 }
 
@@ -376,5 +377,5 @@ func notFound(what string) error {
 // wal is the write-ahead log's file.
 func (s *Store) wal() string { return strings.TrimPrefix(s.path, "file:") + "-wal" }
 
-// Partners implements surehook.Tenants: nobody else changes the file.
-func (s *Store) Partners(context.Context, int64) (map[string]string, error) { return nil, nil }
+// PartnerChanges implements storage.Tenants: nobody else changes the file.
+func (s *Store) PartnerChanges(context.Context, int64) (map[string]string, error) { return nil, nil }

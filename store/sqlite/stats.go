@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -22,9 +23,9 @@ const keySlack = time.Hour
 // and naming it directly would make SQLite look up every attempt in the table.
 const attemptCode = `(SELECT x.code FROM attempts x WHERE (x.event_key, x.endpoint_key, x.number, x.key) = (a.event_key, a.endpoint_key, a.number, a.key))`
 
-// Stats implements surehook.Endpoints. Tests aren't counted, nor deliveries that ended
+// AttemptStats implements storage.Endpoints. Tests aren't counted, nor deliveries that ended
 // while they waited. Every step of the window has its bucket.
-func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
+func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	out, err := row.Buckets(since, until, step)
 	if err != nil {
 		return nil, err
@@ -60,7 +61,7 @@ func (s *Store) Stats(ctx context.Context, f surehook.StatsFilter, since, until 
 
 // statsOf names the endpoints whose attempts are summed: the index of attempts is
 // read endpoint by endpoint.
-func statsOf(f surehook.StatsFilter) (q admin.Query) {
+func statsOf(f storage.StatsFilter) (q admin.Query) {
 	q.AmongVisible(f.For, `a.endpoint_key`)
 	switch {
 	case f.Endpoint != 0:
@@ -72,7 +73,7 @@ func statsOf(f surehook.StatsFilter) (q admin.Query) {
 }
 
 // attemptRange bounds attempts' keys so that they hold every attempt of a window.
-func (s *Store) attemptRange(c *conn, f surehook.StatsFilter, since, until time.Time) (low, high int64, err error) {
+func (s *Store) attemptRange(c *conn, f storage.StatsFilter, since, until time.Time) (low, high int64, err error) {
 	slack := cmp.Or(f.Late, keySlack)
 	if f.Endpoint == 0 {
 		keys, err := s.keysOfTimes(c, since.Add(-slack), until.Add(slack))
@@ -85,7 +86,7 @@ func (s *Store) attemptRange(c *conn, f surehook.StatsFilter, since, until time.
 	return low, high, err
 }
 
-func count(b *surehook.StatsBucket, status surehook.AttemptStatus) {
+func count(b *storage.StatsBucket, status surehook.AttemptStatus) {
 	b.Attempts++
 	switch status {
 	case surehook.AttemptSucceeded:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func TestStatsCountAttemptsByTheirCode(t *testing.T) {
@@ -35,13 +36,13 @@ func TestStatsCountAttemptsByTheirCode(t *testing.T) {
 		outcome.Attempt.Status = c.status
 		outcome.Attempt.Code = c.code
 		outcome.Attempt.Duration = c.duration
-		if _, err := s.Record(t.Context(), []surehook.Outcome{outcome}, nil); err != nil {
+		if _, err := s.Record(t.Context(), []storage.Outcome{outcome}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if c.counted {
 			want++
 		}
-		buckets, err := s.Stats(t.Context(), surehook.StatsFilter{}, since, since.Add(24*time.Hour), 24*time.Hour)
+		buckets, err := s.AttemptStats(t.Context(), storage.StatsFilter{}, since, since.Add(24*time.Hour), 24*time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +55,7 @@ func TestStatsCountAttemptsByTheirCode(t *testing.T) {
 // A lookup in the table for every attempt would make a chart several times slower.
 func TestStatsReadAttemptsFromTheIndex(t *testing.T) {
 	s := openFile(t, migratedFile(t), Options{FreeFloor: -1})
-	if _, err := s.Stats(t.Context(), surehook.StatsFilter{}, time.Now().Add(-time.Hour), time.Now(), time.Minute); err != nil {
+	if _, err := s.AttemptStats(t.Context(), storage.StatsFilter{}, time.Now().Add(-time.Hour), time.Now(), time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	plans := make(map[string]string)

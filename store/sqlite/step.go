@@ -6,8 +6,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -21,20 +20,16 @@ var sequenceHead = `SELECT p.event_key, p.attempt > 0 OR p.replayed > 0, ` + row
 
 const claimedRow = `SELECT ` + claimedColumns + ` FROM pending p LEFT JOIN events e ON e.key = p.event_key WHERE p.event_key = ? AND p.endpoint_key = ?`
 
-// stepper implements claim.Stepper.
-type stepper struct{ s *Store }
-
 // Step records every outcome.
-func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepResult, error) {
-	s := st.s
-	outcomes := make([]surehook.Outcome, len(steps))
+func (s *Store) Step(ctx context.Context, steps []storage.Step) ([]storage.StepResult, error) {
+	outcomes := make([]storage.Outcome, len(steps))
 	for i, step := range steps {
 		outcomes[i] = *step.Outcome
 		if a := step.Outcome.Attempt; a != nil {
 			a.Key = s.keys.take(1)
 		}
 	}
-	results := make([]claim.StepResult, len(steps))
+	results := make([]storage.StepResult, len(steps))
 	err := s.write(2*len(steps), func(c *conn) error {
 		now := s.now()
 		health := make(map[int64]*admin.Tally)
@@ -47,7 +42,7 @@ func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepRes
 				return err
 			}
 		}
-		return s.settleHealth(c, health, admin.NewJudge(ctx, nil, now), &surehook.Recorded{})
+		return s.settleHealth(c, health, admin.NewJudge(ctx, nil, now), &storage.Recorded{})
 	})
 	if err != nil {
 		return nil, err
@@ -59,7 +54,7 @@ func (st stepper) Step(ctx context.Context, steps []claim.Step) ([]claim.StepRes
 }
 
 // recordSteps records outcomes, and returns the order key of each one's row.
-func (s *Store) recordSteps(c *conn, outcomes []surehook.Outcome, now time.Time, health map[int64]*admin.Tally) (orders []int64, err error) {
+func (s *Store) recordSteps(c *conn, outcomes []storage.Outcome, now time.Time, health map[int64]*admin.Tally) (orders []int64, err error) {
 	orders = make([]int64, len(outcomes))
 	for i := range outcomes {
 		d := &outcomes[i].Delivery
@@ -67,12 +62,12 @@ func (s *Store) recordSteps(c *conn, outcomes []surehook.Outcome, now time.Time,
 			return nil, err
 		}
 	}
-	return orders, s.recordNew(c, outcomes, nil, now, health, &surehook.Recorded{})
+	return orders, s.recordNew(c, outcomes, nil, now, health, &storage.Recorded{})
 }
 
 // advance claims or unparks the first row of a sequence, after a step's row has left it.
-func (s *Store) advance(c *conn, step claim.Step, order int64, now time.Time) (claim.StepResult, error) {
-	result := claim.StepResult{Recorded: true}
+func (s *Store) advance(c *conn, step storage.Step, order int64, now time.Time) (storage.StepResult, error) {
+	result := storage.StepResult{Recorded: true}
 	if order == 0 {
 		return result, nil
 	}
@@ -99,11 +94,11 @@ func (s *Store) advance(c *conn, step claim.Step, order int64, now time.Time) (c
 }
 
 // takeRow claims a row that may be parked. It returns nil if the event has maxBytes or more.
-func (s *Store) takeRow(c *conn, event, endpoint int64, maxBytes int, now time.Time) (*surehook.Claimed, error) {
-	var taken *surehook.Claimed
+func (s *Store) takeRow(c *conn, event, endpoint int64, maxBytes int, now time.Time) (*storage.Claimed, error) {
+	var taken *storage.Claimed
 	_, err := c.one(claimedRow, []any{event, endpoint}, func(st *sqlite3.Stmt) error {
 		if e := scanClaimedEvent(st); e.Size() < maxBytes {
-			taken = &surehook.Claimed{Delivery: scanClaimedDelivery(st, endpoint, s.epoch.Load()), Event: e}
+			taken = &storage.Claimed{Delivery: scanClaimedDelivery(st, endpoint, s.epoch.Load()), Event: e}
 			taken.Delivery.Due = at(min(st.ColumnInt64(4), millis(now)))
 		}
 		return nil

@@ -3,15 +3,15 @@ package sqlite
 import (
 	"testing"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/store/storetest"
+	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestStore(t *testing.T) {
-	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (surehook.Store, func() surehook.Store) {
+	storetest.Run(t, func(t *testing.T, clock *storetest.Clock) (storage.Store, func() storage.Store) {
 		path := migratedFile(t)
 		s := reopenable(t, path, Options{Now: clock.Now, FreeFloor: -1})
-		return s(), func() surehook.Store { return s() }
+		return s(), func() storage.Store { return s() }
 	})
 }
 

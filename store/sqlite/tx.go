@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -85,7 +86,7 @@ func (s *Store) Tx(ctx context.Context, f func(tx *Tx) error) error {
 		return wrap(done)
 	}
 	if tx.added {
-		s.tell(surehook.Change{Outbox: true})
+		s.tell(storage.Change{Outbox: true})
 	}
 	return nil
 }
@@ -191,8 +192,8 @@ func (tx *Tx) Enqueue(events ...surehook.Event) ([]string, error) {
 					return err
 				}
 				h := e.ContentHash()
-				var out surehook.Appended
-				if err := tx.s.enqueue(c, surehook.OutboxEvent{Event: e, Unchecked: true}, h[:], &out); err != nil {
+				var out storage.Appended
+				if err := tx.s.enqueue(c, storage.OutboxEvent{Event: e, Unchecked: true}, h[:], &out); err != nil {
 					return err
 				}
 				if out.Err != nil {

@@ -20,7 +20,7 @@ func TestTheOutboxStoresValidHeaders(t *testing.T) {
 	if err := add("X-Shop"); err != nil {
 		t.Fatal(err)
 	}
-	rows, err := s.Outbox(t.Context(), 10)
+	rows, err := s.ReadOutbox(t.Context(), 10)
 	if err != nil || len(rows) != 1 {
 		t.Fatalf("%d rows, %v", len(rows), err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // txStore is a store with a table of the application's.
@@ -50,9 +51,9 @@ func orders(t *testing.T, s *Store) (n int) {
 	return n
 }
 
-func waiting(t *testing.T, s *Store) []surehook.OutboxEvent {
+func waiting(t *testing.T, s *Store) []storage.OutboxEvent {
 	t.Helper()
-	out, err := s.Outbox(t.Context(), 1000)
+	out, err := s.ReadOutbox(t.Context(), 1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +66,7 @@ var event = surehook.Event{Type: "order.paid", Data: []byte(` {"a" : "é"} `)}
 func TestTxCommitsBothOrNeither(t *testing.T) {
 	s := txStore(t, Options{})
 	told := 0
-	s.Watch(func(c surehook.Change) {
+	s.Watch(func(c storage.Change) {
 		if c.Outbox {
 			told++
 		}
@@ -369,7 +370,7 @@ func TestTxRepeats(t *testing.T) {
 	check("first", 1)
 	check("waiting", 1)
 	w := waiting(t, s)[0]
-	if out, err := s.Append(t.Context(), s.config.Load(), []surehook.Append{{Event: w.Event, Outbox: w.ID}}); err != nil || out[0].Err != nil {
+	if out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: w.Event, Outbox: w.ID}}); err != nil || out[0].Err != nil {
 		t.Fatal(out, err)
 	}
 	check("fanned out", 0)
@@ -392,7 +393,7 @@ func TestTxBesideAppends(t *testing.T) {
 				id := fmt.Sprintf("e-%d-%d", g, i)
 				if g%2 == 0 {
 					ev := &surehook.Event{ID: id, Type: "a.b", Owner: "o", Data: []byte(`1`), OccurredAt: time.Now()}
-					if out, err := st.Append(context.Background(), 0, []surehook.Append{{Event: ev}}); err != nil || out[0].Err != nil {
+					if out, err := st.Append(context.Background(), 0, []storage.Append{{Event: ev}}); err != nil || out[0].Err != nil {
 						t.Error(out, err)
 					}
 					continue
@@ -419,7 +420,7 @@ func TestTxBesideAppends(t *testing.T) {
 			break
 		}
 		for _, r := range rows {
-			out, err := st.Append(t.Context(), 0, []surehook.Append{{Event: r.Event, Outbox: r.ID}})
+			out, err := st.Append(t.Context(), 0, []storage.Append{{Event: r.Event, Outbox: r.ID}})
 			if err != nil || out[0].Err != nil {
 				t.Fatal(out, err)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func queryInt(t *testing.T, s *Store, sql string) (n int64) {
@@ -45,16 +46,16 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	items := make([]surehook.Append, count)
+	items := make([]storage.Append, count)
 	for i := range items {
 		items[i].Event = &surehook.Event{ID: strconv.Itoa(i), Type: "a.b", OccurredAt: s.now()}
-		items[i].Targets = []surehook.Target{{EndpointKey: int64(i), Owned: true}}
+		items[i].Targets = []storage.Target{{EndpointKey: int64(i), Owned: true}}
 	}
 	appended, err := s.Append(t.Context(), s.config.Load(), items)
 	if err != nil || appended[bad].Err == nil {
 		t.Fatalf("want one refused event, got %+v, %v", appended, err)
 	}
-	var outcomes []surehook.Outcome
+	var outcomes []storage.Outcome
 	for _, a := range slices.Delete(appended, bad, bad+1) {
 		outcomes = append(outcomes, success(a.EventKey, a.Deliveries[0]))
 	}
@@ -67,7 +68,7 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 	if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
 		t.Fatal(err)
 	}
-	if slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return !o.Arrived }) {
+	if slices.ContainsFunc(outcomes, func(o storage.Outcome) bool { return !o.Arrived }) {
 		t.Error("an accepted event had no pending row")
 	}
 	for table, want := range map[string]int64{"events": count - 1, "attempts": count - 1, "pending": 0} {

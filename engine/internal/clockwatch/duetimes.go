@@ -21,7 +21,7 @@ const startupPause = 100 * time.Millisecond
 // DueWatcher keeps work on time when a clock steps. Timers follow the monotonic clock, so
 // they miss a forward step, and a step back leaves stored due times too far ahead.
 type DueWatcher struct {
-	times storage.DueTimes // nil for a custom store
+	times storage.DueTimes
 	log   *slog.Logger
 	wake  func()
 
@@ -69,10 +69,7 @@ func (w *DueWatcher) CheckAtStartup(ctx context.Context) error {
 }
 
 func (w *DueWatcher) clamp(ctx context.Context, pause func() error) error {
-	if w.times == nil {
-		return nil
-	}
-	moved, err := w.times.Clamp(ctx, pause)
+	moved, err := w.times.ClampDueTimes(ctx, pause)
 	if moved > 0 {
 		w.log.Warn("moved back due times that were stored while the clock was ahead", "rows", moved)
 	}

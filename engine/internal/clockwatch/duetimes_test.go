@@ -42,7 +42,7 @@ func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
 // backlog stands in for a store with many pages of correct due times.
 type backlog struct{ passes atomic.Int64 }
 
-func (b *backlog) Clamp(_ context.Context, pause func() error) (int64, error) {
+func (b *backlog) ClampDueTimes(_ context.Context, pause func() error) (int64, error) {
 	for range 100 {
 		if err := pause(); err != nil {
 			return 0, err

@@ -5,14 +5,13 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
 // Trust keeps a node that doubts its clock from leading.
 type Trust struct {
-	Store   surehook.Store
+	Store   storage.Store
 	Cluster storage.Cluster // nil unless nodes share the store
 	Clock   *clock.Guard
 	Log     *slog.Logger

@@ -28,8 +28,7 @@ type Lanes interface {
 // Cache applies the store's configuration to Index, Suspensions and the lanes. Set the
 // exported fields and call Init before any other method.
 type Cache struct {
-	Store       surehook.Store
-	Feed        storage.ConfigFeed
+	Store       storage.Store
 	Shared      bool // the store lists the changes of tenants, because other nodes need them too
 	Index       *fanout.Index
 	Names       *Names
@@ -61,7 +60,7 @@ func (c *Cache) Init(lanes Lanes) {
 	c.erasures.generation = c.Generation()
 }
 
-// Generation returns the store's surehook.Lease.Generation when Index was read. It changes
+// Generation returns the store's storage.Lease.Generation when Index was read. It changes
 // after Index, so a caller that reads it first cannot take an older index for current.
 func (c *Cache) Generation() int64 { return c.generation.Load() }
 
@@ -134,7 +133,7 @@ func (c *Cache) Follow(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	n, err := c.Store.Erasures(ctx)
+	n, err := c.Store.ErasureCount(ctx)
 	seen := erasureCount{count: n, generation: c.generation.Load()}
 	if err != nil || seen == c.erasures {
 		return err

@@ -22,14 +22,13 @@ type recorder struct {
 func (r *recorder) Update(ep *surehook.Endpoint) { r.endpoints[ep.ID] = ep }
 func (r *recorder) Regate()                      {}
 
-func newCache(t *testing.T, store surehook.Store) (*configcache.Cache, *recorder) {
+func newCache(t *testing.T, store storage.Store) (*configcache.Cache, *recorder) {
 	t.Helper()
-	caps := storage.Resolve(store)
 	index := fanout.New()
-	names := &configcache.Names{Applications: caps.RequireApplications, Index: index}
+	names := &configcache.Names{Applications: store, Index: index}
 	r := &recorder{endpoints: map[string]*surehook.Endpoint{}}
-	cache := &configcache.Cache{Store: store, Feed: caps.Config, Index: index, Names: names, Log: slog.New(slog.DiscardHandler),
-		Suspensions: &configcache.Suspensions{Store: store, TenantAccess: caps.TenantAccess, Index: index, Names: names},
+	cache := &configcache.Cache{Store: store, Index: index, Names: names, Log: slog.New(slog.DiscardHandler),
+		Suspensions: &configcache.Suspensions{Store: store, Index: index, Names: names},
 		LoadQuotas:  func(context.Context, []string) error { return nil },
 		Forget:      func(int64) {}, Released: func() { r.released++ }, Retry: func() { r.retries++ }}
 	cache.Init(r)

@@ -20,7 +20,7 @@ const applicationTTL = 5 * time.Second
 // Names resolves the IDs and uids of tenants. Its cache is dropped whenever the version of
 // the configuration changes.
 type Names struct {
-	Applications func() (storage.Applications, error) // fails for a custom store
+	Applications storage.Applications
 	Index        *fanout.Index
 
 	// cache is replaced as a whole, so a slow lookup cannot add an outdated entry.
@@ -54,11 +54,7 @@ func (n *Names) Application(ctx context.Context, idOrUID string) (*surehook.Tena
 	if t, ok := cache.byName.Load(idOrUID); ok {
 		return t.(*surehook.Tenant), nil
 	}
-	apps, err := n.Applications()
-	if err != nil {
-		return nil, err
-	}
-	t, err := apps.Find(ctx, idOrUID)
+	t, err := n.Applications.FindApplication(ctx, idOrUID)
 	if err == nil {
 		cache.byName.Store(strings.Clone(idOrUID), t)
 	}
@@ -101,11 +97,7 @@ func (n *Names) isTenantID(name string) bool {
 }
 
 func (n *Names) readTenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
-	apps, unsupported := n.Applications()
-	if unsupported != nil {
-		return name, false, nil //nolint:nilerr // a custom store has no uids
-	}
-	id, anyUID, err = apps.TenantID(ctx, name)
+	id, anyUID, err = n.Applications.ApplicationID(ctx, name)
 	if err != nil {
 		return "", false, fmt.Errorf("finding the tenant: %w", err)
 	}

@@ -55,16 +55,16 @@ func (c *Cache) Reload(ctx context.Context) error {
 // changes since the base version correct whatever this or a failed attempt has read.
 func (c *Cache) loadAll(ctx context.Context) error {
 	if c.base == nil {
-		version, err := c.Feed.Version(ctx)
+		version, err := c.Store.ConfigVersion(ctx)
 		if err != nil {
 			return err
 		}
 		c.base = &version
 	}
-	if err := c.Feed.Partners(ctx, c.Index.SetPartner); err != nil {
+	if err := c.Store.VisitPartners(ctx, c.Index.SetPartner); err != nil {
 		return err
 	}
-	if err := c.Feed.Endpoints(ctx, c.applyEndpoints); err != nil {
+	if err := c.Store.VisitEndpoints(ctx, c.applyEndpoints); err != nil {
 		return err
 	}
 	if err := c.LoadQuotas(ctx, nil); err != nil {
@@ -76,7 +76,7 @@ func (c *Cache) loadAll(ctx context.Context) error {
 // loadChanges reads the changes after the index's version.
 func (c *Cache) loadChanges(ctx context.Context) error {
 	since := c.Index.Version()
-	version, err := c.Feed.Changes(ctx, since, c.applyEndpoints)
+	version, err := c.Store.VisitChanges(ctx, since, c.applyEndpoints)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (c *Cache) loadChanges(ctx context.Context) error {
 	if version < since {
 		return c.resync(ctx)
 	}
-	partners, err := c.Store.Partners(ctx, since)
+	partners, err := c.Store.PartnerChanges(ctx, since)
 	if err != nil {
 		return err
 	}
@@ -180,21 +180,21 @@ func (c *Cache) resync(ctx context.Context) error {
 func (c *Cache) readIndex(ctx context.Context) (*fanout.Index, error) {
 	index := fanout.New()
 	apply := func(page []*surehook.Endpoint) { index.Apply(page, 0) }
-	base, err := c.Feed.Version(ctx)
+	base, err := c.Store.ConfigVersion(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.Feed.Partners(ctx, index.SetPartner); err != nil {
+	if err := c.Store.VisitPartners(ctx, index.SetPartner); err != nil {
 		return nil, err
 	}
-	if err := c.Feed.Endpoints(ctx, apply); err != nil {
+	if err := c.Store.VisitEndpoints(ctx, apply); err != nil {
 		return nil, err
 	}
-	version, err := c.Feed.Changes(ctx, base, apply)
+	version, err := c.Store.VisitChanges(ctx, base, apply)
 	if err != nil {
 		return nil, err
 	}
-	partners, err := c.Store.Partners(ctx, base)
+	partners, err := c.Store.PartnerChanges(ctx, base)
 	if err != nil {
 		return nil, err
 	}

@@ -13,11 +13,10 @@ import (
 
 // Suspensions holds the suspended partners and tenants, and the installation's pause, as of the Cache's last reload.
 type Suspensions struct {
-	Store        surehook.Store
-	TenantAccess storage.TenantAccess // nil for a custom store
-	Index        *fanout.Index
-	Names        *Names
-	Log          *slog.Logger
+	Store storage.Store
+	Index *fanout.Index
+	Names *Names
+	Log   *slog.Logger
 
 	mu       sync.RWMutex
 	partners []string      // ascending
@@ -91,15 +90,13 @@ func (s *Suspensions) UntilSuspended(ctx context.Context, tenant string) (contex
 func (s *Suspensions) reload(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	partners, err := s.Store.Suspended(ctx)
+	partners, err := s.Store.SuspendedPartners(ctx)
 	if err != nil {
 		return false, err
 	}
 	holds := s.currentHolds()
-	if s.TenantAccess != nil {
-		if holds, err = s.TenantAccess.Holds(ctx, holds); err != nil {
-			return false, err
-		}
+	if holds, err = s.Store.Holds(ctx, holds); err != nil {
+		return false, err
 	}
 	partnersChanged := s.setPartners(partners, s.Index.Moves())
 	holdsChanged := s.setHolds(holds)

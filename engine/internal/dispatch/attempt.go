@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/egress"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // throttleWait bounds the wait for an expensive expression. It is below
@@ -62,9 +63,9 @@ func (w *worker) deliver() {
 	route, skip, err := w.plan(&t.Delivery, content)
 	switch {
 	case err != nil, canceled:
-		w.abandon(surehook.Release)
+		w.abandon(surehook.DecisionRelease)
 	case skip:
-		w.abandon(surehook.Skip)
+		w.abandon(surehook.DecisionSkip)
 	default:
 		w.attempt(route, content)
 	}
@@ -75,7 +76,7 @@ func (w *worker) deliver() {
 
 func (w *worker) abandon(decision surehook.Decision) {
 	w.lane.handle(schedule.Abandoned{Turn: w.turn})
-	w.conclude(result{Outcome: surehook.Outcome{Delivery: w.turn.Delivery, Decision: decision, Version: w.turn.Policy.Version}, lane: w.lane})
+	w.conclude(result{Outcome: storage.Outcome{Delivery: w.turn.Delivery, Decision: decision, Version: w.turn.Policy.Version}, lane: w.lane})
 }
 
 // conclude passes the outcome of a single delivery to steps or to the recorder.
@@ -96,11 +97,11 @@ func (w *worker) attempt(route *request.Route, p *request.Parcel) {
 	}
 	if res.Cancelled {
 		w.noteInterrupted(p.Event(), t.Delivery, a)
-		w.abandon(surehook.Release)
+		w.abandon(surehook.DecisionRelease)
 		return
 	}
 	if w.withhold(route, &res) {
-		w.recordWithoutAttempt(w.lane, t.Delivery, surehook.Release)
+		w.recordWithoutAttempt(w.lane, t.Delivery, surehook.DecisionRelease)
 		return
 	}
 	responded := schedule.Responded{Turn: t, Attempt: a, RetryAfter: retry.After(res.RetryAfter, w.opt.StoreNow())}
@@ -125,16 +126,16 @@ func (w *worker) withhold(route *request.Route, res *egress.Result) bool {
 
 // noteInterrupted records an attempt that a shutdown has canceled, because the receiver may
 // have processed it. Its delivery stays as it was, so the next attempt has the same number.
-func (w *worker) noteInterrupted(ev *surehook.Event, d surehook.Delivery, a *surehook.Attempt) {
+func (w *worker) noteInterrupted(ev *surehook.Event, d storage.Delivery, a *surehook.Attempt) {
 	a.Status = surehook.AttemptFailed
 	a.Code = surehook.Interrupted
 	a.Error = "the server shut down before the receiver responded"
-	outcome := surehook.Outcome{Delivery: d, Decision: surehook.Note, Attempt: a, Version: w.turn.Policy.Version}
+	outcome := storage.Outcome{Delivery: d, Decision: surehook.DecisionRecordOnly, Attempt: a, Version: w.turn.Policy.Version}
 	w.recorder.put(w.report(ev, outcome, schedule.LastBlock{}))
 }
 
 // unsent returns an attempt that failed without a request.
-func (w *worker) unsent(d *surehook.Delivery, p *request.Parcel, code surehook.Code, reason string) *surehook.Attempt {
+func (w *worker) unsent(d *storage.Delivery, p *request.Parcel, code surehook.Code, reason string) *surehook.Attempt {
 	a := w.sender.NewAttempt(w.route, p, d.Attempt+1)
 	a.Code = code
 	a.Error = reason
@@ -142,7 +143,7 @@ func (w *worker) unsent(d *surehook.Delivery, p *request.Parcel, code surehook.C
 }
 
 // report passes an outcome to the observer, and returns it for the recorder.
-func (w *worker) report(ev *surehook.Event, o surehook.Outcome, blocked schedule.LastBlock) result {
+func (w *worker) report(ev *surehook.Event, o storage.Outcome, blocked schedule.LastBlock) result {
 	w.tried = true
 	d := &o.Delivery
 	if d.Manual {
@@ -168,7 +169,7 @@ func (w *worker) finish() {
 // plan runs the endpoint's filter and transforms. It returns the route of the attempt, or
 // that the filter skips the delivery. It fails if the expressions are still over their
 // time budget after throttleWait.
-func (w *worker) plan(d *surehook.Delivery, p *request.Parcel) (planned *request.Route, skip bool, err error) {
+func (w *worker) plan(d *storage.Delivery, p *request.Parcel) (planned *request.Route, skip bool, err error) {
 	r := w.route
 	if r.Filter == "" && r.Transform == "" && r.RequestTransform == "" || p.Erased() {
 		return r, false, nil

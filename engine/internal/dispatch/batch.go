@@ -54,7 +54,7 @@ func (w *batchWorker) offer(it *schedule.Item) schedule.Placement {
 	case err != nil:
 		return schedule.Deferred
 	case skip:
-		w.recordWithoutAttempt(w.lane, it.Delivery, surehook.Skip)
+		w.recordWithoutAttempt(w.lane, it.Delivery, surehook.DecisionSkip)
 		w.memory.drop(p.charge)
 		return schedule.Recorded
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -35,27 +35,27 @@ type deadFleet struct {
 	arrived   [maxDeadEndpoints + 1]atomic.Bool
 }
 
-func (f *deadFleet) ClaimByClass(ctx context.Context, r claim.Request) ([]surehook.Claim, error) {
+func (f *deadFleet) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
 	if r.Endpoint > maxDeadEndpoints {
 		<-time.After(claimTime)
-		return f.model.ClaimByClass(ctx, r)
+		return f.model.Claim(ctx, r)
 	}
 	f.highest.Store(max(f.highest.Load(), f.claiming.Add(1)))
 	defer f.claiming.Add(-1)
 	<-time.After(claimTime)
-	out := make([]surehook.Claim, len(r.Selections))
+	out := make([]storage.Claim, len(r.Selections))
 	for i, s := range r.Selections {
-		if r.Endpoint == 1 && s.Class == claim.First {
+		if r.Endpoint == 1 && s.Class == storage.FirstAttempts {
 			f.firstClaims.Add(1)
 		}
-		if s.Class != claim.Retry || f.arrived[r.Endpoint].Load() {
+		if s.Class != storage.Retries || f.arrived[r.Endpoint].Load() {
 			continue
 		}
 		out[i].More = true
 		for range s.Limit {
-			d := surehook.Delivery{ID: -f.rows.Add(1), EndpointKey: r.Endpoint, Epoch: 1, Attempt: 1, FirstAttempt: 1}
+			d := storage.Delivery{ID: -f.rows.Add(1), EndpointKey: r.Endpoint, Epoch: 1, Attempt: 1, FirstAttempt: 1}
 			e := &surehook.Event{ID: fmt.Sprint("dead_", r.Endpoint), OccurredAt: time.Now()}
-			out[i].Rows = append(out[i].Rows, surehook.Claimed{Delivery: d, Event: e})
+			out[i].Rows = append(out[i].Rows, storage.Claimed{Delivery: d, Event: e})
 		}
 	}
 	return out, nil

@@ -6,7 +6,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -63,11 +62,11 @@ func (c *claims) serve(kind schedule.ClaimKind) {
 	}
 }
 
-func (c *claims) claim(l *lane, request *claim.Request) {
+func (c *claims) claim(l *lane, request *storage.ClaimRequest) {
 	d := c.d
 	recalls := d.recalls.Load()
 	// An error must mean that nothing was claimed, so the claim cannot be canceled.
-	results, err := d.opt.Claimer.ClaimByClass(impatient, *request)
+	results, err := d.store.Claim(impatient, *request)
 	if err != nil {
 		d.log.Warn("cannot claim due deliveries; retrying", "endpoint", l.policy().ID, "error", err)
 		l.handle(schedule.ClaimFailed{})

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // twoNodes is a store that is shared with another node, and that counts announcements.
@@ -19,7 +20,7 @@ type twoNodes struct {
 
 func (s *twoNodes) Announce(int64) { s.announced.Add(1) }
 
-func (s *twoNodes) Lease() surehook.Lease {
+func (s *twoNodes) Lease() storage.Lease {
 	lease := s.model.Lease()
 	lease.Nodes = []int64{lease.Epoch, lease.Epoch + 1}
 	return lease

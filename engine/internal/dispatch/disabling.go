@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // stops remembers the endpoints that have been paused or held. Its lock is the last one to be taken.
@@ -83,7 +84,7 @@ func (d *Dispatcher) noteDormantLocked() {
 //
 // Time without traffic does count, or an endpoint with few events would never be disabled. But
 // one gap between failures counts as half of the period at most, unless retries can be that far apart.
-func (d *Dispatcher) limitDisabling(outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (map[int64]surehook.HealthRule, map[int64]time.Duration) {
+func (d *Dispatcher) limitDisabling(outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (map[int64]storage.HealthRule, map[int64]time.Duration) {
 	var limits map[int64]time.Duration
 	for i := range outcomes {
 		a := outcomes[i].Attempt
@@ -110,11 +111,11 @@ func (d *Dispatcher) limitDisabling(outcomes []surehook.Outcome, rules map[int64
 }
 
 // withoutAge returns rules that disable no endpoint for the length of its failure. A 410 still does.
-func withoutAge(rules map[int64]surehook.HealthRule) map[int64]surehook.HealthRule {
+func withoutAge(rules map[int64]storage.HealthRule) map[int64]storage.HealthRule {
 	rules = maps.Clone(rules)
 	for endpoint, rule := range rules {
 		if rule.Over > 0 {
-			rules[endpoint] = surehook.HealthRule{Gone: rule.Gone, Disabled: rule.Disabled}
+			rules[endpoint] = storage.HealthRule{Gone: rule.Gone, Disabled: rule.Disabled}
 		}
 	}
 	return rules

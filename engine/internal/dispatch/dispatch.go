@@ -15,7 +15,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
@@ -24,10 +23,8 @@ import (
 // Options of a dispatcher. Every field is required unless it says otherwise.
 type Options struct {
 	Store       store
-	Claimer     claim.Claimer
-	Stepper     claim.Stepper   // nil if the store records and claims only separately
-	Announcer   claim.Announcer // nil if no other node shares the store
-	Flusher     claim.Flusher   // nil if the store has no way to reach other nodes
+	Announcer   storage.Announcer // nil if no other node shares the store
+	Flusher     storage.Flusher   // nil if the store has no way to reach other nodes
 	Client      request.Client
 	Keyring     request.Keyring
 	AWS         *auth.AWS
@@ -48,10 +45,6 @@ type Options struct {
 	MaxInFlight int                      // requests over all endpoints
 	MaxMemory   int                      // bytes of queued event data; see also inFlightFactor
 	RecordDelay time.Duration            // how long routine outcomes may wait; 0: recordDelay, negative: not at all
-	// ExtraAttempts reports whether the store honors surehook.Outcome.Extra.
-	ExtraAttempts bool
-	// SingleQueue reports whether the claims end in a claim.SingleQueue.
-	SingleQueue bool
 	// DefaultConcurrency caps endpoints that have no cap of their own. Zero makes them adaptive.
 	DefaultConcurrency int
 	// DisabledEvent makes the event that tells of a disabled endpoint.
@@ -60,12 +53,12 @@ type Options struct {
 	OnDisabled func([]*surehook.Endpoint)
 	// Gone gives the tombstone of an unknown endpoint; nil: it isn't a deleted one. It may call Update.
 	Gone func(ctx context.Context, key int64) *surehook.Endpoint
-	// ReadEndpoint is surehook.Store.Endpoint. Only MCP subscriptions need it.
+	// ReadEndpoint is storage.Store.Endpoint. Only MCP subscriptions need it.
 	ReadEndpoint func(ctx context.Context, id string) (*surehook.Endpoint, error)
 	// Held tells endpoints that nothing is sent to for a while, although they are
 	// enabled; nil: none. When it changes its mind, Regate is called.
 	Held   func(*surehook.Endpoint) bool
-	Window func() surehook.Window // what is held may be sent for so long
+	Window func() storage.Window // what is held may be sent for so long
 	// Clock says whether deliveries may end, and endpoints be disabled, for their age.
 	Clock *clock.Guard
 	// Backdating, if set, returns how much too old an event can appear if it was accepted after a time.
@@ -73,20 +66,19 @@ type Options struct {
 	// Expired receives the number of an endpoint's deliveries that have ended for their age.
 	Expired func(endpoint int64, deliveries int)
 	// Verdict, if set, is told whether a filter has rejected a delivery, before its first attempt.
-	Verdict func(ev *surehook.Event, d surehook.Delivery, rejected bool)
+	Verdict func(ev *surehook.Event, d storage.Delivery, rejected bool)
 	// Decided, if set, is called after a turn that needed no attempt, as when a filter rejects a delivery or a batch is split.
 	Decided func(endpoint int64)
 	// Refresh brings the lanes to the store's configuration.
 	Refresh func(ctx context.Context) error
 
 	HasSucceeded func(context.Context, *surehook.Endpoint) bool // see request.Options
-
-	Cancellations storage.Cancellations // nil for a custom store
 }
 
 // store is what the dispatcher needs of one.
 type store interface {
-	surehook.Queue
+	storage.Queue
+	CancellationsOf(ctx context.Context, events []int64) ([]storage.Cancellation, error)
 	ErasedAmong(ctx context.Context, events []int64) ([]int64, error)
 }
 
@@ -226,8 +218,8 @@ func (d *Dispatcher) look() {
 // scan asks the store which endpoints have rows due, behind the lanes' own
 // timers: rows that nobody in this process knows of are found here. It returns
 // the endpoints that are deleted or not loaded yet.
-func (d *Dispatcher) scan(ctx context.Context) (unknown []surehook.EndpointDue, err error) {
-	due, err := d.store.Due(ctx)
+func (d *Dispatcher) scan(ctx context.Context) (unknown []storage.EndpointDue, err error) {
+	due, err := d.store.DueEndpoints(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -271,20 +263,20 @@ func (d *Dispatcher) Update(e *surehook.Endpoint) {
 
 // Reserve promises lane places for an event that is about to be appended: one
 // target an endpoint, owned where there is a place.
-func (d *Dispatcher) Reserve(endpoints []*surehook.Endpoint, size int) []surehook.Target {
-	targets := make([]surehook.Target, len(endpoints))
+func (d *Dispatcher) Reserve(endpoints []*surehook.Endpoint, size int) []storage.Target {
+	targets := make([]storage.Target, len(endpoints))
 	for i, e := range endpoints {
 		if l := d.lane(e.Key); l != nil {
 			targets[i] = l.reserve(e, size)
 		} else {
-			targets[i] = surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered, Remote: true}
+			targets[i] = storage.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered, Remote: true}
 		}
 	}
 	return targets
 }
 
 // Cancel takes the promises of Reserve back.
-func (d *Dispatcher) Cancel(targets []surehook.Target) {
+func (d *Dispatcher) Cancel(targets []storage.Target) {
 	for _, t := range targets {
 		if t.Owned {
 			d.lane(t.EndpointKey).handle(schedule.Unreserve{}) // a lane with promises isn't forgotten
@@ -294,17 +286,17 @@ func (d *Dispatcher) Cancel(targets []surehook.Target) {
 
 // Doubt has the lanes look, in a moment, for rows that may have been stored
 // although the store couldn't say so.
-func (d *Dispatcher) Doubt(targets []surehook.Target) {
+func (d *Dispatcher) Doubt(targets []storage.Target) {
 	for _, t := range targets {
 		if l := d.lane(t.EndpointKey); l != nil {
-			l.dueAt(claim.First, d.opt.StoreNow().Add(schedule.StoreRetry))
+			l.dueAt(storage.FirstAttempts, d.opt.StoreNow().Add(schedule.StoreRetry))
 		}
 	}
 }
 
 // HandOff puts the committed rows of an event into their lanes, and tells the
 // lanes of those that found no place. recalls is what Recalls said before the commit.
-func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows []surehook.Delivery, recalls int64) {
+func (d *Dispatcher) HandOff(e *surehook.Event, targets []storage.Target, rows []storage.Delivery, recalls int64) {
 	p := newParcel(e)
 	for i, t := range targets {
 		l := d.lane(t.EndpointKey)
@@ -315,14 +307,14 @@ func (d *Dispatcher) HandOff(e *surehook.Event, targets []surehook.Target, rows 
 		case rows[i].ID == 0:
 		case t.Owned && t.Ordered && rows[i].Epoch == 0: // it is not the first of its sequence
 			l.handle(schedule.Unreserve{})
-			l.handle(schedule.Stored{Class: claim.First})
+			l.handle(schedule.Stored{Class: storage.FirstAttempts})
 		case t.Owned:
 			d.memory.hold(p.charge)
 			d.handleRows(l, schedule.Push{Delivery: rows[i], Payload: p}, []schedule.Payload{p}, recalls)
 		case !e.DeliverAt.IsZero():
-			l.dueAt(claim.First, rows[i].Due)
+			l.dueAt(storage.FirstAttempts, rows[i].Due)
 		default:
-			l.handle(schedule.Stored{Class: claim.First})
+			l.handle(schedule.Stored{Class: storage.FirstAttempts})
 		}
 	}
 }
@@ -334,7 +326,7 @@ func (d *Dispatcher) Wake(endpoint int64) {
 		d.Look() // another node's notification can arrive before its new endpoint is loaded
 		return
 	}
-	l.handle(schedule.Stored{Class: claim.Any})
+	l.handle(schedule.Stored{Class: storage.AnyClass})
 }
 
 // Test makes one attempt at an endpoint, disabled or not, and records it.
@@ -364,9 +356,9 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 	if policy.Succeeded(a) {
 		a.Status = surehook.AttemptSucceeded
 	}
-	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.Note, Host: r.Host()})
-	_, err = d.record(ctx, []surehook.Outcome{{Decision: surehook.Note, Attempt: a, Version: e.Version,
-		Delivery: surehook.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
+	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.DecisionRecordOnly, Host: r.Host()})
+	_, err = d.record(ctx, []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: e.Version,
+		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
 	return a, err
 }
 

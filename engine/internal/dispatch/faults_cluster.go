@@ -3,7 +3,7 @@ package dispatch
 import (
 	"slices"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // maxHeld bounds the list that a node shares with the others.
@@ -35,7 +35,7 @@ func (f *Faults) SetOtherNodes(faulted map[int64][]int64) {
 }
 
 // removeFaulted removes those nodes from a lease. This node always stays, so that it keeps trying.
-func (f *Faults) removeFaulted(lease *surehook.Lease, endpoint int64) {
+func (f *Faults) removeFaulted(lease *storage.Lease, endpoint int64) {
 	if faulted := (*f.others.Load())[endpoint]; faulted != nil {
 		lease.Nodes = slices.DeleteFunc(slices.Clone(lease.Nodes), func(epoch int64) bool { return slices.Contains(faulted, epoch) })
 	}

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
 )
 
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 
 // row is a pending row of the model.
 type row struct {
-	surehook.Delivery
+	storage.Delivery
 	owner int64 // 0: free
 	event *surehook.Event
 }
@@ -42,14 +42,14 @@ type model struct {
 	off    map[int64]bool // disabled endpoints
 	erased map[int64]bool // events
 	done   map[int64]surehook.Decision
-	tries  map[int64]int       // attempts recorded, by row
-	all    []surehook.Delivery // that were ever stored
+	tries  map[int64]int      // attempts recorded, by row
+	all    []storage.Delivery // that were ever stored
 	calls  map[string]int
 	lease  time.Duration
 	shared bool
-	fail   func(call string, o []surehook.Outcome) error // nil: never
+	fail   func(call string, o []storage.Outcome) error // nil: never
 	after  func(call string) error
-	told   []surehook.HealthRule
+	told   []storage.HealthRule
 
 	version int64 // of every endpoint, as claims find it; 0: the lanes' own
 }
@@ -59,7 +59,7 @@ func newModel() *model {
 		calls: map[string]int{}, lease: time.Hour}
 }
 
-func (m *model) enter(call string, o []surehook.Outcome) error {
+func (m *model) enter(call string, o []storage.Outcome) error {
 	m.mu.Lock()
 	m.calls[call]++
 	fail := m.fail
@@ -73,7 +73,7 @@ func (m *model) enter(call string, o []surehook.Outcome) error {
 }
 
 // failing replaces what fails.
-func (m *model) failing(f func(call string, o []surehook.Outcome) error) {
+func (m *model) failing(f func(call string, o []storage.Outcome) error) {
 	m.set(func() { m.fail = f })
 }
 
@@ -90,15 +90,15 @@ func (m *model) set(f func()) {
 }
 
 // append stores a row for each target.
-func (m *model) append(ev *surehook.Event, targets []surehook.Target) []surehook.Delivery {
+func (m *model) append(ev *surehook.Event, targets []storage.Target) []storage.Delivery {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.next++
 	ev.Key = m.next
-	out := make([]surehook.Delivery, len(targets))
+	out := make([]storage.Delivery, len(targets))
 	for i, t := range targets {
 		m.next++
-		r := &row{event: ev, Delivery: surehook.Delivery{ID: m.next, EventKey: ev.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: time.Now()}}
+		r := &row{event: ev, Delivery: storage.Delivery{ID: m.next, EventKey: ev.Key, EndpointKey: t.EndpointKey, FirstAttempt: 1, Due: time.Now()}}
 		if t.Owned {
 			r.owner, r.Epoch = m.epoch, m.epoch
 		}
@@ -119,13 +119,13 @@ func (m *model) newEpoch() {
 	}
 }
 
-func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (m *model) Record(_ context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	if err := m.enter("record", outcomes); err != nil {
-		return surehook.Recorded{}, err
+		return storage.Recorded{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var out surehook.Recorded
+	var out storage.Recorded
 	for _, rule := range rules {
 		m.told = append(m.told, rule)
 	}
@@ -133,14 +133,14 @@ func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 		r := m.rows[o.Delivery.ID]
 		held := r != nil && r.owner == o.Delivery.Epoch && r.Attempt == o.Delivery.Attempt
 		switch o.Decision {
-		case surehook.Finish:
+		case surehook.DecisionComplete:
 			delete(m.rows, o.Delivery.ID)
-			m.done[o.Delivery.ID] = surehook.Finish
-		case surehook.Release:
+			m.done[o.Delivery.ID] = surehook.DecisionComplete
+		case surehook.DecisionRelease:
 			if held {
 				r.owner = 0
 			}
-		case surehook.Again:
+		case surehook.DecisionRetry:
 			if held {
 				r.owner, r.Attempt, r.Due = 0, r.Attempt+1, time.Now().Add(o.Wait)
 				if o.Extra {
@@ -149,10 +149,10 @@ func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 			} else {
 				out.Late++
 			}
-		case surehook.Bury:
+		case surehook.DecisionFail:
 			if held {
 				delete(m.rows, o.Delivery.ID)
-				m.done[o.Delivery.ID] = surehook.Bury
+				m.done[o.Delivery.ID] = surehook.DecisionFail
 			} else {
 				out.Late++
 			}
@@ -167,28 +167,33 @@ func (m *model) Record(_ context.Context, outcomes []surehook.Outcome, rules map
 	return out, nil
 }
 
-func (m *model) Claim(ctx context.Context, endpoint int64, limit, maxBytes int) (surehook.Claim, error) {
-	return claim.Oldest(ctx, m, endpoint, limit, maxBytes)
+// Step leaves every outcome to Record.
+func (m *model) Step(_ context.Context, steps []storage.Step) ([]storage.StepResult, error) {
+	return make([]storage.StepResult, len(steps)), nil
 }
 
-func (m *model) ClaimByClass(_ context.Context, r claim.Request) ([]surehook.Claim, error) {
+func (m *model) CancellationsOf(context.Context, []int64) ([]storage.Cancellation, error) {
+	return nil, nil
+}
+
+func (m *model) Claim(_ context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
 	if err := m.enter("claim", nil); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var out []surehook.Claim
+	var out []storage.Claim
 	for _, s := range r.Selections {
 		out = append(out, m.claimSelection(r.Endpoint, s, r.Crashes))
 	}
 	return out, nil
 }
 
-func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.CrashPolicy) surehook.Claim {
+func (m *model) claimSelection(endpoint int64, s storage.ClaimSelection, crashes storage.CrashPolicy) storage.Claim {
 	limit, maxBytes, lostAlone := s.Limit, s.MaxBytes, crashes.IsolateFrom
-	out := surehook.Claim{Version: m.version}
+	out := storage.Claim{Version: m.version}
 	if m.off[endpoint] {
-		return surehook.Claim{}
+		return storage.Claim{}
 	}
 	size := 0
 	held := m.ownsIsolated(lostAlone)
@@ -198,7 +203,7 @@ func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.
 	}
 	for _, r := range rows {
 		switch {
-		case s.Class != claim.Any && (r.Attempt > 0) != (s.Class == claim.Retry):
+		case s.Class != storage.AnyClass && (r.Attempt > 0) != (s.Class == storage.Retries):
 		case r.Lost >= crashes.SkipFrom(held) && !r.Due.After(time.Now()):
 			if soon := time.Now().Add(time.Second); out.Next.IsZero() || soon.Before(out.Next) {
 				out.Next = soon
@@ -217,7 +222,7 @@ func (m *model) claimSelection(endpoint int64, s claim.Selection, crashes claim.
 			size += len(r.event.Data)
 			r.owner, r.Epoch = m.epoch, m.epoch
 			copied := *r.event
-			out.Rows = append(out.Rows, surehook.Claimed{Delivery: r.Delivery, Event: &copied})
+			out.Rows = append(out.Rows, storage.Claimed{Delivery: r.Delivery, Event: &copied})
 			if r.Lost >= lostAlone {
 				limit, held = 1, true // alone
 			}
@@ -253,13 +258,13 @@ func (m *model) free(endpoint int64) []*row {
 	return out
 }
 
-func (m *model) Due(context.Context) ([]surehook.EndpointDue, error) {
+func (m *model) DueEndpoints(context.Context) ([]storage.EndpointDue, error) {
 	if err := m.enter("due", nil); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var out []surehook.EndpointDue
+	var out []storage.EndpointDue
 	index := map[int64]int{} // in out, by endpoint
 	for _, r := range m.rows {
 		if r.owner != 0 {
@@ -269,7 +274,7 @@ func (m *model) Due(context.Context) ([]surehook.EndpointDue, error) {
 		switch {
 		case !seen:
 			index[r.EndpointKey] = len(out)
-			out = append(out, surehook.EndpointDue{EndpointKey: r.EndpointKey, Due: r.Due})
+			out = append(out, storage.EndpointDue{EndpointKey: r.EndpointKey, Due: r.Due})
 		case r.Due.Before(out[i].Due):
 			out[i].Due = r.Due
 		}
@@ -277,7 +282,7 @@ func (m *model) Due(context.Context) ([]surehook.EndpointDue, error) {
 	return out, nil
 }
 
-func (m *model) End(_ context.Context, endpoint int64, _ surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (m *model) EndDeliveries(_ context.Context, endpoint int64, _ surehook.Code, dueOnly, letters bool, limit int) (int, error) {
 	if err := m.enter("end", nil); err != nil {
 		return 0, err
 	}
@@ -290,15 +295,15 @@ func (m *model) End(_ context.Context, endpoint int64, _ surehook.Code, dueOnly,
 		}
 		delete(m.rows, r.ID)
 		if letters {
-			m.done[r.ID] = surehook.Bury
+			m.done[r.ID] = surehook.DecisionFail
 		}
 		n++
 	}
 	return n, nil
 }
 
-// Expire buries what occurred too long ago, of the endpoint's free rows.
-func (m *model) Expire(_ context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
+// ExpireDeliveries buries what occurred too long ago, of the endpoint's free rows.
+func (m *model) ExpireDeliveries(_ context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
 	if err := m.enter("expire", nil); err != nil {
 		return 0, after, err
 	}
@@ -308,11 +313,11 @@ func (m *model) Expire(_ context.Context, endpoint int64, w surehook.Window, aft
 	for _, r := range m.free(endpoint) {
 		if n < limit && time.Since(r.event.OccurredAt) > w.Most {
 			delete(m.rows, r.ID)
-			m.done[r.ID] = surehook.Bury
+			m.done[r.ID] = surehook.DecisionFail
 			n++
 		}
 	}
-	return n, surehook.Place{}, nil
+	return n, storage.QueuePosition{}, nil
 }
 
 // ErasedAmong tells what the test has erased.
@@ -331,14 +336,14 @@ func (m *model) ErasedAmong(_ context.Context, events []int64) ([]int64, error) 
 	return out, nil
 }
 
-func (m *model) Lease() surehook.Lease {
+func (m *model) Lease() storage.Lease {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return surehook.Lease{Epoch: m.epoch, Until: time.Now().Add(m.lease), Shared: m.shared}
+	return storage.Lease{Epoch: m.epoch, Until: time.Now().Add(m.lease), Shared: m.shared}
 }
 
-func (m *model) PendingCount(context.Context) (surehook.PendingCount, error) {
-	return surehook.PendingCount{}, nil
+func (m *model) PendingCount(context.Context) (storage.PendingCount, error) {
+	return storage.PendingCount{}, nil
 }
 
 type openKeys struct{}
@@ -378,7 +383,7 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 		},
 		DisabledEvent: func(*surehook.Endpoint, string, *surehook.Attempt) *surehook.Event { return nil },
 		OnDisabled:    func([]*surehook.Endpoint) {},
-		Window:        func() surehook.Window { return surehook.Window{} },
+		Window:        func() storage.Window { return storage.Window{} },
 		Clock:         clock.NewGuard(clock.Options{Wall: time.Now}),
 		Expired:       func(int64, int) {},
 		RecordDelay:   -1, // a test that waits for quiet waits for timers too
@@ -393,10 +398,7 @@ func begin(t testing.TB, change ...func(*Options)) *desk {
 	for _, f := range change {
 		f(&opt)
 	}
-	opt.Claimer = opt.Store.(claim.Claimer)
-	opt.Announcer, _ = opt.Store.(claim.Announcer)
-	opt.Stepper, _ = opt.Store.(claim.Stepper)
-	opt.ExtraAttempts = true
+	opt.Announcer, _ = opt.Store.(storage.Announcer)
 	k.Dispatcher = New(opt)
 	if err := k.Start(); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -95,7 +96,7 @@ func TestHeldRowsExpire(t *testing.T) {
 		want(t, "rows", k.left(), 2)
 		after(day + time.Minute)
 		want(t, "rows after the window", k.left(), 1)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "expire" {
 				return surehook.Errorf(surehook.Unavailable, "away")
 			}
@@ -126,7 +127,7 @@ func TestHeldAndOpenedAgainDuringTheLook(t *testing.T) {
 		first, looks := make(chan struct{}), atomic.Int64{}
 		away := atomic.Bool{}
 		away.Store(true)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			switch {
 			case call != "expire":
 			case looks.Add(1) == 1:
@@ -165,6 +166,6 @@ func TestADisabledEndpointIsEndedWhileHeld(t *testing.T) {
 	}, holding(&on))
 }
 
-func windowOf(most time.Duration) func() surehook.Window {
-	return func() surehook.Window { return surehook.Window{Most: most} }
+func windowOf(most time.Duration) func() storage.Window {
+	return func() storage.Window { return storage.Window{Most: most} }
 }

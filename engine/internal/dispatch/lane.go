@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // routeSweep is how often lanes drop expired routes. Together with a route's lifetime, it
@@ -22,8 +22,8 @@ type lane struct {
 	key  int64
 	flow *fairshare.Flow[*lane]
 
-	idleMinutes int            // guarded by Dispatcher.mu
-	expiredTo   surehook.Place // where ExpireHeld continues; no other goroutine uses it
+	idleMinutes int                   // guarded by Dispatcher.mu
+	expiredTo   storage.QueuePosition // where ExpireHeld continues; no other goroutine uses it
 
 	mu    sync.Mutex
 	state *schedule.Lane
@@ -126,10 +126,10 @@ func (l *lane) sweep() {
 }
 
 // reserve returns the target of an event that is about to be stored.
-func (l *lane) reserve(e *surehook.Endpoint, size int) surehook.Target {
+func (l *lane) reserve(e *surehook.Endpoint, size int) storage.Target {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	target := surehook.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered}
+	target := storage.Target{EndpointKey: e.Key, Inbox: e.Inbox, Ordered: e.Ordered}
 	target.Remote = l.d.draining.Load() || !l.state.Sends(l.d.now())
 	if !target.Remote && l.takesNewRowsLocked(e) {
 		target.Owned = l.stepLocked(schedule.Reserve{Size: size}).Reserved
@@ -143,7 +143,7 @@ func (l *lane) takesNewRowsLocked(e *surehook.Endpoint) bool {
 	if !e.Ordered {
 		return true
 	}
-	return l.d.opt.Stepper != nil && !l.state.Policy().Batch.Enabled()
+	return !l.state.Policy().Batch.Enabled()
 }
 
 func (l *lane) policy() *schedule.Policy {
@@ -173,6 +173,8 @@ func (d *Dispatcher) wallTime(t, now time.Time) time.Time {
 
 // dueAt, freed and ordered are what the recorder needs after it has stored an outcome.
 
-func (l *lane) dueAt(class claim.Class, t time.Time) { l.handle(schedule.DueAt{Class: class, Time: t}) }
-func (l *lane) freed()                               { l.handle(schedule.Freed{}) }
-func (l *lane) ordered() bool                        { return l.policy().Ordered }
+func (l *lane) dueAt(class storage.Class, t time.Time) {
+	l.handle(schedule.DueAt{Class: class, Time: t})
+}
+func (l *lane) freed()        { l.handle(schedule.Freed{}) }
+func (l *lane) ordered() bool { return l.policy().Ordered }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -67,7 +67,7 @@ func TestHandOffAsksForNoClaim(t *testing.T) {
 func TestPromisesTakenBackWakeTheLane(t *testing.T) {
 	bubble(t, func(k *desk) {
 		e := k.endpoint(1)
-		var held [][]surehook.Target
+		var held [][]storage.Target
 		for range 2 * initialConcurrency {
 			held = append(held, k.Reserve([]*surehook.Endpoint{e}, 1))
 		}
@@ -93,7 +93,7 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 			return egress.Result{Status: 200}
 		})
 		e := k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Concurrency = 1 })
-		var held [][]surehook.Target
+		var held [][]storage.Target
 		promised := func(n int) int {
 			owned := 0
 			for range n {
@@ -110,7 +110,7 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		synctest.Wait()
 		want(t, "promises without a place", promised(1), 0)
 		after(2 * passFor)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "claim" {
 				time.Sleep(passFor / 2) //nolint:forbidigo // in the bubble it moves the clock
 			}
@@ -122,7 +122,7 @@ func TestWhatComesDuringAClaim(t *testing.T) {
 		held = held[:queueStart/2]
 		synctest.Wait() // the claim is under way
 		want(t, "promises during a claim", promised(5), 5)
-		k.lane(e.Key).handle(schedule.Stored{Class: claim.First}) // something is in the store
+		k.lane(e.Key).handle(schedule.Stored{Class: storage.FirstAttempts}) // something is in the store
 		after(passFor/2 + time.Millisecond)
 		want(t, "claims", k.m.count("claim"), 1)
 		want(t, "promises while something has come", promised(1), 1)
@@ -145,9 +145,9 @@ func TestClaimErrorsHeal(t *testing.T) {
 	for _, code := range []surehook.ErrorCode{surehook.Unavailable, surehook.Internal} {
 		bubble(t, func(k *desk) {
 			e := k.endpoint(1)
-			k.m.append(&surehook.Event{ID: "evt_x"}, []surehook.Target{{EndpointKey: e.Key}})
+			k.m.append(&surehook.Event{ID: "evt_x"}, []storage.Target{{EndpointKey: e.Key}})
 			broken := true
-			k.m.failing(func(call string, _ []surehook.Outcome) error {
+			k.m.failing(func(call string, _ []storage.Outcome) error {
 				if call == "claim" && broken {
 					return surehook.Errorf(code, "no")
 				}
@@ -312,7 +312,7 @@ func TestE04_PanicsAreIsolated(t *testing.T) {
 		want(t, "requests to the other", k.w.count(host(2)), 5)
 		dead := 0
 		for _, d := range k.m.done {
-			if d == surehook.Bury {
+			if d == surehook.DecisionFail {
 				dead++
 			}
 		}
@@ -343,7 +343,7 @@ func TestRowsReleasedByADisabledLaneEnd(t *testing.T) {
 			synctest.Wait()
 			ending, goOn := make(chan struct{}), make(chan struct{})
 			first := true
-			k.m.failing(func(call string, _ []surehook.Outcome) error {
+			k.m.failing(func(call string, _ []storage.Outcome) error {
 				if call == "end" && first {
 					first = false
 					close(ending)
@@ -373,10 +373,10 @@ func TestEnabledAgainWhileItsRowsEnd(t *testing.T) {
 		k.endpoint(1, func(e *surehook.Endpoint) { e.Enabled = false })
 		synctest.Wait()
 		for range 2500 {
-			k.m.append(&surehook.Event{ID: "evt_x"}, []surehook.Target{{EndpointKey: 1}})
+			k.m.append(&surehook.Event{ID: "evt_x"}, []storage.Target{{EndpointKey: 1}})
 		}
 		ends := 0
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "end" {
 				if ends++; ends == 2 {
 					k.change(1, func(e *surehook.Endpoint) { e.Enabled = true })

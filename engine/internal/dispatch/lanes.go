@@ -95,7 +95,7 @@ func (d *Dispatcher) laneToUpdate(e *surehook.Endpoint) *lane {
 }
 
 // Replace sets all endpoints after the store may have lost data, whatever their versions,
-// and takes over the map. From a change of surehook.Lease.Generation until this call,
+// and takes over the map. From a change of storage.Lease.Generation until this call,
 // the lanes do nothing.
 func (d *Dispatcher) Replace(endpoints map[int64]*surehook.Endpoint, generation int64) {
 	if d.opt.Off {
@@ -177,11 +177,9 @@ func (d *Dispatcher) dropIf(l *lane, unused func() bool) {
 
 func (d *Dispatcher) policy(e *surehook.Endpoint) *schedule.Policy {
 	return schedule.NewPolicy(e, request.Profile(e), schedule.Defaults{
-		Concurrency:   d.opt.DefaultConcurrency,
-		ExtraAttempts: d.opt.ExtraAttempts,
-		Announces:     d.opt.Announcer != nil,
-		SingleQueue:   d.opt.SingleQueue,
-		LeaseLength:   d.store.Lease().Length,
+		Concurrency: d.opt.DefaultConcurrency,
+		Announces:   d.opt.Announcer != nil,
+		LeaseLength: d.store.Lease().Length,
 	})
 }
 

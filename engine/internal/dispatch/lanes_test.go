@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const untilDropped = (laneIdleMinutes + 2) * time.Minute
@@ -67,7 +68,7 @@ func TestALowRateLimitOutlastsAnIdleLane(t *testing.T) {
 func TestADormantEndpointSendsWhenItIsResumed(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1, func(e *surehook.Endpoint) { e.Limits.Paused = true })
-		k.m.append(&surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1")}, []surehook.Target{{EndpointKey: 1}})
+		k.m.append(&surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1")}, []storage.Target{{EndpointKey: 1}})
 		k.change(1, func(e *surehook.Endpoint) { e.Limits.Paused = false })
 		after(time.Second)
 		want(t, "requests", k.w.count(host(1)), 1)

@@ -15,11 +15,11 @@ func TestALockPausesOnlyItsOwnEndpoint(t *testing.T) {
 		k.endpoint(1)
 		k.endpoint(2)
 		var unlocked atomic.Bool
-		k.m.failing(func(call string, outcomes []surehook.Outcome) error {
+		k.m.failing(func(call string, outcomes []storage.Outcome) error {
 			if call != "record" || unlocked.Load() {
 				return nil
 			}
-			if slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return o.Delivery.EndpointKey == 1 }) {
+			if slices.ContainsFunc(outcomes, func(o storage.Outcome) bool { return o.Delivery.EndpointKey == 1 }) {
 				return storage.Locked(surehook.Errorf(surehook.Unavailable, "locked"))
 			}
 			return nil
@@ -57,12 +57,12 @@ func TestManyEndpointsResumeSoonAfterATableLock(t *testing.T) {
 			bubble(t, func(k *desk) {
 				var lockedUpTo atomic.Int64
 				lockedUpTo.Store(endpoints)
-				k.m.failing(func(call string, outcomes []surehook.Outcome) error {
+				k.m.failing(func(call string, outcomes []storage.Outcome) error {
 					if call != "record" {
 						return nil
 					}
 					limit := lockedUpTo.Load()
-					if slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return o.Delivery.EndpointKey <= limit }) {
+					if slices.ContainsFunc(outcomes, func(o storage.Outcome) bool { return o.Delivery.EndpointKey <= limit }) {
 						<-time.After(500 * time.Millisecond)
 						return storage.Locked(surehook.Errorf(surehook.Unavailable, "locked"))
 					}

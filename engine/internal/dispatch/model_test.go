@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -92,7 +93,7 @@ func (w *weather) do(ctx context.Context, h string) egress.Result {
 	return egress.Result{Status: 200}
 }
 
-func (w *weather) fail(call string, o []surehook.Outcome) error {
+func (w *weather) fail(call string, o []storage.Outcome) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {

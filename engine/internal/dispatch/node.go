@@ -3,9 +3,9 @@ package dispatch
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 type grant = fairshare.Grant[*lane]
@@ -23,7 +23,7 @@ func (n laneNode) Phase() schedule.Phase {
 	return schedule.Starting
 }
 
-func (n laneNode) Lease() surehook.Lease {
+func (n laneNode) Lease() storage.Lease {
 	lease := n.d.store.Lease()
 	n.d.Faults.removeFaulted(&lease, n.key)
 	return lease

@@ -1,17 +1,37 @@
 package dispatch
 
 import (
+	"time"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/request"
 	"github.com/surehook/surehook/internal/core/storage"
-	released "github.com/surehook/surehook/internal/dispatch"
 )
 
 // Try describes one attempt to an observer.
-type Try = released.Try
+type Try struct {
+	Endpoint *surehook.Endpoint
+	Event    *surehook.Event
+	Attempt  *surehook.Attempt
+	Decision surehook.Decision
+	Wait     time.Duration // until the next attempt
+	Host     string
+	First    bool      // the delivery's first attempt
+	Due      time.Time // when the attempt became due; zero for a test
+	Blocked  bool      // a hold, a pause, the circuit breaker or the receiver has delayed the endpoint since Due
+}
 
 // Arrival is a delivery's first success, after it was recorded.
-type Arrival = released.Arrival
+type Arrival struct {
+	Attempt    *surehook.Attempt
+	OccurredAt time.Time // when the event occurred
+	DeliverAt  time.Time // zero unless the event was scheduled
+}
+
+// Latency is the time from the event's occurrence to the receiver's response.
+func (a Arrival) Latency() time.Duration {
+	return max(a.Attempt.CreatedAt.Add(a.Attempt.Duration).Sub(a.OccurredAt), 0)
+}
 
 // arrived reports a delivery's first success.
 func (d *Dispatcher) arrived(a Arrival) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Lanes hold copies of events. When events are erased, Recall finds the copies and
@@ -84,10 +84,7 @@ func (d *Dispatcher) recall(held []schedule.Payload) (canceledAt map[int64]bool)
 
 // markCanceled marks the parcels of some events with their canceled deliveries, and adds the endpoints to found.
 func (d *Dispatcher) markCanceled(events []int64, parcels map[int64][]*parcel, found map[int64]bool) error {
-	if d.opt.Cancellations == nil {
-		return nil
-	}
-	canceled, err := d.opt.Cancellations.Among(d.open, events)
+	canceled, err := d.store.CancellationsOf(d.open, events)
 	if err != nil {
 		return err
 	}
@@ -153,9 +150,9 @@ func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Paylo
 }
 
 // record stores outcomes.
-func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule) (surehook.Recorded, error) {
+func (d *Dispatcher) record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
 	if err := d.dropErasedResponses(ctx, outcomes); err != nil {
-		return surehook.Recorded{}, err
+		return storage.Recorded{}, err
 	}
 	rules, limits := d.limitDisabling(outcomes, rules)
 	return d.queue.Record(ctx, outcomes, rules, limits)
@@ -163,7 +160,7 @@ func (d *Dispatcher) record(ctx context.Context, outcomes []surehook.Outcome, ru
 
 // dropErasedResponses must precede the storing of outcomes. A response may echo its event, so
 // it is dropped if the event was erased while the request was in flight.
-func (d *Dispatcher) dropErasedResponses(ctx context.Context, outcomes []surehook.Outcome) error {
+func (d *Dispatcher) dropErasedResponses(ctx context.Context, outcomes []storage.Outcome) error {
 	var events []int64
 	if last := d.lastRecall.Load(); last != nil {
 		for i := range outcomes {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func (m *model) erase(keys ...int64) {
@@ -48,7 +49,7 @@ func TestRecallKeepsErasedEventsFromBeingSent(t *testing.T) {
 		want(t, "sent", k.w.count(host(1)), 2)
 		k.m.set(func() {
 			for i, d := range k.m.all {
-				want(t, fmt.Sprint("end of ", i), int(k.m.done[d.ID]), int([]surehook.Decision{surehook.Finish, surehook.Bury}[i%2]))
+				want(t, fmt.Sprint("end of ", i), int(k.m.done[d.ID]), int([]surehook.Decision{surehook.DecisionComplete, surehook.DecisionFail}[i%2]))
 			}
 		})
 	})
@@ -59,7 +60,7 @@ func TestRecallKeepsErasedEventsFromBeingSent(t *testing.T) {
 func TestRecallMissesNothingOnTheWay(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "claim" {
 				k.m.erase(k.m.keys()...)
 				k.Recall()
@@ -67,7 +68,7 @@ func TestRecallMissesNothingOnTheWay(t *testing.T) {
 			return nil
 		})
 		e := &surehook.Event{ID: "evt_claimed", Data: []byte(`1`), OccurredAt: time.Now()}
-		k.m.append(e, []surehook.Target{{EndpointKey: 1}})
+		k.m.append(e, []storage.Target{{EndpointKey: 1}})
 		k.Wake(1)
 		after(time.Second)
 		want(t, "sent of the claim", k.w.count(host(1)), 0)
@@ -97,7 +98,7 @@ func TestRecallWaitsForTheStore(t *testing.T) {
 		}
 		synctest.Wait()
 		fails := 3
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "erased" && fails > 0 {
 				fails--
 				return surehook.Errorf(surehook.Unavailable, "away")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
 )
@@ -67,9 +66,9 @@ type recorder struct {
 
 // result is an outcome and the lane that made it.
 type result struct {
-	surehook.Outcome
+	storage.Outcome
 	lane     *lane
-	rule     surehook.HealthRule
+	rule     storage.HealthRule
 	occurred time.Time // when the event did
 	at       time.Time // when the outcome was handed over
 
@@ -83,7 +82,7 @@ type result struct {
 // routine reports whether nothing waits for the outcome to be recorded. Every other outcome
 // makes a row due, affects the endpoint's health, or follows a failure or a replay.
 func (o *result) routine() bool {
-	if o.Decision != surehook.Finish {
+	if o.Decision != surehook.DecisionComplete {
 		return false
 	}
 	if o.Delivery.Attempt > 0 || o.Delivery.Manual {
@@ -161,7 +160,7 @@ func (r *recorder) mayWait() bool { return r.urgent.Load() == 0 && len(r.in) < r
 // returns no error because such work must tolerate deliveries in flight anyway.
 func (d *Dispatcher) Flush(ctx context.Context) {
 	d.recorder.flush(ctx)
-	if d.opt.Flusher == nil || claim.IsLocal(ctx) {
+	if d.opt.Flusher == nil || storage.IsLocal(ctx) {
 		return
 	}
 	if err := d.opt.Flusher.FlushOthers(ctx); err != nil && ctx.Err() == nil {
@@ -332,7 +331,7 @@ var impatient = storage.Impatient(context.Background())
 // drain, when the rows come free with the process. It returns the outcomes that
 // met another session's lock.
 func (r *recorder) record(batch []result) (locked []result) {
-	outcomes, rules := make([]surehook.Outcome, len(batch)), make(map[int64]surehook.HealthRule)
+	outcomes, rules := make([]storage.Outcome, len(batch)), make(map[int64]storage.HealthRule)
 	for i, o := range batch {
 		outcomes[i] = o.Outcome
 		if o.Attempt != nil { // a release says nothing about its endpoint
@@ -380,7 +379,7 @@ func (r *recorder) putAside(o result) bool {
 }
 
 // bare strips an outcome that the store refuses to the facts, once.
-func (r *recorder) bare(o *surehook.Outcome, err error) bool {
+func (r *recorder) bare(o *storage.Outcome, err error) bool {
 	a := o.Attempt
 	r.d.log.Error("cannot record an attempt result", "error", err, "event_key", o.Delivery.EventKey, "endpoint_key", o.Delivery.EndpointKey)
 	if a == nil || (a.Response == nil && a.ResponseRecord == nil && a.RequestRecord == nil && a.Error == "") {
@@ -397,8 +396,8 @@ func (r *recorder) retry() {
 	r.mu.Unlock()
 	var still []result
 	for _, o := range tried {
-		one := []surehook.Outcome{o.Outcome}
-		got, err := r.d.record(impatient, one, map[int64]surehook.HealthRule{o.Delivery.EndpointKey: o.rule})
+		one := []storage.Outcome{o.Outcome}
+		got, err := r.d.record(impatient, one, map[int64]storage.HealthRule{o.Delivery.EndpointKey: o.rule})
 		if err != nil {
 			still = append(still, o)
 			continue
@@ -412,14 +411,14 @@ func (r *recorder) retry() {
 
 // settle tells lanes when their rows are due again, and the engine what was
 // disabled.
-func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got surehook.Recorded) {
+func (r *recorder) settle(batch []result, outcomes []storage.Outcome, got storage.Recorded) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.d.opt.StoreNow()
 	var dead map[string]int
 	expired := map[int64]int{} // by endpoint
 	for i, o := range batch {
-		if a := outcomes[i].Attempt; o.Decision == surehook.Bury && !a.Late {
+		if a := outcomes[i].Attempt; o.Decision == surehook.DecisionFail && !a.Late {
 			if dead == nil {
 				dead = make(map[string]int)
 			}
@@ -432,18 +431,18 @@ func (r *recorder) settle(batch []result, outcomes []surehook.Outcome, got sureh
 			r.d.arrived(Arrival{Attempt: outcomes[i].Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
 		}
 		switch o.Decision {
-		case surehook.Again:
+		case surehook.DecisionRetry:
 			due := now.Add(o.Wait)
 			if a := outcomes[i].Attempt; a != nil && !a.NextDue.IsZero() {
 				due = a.NextDue
 			}
-			o.lane.handle(schedule.DueAt{Class: claim.Retry, Time: due, Event: o.Delivery.EventKey})
+			o.lane.handle(schedule.DueAt{Class: storage.Retries, Time: due, Event: o.Delivery.EventKey})
 			if outcomes[i].Attempt.Late && o.lane.ordered() {
 				o.lane.freed() // the sequence of a canceled delivery has waited for this outcome
 			}
-		case surehook.Release:
+		case surehook.DecisionRelease:
 			o.lane.freed()
-		case surehook.Finish, surehook.Bury, surehook.Skip:
+		case surehook.DecisionComplete, surehook.DecisionFail, surehook.DecisionSkip:
 			if o.lane.ordered() {
 				o.lane.freed() // the next one of its sequence is due now
 			}

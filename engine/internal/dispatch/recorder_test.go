@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -24,7 +25,7 @@ func TestNothingIsSentThatCantBeRecorded(t *testing.T) {
 		}
 		var down atomic.Bool
 		down.Store(true)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "record" && down.Load() {
 				return surehook.Errorf(surehook.Unavailable, "no")
 			}
@@ -65,7 +66,7 @@ func TestNoAttemptBesideALateOutcome(t *testing.T) {
 			unwritten[id] = time.Now()
 			return egress.Result{Code: surehook.OK, Status: 200}
 		})
-		k.m.failing(func(call string, os []surehook.Outcome) error {
+		k.m.failing(func(call string, os []storage.Outcome) error {
 			if call != "record" {
 				return nil
 			}
@@ -96,7 +97,7 @@ func TestH11_ARefusedOutcomeIsNotLost(t *testing.T) {
 			k.w.use(func(_ context.Context, _, id string) egress.Result {
 				return egress.Result{Code: surehook.Status5xx, Status: 500, Err: "bad " + id, Body: []byte{0}}
 			})
-			k.m.failing(func(call string, os []surehook.Outcome) error {
+			k.m.failing(func(call string, os []storage.Outcome) error {
 				for _, o := range os {
 					if call != "record" || o.Attempt == nil || o.Attempt.EventID != "evt_3" {
 						continue
@@ -130,8 +131,8 @@ func TestAReleaseHidesNoRule(t *testing.T) {
 		l := k.lane(1)
 		a := &surehook.Attempt{ID: "dlv_x", EndpointKey: 1, Code: surehook.Status410, HTTPStatus: 410}
 		k.recorder.record([]result{
-			{Outcome: surehook.Outcome{Delivery: surehook.Delivery{ID: 1, EndpointKey: 1}, Decision: surehook.Bury, Attempt: a}, lane: l, rule: surehook.HealthRule{Gone: true}},
-			{Outcome: surehook.Outcome{Delivery: surehook.Delivery{ID: 2, EndpointKey: 1}, Decision: surehook.Release}, lane: l},
+			{Outcome: storage.Outcome{Delivery: storage.Delivery{ID: 1, EndpointKey: 1}, Decision: surehook.DecisionFail, Attempt: a}, lane: l, rule: storage.HealthRule{Gone: true}},
+			{Outcome: storage.Outcome{Delivery: storage.Delivery{ID: 2, EndpointKey: 1}, Decision: surehook.DecisionRelease}, lane: l},
 		})
 		if len(k.m.told) != 1 || !k.m.told[0].Gone {
 			t.Errorf("rules %+v", k.m.told)
@@ -146,7 +147,7 @@ func TestStopWithAStoreThatHangs(t *testing.T) {
 			k := begin(t)
 			k.endpoint(1)
 			hang := make(chan struct{})
-			k.m.failing(func(c string, _ []surehook.Outcome) error {
+			k.m.failing(func(c string, _ []storage.Outcome) error {
 				if c == call {
 					<-hang
 				}
@@ -177,7 +178,7 @@ func TestStopWithAStoreThatIsDown(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t)
 		k.endpoint(1)
-		k.m.failing(func(c string, _ []surehook.Outcome) error {
+		k.m.failing(func(c string, _ []storage.Outcome) error {
 			return surehook.Errorf(surehook.Unavailable, "no")
 		})
 		for range 20 {
@@ -199,9 +200,9 @@ func TestRowsClaimedDuringADrainAreFreed(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		k := begin(t)
 		k.endpoint(1)
-		k.m.append(&surehook.Event{ID: "evt_x"}, []surehook.Target{{EndpointKey: 1}})
+		k.m.append(&surehook.Event{ID: "evt_x"}, []storage.Target{{EndpointKey: 1}})
 		asked, goOn := make(chan struct{}), make(chan struct{})
-		k.m.failing(func(c string, _ []surehook.Outcome) error {
+		k.m.failing(func(c string, _ []storage.Outcome) error {
 			if c == "claim" {
 				close(asked)
 				<-goOn

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -103,8 +104,8 @@ func TestAFailureDoesNotWaitForTheDelay(t *testing.T) {
 }
 
 func TestOnlyFirstSuccessesAreRoutine(t *testing.T) {
-	for _, d := range []surehook.Delivery{{Attempt: 1}, {Manual: true}} {
-		o := result{Outcome: surehook.Outcome{Delivery: d, Decision: surehook.Finish}}
+	for _, d := range []storage.Delivery{{Attempt: 1}, {Manual: true}} {
+		o := result{Outcome: storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete}}
 		if o.routine() {
 			t.Errorf("the success of %+v may be delayed", d)
 		}
@@ -135,7 +136,7 @@ func TestAReleaseDoesNotWaitForTheDelay(t *testing.T) {
 
 func TestAClaimDoesNotWaitForTheDelay(t *testing.T) {
 	delaying(t, func(k *desk) {
-		k.m.append(&surehook.Event{ID: "evt_stored"}, []surehook.Target{{EndpointKey: 1}})
+		k.m.append(&surehook.Event{ID: "evt_stored"}, []storage.Target{{EndpointKey: 1}})
 		k.Wake(1)
 		synctest.Wait()
 		want(t, "requests", k.w.count(host(1)), recordBurst+2)
@@ -165,7 +166,7 @@ func TestFlushEndsTheDelay(t *testing.T) {
 func TestFlushGivesUpOnAStoreThatIsDown(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1)
-		k.m.failing(func(string, []surehook.Outcome) error { return surehook.Errorf(surehook.Unavailable, "no") })
+		k.m.failing(func(string, []storage.Outcome) error { return surehook.Errorf(surehook.Unavailable, "no") })
 		k.publish(1, 1)
 		synctest.Wait()
 		start := time.Now()
@@ -191,7 +192,7 @@ func TestOutcomesThatArePutTogetherShareABatch(t *testing.T) {
 		}
 		results := make([]result, outcomes)
 		for i := range results {
-			results[i].Decision = surehook.Again
+			results[i].Decision = surehook.DecisionRetry
 		}
 		go r.putTogether(results)
 		want(t, "outcomes", len(r.take(nil, <-r.in).outcomes), outcomes)

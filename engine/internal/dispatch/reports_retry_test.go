@@ -74,7 +74,7 @@ func TestD16_ADeployIsSurvived(t *testing.T) {
 		after(time.Hour)
 		want(t, "rows", k.left(), 0)
 		for _, d := range k.m.done {
-			if d != surehook.Finish {
+			if d != surehook.DecisionComplete {
 				t.Errorf("the delivery ended as %d", d)
 			}
 		}

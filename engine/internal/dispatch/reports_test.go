@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -22,7 +23,7 @@ func (k *desk) spent() (attempts, dead int) {
 		attempts += r.Attempt
 	}
 	for _, d := range k.m.done {
-		if d == surehook.Bury {
+		if d == surehook.DecisionFail {
 			dead++
 		}
 	}
@@ -138,7 +139,7 @@ func TestR05_AnEndpointThatIsGoneIsLoggedOnce(t *testing.T) {
 func TestR06_AnEndpointThatNobodyKnows(t *testing.T) {
 	var sure atomic.Bool
 	bubble(t, func(k *desk) {
-		k.m.append(&surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1")}, []surehook.Target{{EndpointKey: 77}})
+		k.m.append(&surehook.Event{ID: "evt_1", Type: "a", Data: []byte("1")}, []storage.Target{{EndpointKey: 77}})
 		after(10 * time.Minute)
 		want(t, "rows while a look at the endpoints may still bring it", k.left(), 1)
 		sure.Store(true)

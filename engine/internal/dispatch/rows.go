@@ -20,7 +20,7 @@ const (
 )
 
 // Window returns the replay window at an endpoint, given the engine's.
-func Window(w surehook.Window, e *surehook.Endpoint) surehook.Window {
+func Window(w storage.Window, e *surehook.Endpoint) storage.Window {
 	w.FromAcceptance = !request.Profile(e).WindowFromOccurrence
 	return w
 }
@@ -29,14 +29,14 @@ func Window(w surehook.Window, e *surehook.Endpoint) surehook.Window {
 func (d *Dispatcher) release(l *lane, items []schedule.Item) {
 	results := make([]result, len(items))
 	for i := range items {
-		results[i] = result{Outcome: surehook.Outcome{Delivery: items[i].Delivery, Decision: surehook.Release}, lane: l}
+		results[i] = result{Outcome: storage.Outcome{Delivery: items[i].Delivery, Decision: surehook.DecisionRelease}, lane: l}
 		d.memory.drop(parcelOf(items[i].Payload).charge)
 	}
 	d.work.Go(func() { d.recorder.putTogether(results) })
 }
 
-func (d *Dispatcher) recordWithoutAttempt(l *lane, row surehook.Delivery, decision surehook.Decision) {
-	d.recorder.put(result{Outcome: surehook.Outcome{Delivery: row, Decision: decision}, lane: l})
+func (d *Dispatcher) recordWithoutAttempt(l *lane, row storage.Delivery, decision surehook.Decision) {
+	d.recorder.put(result{Outcome: storage.Outcome{Delivery: row, Decision: decision}, lane: l})
 }
 
 // endRows performs schedule.Actions.EndRows.
@@ -55,7 +55,7 @@ func (d *Dispatcher) endRows(l *lane, e *schedule.Ending) {
 }
 
 // expireBeforeResuming performs schedule.Actions.Expire. After an error, the lane asks for the same step again.
-func (d *Dispatcher) expireBeforeResuming(l *lane, from surehook.Place) {
+func (d *Dispatcher) expireBeforeResuming(l *lane, from storage.QueuePosition) {
 	next, err := d.expire(l, from)
 	if err != nil {
 		if d.open.Err() == nil {
@@ -83,7 +83,7 @@ func (d *Dispatcher) ExpireHeld() (failure error) {
 				break
 			}
 			l.expiredTo = next
-			if next == (surehook.Place{}) {
+			if next == (storage.QueuePosition{}) {
 				break
 			}
 		}
@@ -92,17 +92,17 @@ func (d *Dispatcher) ExpireHeld() (failure error) {
 }
 
 // HoldWindow returns how long an endpoint's held deliveries are kept.
-func (d *Dispatcher) HoldWindow(e *surehook.Endpoint) surehook.Window {
+func (d *Dispatcher) HoldWindow(e *surehook.Endpoint) storage.Window {
 	return d.holdWindow(d.policy(e))
 }
 
-func (d *Dispatcher) holdWindow(p *schedule.Policy) surehook.Window {
+func (d *Dispatcher) holdWindow(p *schedule.Policy) storage.Window {
 	return p.HoldWindow(Window(d.opt.Window(), p.Endpoint))
 }
 
 // expire checks some rows after a place, and returns where to continue. The zero Place is
 // the end.
-func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error) {
+func (d *Dispatcher) expire(l *lane, from storage.QueuePosition) (storage.QueuePosition, error) {
 	policy := l.policy()
 	window := d.holdWindow(policy)
 	reliable, err := d.agesReliable(cmp.Or(window.Most, window.Kept))
@@ -110,7 +110,7 @@ func (d *Dispatcher) expire(l *lane, from surehook.Place) (surehook.Place, error
 		return from, err
 	}
 	if !reliable {
-		return surehook.Place{}, nil
+		return storage.QueuePosition{}, nil
 	}
 	ended, next, err := d.queue.Expire(d.open, l.key, window, from, expireStep, d.counting(policy.Endpoint))
 	if err != nil {
@@ -142,7 +142,7 @@ func (d *Dispatcher) agesReliable(limit time.Duration) (bool, error) {
 
 // outlived is schedule.Policy.Outlived, except that a delivery is still sent if its age
 // is in doubt. A sentinel's end never waits. A damaged event is never sent.
-func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *surehook.Event) (surehook.Code, string) {
+func (d *Dispatcher) outlived(p *schedule.Policy, row *storage.Delivery, ev *surehook.Event) (surehook.Code, string) {
 	if ev.Damaged != "" {
 		d.log.Error("a stored event is damaged; its delivery becomes a dead letter", "event_id", ev.ID, "tenant", ev.Tenant, "column", ev.Damaged, "webhook_id", p.ID)
 		return surehook.EventDamaged, storage.DamageReason(ev)
@@ -157,7 +157,7 @@ func (d *Dispatcher) outlived(p *schedule.Policy, row *surehook.Delivery, ev *su
 	if code != surehook.EventUnavailable {
 		return code, reason
 	}
-	maxAge := p.HoldWindow(surehook.Window{}).Most
+	maxAge := p.HoldWindow(storage.Window{}).Most
 	if reliable, _ := d.agesReliable(maxAge); !reliable { // an error leaves the age in doubt
 		return surehook.OK, ""
 	}

@@ -4,11 +4,19 @@ import (
 	"cmp"
 	"slices"
 
-	released "github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
 )
 
-// Stats is where the lanes stand at one moment.
-type Stats = released.Stats
+// Stats is a snapshot of all lanes.
+type Stats struct {
+	Lanes    int
+	Queued   int   // deliveries queued in lanes
+	Bytes    int64 // bytes of event data that lanes hold
+	InFlight int   // requests
+	Backlog  int   // outcomes that wait to be recorded
+
+	Closed, Open, HalfOpen int // lanes by the state of their breaker
+}
 
 // Stats looks at every lane. A dormant endpoint counts as an empty lane.
 func (d *Dispatcher) Stats() Stats {
@@ -31,10 +39,10 @@ func (d *Dispatcher) Stats() Stats {
 }
 
 // LaneStats is where one endpoint's lane stands.
-type LaneStats = released.LaneStats
+type LaneStats = schedule.LaneStats
 
 // WaitReason says why a lane is not sending its due deliveries.
-type WaitReason = released.WaitReason
+type WaitReason = schedule.WaitReason
 
 // LaneStats looks at one lane; false: this process has none for the endpoint.
 func (d *Dispatcher) LaneStats(endpoint int64) (LaneStats, bool) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/schedule"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // steps records the successes of ordered endpoints, and claims each owner's next delivery in the
@@ -30,9 +30,9 @@ type queuedStep struct {
 // offer reports whether it has taken an outcome. It must be called during the outcome's turn.
 func (s *steps) offer(o result, turn *sync.WaitGroup) bool {
 	switch {
-	case s.d.opt.Stepper == nil, s.d.recorder.locked.holds(o.Delivery.EndpointKey):
+	case s.d.recorder.locked.holds(o.Delivery.EndpointKey):
 		return false
-	case o.Decision != surehook.Finish && o.Decision != surehook.Skip:
+	case o.Decision != surehook.DecisionComplete && o.Decision != surehook.DecisionSkip:
 		return false
 	}
 	o.at = s.d.now()
@@ -89,7 +89,7 @@ func (s *steps) record(batch []queuedStep) {
 	results, err := s.store(batch)
 	if err != nil {
 		s.d.log.Debug("cannot record attempt results and claim the next deliveries together", "error", err)
-		results = make([]claim.StepResult, len(batch))
+		results = make([]storage.StepResult, len(batch))
 	}
 	for i := range batch {
 		if results[i].Recorded {
@@ -102,25 +102,25 @@ func (s *steps) record(batch []queuedStep) {
 }
 
 // store makes the transaction, and fills in the batch's outcomes.
-func (s *steps) store(batch []queuedStep) ([]claim.StepResult, error) {
+func (s *steps) store(batch []queuedStep) ([]storage.StepResult, error) {
 	now := s.d.now()
-	outcomes := make([]surehook.Outcome, len(batch))
-	list := make([]claim.Step, len(batch))
+	outcomes := make([]storage.Outcome, len(batch))
+	list := make([]storage.Step, len(batch))
 	for i := range batch {
 		o := &batch[i]
 		outcomes[i] = o.Outcome
 		o.lane.mu.Lock()
-		list[i] = claim.Step{Outcome: &o.Outcome, MaxBytes: o.lane.state.StepBytes(now) / len(batch)}
+		list[i] = storage.Step{Outcome: &o.Outcome, MaxBytes: o.lane.state.StepBytes(now) / len(batch)}
 		o.lane.mu.Unlock()
 	}
 	if err := s.d.dropErasedResponses(impatient, outcomes); err != nil {
 		return nil, err
 	}
-	return s.d.opt.Stepper.Step(impatient, list)
+	return s.d.store.Step(impatient, list)
 }
 
 // settle reports an arrival, and tells the lane about the owner's next delivery.
-func (s *steps) settle(o *result, got claim.StepResult, recalls int64) {
+func (s *steps) settle(o *result, got storage.StepResult, recalls int64) {
 	d := s.d
 	if o.Arrived {
 		d.recorder.mu.Lock() // observers get one arrival at a time

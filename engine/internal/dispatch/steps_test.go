@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
 	"github.com/surehook/surehook/internal/core/egress"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // endlessOwners is a store in which the owner of each event of two bytes always has another event.
@@ -18,12 +18,12 @@ const endlessSize = 2
 
 func withEndlessOwners(o *Options) { o.Store = endlessOwners{o.Store.(*model)} }
 
-func (m endlessOwners) Step(_ context.Context, steps []claim.Step) ([]claim.StepResult, error) {
+func (m endlessOwners) Step(_ context.Context, steps []storage.Step) ([]storage.StepResult, error) {
 	<-time.After(10 * time.Millisecond)
 	if err := m.enter("step", nil); err != nil {
 		return nil, err
 	}
-	results := make([]claim.StepResult, len(steps))
+	results := make([]storage.StepResult, len(steps))
 	for i, step := range steps {
 		d := step.Outcome.Delivery
 		var event surehook.Event
@@ -37,9 +37,9 @@ func (m endlessOwners) Step(_ context.Context, steps []claim.Step) ([]claim.Step
 			continue
 		}
 		results[i].Waiting = step.MaxBytes == 0
-		next := m.append(&event, []surehook.Target{{EndpointKey: d.EndpointKey, Owned: !results[i].Waiting}})
+		next := m.append(&event, []storage.Target{{EndpointKey: d.EndpointKey, Owned: !results[i].Waiting}})
 		if !results[i].Waiting {
-			results[i].Next = &surehook.Claimed{Delivery: next[0], Event: &event}
+			results[i].Next = &storage.Claimed{Delivery: next[0], Event: &event}
 		}
 	}
 	return results, nil
@@ -74,7 +74,7 @@ func TestBusyOwnersDoNotStarveAnother(t *testing.T) {
 				k.publish(endlessSize, 1)
 			}
 			after(time.Second)
-			late := k.m.append(&surehook.Event{ID: "late", Type: "a", Data: []byte("1")}, []surehook.Target{{EndpointKey: 1}})[0]
+			late := k.m.append(&surehook.Event{ID: "late", Type: "a", Data: []byte("1")}, []storage.Target{{EndpointKey: 1}})[0]
 			k.Wake(1)
 			after(2 * time.Second) // enough for each owner's turn, twice
 			k.m.set(func() {
@@ -89,7 +89,7 @@ func TestBusyOwnersDoNotStarveAnother(t *testing.T) {
 func TestAFailedStepIsRecordedInstead(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1, inOrder)
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "step" {
 				return surehook.Errorf(surehook.Unavailable, "down")
 			}
@@ -107,7 +107,7 @@ func TestNoAttemptStartsWhileAStepIsLate(t *testing.T) {
 	bubble(t, func(k *desk) {
 		k.endpoint(1, inOrder)
 		responds := make(chan struct{})
-		k.m.failing(func(call string, _ []surehook.Outcome) error {
+		k.m.failing(func(call string, _ []storage.Outcome) error {
 			if call == "step" {
 				<-responds
 			}

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // suspect stores a free row that three crashes took with them.
 func (k *desk) suspect(id string, key int64) {
-	ds := k.m.append(&surehook.Event{ID: id, Type: "a", Data: []byte("1")}, []surehook.Target{{EndpointKey: key}})
+	ds := k.m.append(&surehook.Event{ID: id, Type: "a", Data: []byte("1")}, []storage.Target{{EndpointKey: key}})
 	k.m.set(func() { k.m.rows[ds[0].ID].Lost = 3 })
 	k.Wake(key)
 }

@@ -214,9 +214,6 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 // that an older release stored in clear text. A failure does not prevent the start,
 // because those credentials still work.
 func (cr *Credentials) SealExisting(ctx context.Context, store *credential.Store) {
-	if store == nil {
-		return
-	}
 	store.SetKeys(cr.Keys)
 	n, err := store.SealExisting(ctx)
 	if n > 0 {

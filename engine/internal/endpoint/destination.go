@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/auth"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/destination"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
@@ -180,7 +181,7 @@ func (ds *Destinations) CheckDeclared(ctx context.Context, was, want *surehook.E
 
 // HasSucceeded returns a function that reports whether a delivery or a recent test has succeeded
 // at an endpoint. It reports false if the store fails.
-func HasSucceeded(store surehook.Store) func(context.Context, *surehook.Endpoint) bool {
+func HasSucceeded(store storage.Store) func(context.Context, *surehook.Endpoint) bool {
 	return func(ctx context.Context, ep *surehook.Endpoint) bool {
 		if !ep.Health.LastSuccessAt.IsZero() {
 			return true

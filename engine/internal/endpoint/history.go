@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/secret/seal"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/signing"
 )
 
@@ -31,7 +32,7 @@ const historyPage = 1000
 // StoreKey loads the store's random key on first use, because endpoints can be managed before
 // the engine starts. The key outlasts changes of the master key.
 type StoreKey struct {
-	Store   surehook.Store
+	Store   storage.Store
 	Keys    *seal.Keyring
 	KeyLost bool // see engine.Options
 
@@ -53,7 +54,7 @@ func (k *StoreKey) Get(ctx context.Context) ([]byte, error) {
 // History recognizes the signing secrets that an endpoint once had. The audit entry of the
 // change that replaces a secret keeps a keyed hash of it, from which it cannot be recovered.
 type History struct {
-	Store surehook.Store
+	Store storage.Store
 	Keys  *seal.Keyring
 	Key   *StoreKey
 }

@@ -14,13 +14,12 @@ import (
 // Writer stores changes of endpoints. When one of its methods succeeds, this node's routing
 // and lanes have the change, or get it as soon as the store can be read again.
 type Writer struct {
-	Store    surehook.Store
-	Recovery storage.Recovery // nil for a custom store
-	Config   configcache.Writer
-	History  *History
-	Limit    storage.EndpointLimit
-	Log      *slog.Logger
-	Now      func() time.Time
+	Store   storage.Store
+	Config  configcache.Writer
+	History *History
+	Limit   storage.EndpointLimit
+	Log     *slog.Logger
+	Now     func() time.Time
 	// Changed is called after an update, with the endpoint's previous state.
 	Changed func(ctx context.Context, was *surehook.Endpoint, at time.Time)
 }
@@ -90,10 +89,10 @@ func (w *Writer) SaveBatch(ctx context.Context, store storage.EndpointBatches, c
 	}
 	defer w.Config.Refresh() // also after an error, because the first transaction may have succeeded
 	err = w.Config.Write(func() error {
-		if err := store.Create(ctx, creates); err != nil {
+		if err := store.CreateEndpoints(ctx, creates); err != nil {
 			return err
 		}
-		return store.Update(ctx, updates)
+		return store.UpdateEndpoints(ctx, updates)
 	})
 	if err != nil {
 		return err
@@ -118,16 +117,13 @@ func (w *Writer) SaveBatch(ctx context.Context, store storage.EndpointBatches, c
 // sealAfterEnabling keeps later events out of the period that has just ended. If it fails,
 // the period is longer than necessary, until the next background replay seals it.
 func (w *Writer) sealAfterEnabling(ctx context.Context, enabled ...*surehook.Endpoint) {
-	if w.Recovery == nil {
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	keys := make([]int64, len(enabled))
 	for i, ep := range enabled {
 		keys[i] = ep.Key
 	}
-	if err := w.Recovery.SealPeriods(ctx, keys...); err != nil {
+	if err := w.Store.SealPeriods(ctx, keys...); err != nil {
 		w.Log.Warn("cannot record the end of an endpoint's disabled period; the next replay will", "webhook_id", enabled[0].ID, "endpoints", len(enabled), "error", err)
 	}
 }

@@ -304,7 +304,7 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 	}
 	if e.Sentinel != nil {
 		what, _ := Sighting(e, ev, ev.Terminal)
-		return !what.Silent && !surehook.IsOperational(ev.Type)
+		return !what.Unwanted && !surehook.IsOperational(ev.Type)
 	}
 	return accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)
 }

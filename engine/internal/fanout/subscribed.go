@@ -4,21 +4,22 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
-// Sighting is surehook.Sentinel.Sighting for any sentinel's endpoint. An MCP subscription also
+// Sighting is storage.MatchSentinel for any sentinel's endpoint. An MCP subscription also
 // selects by identity, and can match events that have no subject or are scheduled.
-func Sighting(e *surehook.Endpoint, ev *surehook.Event, terminal func() bool) (surehook.Sighting, bool) {
+func Sighting(e *surehook.Endpoint, ev *surehook.Event, terminal func() bool) (storage.SentinelMatch, bool) {
 	if !mcpevents.Is(e) {
-		return e.Sentinel.Sighting(ev, terminal)
+		return storage.MatchSentinel(e.Sentinel, ev, terminal)
 	}
 	selects := func(c surehook.Clause) bool { return mcpevents.HasSubject(ev, c.Subject) }
 	if !mcpevents.Permits(e, ev) || !slices.ContainsFunc(e.Sentinel.Match, selects) {
-		return surehook.Sighting{Sentinel: true, Silent: true}, false
+		return storage.SentinelMatch{Sentinel: true, Unwanted: true}, false
 	}
 	// A scheduled event gets an ordinary delivery, because the sentinel's count would reveal it early.
-	return surehook.Sighting{Sentinel: ev.DeliverAt.IsZero()}, true
+	return storage.SentinelMatch{Sentinel: ev.DeliverAt.IsZero()}, true
 }
 
 // subscribed holds one scope's MCP subscriptions to one event type, so that an event costs

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func sentinel(key int64, tenant string, match ...surehook.Clause) *surehook.Endpoint {
@@ -50,8 +51,8 @@ func TestSentinelsMatchBySubject(t *testing.T) {
 		t.Errorf("%v", keys(got))
 	}
 	// It isn't the last of the repository's.
-	if what, _ := (&surehook.Sentinel{Match: []surehook.Clause{{Subject: "github:o/r"}}, Until: ending.Sentinel.Until}).Sighting(
-		&surehook.Event{Subjects: []string{"github:o/r#7", "github:o/r"}}, func() bool { return true }); what.Last || what.Silent {
+	if what, _ := storage.MatchSentinel(&surehook.Sentinel{Match: []surehook.Clause{{Subject: "github:o/r"}}, Until: ending.Sentinel.Until},
+		&surehook.Event{Subjects: []string{"github:o/r#7", "github:o/r"}}, func() bool { return true }); what.Last || what.Unwanted {
 		t.Errorf("%+v", what)
 	}
 	x.Retire([]int64{1, 99})

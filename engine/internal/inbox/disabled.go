@@ -30,10 +30,7 @@ func MissedArrival(ep *surehook.Endpoint, ev *surehook.Event) bool {
 
 // SweepDisabled buries the missed arrivals of inboxes that nobody reads.
 func (t *Trimmer) SweepDisabled(ctx context.Context) error {
-	if t.Schedule == nil {
-		return nil
-	}
-	keys, err := t.Schedule.DueWhileDisabled(ctx)
+	keys, err := t.Store.DueWhileDisabled(ctx)
 	for _, key := range keys {
 		if ep := t.Index.Endpoint(key); ep != nil {
 			t.BuryMissedArrivals(ctx, ep, t.StoreNow().Add(clockSlack))
@@ -45,7 +42,7 @@ func (t *Trimmer) SweepDisabled(ctx context.Context) error {
 // BuryMissedArrivals applies MissedArrival to the events that were due until a time. After
 // a failure they stay in the inbox.
 func (t *Trimmer) BuryMissedArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time) {
-	if t.Schedule == nil || !refusesArrivals(ep) {
+	if !refusesArrivals(ep) {
 		return
 	}
 	if err := t.buryArrivals(ctx, ep, until); err != nil {
@@ -56,21 +53,21 @@ func (t *Trimmer) BuryMissedArrivals(ctx context.Context, ep *surehook.Endpoint,
 func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time) (err error) {
 	// Record ends only rows that have a number. Without limits, Trim does nothing but assign them.
 	for more := true; more; {
-		if _, more, err = t.Store.Trim(ctx, ep.Inbox, &surehook.InboxBound{}, surehook.InboxFull, trimStep); err != nil {
+		if _, more, err = t.Store.TrimInbox(ctx, ep.Inbox, &storage.InboxBound{}, surehook.InboxFull, trimStep); err != nil {
 			return err
 		}
 	}
 	for more := true; more; {
-		rows, err := t.Schedule.Arrivals(ctx, ep.Key, ep.UpdatedAt, until, trimStep)
+		rows, err := t.Store.Arrivals(ctx, ep.Key, ep.UpdatedAt, until, trimStep)
 		if err != nil {
 			return err
 		}
 		if len(rows) == 0 {
 			return nil
 		}
-		outcomes := make([]surehook.Outcome, len(rows))
+		outcomes := make([]storage.Outcome, len(rows))
 		for i, d := range rows {
-			outcomes[i] = t.Removal(ep, surehook.Item{Delivery: d, Event: &surehook.Event{}}, DisabledPlan)
+			outcomes[i] = t.Removal(ep, storage.InboxItem{Delivery: d, Event: &surehook.Event{}}, DisabledPlan)
 		}
 		if err := storage.Guard(t.Store).RecordPulled(ctx, outcomes); err != nil {
 			return err
@@ -83,12 +80,12 @@ func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until
 
 // Removal returns the outcome that takes an item out of its inbox: it is skipped or
 // becomes a dead letter, as the plan says.
-func (t *Trimmer) Removal(ep *surehook.Endpoint, it surehook.Item, plan expr.Plan) surehook.Outcome {
+func (t *Trimmer) Removal(ep *surehook.Endpoint, it storage.InboxItem, plan expr.Plan) storage.Outcome {
 	if plan.Skip {
-		return surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Skip}
+		return storage.Outcome{Delivery: it.Delivery, Decision: surehook.DecisionSkip}
 	}
 	a := t.NewAttempt(it.Delivery)
 	a.Status, a.Code, a.Error = surehook.AttemptDead, plan.Code, plan.Reason
 	a.EventID, a.EventType, a.EventTenant, a.EndpointID = it.Event.ID, it.Event.Type, it.Event.Tenant, ep.ID
-	return surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Bury, Attempt: a, Version: ep.Version}
+	return storage.Outcome{Delivery: it.Delivery, Decision: surehook.DecisionFail, Attempt: a, Version: ep.Version}
 }

@@ -20,15 +20,14 @@ const (
 
 // Trimmer turns the events that may not stay in an inbox into dead letters.
 type Trimmer struct {
-	Store    surehook.Store
-	Schedule storage.Schedule // nil for a custom store
+	Store    storage.Store
 	Index    *fanout.Index
 	Signals  *Signals
-	Bound    func() surehook.InboxBound
+	Bound    func() storage.InboxBound
 	Log      *slog.Logger
 	StoreNow func() time.Time
 	// NewAttempt returns a successful attempt of a delivery, with a new ID.
-	NewAttempt func(surehook.Delivery) *surehook.Attempt
+	NewAttempt func(storage.Delivery) *surehook.Attempt
 	// Ended is told how many deliveries became dead letters, and why.
 	Ended func(surehook.Code, int)
 
@@ -71,12 +70,12 @@ func (t *Trimmer) TrimAll(ctx context.Context) error {
 
 // Trim removes the oldest events beyond a bound, or all events if b is nil. It stops
 // early without an error when ctx ends.
-func (t *Trimmer) Trim(ctx context.Context, inbox int64, b *surehook.InboxBound, why surehook.Code) error {
+func (t *Trimmer) Trim(ctx context.Context, inbox int64, b *storage.InboxBound, why surehook.Code) error {
 	total := 0
 	for more := true; more && ctx.Err() == nil; {
 		var n int
 		var err error
-		if n, more, err = t.Store.Trim(ctx, inbox, b, why, trimStep); err != nil {
+		if n, more, err = t.Store.TrimInbox(ctx, inbox, b, why, trimStep); err != nil {
 			if surehook.CodeOf(err) == surehook.NotFound {
 				return nil // deleted
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/inbox"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -32,23 +33,23 @@ func TestNotificationsReachOnlyTheirSubscribersAndCoalesce(t *testing.T) {
 func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
 	ctx := t.Context()
 	store := enginetest.SQLite(t)
-	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: surehook.OwnInbox}
+	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
 	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := store.Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, store, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range 5 {
 		ev := &surehook.Event{ID: strconv.Itoa(i), Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
-		item := surehook.Append{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
-		if _, err := store.Append(ctx, version, []surehook.Append{item}); err != nil {
+		item := storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
+		if _, err := store.Append(ctx, version, []storage.Append{item}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	ended := map[surehook.Code]int{}
-	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Bound: func() surehook.InboxBound { return surehook.InboxBound{Events: 2} },
+	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Bound: func() storage.InboxBound { return storage.InboxBound{Events: 2} },
 		Log: slog.New(slog.DiscardHandler), Ended: func(why surehook.Code, n int) { ended[why] += n }}
 	for _, want := range []int{0, 3} {
 		if err := trimmer.TrimChanged(ctx); err != nil {

@@ -14,7 +14,7 @@ func (r *Rules) Address(ctx context.Context, events []*surehook.Event) (refusals
 	if !slices.ContainsFunc(events, func(ev *surehook.Event) bool { return ev.WebhookIDs != nil }) {
 		return nil, nil
 	}
-	refusals, err = r.Capabilities.Addressing.Resolve(ctx, events)
+	refusals, err = r.Store.ResolveWebhookIDs(ctx, events)
 	if err != nil {
 		return nil, fmt.Errorf("finding the endpoints in webhook_ids: %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -23,11 +24,11 @@ const (
 
 // Lanes is the part of the dispatcher that receives new deliveries.
 type Lanes interface {
-	Reserve(endpoints []*surehook.Endpoint, size int) []surehook.Target
-	Cancel([]surehook.Target)
-	Doubt([]surehook.Target)
+	Reserve(endpoints []*surehook.Endpoint, size int) []storage.Target
+	Cancel([]storage.Target)
+	Doubt([]storage.Target)
 	Recalls() int64
-	HandOff(ev *surehook.Event, targets []surehook.Target, rows []surehook.Delivery, recalls int64)
+	HandOff(ev *surehook.Event, targets []storage.Target, rows []storage.Delivery, recalls int64)
 }
 
 // Config is the part of the configuration cache that keeps Appender's index current.
@@ -39,7 +40,7 @@ type Config interface {
 
 // Appender routes events, charges their quotas, stores them, and passes their deliveries to the lanes.
 type Appender struct {
-	Store       surehook.Store
+	Store       storage.Store
 	Index       *fanout.Index
 	Config      Config
 	Lanes       Lanes
@@ -60,8 +61,8 @@ type Appender struct {
 
 // Result describes the events that one call of Append has processed.
 type Result struct {
-	Appended []surehook.Appended // in the order of the events
-	wide     map[int]*wideJob    // the unfinished fan-outs, by the events' indexes
+	Appended []storage.Appended // in the order of the events
+	wide     map[int]*wideJob   // the unfinished fan-outs, by the events' indexes
 }
 
 // Deliveries returns the number of endpoints that will receive the event at index i.
@@ -74,7 +75,7 @@ func (r Result) Deliveries(i int) int {
 }
 
 // countRows leaves out the targets for which the store created no delivery.
-func countRows(rows []surehook.Delivery) int {
+func countRows(rows []storage.Delivery) int {
 	n := 0
 	for _, d := range rows {
 		if d.ID != 0 {
@@ -102,7 +103,7 @@ func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox
 		}
 		result, err := ap.tryAppend(ctx, events, outbox, try)
 		switch {
-		case !errors.Is(err, surehook.ErrConfigChanged):
+		case !errors.Is(err, storage.ErrConfigChanged):
 			return result, err
 		case outbox != nil && outbox.generation != ap.Store.Lease().Generation:
 			return Result{}, errOutboxLost
@@ -117,11 +118,11 @@ func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox
 
 // versionCheck returns the check for one try of an append. Every try after the first
 // follows a reload, and so knows all changes that were made before the event arrived.
-func versionCheck(try int) surehook.VersionCheck {
+func versionCheck(try int) storage.VersionCheck {
 	if try == 1 {
-		return surehook.CheckScopes
+		return storage.CheckScopes
 	}
-	return surehook.CheckNone
+	return storage.CheckNone
 }
 
 // tryAppend stores the events for the cached configuration. Late tries block this process's
@@ -144,7 +145,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 		return Result{}, err
 	}
 	routes = routes[:quota.Decided]
-	items := make([]surehook.Append, 0, len(routes))
+	items := make([]storage.Append, 0, len(routes))
 	var jobs map[int]*wideJob
 	for i, r := range routes {
 		if quota.Refused[i] != nil {
@@ -158,7 +159,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 			jobs[len(items)] = newWideJob(r.event, matched[most:])
 			matched = matched[:most]
 		}
-		item := surehook.Append{Event: r.event, Targets: ap.reserve(r.event, matched), Failed: r.failed, Check: versionCheck(try), Generation: generation}
+		item := storage.Append{Event: r.event, Targets: ap.reserve(r.event, matched), Failed: r.failed, Check: versionCheck(try), Generation: generation}
 		ap.sight(r.event, matched, item.Targets)
 		if outbox != nil {
 			item.Outbox = outbox.rows[i].ID
@@ -179,7 +180,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 }
 
 // write stores the items, after the plans of their wide fan-outs.
-func (ap *Appender) write(ctx context.Context, version int64, items []surehook.Append, jobs map[int]*wideJob) ([]surehook.Appended, error) {
+func (ap *Appender) write(ctx context.Context, version int64, items []storage.Append, jobs map[int]*wideJob) ([]storage.Appended, error) {
 	if len(items) == 0 {
 		return nil, nil // all were over their quotas
 	}
@@ -188,7 +189,7 @@ func (ap *Appender) write(ctx context.Context, version int64, items []surehook.A
 	}
 	appended, err := ap.Store.Append(ctx, version, items)
 	if err != nil {
-		ap.Wide.appendFailed(jobs, errors.Is(err, surehook.ErrConfigChanged))
+		ap.Wide.appendFailed(jobs, errors.Is(err, storage.ErrConfigChanged))
 		return appended, err
 	}
 	ap.noteBackdating(ctx, items, appended)
@@ -196,11 +197,8 @@ func (ap *Appender) write(ctx context.Context, version int64, items []surehook.A
 }
 
 // noteBackdating records the real age of events if the store's clock was behind when it stored them.
-func (ap *Appender) noteBackdating(ctx context.Context, items []surehook.Append, appended []surehook.Appended) {
-	if ap.NoteAccepted == nil {
-		return
-	}
-	first := slices.IndexFunc(appended, func(a surehook.Appended) bool { return a.Err == nil && !a.Duplicate && !a.Queued })
+func (ap *Appender) noteBackdating(ctx context.Context, items []storage.Append, appended []storage.Appended) {
+	first := slices.IndexFunc(appended, func(a storage.Appended) bool { return a.Err == nil && !a.Duplicate && !a.Queued })
 	if first < 0 {
 		return
 	}
@@ -212,7 +210,7 @@ func (ap *Appender) noteBackdating(ctx context.Context, items []surehook.Append,
 
 // takeBack releases the lane reservations of a failed append. If its result is unknown, the
 // lanes also look for the rows.
-func (ap *Appender) takeBack(items []surehook.Append, err error) {
+func (ap *Appender) takeBack(items []storage.Append, err error) {
 	for i := range items {
 		ap.Lanes.Cancel(items[i].Targets)
 		if surehook.CodeOf(err) == surehook.Unavailable {
@@ -222,7 +220,7 @@ func (ap *Appender) takeBack(items []surehook.Append, err error) {
 }
 
 // announce passes stored events to the lanes, the inboxes' readers and Handoff, and starts their wide fan-outs.
-func (ap *Appender) announce(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob, recalls int64) {
+func (ap *Appender) announce(items []storage.Append, appended []storage.Appended, jobs map[int]*wideJob, recalls int64) {
 	for i := range items {
 		if appended[i].Queued {
 			ap.WakeOutbox()
@@ -252,7 +250,7 @@ func (ap *Appender) announce(items []surehook.Append, appended []surehook.Append
 }
 
 // countFailed counts the dead letters with which an event was stored.
-func (ap *Appender) countFailed(item *surehook.Append, result *surehook.Appended) {
+func (ap *Appender) countFailed(item *storage.Append, result *storage.Appended) {
 	if len(item.Failed) == 0 || ap.Ended == nil {
 		return
 	}
@@ -262,7 +260,7 @@ func (ap *Appender) countFailed(item *surehook.Append, result *surehook.Appended
 }
 
 // queueHandoffs passes the events to Handoff. An event with a wide fan-out follows when that ends.
-func (ap *Appender) queueHandoffs(items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
+func (ap *Appender) queueHandoffs(items []storage.Append, appended []storage.Appended, jobs map[int]*wideJob) {
 	if ap.Handoff == nil {
 		return
 	}
@@ -283,7 +281,7 @@ func (ap *Appender) AppendToInbox(ctx context.Context, ep *surehook.Endpoint, ev
 	if err := ap.Rules.truncateTexts(ctx, ev); err != nil {
 		return err
 	}
-	item := []surehook.Append{{Event: ev, Targets: []surehook.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
+	item := []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
 	for try := 1; ; try++ {
 		item[0].Check = versionCheck(try)
 		out, err := ap.Store.Append(ctx, ap.Index.Version(), item)
@@ -291,7 +289,7 @@ func (ap *Appender) AppendToInbox(ctx context.Context, ep *surehook.Endpoint, ev
 			ap.NotifyInbox(ep.Inbox)
 			return out[0].Err
 		}
-		if !errors.Is(err, surehook.ErrConfigChanged) || try == giveUp {
+		if !errors.Is(err, storage.ErrConfigChanged) || try == giveUp {
 			return err
 		}
 		if err := ap.Config.Reload(ctx); err != nil {

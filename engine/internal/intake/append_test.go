@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/intake"
 	"github.com/surehook/surehook/engine/internal/meter"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -20,18 +21,18 @@ type lanes struct {
 	reserved, delivered int
 }
 
-func (l *lanes) Reserve(endpoints []*surehook.Endpoint, _ int) (targets []surehook.Target) {
+func (l *lanes) Reserve(endpoints []*surehook.Endpoint, _ int) (targets []storage.Target) {
 	for _, ep := range endpoints {
-		targets = append(targets, surehook.Target{EndpointKey: ep.Key})
+		targets = append(targets, storage.Target{EndpointKey: ep.Key})
 	}
 	l.reserved += len(targets)
 	return targets
 }
 
-func (l *lanes) Cancel(targets []surehook.Target) { l.reserved -= len(targets) }
-func (l *lanes) Recalls() int64                   { return 0 }
+func (l *lanes) Cancel(targets []storage.Target) { l.reserved -= len(targets) }
+func (l *lanes) Recalls() int64                  { return 0 }
 
-func (l *lanes) HandOff(_ *surehook.Event, targets []surehook.Target, rows []surehook.Delivery, _ int64) {
+func (l *lanes) HandOff(_ *surehook.Event, targets []storage.Target, rows []storage.Delivery, _ int64) {
 	l.reserved -= len(targets)
 	l.delivered += len(rows)
 }
@@ -39,14 +40,14 @@ func (l *lanes) HandOff(_ *surehook.Event, targets []surehook.Target, rows []sur
 // config reloads an index from the store.
 type config struct {
 	intake.Config
-	store surehook.Store
+	store storage.Store
 	index *fanout.Index
 }
 
 func (c config) Generation() int64 { return c.store.Lease().Generation }
 
 func (c config) Reload(ctx context.Context) error {
-	changed, version, err := c.store.Changes(ctx, c.index.Version())
+	changed, version, err := storage.ChangedEndpoints(ctx, c.store, c.index.Version())
 	c.index.Apply(changed, version)
 	return err
 }

@@ -18,7 +18,7 @@ var refusedRetry = surehook.RetryPolicy{Base: 30 * time.Second, Factor: 2, Max: 
 // outboxRows are rows of the outbox, and the store's generation before they were read.
 // In a later generation, their IDs may belong to other events.
 type outboxRows struct {
-	rows       []surehook.OutboxEvent
+	rows       []storage.OutboxEvent
 	generation int64
 }
 
@@ -29,7 +29,7 @@ var errOutboxLost = surehook.Errorf(surehook.Unavailable, "the store was restart
 // Calls must not overlap.
 func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 	generation := ap.Store.Lease().Generation
-	rows, err := ap.Store.Outbox(ctx, fanOutRows)
+	rows, err := ap.Store.ReadOutbox(ctx, fanOutRows)
 	if err != nil {
 		return false, err
 	}
@@ -56,10 +56,10 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 }
 
 // admit puts off the rows that cannot be routed, and returns the others.
-func (ap *Appender) admit(ctx context.Context, rows []surehook.OutboxEvent) ([]surehook.OutboxEvent, error) {
+func (ap *Appender) admit(ctx context.Context, rows []storage.OutboxEvent) ([]storage.OutboxEvent, error) {
 	admitted := rows[:0]
-	var refused []surehook.OutboxEvent
-	var refusals []surehook.Appended
+	var refused []storage.OutboxEvent
+	var refusals []storage.Appended
 	tenants := ap.NewTenantCheck()
 	for _, r := range rows {
 		var err error
@@ -79,7 +79,7 @@ func (ap *Appender) admit(ctx context.Context, rows []surehook.OutboxEvent) ([]s
 			continue
 		}
 		refused = append(refused, r)
-		refusals = append(refusals, surehook.Appended{Err: err})
+		refusals = append(refusals, storage.Appended{Err: err})
 	}
 	return admitted, ap.putOff(ctx, refused, refusals)
 }
@@ -94,25 +94,25 @@ func (ap *Appender) reportConflict(ev *surehook.Event, err error) {
 
 // putOff delays the refused events. The store keeps their delays and counts, for all nodes.
 // It returns an error if the store was unavailable, which is not a refusal.
-func (ap *Appender) putOff(ctx context.Context, rows []surehook.OutboxEvent, out []surehook.Appended) error {
-	var put []surehook.PutOff
+func (ap *Appender) putOff(ctx context.Context, rows []storage.OutboxEvent, out []storage.Appended) error {
+	var put []storage.Deferral
 	var unavailable error
 	for i, a := range out {
 		switch code := surehook.CodeOf(a.Err); {
 		case a.Err == nil:
 		case code == surehook.Conflict: // the store has deleted and audited its row
 			ap.reportConflict(rows[i].Event, a.Err)
-		case code == surehook.Unavailable || code == surehook.Stopping || errors.Is(a.Err, surehook.ErrConfigChanged):
+		case code == surehook.Unavailable || code == surehook.Stopping || errors.Is(a.Err, storage.ErrConfigChanged):
 			unavailable = a.Err
 		default:
 			wait := retry.Table(refusedRetry, rows[i].Refused+1)
-			put = append(put, surehook.PutOff{ID: rows[i].ID, Refused: rows[i].Refused, Wait: wait})
+			put = append(put, storage.Deferral{ID: rows[i].ID, Refused: rows[i].Refused, Wait: wait})
 			ap.Log.Error("an outbox event was rejected and will be retried", "event_id", rows[i].Event.ID, "times", rows[i].Refused+1, "retry_in", wait, "error", a.Err)
 		}
 	}
 	if len(put) > 0 {
 		ap.Refused.invalidate()
-		if err := ap.Store.PutOff(ctx, put); err != nil {
+		if err := ap.Store.DeferOutbox(ctx, put); err != nil {
 			return err
 		}
 	}

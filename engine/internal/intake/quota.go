@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/meter"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 type withoutQuotaKey struct{}
@@ -28,7 +29,7 @@ func (ap *Appender) reserveQuota(ctx context.Context, routes []routed, fromOutbo
 }
 
 // countAccepted ends a reservation after its events were stored.
-func (ap *Appender) countAccepted(quota meter.Reservation, routes []routed, items []surehook.Append, appended []surehook.Appended, jobs map[int]*wideJob) {
+func (ap *Appender) countAccepted(quota meter.Reservation, routes []routed, items []storage.Append, appended []storage.Appended, jobs map[int]*wideJob) {
 	accepted := make([]meter.Charge, 0, 1)
 	for i, a := range appended {
 		if a.Err != nil || a.Duplicate {
@@ -67,7 +68,7 @@ func (r Result) withRefusals(quota meter.Reservation) Result {
 	if len(quota.Refused) == 0 {
 		return r
 	}
-	all := Result{Appended: make([]surehook.Appended, quota.Decided), wide: map[int]*wideJob{}}
+	all := Result{Appended: make([]storage.Appended, quota.Decided), wide: map[int]*wideJob{}}
 	next := 0
 	for i := range all.Appended {
 		if refusal := quota.Refused[i]; refusal != nil {

@@ -13,7 +13,7 @@ const recountEvery = 2 * time.Second
 // Refused keeps count of the refused events in the outbox, for the node's status. It reads the
 // store at the start, after a refusal and while such events remain, so it costs a healthy node nothing.
 type Refused struct {
-	Store     storage.RefusedEventCounter // nil for a custom store
+	Store     storage.Outbox
 	Monotonic func() time.Time
 
 	current atomic.Pointer[storage.RefusedEvents]
@@ -35,7 +35,7 @@ func (r *Refused) invalidate() { r.valid = false }
 
 func (r *Refused) recount(ctx context.Context) error {
 	due := r.Current().Count > 0 && r.Monotonic().Sub(r.countedAt) >= recountEvery
-	if r.Store == nil || r.valid && !due {
+	if r.valid && !due {
 		return nil
 	}
 	counted, err := r.Store.CountRefusedEvents(ctx)

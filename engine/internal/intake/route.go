@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // routed is an event with the endpoints that it matches.
@@ -93,21 +94,21 @@ func without(eps []*surehook.Endpoint, keys []int64) []*surehook.Endpoint {
 }
 
 // reserve returns an event's targets. A scheduled event takes no place in memory.
-func (ap *Appender) reserve(ev *surehook.Event, endpoints []*surehook.Endpoint) []surehook.Target {
+func (ap *Appender) reserve(ev *surehook.Event, endpoints []*surehook.Endpoint) []storage.Target {
 	if ev.DeliverAt.IsZero() {
 		return ap.Lanes.Reserve(endpoints, ev.Size())
 	}
-	targets := make([]surehook.Target, len(endpoints))
+	targets := make([]storage.Target, len(endpoints))
 	for i, ep := range endpoints {
 		// Every node is told, because this one may be gone when the time comes.
-		targets[i] = surehook.Target{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}
+		targets[i] = storage.Target{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}
 	}
 	return targets
 }
 
 // sight records in each sentinel's target what the event means to the sentinel. An event
 // that only ends a sentinel is not delivered, so its reservation is released.
-func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, targets []surehook.Target) {
+func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, targets []storage.Target) {
 	var terminal func() bool
 	for i, ep := range endpoints {
 		if ep.Sentinel == nil {
@@ -117,7 +118,7 @@ func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, ta
 			terminal = sync.OnceValue(ev.Terminal)
 		}
 		t := &targets[i]
-		if t.Sighting, _ = fanout.Sighting(ep, ev, terminal); t.Sighting.Silent && t.Owned {
+		if t.Match, _ = fanout.Sighting(ep, ev, terminal); t.Match.Unwanted && t.Owned {
 			ap.Lanes.Cancel(targets[i : i+1])
 			t.Owned = false
 		}

@@ -19,8 +19,7 @@ import (
 
 // Rules validates new events and gives them their stored form.
 type Rules struct {
-	Store         surehook.Store
-	Capabilities  *storage.Capabilities
+	Store         storage.Store
 	Index         *fanout.Index
 	Types         *typecheck.Cache
 	Bounds        accept.Bounds
@@ -54,15 +53,7 @@ func (r *Rules) Accept(ev *surehook.Event, now time.Time) error {
 	if !r.CarryTrace {
 		ev.TraceState = ""
 	}
-	if err := accept.Event(ev, r.Bounds, now, r.NewULID); err != nil {
-		return err
-	}
-	if ev.WebhookIDs != nil {
-		if err := r.Capabilities.AllowAddressing(); err != nil {
-			return err
-		}
-	}
-	return r.checkSchedule(ev)
+	return accept.Event(ev, r.Bounds, now, r.NewULID)
 }
 
 // FailInvalid validates an event whose publisher cannot be told of a refusal. If the type's schema
@@ -75,14 +66,6 @@ func (r *Rules) FailInvalid(ctx context.Context, ev *surehook.Event) error {
 	r.Log.Error("an event does not match its type's schema, and is kept with failed deliveries", "event_id", ev.ID, "error", err)
 	ev.Failure = surehook.EventInvalid
 	return nil
-}
-
-func (r *Rules) checkSchedule(ev *surehook.Event) error {
-	if ev.DeliverAt.IsZero() {
-		return nil
-	}
-	_, err := r.Capabilities.RequireSchedule()
-	return err
 }
 
 // AcceptExample prepares an event as if it were published, but allows reserved types.

@@ -25,7 +25,7 @@ const (
 // should hold. The remainder is saved before the event is, so a crash loses no delivery;
 // see docs/adr/0006.
 type Wide struct {
-	Store   surehook.Store
+	Store   storage.Store
 	Index   *fanout.Index
 	Gate    *lifecycle.Gate
 	Handoff *Handoff
@@ -287,7 +287,7 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64,
 		return nil, err
 	}
 	terminal := sync.OnceValue(ev.Terminal)
-	targets := make([]surehook.Target, 0, len(endpoints))
+	targets := make([]storage.Target, 0, len(endpoints))
 	for _, key := range endpoints {
 		ep := w.Index.Endpoint(key)
 		if ep == nil || ep.Sentinel == nil {
@@ -297,10 +297,10 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64,
 		if !what.Sentinel {
 			ordinary = append(ordinary, key)
 		} else if ok {
-			targets = append(targets, surehook.Target{EndpointKey: key, Inbox: ep.Inbox, Sighting: what, Remote: true})
+			targets = append(targets, storage.Target{EndpointKey: key, Inbox: ep.Inbox, Match: what, Remote: true})
 		}
 	}
-	out, err := w.Store.Sight(w.Gate.Context(), ev, targets)
+	out, err := w.Store.AddMatches(w.Gate.Context(), ev, targets)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ const endpointPage = 500
 
 // keyStore is the part of a store that the checks of master keys need.
 type keyStore interface {
-	surehook.Settings
+	storage.Settings
 	ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p surehook.Page) ([]*surehook.Endpoint, error)
 }
 

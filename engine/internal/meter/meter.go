@@ -13,7 +13,7 @@ import (
 
 // Options configure a Meter. All fields but Store and Default are required.
 type Options struct {
-	Store   storage.Usage  // nil for a custom store
+	Store   storage.Usage
 	Writer  string         // identifies this Meter among all that ever use the store
 	Default surehook.Quota // for the limits that a tenant does not set
 	Partner func(tenant string) string
@@ -50,9 +50,6 @@ type Meter struct {
 
 // New returns a Meter. It has no goroutine while all counts are saved.
 func New(opt Options) *Meter {
-	if opt.Store == nil {
-		opt.Store = unmetered{}
-	}
 	return &Meter{
 		opt:      opt,
 		defaults: limits{}.with(&opt.Default),
@@ -121,7 +118,7 @@ func (m *Meter) Settle(r Reservation, accepted []Charge) {
 
 // Verdict receives a filter's verdict on a queued delivery. It takes a rejected delivery
 // off the day on which its event was accepted. Report a rejection only once.
-func (m *Meter) Verdict(ev *surehook.Event, d surehook.Delivery, rejected bool) {
+func (m *Meter) Verdict(ev *surehook.Event, d storage.Delivery, rejected bool) {
 	if !metered(ev) || d.FirstAttempt > 1 { // a replay was not counted
 		return
 	}

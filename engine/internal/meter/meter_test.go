@@ -25,12 +25,12 @@ type unreliable struct {
 	calls int
 }
 
-func (u *unreliable) Add(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+func (u *unreliable) AddUsage(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
 	u.calls++
 	if u.calls%4 == 1 {
 		return nil, errors.New("no connection")
 	}
-	totals, err := u.Usage.Add(ctx, batch)
+	totals, err := u.Usage.AddUsage(ctx, batch)
 	if u.calls%4 == 3 {
 		return nil, errors.New("the confirmation was lost")
 	}
@@ -40,7 +40,7 @@ func (u *unreliable) Add(ctx context.Context, batch *storage.UsageBatch) (storag
 func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		const tenants, rounds = 600, 3 // more than one batch
-		usage := storage.Resolve(enginetest.Open(t, dsn)).Usage
+		usage := enginetest.Open(t, dsn)
 		now := time.Now()
 		m := meter.New(meter.Options{Store: &unreliable{Usage: usage}, Writer: "w", Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler)})
 		for range rounds {
@@ -56,7 +56,7 @@ func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 		for m.Close() != nil {
 			continue
 		}
-		rows, err := usage.List(t.Context(), storage.UsageQuery{Limit: 2 * tenants})
+		rows, err := usage.ListUsage(t.Context(), storage.UsageQuery{Limit: 2 * tenants})
 		if err != nil || len(rows) != tenants {
 			t.Fatal(len(rows), err)
 		}
@@ -76,7 +76,7 @@ type brieflyLocked struct {
 	events  atomic.Int64
 }
 
-func (u *brieflyLocked) Add(_ context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+func (u *brieflyLocked) AddUsage(_ context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
 	u.calls++
 	if u.calls == 1 {
 		close(u.waiting)

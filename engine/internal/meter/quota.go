@@ -184,7 +184,7 @@ func (m *Meter) findRepeats(ctx context.Context, charges []Charge) (map[int]bool
 	type eventID struct{ tenant, id string }
 	taken := map[eventID]bool{}
 	for tenant := range ids {
-		accepted, err := m.opt.Store.Accepted(ctx, tenant, ids[tenant])
+		accepted, err := m.opt.Store.AcceptedIDs(ctx, tenant, ids[tenant])
 		if err != nil {
 			return nil, fmt.Errorf("looking for duplicates: %w", err)
 		}
@@ -205,7 +205,7 @@ func (m *Meter) findRepeats(ctx context.Context, charges []Charge) (map[int]bool
 func (m *Meter) load(ctx context.Context, keys []storage.TenantDay) error {
 	m.saving.RLock()
 	defer m.saving.RUnlock()
-	totals, err := m.opt.Store.Totals(ctx, keys)
+	totals, err := m.opt.Store.UsageTotals(ctx, keys)
 	if err != nil {
 		return fmt.Errorf("reading the tenant's usage: %w", err)
 	}

@@ -167,7 +167,7 @@ func (m *Meter) saveBatch(ctx context.Context, keys []storage.TenantDay) (rest [
 	for i := range batch.Notices {
 		batch.Notices[i].Partner = m.opt.Partner(batch.Notices[i].Tenant)
 	}
-	totals, err := m.opt.Store.Add(ctx, batch) // the store limits the time of a write
+	totals, err := m.opt.Store.AddUsage(ctx, batch) // the store limits the time of a write
 	if isRefusal(err) && !repeated {
 		m.returnBatch()
 		return nil, false, refusedError{err}

@@ -30,7 +30,7 @@ const (
 )
 
 type store interface {
-	Due(ctx context.Context) ([]surehook.EndpointDue, error)
+	DueEndpoints(ctx context.Context) ([]storage.EndpointDue, error)
 	Endpoint(ctx context.Context, id string) (*surehook.Endpoint, error)
 	LatestAttempts(ctx context.Context, endpoints []int64) (map[int64]surehook.Attempt, error)
 }
@@ -40,7 +40,7 @@ type store interface {
 // for a long time, so an endpoint whose latest attempt failed is never stalled.
 type Watcher struct {
 	Store   store
-	Backlog storage.Backlog // nil for a custom store
+	Backlog storage.Backlog
 	Lanes   interface {
 		Lanes(limit int) []dispatch.LaneStats
 		Look()
@@ -93,9 +93,6 @@ func (w *Watcher) Check(ctx context.Context) error {
 
 // repair looks at every suspect, because an endpoint's other deliveries may hide that one is stalled.
 func (w *Watcher) repair(ctx context.Context, suspects []*waiting) error {
-	if w.Backlog == nil {
-		return nil
-	}
 	for _, s := range suspects {
 		repaired, err := w.Backlog.RepairCounters(ctx, s.endpoint.Key, s.due)
 		if err != nil {
@@ -110,7 +107,7 @@ func (w *Watcher) repair(ctx context.Context, suspects []*waiting) error {
 
 // findWaiting notes the endpoints with due deliveries in the store or in this node's queues.
 func (w *Watcher) findWaiting(ctx context.Context) error {
-	due, err := w.Store.Due(ctx)
+	due, err := w.Store.DueEndpoints(ctx)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // idleNode holds one queued delivery of an endpoint, and never decides anything.
@@ -15,7 +16,7 @@ type idleNode struct {
 	endpoint *surehook.Endpoint
 }
 
-func (idleNode) Due(context.Context) ([]surehook.EndpointDue, error) { return nil, nil }
+func (idleNode) DueEndpoints(context.Context) ([]storage.EndpointDue, error) { return nil, nil }
 
 func (idleNode) LatestAttempts(context.Context, []int64) (map[int64]surehook.Attempt, error) {
 	return nil, nil

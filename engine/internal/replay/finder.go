@@ -14,7 +14,6 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/retention"
-	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/clock"
@@ -48,13 +47,11 @@ func (r Range) Allow(eventType string) error {
 
 // Finder searches the store for the events that can be sent to an endpoint again. It changes nothing.
 type Finder struct {
-	Store         surehook.Store
-	Recovery      storage.Recovery    // nil for a custom store
-	Attempts      attemptlog.Searcher // set if Recovery is
+	Store         storage.Store
 	Expressions   *expr.Evaluator
 	Clock         *clock.Guard
 	Checkpoints   *retention.Checkpoints
-	Window        func() surehook.Window
+	Window        func() storage.Window
 	Now, StoreNow func() time.Time
 }
 
@@ -108,8 +105,8 @@ func (fd *Finder) Select(ctx context.Context, ep *surehook.Endpoint, req Range, 
 
 // filter selects only events that are in the endpoint's scope and replay window, so
 // that other tenants' events count toward none of a replay's limits and totals.
-func (fd *Finder) filter(ep *surehook.Endpoint, req Range) surehook.ReplayFilter {
-	return surehook.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
+func (fd *Finder) filter(ep *surehook.Endpoint, req Range) storage.ReplayFilter {
+	return storage.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
 		Window: dispatch.Window(fd.Window(), ep), Horizon: fd.horizonAt(fd.StoreNow())}
 }
 
@@ -185,10 +182,10 @@ func (fd *Finder) Subscribed(ctx context.Context, ep *surehook.Endpoint, events 
 			candidates = append(candidates, ev.Key)
 		}
 	}
-	if len(candidates) == 0 || fd.Recovery == nil {
+	if len(candidates) == 0 {
 		return subscribed, nil
 	}
-	matched, err := fd.Recovery.MatchedBySentinel(ctx, ep.Key, candidates)
+	matched, err := fd.Store.MatchedBySentinel(ctx, ep.Key, candidates)
 	for _, key := range matched {
 		subscribed[key] = true
 	}
@@ -297,7 +294,7 @@ func (fd *Finder) KeyBefore(ctx context.Context, ep *surehook.Endpoint, t time.T
 		return 0, err
 	}
 	// For the same reason, that event can follow events that the endpoint skipped.
-	periods, err := fd.disabledPeriods(ctx, ep, t.Truncate(time.Millisecond))
+	periods, err := fd.Store.DisabledPeriods(ctx, ep.Key, t.Truncate(time.Millisecond))
 	if err != nil {
 		return 0, err
 	}
@@ -307,7 +304,7 @@ func (fd *Finder) KeyBefore(ctx context.Context, ep *surehook.Endpoint, t time.T
 		}
 	}
 	for {
-		page, err := fd.Store.Replayable(ctx, ep.Key, surehook.ReplayFilter{Tenant: ep.Tenant, Partner: ep.Partner}, key, scanStep)
+		page, err := fd.Store.Replayable(ctx, ep.Key, storage.ReplayFilter{Tenant: ep.Tenant, Partner: ep.Partner}, key, scanStep)
 		if err != nil {
 			return 0, err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/replay"
 	"github.com/surehook/surehook/internal/core/event/expr"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -19,7 +20,7 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := store.Changes(ctx, 0)
+	_, version, err := storage.ChangedEndpoints(ctx, store, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +35,7 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 		{"order.sent", `{"total":11}`, true},
 	} {
 		ev := &surehook.Event{ID: strconv.Itoa(i), Type: c.eventType, Data: []byte(c.data), OccurredAt: time.Now()}
-		if _, err := store.Append(ctx, version, []surehook.Append{{Event: ev}}); err != nil {
+		if _, err := store.Append(ctx, version, []storage.Append{{Event: ev}}); err != nil {
 			t.Fatal(err)
 		}
 		if c.selected {
@@ -42,7 +43,7 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 		}
 	}
 	finder := &replay.Finder{Store: store, Expressions: expr.NewEvaluator(), StoreNow: time.Now,
-		Window: func() surehook.Window { return surehook.Window{} }}
+		Window: func() storage.Window { return storage.Window{} }}
 	lastHour := replay.Range{Since: time.Now().Add(-time.Hour)}
 	if keys, err := finder.Select(ctx, ep, lastHour, len(want)); err != nil || !slices.Equal(keys, want) {
 		t.Errorf("got %v, %v; want %v", keys, err, want)

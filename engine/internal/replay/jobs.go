@@ -9,7 +9,6 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/engine/internal/lifecycle"
-	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
@@ -26,17 +25,15 @@ func NewQueue() *budget.Queue {
 
 // Jobs runs background replays. A job's progress is in the store, so any node can continue it.
 type Jobs struct {
-	Store      surehook.Store
-	Recovery   storage.Recovery // nil for a custom store
-	MessageLog func() (messagelog.Store, error)
-	Index      *fanout.Index
-	Finder     *Finder
-	Gate       *lifecycle.Gate
-	Queue      *budget.Queue // from NewQueue
-	Log        *slog.Logger
-	Now        func() time.Time
-	Wake       func(endpoint int64) // called after deliveries were queued
-	Released   func()               // called after a job's hold on its endpoint has ended
+	Store    storage.Store
+	Index    *fanout.Index
+	Finder   *Finder
+	Gate     *lifecycle.Gate
+	Queue    *budget.Queue // from NewQueue
+	Log      *slog.Logger
+	Now      func() time.Time
+	Wake     func(endpoint int64) // called after deliveries were queued
+	Released func()               // called after a job's hold on its endpoint has ended
 	// Erase and FinishErasure do the work of a purge task.
 	Erase         func(ctx context.Context, events []int64) error
 	FinishErasure func(ctx context.Context, tenant string) error
@@ -90,30 +87,13 @@ func (j *Jobs) Resume(ctx context.Context, stale time.Duration) error {
 	return nil
 }
 
-// BoundedUntil returns the Until of a new job. A built-in store ends every job at the last
-// event that has been accepted. In a custom store only a time can keep later events out.
-func (j *Jobs) BoundedUntil(until time.Time, status string) time.Time {
-	if j.Recovery != nil {
-		return until
-	}
-	latest := j.Now()
-	if status == "missed" {
-		latest = latest.Add(maxClockLead) // later events are not missed, so they do no harm
-	}
-	if until.IsZero() {
-		return latest
-	}
-	return earliest(until, latest)
-}
-
 // Launch stores a job and runs it in the background. A zero Until ends the job at the last
 // event that has been accepted. prepare, if set, runs after the job is stored and before its
 // first step. The caller must have entered Gate.
 func (j *Jobs) Launch(ctx context.Context, r *surehook.Replay, audit *surehook.AuditEntry, prepare func() error) error {
-	if j.Recovery != nil { // waits until the events of past disabled periods are committed
-		if err := j.Recovery.SealPeriods(ctx, r.EndpointKey); err != nil {
-			return err
-		}
+	// waits until the events of past disabled periods are committed
+	if err := j.Store.SealPeriods(ctx, r.EndpointKey); err != nil {
+		return err
 	}
 	if err := j.Store.CreateReplay(ctx, r, audit); err != nil {
 		return err

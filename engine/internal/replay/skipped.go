@@ -85,9 +85,6 @@ func (c *outageCount) countFailed(ctx context.Context) error {
 	var oldest int64
 	success := c.outage.success
 	filter := surehook.DeadLetterFilter{Endpoint: c.ep.Key}
-	if c.finder.Recovery == nil { // a custom store's dead letters may have keys of their own
-		filter.Since = success.CreatedAt.Truncate(time.Millisecond)
-	}
 	for page := (surehook.Page{Limit: 200}); ; {
 		letters, err := c.finder.Store.ListDeadLetters(ctx, filter, page)
 		if err != nil {

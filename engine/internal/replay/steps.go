@@ -97,15 +97,12 @@ func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, ep *surehook.En
 
 // replayEnd returns where a job ends. A job in a custom store ends at its Until.
 func (j *Jobs) replayEnd(ctx context.Context, r *surehook.Replay) (storage.ReplayEnd, error) {
-	if j.Recovery == nil {
-		return storage.ReplayEnd{}, nil
-	}
-	end, err := j.Recovery.End(ctx, r.ID)
+	end, err := j.Store.ReplayEnd(ctx, r.ID)
 	if err != nil {
 		return end, err
 	}
 	if end.Last == 0 && storage.SendsUndelivered(r.Status) {
-		return j.Recovery.FixEnd(ctx, r)
+		return j.Store.FixReplayEnd(ctx, r)
 	}
 	return end, nil
 }
@@ -211,11 +208,7 @@ func (j *Jobs) stepPurge(ctx context.Context, r *surehook.Replay, end storage.Re
 
 // stepMessages passes a task's next messages to process, which returns the events to resend.
 func (j *Jobs) stepMessages(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, process func([]*messagelog.Message) ([]int64, error)) (replayStep, error) {
-	log, err := j.MessageLog()
-	if err != nil {
-		return replayStep{}, err
-	}
-	page, err := log.Messages(ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
+	page, err := j.Store.Messages(ctx, messagelog.Search{MessageFilter: *r.Task, Endpoint: r.EndpointKey, Unqueued: true, OwnEvents: r.Status == surehook.TaskPurge,
 		After: r.Since.Add(-time.Millisecond), Before: end.Until(r), Cursor: r.Cursor, LastKey: end.Last, Ascending: true, Limit: taskStep, ScanLimit: 10 * taskStep})
 	if err != nil {
 		return replayStep{}, err

@@ -21,7 +21,7 @@ type Undelivered struct {
 // CountUndelivered counts up to limit of the events that a job would send now.
 func (fd *Finder) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int) (Undelivered, error) {
 	var count Undelivered
-	if ep.Pulled() || fd.Recovery == nil {
+	if ep.Pulled() {
 		return count, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
@@ -91,7 +91,7 @@ func (fd *Finder) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoin
 	if !since.IsZero() {
 		since = since.Add(-surehook.MaxScheduleAhead) // the window of a scheduled event starts later
 	}
-	periods, err := fd.disabledPeriods(ctx, ep, since)
+	periods, err := fd.Store.DisabledPeriods(ctx, ep.Key, since)
 	if err != nil {
 		return nil, err
 	}

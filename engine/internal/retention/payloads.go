@@ -11,13 +11,10 @@ import (
 // Payloads erases the payloads of messages whose own retention period has ended. Like the
 // deletion of an event, that ends its pending deliveries.
 func (p *Pruner) Payloads(ctx context.Context) error {
-	if p.opt.Payloads == nil {
-		return nil
-	}
 	var after storage.ExpiredPayload
 	erased := 0
 	err := p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
-		found, err := p.opt.Payloads.Expired(ctx, now, after)
+		found, err := p.opt.Payloads.ExpiredPayloads(ctx, now, after)
 		if err != nil || len(found) == 0 {
 			return 0, false, err
 		}

@@ -30,9 +30,9 @@ const (
 type Options struct {
 	Store       storage.Guarded
 	Tenants     storage.ConfigFeed
-	Usage       storage.Usage         // nil for a custom store
-	AuditLog    storage.AuditLog      // nil for a custom store
-	Payloads    storage.PayloadExpiry // nil for a custom store
+	Usage       storage.Usage
+	AuditLog    storage.AuditLog
+	Payloads    storage.PayloadExpiry
 	Limits      func() membership.Limits
 	Clock       *clock.Guard
 	Checkpoints *Checkpoints
@@ -41,7 +41,7 @@ type Options struct {
 	Endpoint func(key int64) *surehook.Endpoint
 	// Wake is called when deliveries have expired, which can make an ordered endpoint's next one due.
 	Wake func(endpoint int64)
-	// Erase erases the data of events, and Scrub is surehook.Erasing.Scrub.
+	// Erase erases the data of events, and Scrub is storage.Eraser.Scrub.
 	Erase func(ctx context.Context, events []int64) error
 	Scrub func(ctx context.Context) error
 }
@@ -95,7 +95,7 @@ func (p *Pruner) logLag() {
 
 // TenantEvents deletes the events of the other tenants.
 func (p *Pruner) TenantEvents(ctx context.Context) error {
-	return p.opt.Tenants.Retentions(ctx, func(tenant string, days int) error {
+	return p.opt.Tenants.VisitRetentions(ctx, func(tenant string, days int) error {
 		return p.pass(ctx, tenant, func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
 			misdated, err := p.opt.Checkpoints.uncorrected(ctx)
 			if err != nil {
@@ -109,12 +109,9 @@ func (p *Pruner) TenantEvents(ctx context.Context) error {
 
 // Usage deletes old usage counts.
 func (p *Pruner) Usage(ctx context.Context) error {
-	if p.opt.Usage == nil {
-		return nil
-	}
 	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (int64, bool, error) {
 		// AddDate moves February 31 to March 3, so three more days keep the full period.
-		more, err := p.opt.Usage.Prune(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Limits().Retain)
+		more, err := p.opt.Usage.PruneUsage(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Limits().Retain)
 		return 0, more, err
 	})
 }
@@ -124,10 +121,10 @@ func (p *Pruner) Audit(ctx context.Context) error {
 	var after int64
 	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (_ int64, more bool, err error) {
 		retain := p.opt.Limits().AuditRetain
-		if retain == 0 || p.opt.AuditLog == nil {
+		if retain == 0 {
 			return 0, false, nil
 		}
-		after, err = p.opt.AuditLog.Prune(ctx, now.Add(-retain), after, stepEvents)
+		after, err = p.opt.AuditLog.PruneAuditLog(ctx, now.Add(-retain), after, stepEvents)
 		return 0, after != 0, err
 	})
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/surehook/surehook/internal/config"
 	"github.com/surehook/surehook/internal/testkit/apptest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -48,7 +49,7 @@ func newCatalogServer(t *testing.T, public bool, stored ...*surehook.EventType) 
 	s.file = enginetest.MigratedFile(t, t.TempDir())
 	store := s.openStore()
 	for _, eventType := range stored {
-		s.check(store.PutEventType(t.Context(), eventType, nil))
+		s.check(storetest.PutEventType(t.Context(), store, eventType, nil))
 	}
 	s.check(store.Close())
 	cfg := config.Default()

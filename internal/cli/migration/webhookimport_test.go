@@ -92,11 +92,11 @@ off;globex;https://example.com/3;*;f;;;;;`, "", 0, "3 created", "3 rows have no 
 		if !off.Enabled || f.Endpoint("globex", "off").Enabled {
 			t.Error("--tenant enabled the wrong endpoints")
 		}
-		periods, err := engineparts.Of(f.Engine).Capabilities.Recovery.DisabledPeriods(t.Context(), off.Key, time.Time{})
+		periods, err := engineparts.Of(f.Engine).Store.DisabledPeriods(t.Context(), off.Key, time.Time{})
 		if err != nil || len(periods) != 1 || periods[0].Last == math.MaxInt64 {
 			t.Errorf("disabled periods: %+v, %v", periods, err)
 		}
-		if history, err := f.Engine.Store().AuditOf(t.Context(), off.ID, surehook.Page{Limit: 10}); err != nil || len(history) != 3 {
+		if history, err := engineparts.Of(f.Engine).Store.AuditOf(t.Context(), off.ID, surehook.Page{Limit: 10}); err != nil || len(history) != 3 {
 			t.Errorf("history: %+v, %v", history, err)
 		}
 	})
@@ -244,7 +244,7 @@ func TestConcurrentBatchesKeepTheLimitAndUniqueUIDs(t *testing.T) {
 					ep := &surehook.Endpoint{ID: fmt.Sprintf("whk_%d_%d", w, i), Tenant: "acme", UID: fmt.Sprint(w + i), EventTypes: []string{"*"}}
 					batch = append(batch, &storage.NewEndpoint{Endpoint: ep, Limit: limit, Audit: &surehook.AuditEntry{At: time.Now()}})
 				}
-				done <- engineparts.Of(f.Engine).Capabilities.EndpointBatches.Create(t.Context(), batch)
+				done <- engineparts.Of(f.Engine).Store.CreateEndpoints(t.Context(), batch)
 			}()
 		}
 		for range writers {

@@ -3,7 +3,6 @@
 package attemptlog
 
 import (
-	"context"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -19,12 +18,4 @@ type Filter struct {
 	Code         surehook.Code
 	HTTPStatus   int
 	Since, Until time.Time
-}
-
-// Searcher is implemented by both built-in stores.
-type Searcher interface {
-	// SearchAttempts returns the matching attempts of events that still exist, and of expired deliveries, newest
-	// first. Unless the filter names an event, it examines at most scanLimit attempts. If it stopped at that
-	// limit, resume is the cursor from which to continue; otherwise it is 0.
-	SearchAttempts(ctx context.Context, f Filter, p surehook.Page, scanLimit int) (rows []surehook.Attempt, resume int64, err error)
 }

@@ -8,13 +8,12 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	released "github.com/surehook/surehook/internal/egress"
 )
 
-// Resolver looks up one address family of a fully qualified name.
-// *net.Resolver is one.
-type Resolver = released.Resolver
+// Resolver looks up one address family of a fully qualified name. *net.Resolver implements it.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
 
 // DefaultDNSCache is how long an answer serves in production.
 const DefaultDNSCache = 5 * time.Second

@@ -17,8 +17,8 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-// Parts are set for every engine, whatever its store. Importer is a parameter because its
-// methods take the engine's types.
+// Parts are set for every engine. Importer is a parameter because its methods
+// take the engine's types.
 type Parts[Importer any] struct {
 	Common
 	NewImporter func() Importer // starts one batch of an import
@@ -26,8 +26,8 @@ type Parts[Importer any] struct {
 
 // Common has the parts that need no type of the engine.
 type Common struct {
-	// Capabilities are those of the engine's store, resolved once by engine.New.
-	Capabilities *storage.Capabilities
+	// Store is the whole contract of the store that Engine.Store returns.
+	Store storage.Store
 	// EventTypes has the schemas that the engine applies. Invalidate it after changing a type.
 	EventTypes *typecheck.Cache
 	// RefusedEnqueued returns the events that stay in the store's outbox because they are refused.

@@ -2,11 +2,8 @@
 package messagelog
 
 import (
-	"context"
 	"encoding/json"
 	"time"
-
-	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
 )
@@ -60,33 +57,6 @@ type Message struct {
 type Attempt struct {
 	surehook.Attempt
 	Event *surehook.Event
-}
-
-// Store has the queries of the Svix API.
-type Store interface {
-	Messages(ctx context.Context, q Search) (Page[Message], error)
-	// Attempts leaves out tests, and endpoints that are not the tenant's own.
-	Attempts(ctx context.Context, q Search) (Page[Attempt], error)
-	// Unattempted counts the deliveries to the search's endpoint that have no attempt yet,
-	// among its ScanLimit newest pending ones. It uses the search's times and HideScheduled.
-	Unattempted(ctx context.Context, q Search) (int64, error)
-	// Canceled is Unattempted for canceled deliveries.
-	Canceled(ctx context.Context, q Search) (int64, error)
-	// AttemptKey finds an attempt of the search's event or endpoint.
-	AttemptKey(ctx context.Context, q Search, id ulid.ULID) (int64, error)
-	// Payloads reads the data of distinct events in the given order, until it has maxBytes.
-	Payloads(ctx context.Context, events []int64, maxBytes int) (map[int64][]byte, error)
-	ExpungeResponse(ctx context.Context, of *surehook.Attempt, a *surehook.AuditEntry) error
-	// KeyHolder returns the event that holds one of Keys, and ReleaseKey takes it away.
-	KeyHolder(ctx context.Context, key string) (event int64, err error)
-	ReleaseKey(ctx context.Context, key string, event int64) error
-	// UIDHolders returns the newest events that have a UID, among the registered tenants
-	// of a partner, or among all of them if partner is empty.
-	UIDHolders(ctx context.Context, partner, uid string, limit int) ([]int64, error)
-	// Resend queues one manual attempt, unless a node holds the delivery.
-	Resend(ctx context.Context, endpoint, event int64, a *surehook.AuditEntry) (queued bool, err error)
-	// Tasks uses only the paging fields of q. An empty kind or state matches all.
-	Tasks(ctx context.Context, q Search, kind string, states []string) ([]*surehook.Replay, error)
 }
 
 // ErrKeyTaken refuses an event because another one holds one of its Keys.

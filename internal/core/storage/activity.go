@@ -23,29 +23,38 @@ const (
 // Activity describes how endpoints are doing. It reads the rows that deliveries leave anyway,
 // and a bounded number of them for each endpoint.
 type Activity interface {
-	// Standing is surehook.Endpoints.Standing with more detail.
-	Standing(ctx context.Context, v surehook.Viewer) (Standing, error)
-	// Troubled returns the keys of the endpoints that are failing, that Surehook has disabled, or that
+	// AttemptStats sums the attempts of a period, in buckets of length step.
+	AttemptStats(ctx context.Context, f StatsFilter, since, until time.Time, step time.Duration) ([]StatsBucket, error)
+	// RecentTypes counts by type the newest n events of a viewer's tenant or partner, or of all.
+	RecentTypes(ctx context.Context, v surehook.Viewer, n int) (map[string]TypeUse, error)
+	// RecentDelays examines up to n attempts of a viewer's newest events, and returns the first attempts that succeeded, except tests.
+	RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]Delay, error)
+	// CountEndpoints counts the endpoints that v may see, and their deliveries.
+	CountEndpoints(ctx context.Context, v surehook.Viewer) (EndpointCounts, error)
+	// TroubledEndpoints returns the keys of the endpoints that are failing, that Surehook has disabled, or that
 	// have an overdue delivery. It leaves out sentinels. The largest backlog comes first, then
 	// disabled endpoints, then the longest run of failures.
-	Troubled(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error)
-	// Endpoints reads the endpoints with some keys, in the same order. It leaves out deleted ones.
-	Endpoints(ctx context.Context, keys []int64) ([]*surehook.Endpoint, error)
-	// Visible returns those of some endpoint IDs that v may see, by the endpoints' keys.
-	Visible(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error)
-	// OfEndpoints describes some endpoints. The caller checks that v may see them.
-	OfEndpoints(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]EndpointActivity, error)
-	// OfTenants describes those of some tenants that have endpoints. The caller checks that v may see them.
-	OfTenants(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]TenantActivity, error)
+	TroubledEndpoints(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error)
+	// EndpointsWithKeys reads the endpoints with some keys, in the same order. It leaves out deleted ones.
+	EndpointsWithKeys(ctx context.Context, keys []int64) ([]*surehook.Endpoint, error)
+	// VisibleEndpoints returns those of some endpoint IDs that v may see, by the endpoints' keys.
+	VisibleEndpoints(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error)
+	// EndpointActivity describes some endpoints. The caller checks that v may see them.
+	EndpointActivity(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]EndpointActivity, error)
+	// TenantActivity describes those of some tenants that have endpoints. The caller checks that v may see them.
+	TenantActivity(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]TenantActivity, error)
 	// PendingCauses examines up to most of each event's pending deliveries to the endpoints that v may see.
 	PendingCauses(ctx context.Context, v surehook.Viewer, events []int64, most int) (map[int64]PendingCauses, error)
 }
 
-// Standing counts endpoints by their state.
-type Standing struct {
-	surehook.Standing
+// EndpointCounts counts endpoints by their state, without sentinels, and the deliveries of both.
+type EndpointCounts struct {
+	Healthy, Failing, Paused, Disabled int64
 	// Unproven counts the endpoints among Healthy that have never had a successful attempt. An inbox is never unproven.
 	Unproven int64
+
+	Pending     int64
+	DeadLetters int64
 }
 
 // EndpointActivity is an endpoint's backlog and its recent attempts, without tests.
@@ -76,4 +85,22 @@ type PendingCauses struct {
 	Paused         int // the endpoint is paused
 	Retrying       int // the last attempt failed
 	BehindFailures int // there has been no attempt, and the endpoint is failing
+}
+
+// StatsFilter selects attempts. Zero fields select all.
+type StatsFilter struct {
+	Endpoint int64
+	For      surehook.Viewer
+	// Late lets a store skip attempts that were recorded this long after they began. The default is an hour.
+	Late time.Duration
+}
+
+// StatsBucket sums the attempts of one period. It leaves out deliveries that ended without an attempt.
+type StatsBucket struct {
+	Start         time.Time
+	Attempts      int64
+	Succeeded     int64
+	Failed        int64
+	Dead          int64
+	P50, P95, P99 time.Duration // the durations of the attempts that made a request
 }

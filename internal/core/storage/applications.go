@@ -17,25 +17,25 @@ type IDRange struct {
 
 // Applications treats tenants as Svix's applications, which have uids and own their endpoints.
 type Applications interface {
-	// Find prefers a uid, so that a tenant created later cannot take over its messages.
-	Find(ctx context.Context, idOrUID string) (*surehook.Tenant, error)
-	// TenantID returns the ID of the application with a uid. It returns name itself if there
+	// FindApplication prefers a uid, so that a tenant created later cannot take over its messages.
+	FindApplication(ctx context.Context, idOrUID string) (*surehook.Tenant, error)
+	// ApplicationID returns the ID of the application with a uid. It returns name itself if there
 	// is none, or if endpoints exist under that name. anyUID is false if no tenant has a uid.
-	TenantID(ctx context.Context, name string) (id string, anyUID bool, err error)
-	List(ctx context.Context, partner string, r IDRange) ([]*surehook.Tenant, error)
-	// Save creates a tenant, or changes an existing one. A taken ID or uid is a Conflict.
+	ApplicationID(ctx context.Context, name string) (id string, anyUID bool, err error)
+	ListApplications(ctx context.Context, partner string, r IDRange) ([]*surehook.Tenant, error)
+	// SaveApplication creates a tenant, or changes an existing one. A taken ID or uid is a Conflict.
 	// So is a uid that is the ID of an unregistered tenant with endpoints.
-	Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
-	// Delete removes a tenant and its endpoints, and ends its sessions, atomically.
-	Delete(ctx context.Context, id string, a *surehook.AuditEntry) error
+	SaveApplication(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error)
+	// DeleteApplication removes a tenant and its endpoints, and ends its sessions, atomically.
+	DeleteApplication(ctx context.Context, id string, a *surehook.AuditEntry) error
 	// The next three skip pull endpoints and sentinels. Without a tenant, they
 	// read operational webhook endpoints.
-	Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
-	Endpoints(ctx context.Context, tenant string, r IDRange) ([]*surehook.Endpoint, error)
-	EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error)
+	ApplicationEndpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error)
+	ApplicationEndpoints(ctx context.Context, tenant string, r IDRange) ([]*surehook.Endpoint, error)
+	ApplicationEndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error)
 	// ExpireSessions makes a tenant's sessions of one kind expire no later than at. With
 	// subjects, it changes only their sessions.
-	ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
+	ExpireSessions(ctx context.Context, kind SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error
 	// Audit records an action that changes nothing.
 	Audit(ctx context.Context, a *surehook.AuditEntry) error
 }

@@ -9,17 +9,17 @@ import (
 
 // Cancellations ends pending deliveries on request. docs/adr/0055-cancellations.md has the design.
 type Cancellations interface {
-	// Pending examines up to limit pending deliveries that follow a position, and returns those in the
+	// PendingDeliveries examines up to limit pending deliveries that follow a position, and returns those in the
 	// selection. They come by endpoint, and then newest event first. The zero position is both the start and the end.
-	Pending(ctx context.Context, sel DeliverySelection, after DeliveryKey, limit int) (rows []PendingDelivery, next DeliveryKey, err error)
-	// Cancel replaces the pending rows of deliveries with cancellations, in one transaction. It returns
+	PendingDeliveries(ctx context.Context, sel DeliverySelection, after DeliveryKey, limit int) (rows []PendingDelivery, next DeliveryKey, err error)
+	// CancelDeliveries replaces the pending rows of deliveries with cancellations, in one transaction. It returns
 	// those that were pending, and writes the audit entry only if there were any.
-	Cancel(ctx context.Context, deliveries []CancelTarget, a *surehook.AuditEntry) ([]Cancellation, error)
-	// Among returns the cancellations of some events.
-	Among(ctx context.Context, events []int64) ([]Cancellation, error)
-	// Sent examines up to limit events below a key, and counts their selected deliveries that have
+	CancelDeliveries(ctx context.Context, deliveries []CancelTarget, a *surehook.AuditEntry) ([]Cancellation, error)
+	// CancellationsOf returns the cancellations of some events.
+	CancellationsOf(ctx context.Context, events []int64) ([]Cancellation, error)
+	// CountSent examines up to limit events below a key, and counts their selected deliveries that have
 	// succeeded. The key 0 is both the start and the end.
-	Sent(ctx context.Context, sel DeliverySelection, below int64, limit int) (sent int, next int64, err error)
+	CountSent(ctx context.Context, sel DeliverySelection, below int64, limit int) (sent int, next int64, err error)
 }
 
 // DeliveryKey identifies a delivery.
@@ -57,6 +57,3 @@ type Cancellation struct {
 	// may be in flight. If that succeeds, the store deletes the cancellation.
 	Claimed bool
 }
-
-// BulkReplay is surehook.Replays.Replay for events that the user has not named. It leaves out canceled deliveries.
-type BulkReplay func(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]surehook.ReplayResult, error)

@@ -11,10 +11,10 @@ const ErasedByIdentity = `{"by":"identity"}`
 
 // Deletion is a store that can remove events without a trace.
 type Deletion interface {
-	// DeleteEvents is one step of surehook.Erasing.Erase for a whole tenant. It also removes the
+	// DeleteEvents is one step of Eraser.Erase for a whole tenant. It also removes the
 	// events' rows, deliveries, attempts and dead letters, and the tenant's events in the outbox.
 	// An event with a delivery that a node holds is only erased.
-	DeleteEvents(ctx context.Context, sel surehook.Erasure, a *surehook.AuditEntry) (surehook.Erased, error)
+	DeleteEvents(ctx context.Context, sel Erasure, a *surehook.AuditEntry) (Erased, error)
 	// EraseRemains erases what a tenant's deleted endpoints and revoked keys have left in the store,
 	// and the identities that its audit entries name.
 	EraseRemains(ctx context.Context, tenant string) error

@@ -7,18 +7,18 @@ import (
 )
 
 // EndpointBatches reads and writes many endpoints with few statements. Each endpoint gets the
-// audit entry and the operational events that surehook.Store would give it.
+// audit entry and the operational events that Endpoints would give it.
 type EndpointBatches interface {
-	// Find returns the endpoint that has each name, or nil.
-	Find(ctx context.Context, names []EndpointName) ([]*surehook.Endpoint, error)
-	// Check applies the rules for uids and limits as Create and then Update would, and stores
+	// FindEndpoints returns the endpoint that has each name, or nil.
+	FindEndpoints(ctx context.Context, names []EndpointName) ([]*surehook.Endpoint, error)
+	// CheckEndpoints applies the rules for uids and limits as Create and then Update would, and stores
 	// nothing. It sets Err and Capacity. Each update must have its expected Result.
-	Check(ctx context.Context, creates []*NewEndpoint, updates []*EndpointUpdate) error
-	// Create stores endpoints in one transaction, except those whose Err it sets. Each needs a
+	CheckEndpoints(ctx context.Context, creates []*NewEndpoint, updates []*EndpointUpdate) error
+	// CreateEndpoints stores endpoints in one transaction, except those whose Err it sets. Each needs a
 	// uid that the batch does not repeat in its scope. None may belong to a sentinel or a session.
-	Create(ctx context.Context, batch []*NewEndpoint) error
-	// Update changes distinct endpoints in one transaction, except those whose Err it sets.
-	Update(ctx context.Context, batch []*EndpointUpdate) error
+	CreateEndpoints(ctx context.Context, batch []*NewEndpoint) error
+	// UpdateEndpoints changes distinct endpoints in one transaction, except those whose Err it sets.
+	UpdateEndpoints(ctx context.Context, batch []*EndpointUpdate) error
 }
 
 // EndpointName identifies an endpoint within its scope. UID may also be the endpoint's ID.

@@ -9,11 +9,11 @@ import (
 
 // EventTypeCatalog reads and writes a catalog that can hold many megabytes of schemas.
 type EventTypeCatalog interface {
-	// All returns the current event types by name. The caller owns the slice, but the
+	// EventTypes returns the current event types by name. The caller owns the slice, but the
 	// event types are shared and must not be changed.
-	All(ctx context.Context) ([]*surehook.EventType, error)
-	// Write makes all changes in one transaction. Deleting a missing type is a NotFound error.
-	Write(ctx context.Context, changes []EventTypeWrite) error
+	EventTypes(ctx context.Context) ([]*surehook.EventType, error)
+	// WriteEventTypes makes all changes in one transaction. Deleting a missing type is a NotFound error.
+	WriteEventTypes(ctx context.Context, changes []EventTypeWrite) error
 }
 
 // EventTypeWrite saves or deletes one event type.
@@ -29,26 +29,4 @@ type EventTypeWrite struct {
 type TypeUse struct {
 	Events int64
 	LastAt time.Time // when the newest was accepted
-}
-
-// publicCatalog writes one type at a time, so a failure can leave some changes made.
-type publicCatalog struct{ store surehook.Store }
-
-func (p publicCatalog) All(ctx context.Context) ([]*surehook.EventType, error) {
-	return p.store.EventTypes(ctx)
-}
-
-func (p publicCatalog) Write(ctx context.Context, changes []EventTypeWrite) error {
-	for _, change := range changes {
-		var err error
-		if change.Delete {
-			err = p.store.DeleteEventType(ctx, change.Type.Name, change.Audit)
-		} else {
-			err = p.store.PutEventType(ctx, change.Type, change.Audit)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

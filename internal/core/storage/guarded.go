@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Guarded calls the methods of surehook.Store that can end or delete deliveries, or exceed a
+// Guarded calls the methods of Store that can end or delete deliveries, or exceed a
 // limit, and requires the rules that make those calls safe. Product code calls these methods only
 // through Guarded, which archtest checks. See docs/adr/0020-storage-invariants.md.
 //
@@ -16,19 +16,19 @@ import (
 // store reads them. A custom store ignores them.
 type Guarded struct {
 	GuardedQueue
-	store surehook.Store
+	store Store
 }
 
 // Guard returns the adapter for a store, which may be wrapped.
-func Guard(store surehook.Store) Guarded {
+func Guard(store Store) Guarded {
 	return Guarded{GuardedQueue: GuardQueue(store), store: store}
 }
 
-// GuardedQueue is the part of Guarded that needs only a surehook.Queue.
-type GuardedQueue struct{ queue surehook.Queue }
+// GuardedQueue is the part of Guarded that needs only a Queue.
+type GuardedQueue struct{ queue Queue }
 
 // GuardQueue is Guard for a caller that has only a queue.
-func GuardQueue(queue surehook.Queue) GuardedQueue { return GuardedQueue{queue} }
+func GuardQueue(queue Queue) GuardedQueue { return GuardedQueue{queue} }
 
 // The context keys of the rules.
 type (
@@ -39,7 +39,7 @@ type (
 	endpointLimitKey struct{}
 )
 
-// Prune is surehook.Retention.Prune. expiry decides which pending deliveries keep their events.
+// Prune is Retention.Prune. expiry decides which pending deliveries keep their events.
 func (g Guarded) Prune(ctx context.Context, before time.Time, limit int, expiry Expiry) (events int64, more bool, err error) {
 	return g.store.Prune(context.WithValue(ctx, expiryKey{}, expiry), before, limit)
 }
@@ -49,7 +49,7 @@ func (g Guarded) PruneTenant(ctx context.Context, tenant string, before time.Tim
 	return g.store.PruneTenant(context.WithValue(ctx, expiryKey{}, expiry), tenant, before, limit)
 }
 
-// AdvanceReplay is surehook.Replays.AdvanceReplay. It does nothing unless the job is still at
+// AdvanceReplay is Replays.AdvanceReplay. It does nothing unless the job is still at
 // the origin from which the step was computed.
 func (g Guarded) AdvanceReplay(ctx context.Context, job *surehook.Replay, events []int64, from StepOrigin) error {
 	return g.store.AdvanceReplay(context.WithValue(ctx, originKey{}, from), job, events)
@@ -66,16 +66,16 @@ func (g Guarded) AbortReplay(ctx context.Context, id string, state surehook.Repl
 	return g.store.EndReplay(ctx, id, state, reason, audit)
 }
 
-// UpdateEndpoint is surehook.Endpoints.UpdateEndpoint. It fails with LimitReached if the
+// UpdateEndpoint is Endpoints.UpdateEndpoint. It fails with LimitReached if the
 // endpoint CountsAgain, and its scope is full.
 func (g Guarded) UpdateEndpoint(ctx context.Context, id string, change func(*surehook.Endpoint) error, audit *surehook.AuditEntry, limit EndpointLimit) (*surehook.Endpoint, error) {
 	return g.store.UpdateEndpoint(context.WithValue(ctx, endpointLimitKey{}, limit), id, change, audit)
 }
 
-// Record is surehook.Queue.Record. For each endpoint key, limits has the most time that the
+// Record is Queue.Record. For each endpoint key, limits has the most time that the
 // batch may add to the period for which the endpoint counts as failing. It needs an entry
 // for each endpoint with a failed attempt, because an endpoint without one has no limit.
-func (g GuardedQueue) Record(ctx context.Context, outcomes []surehook.Outcome, rules map[int64]surehook.HealthRule, limits map[int64]time.Duration) (surehook.Recorded, error) {
+func (g GuardedQueue) Record(ctx context.Context, outcomes []Outcome, rules map[int64]HealthRule, limits map[int64]time.Duration) (Recorded, error) {
 	if len(limits) > 0 { // saves an allocation for a batch of successes
 		ctx = context.WithValue(ctx, failureLimitsKey{}, limits)
 	}
@@ -83,7 +83,7 @@ func (g GuardedQueue) Record(ctx context.Context, outcomes []surehook.Outcome, r
 }
 
 // RecordPulled records outcomes at pull endpoints. It passes no health rule, so it disables none.
-func (g GuardedQueue) RecordPulled(ctx context.Context, outcomes []surehook.Outcome) error {
+func (g GuardedQueue) RecordPulled(ctx context.Context, outcomes []Outcome) error {
 	_, err := g.queue.Record(ctx, outcomes, nil)
 	return err
 }
@@ -105,17 +105,17 @@ type Ended struct {
 	ByType map[string]int
 }
 
-// End is surehook.Queue.End.
+// End is Queue.End.
 func (g GuardedQueue) End(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, deadLetters bool, limit int, counting Counting) (Ended, error) {
 	return counting.count(ctx, func(ctx context.Context) (int, error) {
-		return g.queue.End(ctx, endpoint, code, dueOnly, deadLetters, limit)
+		return g.queue.EndDeliveries(ctx, endpoint, code, dueOnly, deadLetters, limit)
 	})
 }
 
-// Expire is surehook.Queue.Expire.
-func (g GuardedQueue) Expire(ctx context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int, counting Counting) (ended Ended, next surehook.Place, err error) {
+// Expire is Queue.Expire.
+func (g GuardedQueue) Expire(ctx context.Context, endpoint int64, w Window, after QueuePosition, limit int, counting Counting) (ended Ended, next QueuePosition, err error) {
 	ended, err = counting.count(ctx, func(ctx context.Context) (total int, err error) {
-		total, next, err = g.queue.Expire(ctx, endpoint, w, after, limit)
+		total, next, err = g.queue.ExpireDeliveries(ctx, endpoint, w, after, limit)
 		return total, err
 	})
 	return ended, next, err

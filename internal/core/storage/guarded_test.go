@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
@@ -19,7 +20,7 @@ func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 // fixture is a built-in store, and the adapter over a wrapper around it.
 type fixture struct {
 	t       *testing.T
-	store   surehook.Store
+	store   storage.Store
 	guarded storage.Guarded
 	created int // IDs so far
 }
@@ -28,7 +29,7 @@ type fixture struct {
 func eachRule(t *testing.T, tests map[string]func(*fixture)) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		store := enginetest.Open(t, dsn)
-		f := &fixture{store: store, guarded: storage.Guard(enginetest.Wrap(store))}
+		f := &fixture{store: store, guarded: storage.Guard(store)}
 		for name, test := range tests {
 			t.Run(name, func(t *testing.T) {
 				f.t = t
@@ -59,13 +60,13 @@ func (f *fixture) endpoint() *surehook.Endpoint {
 }
 
 // publish stores an event of each type that occurred an hour ago, with a free delivery at ep.
-func (f *fixture) publish(ep *surehook.Endpoint, types ...string) (deliveries []surehook.Delivery) {
+func (f *fixture) publish(ep *surehook.Endpoint, types ...string) (deliveries []storage.Delivery) {
 	f.t.Helper()
-	_, version, err := f.store.Changes(f.t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(f.t.Context(), f.store, 0)
 	f.check(err)
 	for _, eventType := range types {
 		event := &surehook.Event{ID: f.newID("evt"), Type: eventType, Tenant: ep.Tenant, OccurredAt: time.Now().Add(-time.Hour), Data: []byte("1")}
-		appended, err := f.store.Append(f.t.Context(), version, []surehook.Append{{Event: event, Targets: []surehook.Target{{EndpointKey: ep.Key}}}})
+		appended, err := f.store.Append(f.t.Context(), version, []storage.Append{{Event: event, Targets: []storage.Target{{EndpointKey: ep.Key}}}})
 		f.check(err)
 		f.check(appended[0].Err)
 		deliveries = append(deliveries, appended[0].Deliveries...)
@@ -179,15 +180,15 @@ func recordFollowsFailureLimits(f *fixture) {
 	for limit, wantDisabled := range map[time.Duration]int{time.Minute: 0, 3 * time.Hour: 1} {
 		ep := f.endpoint()
 		f.publish(ep, "a", "a")
-		claimed, err := f.store.Claim(f.t.Context(), ep.Key, 2, 1<<20)
+		claimed, err := storetest.ClaimOldest(f.t.Context(), f.store, ep.Key, 2, 1<<20)
 		f.check(err)
-		var outcomes []surehook.Outcome
+		var outcomes []storage.Outcome
 		for i, row := range claimed.Rows {
 			attempt := &surehook.Attempt{ID: f.newID("dlv"), EventKey: row.Delivery.EventKey, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptFailed,
 				Code: surehook.Status5xx, HTTPStatus: 503, CreatedAt: time.Now().Add(time.Duration(i-1) * 2 * time.Hour)}
-			outcomes = append(outcomes, surehook.Outcome{Delivery: row.Delivery, Decision: surehook.Again, Attempt: attempt, Version: ep.Version})
+			outcomes = append(outcomes, storage.Outcome{Delivery: row.Delivery, Decision: surehook.DecisionRetry, Attempt: attempt, Version: ep.Version})
 		}
-		rules := map[int64]surehook.HealthRule{ep.Key: {Over: time.Hour}}
+		rules := map[int64]storage.HealthRule{ep.Key: {Over: time.Hour}}
 		recorded, err := f.guarded.Record(f.t.Context(), outcomes, rules, map[int64]time.Duration{ep.Key: limit})
 		f.check(err)
 		if got := len(recorded.Disabled); got != wantDisabled {
@@ -205,7 +206,7 @@ func endCountsTypes(f *fixture) {
 
 func expireCountsTypes(f *fixture) {
 	f.checkCounting(func(guarded storage.Guarded, ep *surehook.Endpoint, counting storage.Counting) (storage.Ended, error) {
-		ended, _, err := guarded.Expire(f.t.Context(), ep.Key, surehook.Window{Most: time.Minute}, surehook.Place{}, 100, counting)
+		ended, _, err := guarded.Expire(f.t.Context(), ep.Key, storage.Window{Most: time.Minute}, storage.QueuePosition{}, 100, counting)
 		return ended, err
 	})
 }
@@ -232,12 +233,12 @@ func (f *fixture) checkCounting(end func(storage.Guarded, *surehook.Endpoint, st
 }
 
 // customStore ignores the context's values, like a store that was written from scratch.
-type customStore struct{ surehook.Store }
+type customStore struct{ storage.Store }
 
-func (c customStore) End(_ context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
-	return c.Store.End(context.Background(), endpoint, code, dueOnly, letters, limit)
+func (c customStore) EndDeliveries(_ context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+	return c.Store.EndDeliveries(context.Background(), endpoint, code, dueOnly, letters, limit)
 }
 
-func (c customStore) Expire(_ context.Context, endpoint int64, w surehook.Window, after surehook.Place, limit int) (int, surehook.Place, error) {
-	return c.Store.Expire(context.Background(), endpoint, w, after, limit)
+func (c customStore) ExpireDeliveries(_ context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+	return c.Store.ExpireDeliveries(context.Background(), endpoint, w, after, limit)
 }

@@ -11,24 +11,24 @@ import (
 // MailQueue turns changes of endpoints' health into messages, and holds those until
 // they are sent. Several nodes may use it at once.
 type MailQueue interface {
-	// Activate makes every node store notices for the given time from now, and deletes
+	// ActivateMail makes every node store notices for the given time from now, and deletes
 	// rejected messages that are older than keepRejected.
-	Activate(ctx context.Context, duration, keepRejected time.Duration) error
-	// Compose creates messages from the stored notices. It does a bounded amount of
+	ActivateMail(ctx context.Context, duration, keepRejected time.Duration) error
+	// ComposeMail creates messages from the stored notices. It does a bounded amount of
 	// work, and reports whether there may be more.
-	Compose(ctx context.Context, policy MailPolicy) (more bool, err error)
-	// Claim returns the message that has been due longest, or nil, and hides it from
+	ComposeMail(ctx context.Context, policy MailPolicy) (more bool, err error)
+	// ClaimMail returns the message that has been due longest, or nil, and hides it from
 	// other callers for lease.
-	Claim(ctx context.Context, lease time.Duration) (*MailMessage, error)
-	// Delete removes a message that was sent, or is no longer wanted.
-	Delete(ctx context.Context, id string) error
-	// Retry makes a message due again after a delay.
-	Retry(ctx context.Context, id string, delay time.Duration, cause string) error
-	// Reject keeps a message as a failure, and never sends it.
-	Reject(ctx context.Context, id, cause string) error
-	// Failures returns the newest messages whose last attempt failed, without their digests.
+	ClaimMail(ctx context.Context, lease time.Duration) (*MailMessage, error)
+	// DeleteMail removes a message that was sent, or is no longer wanted.
+	DeleteMail(ctx context.Context, id string) error
+	// RetryMail makes a message due again after a delay.
+	RetryMail(ctx context.Context, id string, delay time.Duration, cause string) error
+	// RejectMail keeps a message as a failure, and never sends it.
+	RejectMail(ctx context.Context, id, cause string) error
+	// MailFailures returns the newest messages whose last attempt failed, without their digests.
 	// An empty tenant selects all of them.
-	Failures(ctx context.Context, tenant string, limit int) ([]*MailMessage, error)
+	MailFailures(ctx context.Context, tenant string, limit int) ([]*MailMessage, error)
 }
 
 // MailPolicy decides when a tenant gets a message, and at which addresses. The operator,

@@ -32,5 +32,5 @@ type OldestPending struct {
 	Endpoint   int64
 	EventsDays int // see surehook.Tenant
 	OccurredAt time.Time
-	StartedAt  time.Time // see surehook.Window.FromAcceptance
+	StartedAt  time.Time // see Window.FromAcceptance
 }

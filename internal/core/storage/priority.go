@@ -18,12 +18,12 @@ const (
 // PriorityRetries stores requests to send a pending delivery before its endpoint's others.
 // A request is only a hint: the delivery is still sent in its turn without it.
 type PriorityRetries interface {
-	// Request gives a delivery's next attempt priority, unless the endpoint is over its
+	// RequestPriority gives a delivery's next attempt priority, unless the endpoint is over its
 	// limit. It does nothing if the delivery is not pending.
-	Request(ctx context.Context, r PriorityRequest) (PriorityStatus, error)
-	// Open lists the requests whose attempts are not recorded yet, oldest first. It includes
+	RequestPriority(ctx context.Context, r PriorityRequest) (PriorityStatus, error)
+	// PriorityDeliveries lists the requests whose attempts are not recorded yet, oldest first. It includes
 	// those that become due within PriorityWindow.
-	Open(ctx context.Context) ([]PriorityDelivery, error)
+	PriorityDeliveries(ctx context.Context) ([]PriorityDelivery, error)
 }
 
 // PriorityRequest names a delivery.

@@ -5,6 +5,25 @@ import (
 	"time"
 )
 
+// Retention deletes old events.
+type Retention interface {
+	// Prune deletes some of the events that were accepted before a time, oldest first, with their IDs,
+	// attempts and dead letters. One call deletes about limit events, or a whole day if the store
+	// partitions by day. more reports whether another call would find work.
+	//
+	// Pending deliveries of these events end with event_unavailable. An event with a delivery in flight
+	// stays until that attempt ends. A scheduled event counts as accepted at its DeliverAt.
+	//
+	// Events of a tenant with EventsDays are kept for that many days instead. A day that has such events
+	// is not dropped as a whole; its other events are deleted one by one.
+	//
+	// Prune also deletes an outbox row that the store has been refusing since before that time, and
+	// records this in the audit log. Other outbox rows stay, because they are not events yet.
+	Prune(ctx context.Context, before time.Time, limit int) (events int64, more bool, err error)
+	// PruneTenant is Prune for one tenant. It deletes at most limit events.
+	PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (events int64, more bool, err error)
+}
+
 // Expiry has the rules of a call of Prune or PruneTenant.
 // The zero Expiry keeps nothing and reports nothing.
 type Expiry struct {
@@ -50,12 +69,4 @@ type Timestamps interface {
 	// LimitBisection gives the store a function that returns the last key whose time is known
 	// to be in order. A search by time examines every later event.
 	LimitBisection(orderedUpTo func() int64)
-}
-
-// AuditLog deletes old audit entries.
-type AuditLog interface {
-	// Prune examines up to limit entries whose keys follow after, and deletes those from before
-	// the cutoff. It keeps the entries that an existing endpoint depends on. next is where to
-	// continue, or 0 if none of the examined entries was old enough.
-	Prune(ctx context.Context, cutoff time.Time, after int64, limit int) (next int64, err error)
 }

@@ -13,9 +13,9 @@ const DeletedEndpointsListed = 30 * 24 * time.Hour
 // Routing reads what is known about the endpoints that an event could have reached. Routing
 // itself stores nothing about the endpoints that it leaves out.
 type Routing interface {
-	// Scope lists the endpoints of an event's tenant, partner and platform that v may see, with
+	// EndpointsInScope lists the endpoints of an event's tenant, partner and platform that v may see, with
 	// keys above p.Cursor, in ascending order. It includes deleted endpoints, but no sentinels.
-	Scope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]ScopedEndpoint, error)
+	EndpointsInScope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]ScopedEndpoint, error)
 	// SkippedWhileDisabled counts, by event, the endpoints that v may see, that were disabled
 	// when the event was accepted, and that have no delivery of it. It counts only the pairs
 	// for which subscribed returns true.

@@ -11,12 +11,8 @@ import (
 const maxSharing = 20
 
 // OtherTenants returns up to 20 other tenants that have an event with the same ID, sorted.
-// It returns none for a custom store.
-func (c *Capabilities) OtherTenants(ctx context.Context, ev *surehook.Event) ([]string, error) {
-	if c.EventTenants == nil {
-		return nil, nil
-	}
-	tenants, err := c.EventTenants(ctx, ev.ID, maxSharing+1)
+func OtherTenants(ctx context.Context, store History, ev *surehook.Event) ([]string, error) {
+	tenants, err := store.EventTenants(ctx, ev.ID, maxSharing+1)
 	if err != nil {
 		return nil, err
 	}

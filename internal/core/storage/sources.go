@@ -13,13 +13,13 @@ import (
 type Sources interface {
 	OutboxRoles
 
-	// Report stores one node's status of some sources. Repeating a call changes no count.
-	Report(ctx context.Context, reports []SourceReport) error
-	// List returns every source by name, and every node's row.
-	List(ctx context.Context, nodeTimeout time.Duration) ([]SourceTotals, []SourceNode, error)
-	// Refuse lists and counts the refusals that are not listed yet. It keeps a message whole
+	// ReportSources stores one node's status of some sources. Repeating a call changes no count.
+	ReportSources(ctx context.Context, reports []SourceReport) error
+	// ListSources returns every source by name, and every node's row.
+	ListSources(ctx context.Context, nodeTimeout time.Duration) ([]SourceTotals, []SourceNode, error)
+	// AddRefusals lists and counts the refusals that are not listed yet. It keeps a message whole
 	// if the limits allow it, and otherwise only its start.
-	Refuse(ctx context.Context, source SourceID, refusals []SourceRefusal, limits RefusalLimits) (Refused, error)
+	AddRefusals(ctx context.Context, source SourceID, refusals []SourceRefusal, limits RefusalLimits) (Refused, error)
 	// Refusals returns a page of a source's only copies, and of its other refusals that are younger
 	// than maxAge, newest first.
 	// Each has only the start of its body, and no envelope.
@@ -39,20 +39,20 @@ type Sources interface {
 	EraseRefusals(ctx context.Context, tenant string) error
 	// NoteErasedIdentity records the erasure of one identity of a tenant, or of none, for Erasures.
 	NoteErasedIdentity(ctx context.Context, tenant, identity string) error
-	// Erasures returns the erasures that came after a source's refusals.
-	Erasures(ctx context.Context, source string) (Erasures, error)
-	// TakeLease gives a node the lease with a name for a duration, unless another node has it.
+	// SourceErasures returns the erasures that came after a source's refusals.
+	SourceErasures(ctx context.Context, source string) (Erasures, error)
+	// TakeSourceLease gives a node the lease with a name for a duration, unless another node has it.
 	// It reports whether the node has it now. A duration of 0 releases it.
-	TakeLease(ctx context.Context, name, node string, duration time.Duration) (bool, error)
-	// Watched returns the time of the last report of each watched source, by name.
-	Watched(ctx context.Context) (map[string]time.Time, error)
-	// Probe changes nothing, but fails or waits if a report of the source would.
-	Probe(ctx context.Context, source string) error
-	// Retire deletes all that is stored about a source, unless check returns an error for its
+	TakeSourceLease(ctx context.Context, name, node string, duration time.Duration) (bool, error)
+	// WatchedSources returns the time of the last report of each watched source, by name.
+	WatchedSources(ctx context.Context) (map[string]time.Time, error)
+	// ProbeSource changes nothing, but fails or waits if a report of the source would.
+	ProbeSource(ctx context.Context, source string) error
+	// RetireSource deletes all that is stored about a source, unless check returns an error for its
 	// nodes. The error has the code NotFound if the source is not listed.
-	Retire(ctx context.Context, source string, nodeTimeout time.Duration, check func([]SourceNode) error, a *surehook.AuditEntry) error
-	// Expire deletes old rows. A watched source, an only copy and its source do not expire.
-	Expire(ctx context.Context, keep SourceRetention) error
+	RetireSource(ctx context.Context, source string, nodeTimeout time.Duration, check func([]SourceNode) error, a *surehook.AuditEntry) error
+	// ExpireSources deletes old rows. A watched source, an only copy and its source do not expire.
+	ExpireSources(ctx context.Context, keep SourceRetention) error
 }
 
 // SourceRetention says how long rows are kept.

@@ -7,19 +7,16 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// SessionAppToken is the kind of session that stores an app token of the Svix API.
-const SessionAppToken surehook.SessionKind = "app"
-
 // TenantAccess suspends and ends a tenant's access. The tenant in its methods must not be empty.
 type TenantAccess interface {
 	// Holds returns the suspended tenants and the pause. If they have not changed since known was
 	// read, it returns known after reading one row. Start with the zero value.
 	Holds(ctx context.Context, known Holds) (Holds, error)
-	// CheckDeletion returns the Conflict with which DeleteTenant would refuse a tenant that has
+	// CheckTenantDeletion returns the Conflict with which DeleteTenant would refuse a tenant that has
 	// API keys or endpoints. It changes nothing.
-	CheckDeletion(ctx context.Context, tenant string) error
-	// EndSessions deletes a tenant's portal links, portal sessions and app tokens.
-	EndSessions(ctx context.Context, tenant string) error
+	CheckTenantDeletion(ctx context.Context, tenant string) error
+	// EndTenantSessions deletes a tenant's portal links, portal sessions and app tokens.
+	EndTenantSessions(ctx context.Context, tenant string) error
 	// ExpirePortal makes a tenant's portal sessions expire no later than at. It deletes unused
 	// links at once, because a session from such a link would last beyond at.
 	ExpirePortal(ctx context.Context, tenant string, at time.Time) error
@@ -41,12 +38,4 @@ type Offboarded struct {
 	Keys      int `json:"keys_revoked"`
 	Sessions  int `json:"sessions_ended"`
 	Endpoints int `json:"endpoints_deleted"`
-}
-
-// RequireTenantAccess returns TenantAccess, or an error for a custom store.
-func (c *Capabilities) RequireTenantAccess() (TenantAccess, error) {
-	if c.TenantAccess == nil {
-		return nil, surehook.Errorf(surehook.InvalidRequest, "suspending or offboarding a tenant requires the SQLite or PostgreSQL store")
-	}
-	return c.TenantAccess, nil
 }

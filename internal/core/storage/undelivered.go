@@ -21,7 +21,7 @@ func SendsUndelivered(status string) bool {
 	return status == ReplayUndelivered || status == ReplayUndeliveredThenResume
 }
 
-// Further values of surehook.ReplayFilter.Status in a store that has the Recovery capability.
+// Further values of ReplayFilter.Status.
 // An event has at most one of them at an endpoint.
 const (
 	StatusPending    = "pending_row" // has a pending delivery
@@ -31,22 +31,19 @@ const (
 
 // Recovery bounds disabled periods and background replays by positions in the store, which
 // are keys. See docs/adr/0040-recovery.md.
-//
-// In a store with this capability, CreateReplay takes a zero Until to mean the last event
-// that has been accepted, and AdvanceReplay and EndReplay honor AtOrigin.
 type Recovery interface {
 	// DisabledPeriods lists an endpoint's periods that had not ended before since, newest first.
 	DisabledPeriods(ctx context.Context, endpoint int64, since time.Time) ([]Period, error)
 	// SealPeriods sets Last in the periods that have ended. When it returns, every event that
 	// the endpoints skipped in them has been committed.
 	SealPeriods(ctx context.Context, endpoints ...int64) error
-	// End returns where a job ends.
-	End(ctx context.Context, id string) (ReplayEnd, error)
-	// FixEnd is End for a job that sends everything undelivered, which is stored before its
+	// ReplayEnd returns where a job ends.
+	ReplayEnd(ctx context.Context, id string) (ReplayEnd, error)
+	// FixReplayEnd is End for a job that sends everything undelivered, which is stored before its
 	// endpoint is enabled. The first call seals the endpoint's periods and sets Last.
-	FixEnd(ctx context.Context, job *surehook.Replay) (ReplayEnd, error)
-	// Progress counts the deliveries of a job that sends everything undelivered.
-	Progress(ctx context.Context, scope RecoveryScope) (RecoveryProgress, error)
+	FixReplayEnd(ctx context.Context, job *surehook.Replay) (ReplayEnd, error)
+	// RecoveryProgress counts the deliveries of a job that sends everything undelivered.
+	RecoveryProgress(ctx context.Context, scope RecoveryScope) (RecoveryProgress, error)
 	// MatchedBySentinel returns those of the events that are among a sentinel's dead letters, or
 	// its most recent matches.
 	MatchedBySentinel(ctx context.Context, endpoint int64, events []int64) ([]int64, error)
@@ -80,7 +77,7 @@ func (e ReplayEnd) Until(job *surehook.Replay) time.Time {
 // StepOrigin is the state from which a step of a background replay was computed.
 type StepOrigin struct {
 	Cursor     int64
-	Generation int64 // see surehook.Lease
+	Generation int64 // see Lease
 }
 
 // RecoveryScope selects the deliveries of one job.

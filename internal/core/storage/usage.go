@@ -9,21 +9,21 @@ import (
 
 // Usage keeps the tenants' daily counts, and reads what enforcing their quotas needs.
 type Usage interface {
-	// Add adds a batch to the stored counts and emits its notices, unless its writer has
+	// AddUsage adds a batch to the stored counts and emits its notices, unless its writer has
 	// already stored it. It returns the totals of batch.Watched afterwards.
-	Add(ctx context.Context, batch *UsageBatch) (UsageTotals, error)
-	// Totals returns the stored counts of some tenants' days.
-	Totals(ctx context.Context, keys []TenantDay) (UsageTotals, error)
-	// List returns one page of a report.
-	List(ctx context.Context, q UsageQuery) ([]UsageRow, error)
-	// Prune deletes some of the days that ended more than retention before a time. A tenant's
+	AddUsage(ctx context.Context, batch *UsageBatch) (UsageTotals, error)
+	// UsageTotals returns the stored counts of some tenants' days.
+	UsageTotals(ctx context.Context, keys []TenantDay) (UsageTotals, error)
+	// ListUsage returns one page of a report.
+	ListUsage(ctx context.Context, q UsageQuery) ([]UsageRow, error)
+	// PruneUsage deletes some of the days that ended more than retention before a time. A tenant's
 	// own retention applies if it is longer. It reports whether more such days may remain.
-	Prune(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error)
+	PruneUsage(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error)
 
 	// Quotas returns the quotas of those tenants that have one. Nil selects all tenants.
 	Quotas(ctx context.Context, tenants []string) (map[string]*surehook.Quota, error)
-	// Accepted returns the IDs that belong to a tenant's events, in the outbox or past it.
-	Accepted(ctx context.Context, tenant string, ids []string) ([]string, error)
+	// AcceptedIDs returns the IDs that belong to a tenant's events, in the outbox or past it.
+	AcceptedIDs(ctx context.Context, tenant string, ids []string) ([]string, error)
 }
 
 // UsageCounts is an amount of usage.

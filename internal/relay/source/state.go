@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // state is what a file's source knows from run to run.
@@ -120,7 +121,7 @@ func (s *state) ours(text string) bool { return text == "" || slices.Contains(s.
 // Settings keeps states among a store's settings. Scope sets those of several
 // relays on one store apart; it must be the same from run to run.
 type Settings struct {
-	Store surehook.Settings
+	Store storage.Settings
 	Scope string
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -35,7 +36,7 @@ func TestEventsHaveAgentProtosFields(t *testing.T) {
 
 func TestRedeliveryAfterAnUpgradeIsADuplicate(t *testing.T) {
 	h, e := site(t)
-	h.opt.Store = e.Store()
+	h.opt.Store = engineparts.Of(e).Store
 	old := surehook.Event{ID: "gh:1", Tenant: "acme", Type: Closed, Data: []byte(`{"action":"closed","repository":"o/r"}`)}
 	if _, err := e.Publish(t.Context(), old); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // The index is a fixed-size hash table in the store's settings, so it survives
@@ -26,8 +27,8 @@ const (
 // headIndex maps commits to the pull requests whose head they have been. GitHub
 // does not name the pull request in a status, or in a check of a fork's commit.
 type headIndex struct {
-	settings surehook.Settings // nil disables the index
-	prefix   string            // of the buckets' names
+	settings storage.Settings // nil disables the index
+	prefix   string           // of the buckets' names
 	mu       sync.Mutex
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -82,7 +83,7 @@ func (r *Repositories) holderKey(name string) string {
 
 // load leaves value unchanged if the setting does not exist.
 func (r *Repositories) load(ctx context.Context, key string, value any) error {
-	stored, err := r.engine.Store().Setting(ctx, key)
+	stored, err := engineparts.Of(r.engine).Store.Setting(ctx, key)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil
 	}
@@ -95,7 +96,7 @@ func (r *Repositories) load(ctx context.Context, key string, value any) error {
 func (r *Repositories) save(ctx context.Context, key string, value any) error {
 	stored, err := json.Marshal(value)
 	if err == nil {
-		_, err = r.engine.Store().PutSetting(ctx, key, stored, true)
+		_, err = engineparts.Of(r.engine).Store.PutSetting(ctx, key, stored, true)
 	}
 	return err
 }

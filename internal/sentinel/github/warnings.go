@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/sentinel"
 )
 
@@ -28,7 +29,7 @@ func (p Provider) Warnings(ctx context.Context, w sentinel.Watch) []string {
 	if !receives(w.Tenant, w.Partner) {
 		return []string{"This server's GitHub webhooks belong to another scope, so the watch gets no events from GitHub. See --github-webhook-tenant."}
 	}
-	index := headIndex{settings: p.Repositories.engine.Store(), prefix: headsPrefix}
+	index := headIndex{settings: engineparts.Of(p.Repositories.engine).Store, prefix: headsPrefix}
 	var found []string
 	for _, subject := range w.Subjects {
 		name, rest := splitSubject(subject)

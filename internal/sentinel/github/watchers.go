@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 )
 
 // splitSubject splits github:OWNER/REPO#7 into OWNER/REPO and #7. The name is empty for
@@ -27,7 +28,7 @@ func splitSubject(subject string) (name, rest string) {
 func (r *Repositories) audience(ctx context.Context) (func(tenant, partner string) bool, error) {
 	var ownPartner string
 	if r.tenant != "" {
-		tenant, err := r.engine.Store().Tenant(ctx, r.tenant)
+		tenant, err := engineparts.Of(r.engine).Store.Tenant(ctx, r.tenant)
 		if err == nil {
 			ownPartner = tenant.Partner
 		} else if surehook.CodeOf(err) != surehook.NotFound {
@@ -55,7 +56,7 @@ func (r *Repositories) watchers(ctx context.Context, name string) ([]*surehook.E
 	}
 	var found []*surehook.Endpoint
 	for page := (surehook.Page{Limit: 1000}); ; {
-		endpoints, err := r.engine.Store().ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.SentinelsOnly}, page)
+		endpoints, err := engineparts.Of(r.engine).Store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: surehook.SentinelsOnly}, page)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/upload"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/receiver"
@@ -29,7 +30,7 @@ type Options struct {
 
 	// Store holds the published events and the head commits of pull requests. Without it,
 	// statuses and checks from forks are not matched to their pull request.
-	Store surehook.Store
+	Store storage.Store
 	// Repositories follows renames, and finds the watches that ask for further types.
 	// It must be for the same tenant, and may be nil.
 	Repositories *Repositories

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -315,23 +316,23 @@ func TestSharing(t *testing.T) {
 
 // memory keeps one poll.
 type memory struct {
-	surehook.Polls
-	poll   *surehook.Poll
+	storage.Polls
+	poll   *storage.Poll
 	waits  []time.Duration
 	claims []time.Time
 }
 
-func (m *memory) ClaimPolls(_ context.Context, _ string, _ []string, hold time.Duration, _ int) ([]*surehook.Poll, time.Duration, error) {
+func (m *memory) ClaimPolls(_ context.Context, _ string, _ []string, hold time.Duration, _ int) ([]*storage.Poll, time.Duration, error) {
 	now := time.Now()
 	if m.poll.Due.After(now) {
 		return nil, m.poll.Due.Sub(now), nil
 	}
 	m.claims = append(m.claims, now)
 	m.poll.Due = now.Add(hold)
-	return []*surehook.Poll{m.poll}, hold, nil
+	return []*storage.Poll{m.poll}, hold, nil
 }
 
-func (m *memory) SavePoll(_ context.Context, p *surehook.Poll, wait time.Duration) (bool, error) {
+func (m *memory) SavePoll(_ context.Context, p *storage.Poll, wait time.Duration) (bool, error) {
 	m.waits = append(m.waits, wait)
 	p.Due = time.Now().Add(wait)
 	return true, nil
@@ -341,7 +342,7 @@ func (m *memory) SavePoll(_ context.Context, p *surehook.Poll, wait time.Duratio
 // told of again as such.
 func TestBackOff(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		m := &memory{poll: &surehook.Poll{Subject: subject, State: []byte(`{"no`), Sentinels: []string{"sen_1"}}}
+		m := &memory{poll: &storage.Poll{Subject: subject, State: []byte(`{"no`), Sentinels: []string{"sen_1"}}}
 		var told []bool
 		p := New(Options{Command: "gh", Polls: m, Publish: func(context.Context, ...surehook.Event) ([]engine.Receipt, error) { return nil, nil },
 			Report: func(_ context.Context, _ string, broken bool, _ string) error {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/sentinel/github"
 )
@@ -147,7 +148,7 @@ func (p *Provider) resolve(ctx context.Context, t target) (string, error) {
 
 // follow returns the target under its repository's current name. If that has changed, it
 // moves the poll there first, with its position, and leaves the old name to a new repository.
-func (p *Provider) follow(ctx context.Context, poll *surehook.Poll, t target, repo github.Repository) (target, error) {
+func (p *Provider) follow(ctx context.Context, poll *storage.Poll, t target, repo github.Repository) (target, error) {
 	_, err := p.opt.Repositories.Observe(ctx, github.Observation{Repository: repo, FormerName: t.name(), Current: true})
 	if err != nil || strings.EqualFold(repo.FullName, t.name()) {
 		return t, err
@@ -190,7 +191,7 @@ func (p *Provider) move(ctx context.Context, id string, from, to target, state [
 
 // gone reports once that the repository is not found. GitHub responds the same way to an
 // account that has lost access, so polling goes on, with any repository that takes the name.
-func (p *Provider) gone(ctx context.Context, poll *surehook.Poll, t target, o origin, notFound error) (outcome, error) {
+func (p *Provider) gone(ctx context.Context, poll *storage.Poll, t target, o origin, notFound error) (outcome, error) {
 	var result outcome
 	if !o.Gone && o.Repository.Valid() {
 		ev, err := endEvent(github.End{Repository: o.Repository, Deleted: true, Unverified: true, Number: t.number})

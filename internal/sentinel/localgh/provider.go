@@ -21,6 +21,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/sentinel/github"
 )
@@ -32,7 +33,7 @@ const Slug = sentinel.LocalGH
 type Options struct {
 	Command string // gh, by its path or its name on PATH; "off": none
 	Environ func() []string
-	Polls   surehook.Polls
+	Polls   storage.Polls
 	Publish func(ctx context.Context, events ...surehook.Event) ([]engine.Receipt, error) // engine.Engine.Enqueue
 	// Report tells what became of a sentinel's watch: broken when somebody has to do
 	// something; "": all is well again. nil: nobody hears.
@@ -55,8 +56,8 @@ type Provider struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 
-	claiming  sync.Mutex                // orders the loop's claims with saves, and guards reclaimed; taken before mu
-	reclaimed map[string]*surehook.Poll // the loop's claims of subjects that this node was already polling
+	claiming  sync.Mutex               // orders the loop's claims with saves, and guards reclaimed; taken before mu
+	reclaimed map[string]*storage.Poll // the loop's claims of subjects that this node was already polling
 
 	mu      sync.Mutex
 	looking map[string]chan struct{} // subjects that this node looks at right now; closed when that is over
@@ -90,7 +91,7 @@ func New(opt Options) *Provider {
 		opt.Every = time.Minute
 	}
 	return &Provider{opt: opt, log: opt.Logger, wake: make(chan struct{}, 1), looking: make(map[string]chan struct{}),
-		reclaimed: make(map[string]*surehook.Poll), gh: tool{command: opt.Command, environ: opt.Environ, now: opt.Now}}
+		reclaimed: make(map[string]*storage.Poll), gh: tool{command: opt.Command, environ: opt.Environ, now: opt.Now}}
 }
 
 // Start begins to look, until Stop.
@@ -255,7 +256,7 @@ func (p *Provider) now(ctx context.Context, subject string) (int, error) {
 
 // look looks at one subject, publishes what is new, and stores how far it came, in
 // this order: what is lost by a crash between is read again, under the same ids.
-func (p *Provider) look(ctx context.Context, poll *surehook.Poll) (int, error) {
+func (p *Provider) look(ctx context.Context, poll *storage.Poll) (int, error) {
 	was := poll.Error
 	from := poll.State
 	result, err := p.try(ctx, poll)
@@ -300,7 +301,7 @@ func (p *Provider) backOff(failures int, err error) time.Duration {
 	return wait
 }
 
-func (p *Provider) report(ctx context.Context, poll *surehook.Poll, broken bool) {
+func (p *Provider) report(ctx context.Context, poll *storage.Poll, broken bool) {
 	if p.opt.Report == nil {
 		return
 	}
@@ -318,7 +319,7 @@ type outcome struct {
 }
 
 // try is one look. State is the new one only if its events are stored.
-func (p *Provider) try(ctx context.Context, poll *surehook.Poll) (outcome, error) {
+func (p *Provider) try(ctx context.Context, poll *storage.Poll) (outcome, error) {
 	t, err := parseTarget(poll.Subject)
 	if err != nil {
 		return outcome{}, &trouble{message: err.Error(), lasting: true}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // loop starts each due poll as soon as one of the node's slots is free.
@@ -57,7 +57,7 @@ func (p *Provider) startDue(ctx context.Context, slots chan struct{}) time.Durat
 	return max(min(next, idle), 100*time.Millisecond)
 }
 
-func (p *Provider) run(ctx context.Context, poll *surehook.Poll) {
+func (p *Provider) run(ctx context.Context, poll *storage.Poll) {
 	defer p.end(ctx, poll.Subject)
 	_, err := p.look(ctx, poll)
 	if err != nil && ctx.Err() == nil {
@@ -68,7 +68,7 @@ func (p *Provider) run(ctx context.Context, poll *surehook.Poll) {
 // save stores the result of a poll that began with the state from. If the poll outlasted its
 // claim, the loop has claimed it again, and the store accepts only that claim. The poll takes
 // it over unless another node has advanced the state; otherwise it would start over forever.
-func (p *Provider) save(ctx context.Context, poll *surehook.Poll, from []byte, wait time.Duration) (bool, error) {
+func (p *Provider) save(ctx context.Context, poll *storage.Poll, from []byte, wait time.Duration) (bool, error) {
 	p.claiming.Lock()
 	defer p.claiming.Unlock()
 	if again := p.reclaimed[poll.Subject]; again != nil && bytes.Equal(again.State, from) {

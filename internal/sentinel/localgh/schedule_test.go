@@ -7,22 +7,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
 // pollTable follows the store's rules for claims, on a bubble's clock.
 type pollTable struct {
-	surehook.Polls
+	storage.Polls
 	mu    sync.Mutex
-	polls []surehook.Poll
+	polls []storage.Poll
 	saves []int // the number of results that each poll has stored
 }
 
-func (m *pollTable) ClaimPolls(_ context.Context, _ string, _ []string, hold time.Duration, limit int) ([]*surehook.Poll, time.Duration, error) {
+func (m *pollTable) ClaimPolls(_ context.Context, _ string, _ []string, hold time.Duration, limit int) ([]*storage.Poll, time.Duration, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var claimed []*surehook.Poll
+	var claimed []*storage.Poll
 	next := hold
 	for i := range m.polls {
 		poll := &m.polls[i]
@@ -36,7 +36,7 @@ func (m *pollTable) ClaimPolls(_ context.Context, _ string, _ []string, hold tim
 }
 
 // SavePoll keeps no failures, so that every poll reports and none backs off.
-func (m *pollTable) SavePoll(_ context.Context, p *surehook.Poll, wait time.Duration) (bool, error) {
+func (m *pollTable) SavePoll(_ context.Context, p *storage.Poll, wait time.Duration) (bool, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for i, poll := range m.polls {
@@ -60,7 +60,7 @@ func pollFor(t *testing.T, total time.Duration, lengths ...time.Duration) []int 
 	for i, length := range lengths {
 		name := fmt.Sprint(i)
 		lengthOf[name] = length
-		table.polls = append(table.polls, surehook.Poll{Subject: name, Sentinels: []string{name}})
+		table.polls = append(table.polls, storage.Poll{Subject: name, Sentinels: []string{name}})
 	}
 	testkit.Bubble(t, func(t *testing.T) {
 		p := New(Options{Polls: table, Report: func(ctx context.Context, name string, _ bool, _ string) error {
@@ -96,8 +96,8 @@ func TestPollsWaitForAFreeSlot(t *testing.T) {
 func TestAPollThatOutlastsItsClaim(t *testing.T) {
 	for stored, wantSaved := range map[string]bool{"unchanged": true, "advanced by another node": false} {
 		testkit.Bubble(t, func(t *testing.T) {
-			running := surehook.Poll{Subject: subject, State: []byte(stored), Due: time.Now()}
-			table := &pollTable{polls: []surehook.Poll{running}, saves: []int{0}}
+			running := storage.Poll{Subject: subject, State: []byte(stored), Due: time.Now()}
+			table := &pollTable{polls: []storage.Poll{running}, saves: []int{0}}
 			p := New(Options{Polls: table})
 			p.begin(subject)
 			p.startDue(t.Context(), make(chan struct{}, 1))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 )
 
@@ -17,7 +18,7 @@ func TestOnlyLargeBodiesUseTheBudget(t *testing.T) {
 		text := strings.Repeat("abcdefg", size)[:size]
 		for name, source := range map[string]io.Reader{"sized": strings.NewReader(text), "chunked": io.MultiReader(strings.NewReader(text))} {
 			b := newBodyReader(limit, budget)
-			body, done, err := b.read(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", source), &access.Principal{Key: &surehook.APIKey{ID: "k"}}, false)
+			body, done, err := b.read(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", source), &access.Principal{Key: &storage.APIKey{ID: "k"}}, false)
 			switch {
 			case size > limit:
 				if surehook.CodeOf(err) != surehook.TooLarge {

@@ -15,7 +15,7 @@ func TestDiscardDeletesOnlyTheSelectedRefusals(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		const path = "/v1/sources/shop/discard"
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		newSourceNode(t, s, store, brokenTransform).consume(t, []broker.Message{shopMessage(0, `{}`), shopMessage(1, `{}`), shopMessage(2, `{}`)})
 		enginetest.StoppedOutbox(t, s.e, "table")
 		n := &sourceNode{handler: api.New(api.Options{Engine: s.e, Sources: source.NewTracker(source.TrackerOptions{Store: store})})}

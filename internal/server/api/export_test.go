@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/eventjson"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -48,7 +49,7 @@ const (
 
 // AsSession serves a few routes by calling their use cases with the principal of a
 // session, as one page of the console does.
-func AsSession(ctx context.Context, api http.Handler, session *surehook.Session) (http.Handler, error) {
+func AsSession(ctx context.Context, api http.Handler, session *storage.Session) (http.Handler, error) {
 	h := api.(*Handler)
 	page, err := h.svc.Auth.AuthenticateSession(ctx, session)
 	if err != nil {

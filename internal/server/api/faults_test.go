@@ -17,12 +17,13 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 )
 
 // faulty is a store that can be told to fail.
 type faulty struct {
-	surehook.Store
+	storage.Store
 	fail  atomic.Pointer[surehook.Error]
 	panic atomic.Bool
 	keys  atomic.Int32 // look-ups of keys
@@ -37,7 +38,7 @@ func (f *faulty) err() error {
 	return nil
 }
 
-func (f *faulty) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (f *faulty) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	if err := f.err(); err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func (f *faulty) ListTenants(ctx context.Context, partner string, p surehook.Pag
 	return f.Store.ListTenants(ctx, partner, p)
 }
 
-func (f *faulty) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+func (f *faulty) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
 	f.keys.Add(1)
 	if f.keysFail.Load() {
 		return nil, surehook.Errorf(surehook.Unavailable, "the database can't be reached")
@@ -106,7 +107,7 @@ func (l *safeLog) String() string {
 func openFaulty(t *testing.T) (s *site, f *faulty, c *clock, log *safeLog) {
 	t.Helper()
 	f, c, log = &faulty{}, &clock{start: time.Now()}, &safeLog{}
-	s = open(t, func(o *engine.Options) { f.Store, o.Store = o.Store, f })
+	s = open(t, func(o *engine.Options) { f.Store, o.Store = o.Store.(storage.Store), f })
 	s.h = api.New(api.Options{Engine: s.e, Version: "test", Now: c.now, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	return s, f, c, log
 }
@@ -277,7 +278,7 @@ func TestOnlyACurrentScraperReadsMetricsWhileTheStoreIsDown(t *testing.T) {
 	scrape("a scraper", revoked, http.StatusOK)
 	scrape("a tenant", tenant, http.StatusForbidden)
 	hash := sha256.Sum256([]byte(revoked))
-	i := slices.IndexFunc(keys, func(k *surehook.APIKey) bool { return bytes.Equal(k.Hash, hash[:]) })
+	i := slices.IndexFunc(keys, func(k *storage.APIKey) bool { return bytes.Equal(k.Hash, hash[:]) })
 	s.do(adminKey, "DELETE", "/v1/keys/"+keys[i].ID, "")
 	scrape("a revoked key", revoked, http.StatusUnauthorized)
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/testkit"
@@ -31,7 +32,7 @@ const adminKey = "test-admin-key-0123456789"
 type site struct {
 	t     testing.TB
 	e     *engine.Engine
-	store surehook.Store
+	store storage.Store
 	h     http.Handler
 	dir   string
 	doc   *document // every answer is held against it
@@ -69,7 +70,7 @@ func (noNames) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, err
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
-func openOn(t testing.TB, store surehook.Store, with ...func(*engine.Options)) *site {
+func openOn(t testing.TB, store storage.Store, with ...func(*engine.Options)) *site {
 	t.Helper()
 	opt := engine.Options{Store: store, MasterKeys: [][]byte{bytes.Repeat([]byte{7}, 32)},
 		AllowNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Resolver: noNames{}, Entropy: enginetest.Entropy(t)}

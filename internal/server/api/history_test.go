@@ -10,22 +10,23 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
 // slowly counts for a while, whatever there is to count.
-type slowly struct{ surehook.Store }
+type slowly struct{ storage.Store }
 
-func (s slowly) Stats(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
+func (s slowly) AttemptStats(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	<-time.After(3 * time.Millisecond)
-	return s.Store.Stats(ctx, f, since, until, step)
+	return s.Store.AttemptStats(ctx, f, since, until, step)
 }
 
 // Who doesn't wait for all gets the newest steps, and more at each time of asking,
 // until it is the same as who waits gets.
 func TestStatsInTime(t *testing.T) {
-	s := open(t, func(o *engine.Options) { o.Store = slowly{o.Store} })
+	s := open(t, func(o *engine.Options) { o.Store = slowly{o.Store.(storage.Store)} })
 	_, hook, _, _ := dead(s)
 	until := time.Now().Truncate(time.Minute).Add(time.Minute).UTC()
 	window := url.Values{"since": {until.Add(-time.Hour).Format(time.RFC3339)}, "until": {until.Format(time.RFC3339)}, "step_s": {"60"}}

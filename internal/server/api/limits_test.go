@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 )
 
@@ -24,7 +24,7 @@ func limitedSite(t *testing.T, limits api.RequestLimits) (*site, func(time.Durat
 func (s *site) portalPage(tenant string) *site {
 	hash, page := sha256.Sum256([]byte(adminKey)), *s
 	var err error
-	page.h, err = api.AsSession(s.t.Context(), s.h, &surehook.Session{ID: "ses_1", Kind: surehook.SessionPortal, KeyHash: hash[:],
+	page.h, err = api.AsSession(s.t.Context(), s.h, &storage.Session{ID: "ses_1", Kind: storage.SessionPortal, KeyHash: hash[:],
 		Tenant: tenant, Permissions: []string{"read", "webhooks:manage"}})
 	if err != nil {
 		s.t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
@@ -16,7 +17,7 @@ func TestAStoredCustomPermissionWithABuiltInNameGainsNothing(t *testing.T) {
 		s := newSite(t, dsn)
 		const old = "shk_key_from_an_earlier_release"
 		hash := sha256.Sum256([]byte(old))
-		stored := &surehook.APIKey{ID: "key_old", Hash: hash[:], Permissions: []string{"catalog:write", "portal:create", "webhooks:manage"}}
+		stored := &storage.APIKey{ID: "key_old", Hash: hash[:], Permissions: []string{"catalog:write", "portal:create", "webhooks:manage"}}
 		if err := s.store.CreateKey(t.Context(), stored, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -5,31 +5,31 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 )
 
 // interruptedAck is a store that stops the server during the next acknowledgment, and fails that call.
 type interruptedAck struct {
-	surehook.Store
+	storage.Store
 	stop atomic.Pointer[func()]
 }
 
-func (s *interruptedAck) Numbered(ctx context.Context, inbox, upTo int64, limit int) ([]surehook.Delivery, error) {
+func (s *interruptedAck) NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit int) ([]storage.Delivery, error) {
 	if stop := s.stop.Swap(nil); stop != nil {
 		(*stop)()
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return s.Store.Numbered(ctx, inbox, upTo, limit)
+	return s.Store.NumberedDeliveries(ctx, inbox, upTo, limit)
 }
 
 func TestAPullThatMeetsAShutdownAcknowledgesAndReturnsItsCursor(t *testing.T) {
 	t.Parallel()
 	store := &interruptedAck{}
 	s := open(t, func(o *engine.Options) {
-		store.Store = o.Store
+		store.Store = o.Store.(storage.Store)
 		o.Store = store
 	})
 	path := "/v1/webhooks/" + s.hook(`{"target":"pull"}`) + "/events"

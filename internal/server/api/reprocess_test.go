@@ -126,7 +126,7 @@ func TestReprocessingCreatesNoDuplicates(t *testing.T) {
 	}
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		newSourceNode(t, s, store, brokenTransform).consume(t, batch())
 		interrupted := newSourceNode(t, s, failingRemoval{store}, fixedTransform)
 		_, listed := interrupted.call(adminKey, "GET", refusalsPath, "")
@@ -162,7 +162,7 @@ func TestPreviewAndReprocessRefusals(t *testing.T) {
 			shopMessage(3, paid+strings.Repeat(" ", source.MaxRefusalBody)), shopMessage(4, paid), shopMessage(5, paid), {Position: "gap", Refusal: errors.New("deleted")}}
 		batch[4].Headers["large"] = strings.Repeat("x", source.MaxRefusalBody)
 		batch[5].Identity = ""
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		old := newSourceNode(t, s, store, brokenTransform)
 		old.consume(t, batch)
 		old.expect(t, "GET", refusalsPath, "", "items.@reverse.#.whole", "[true,true,true,true,true,true,false]")
@@ -205,12 +205,12 @@ const perTenantTransform = `body.map(tenant, {"type": "paid", "tenant_id": tenan
 func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
 		fixed := newTenantSourceNode(t, s, store, "", perTenantTransform)
 		broken.consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`), shopMessage(1, `["acme"]`)})
 		s.admin("POST", "/v1/erasures", `{"tenant_id":"acme"}`)
-		if err := store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
+		if err := store.ExpireSources(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
 			t.Fatal(err)
 		}
 		_, listed := fixed.call(adminKey, "GET", refusalsPath, "")
@@ -221,10 +221,10 @@ func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
 
 		broken.consume(t, []broker.Message{shopMessage(2, `["acme"]`)}) // it arrives after the erasure
 		fixed.expect(t, "POST", reprocessPath, "{}", "[accepted,erased]", "[1,0]")
-		if err := store.Expire(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
+		if err := store.ExpireSources(t.Context(), storage.SourceRetention{Sources: time.Hour, Refusals: time.Hour}); err != nil {
 			t.Fatal(err)
 		}
-		if erased, err := store.Erasures(t.Context(), "shop"); err != nil || len(erased) > 0 {
+		if erased, err := store.SourceErasures(t.Context(), "shop"); err != nil || len(erased) > 0 {
 			t.Errorf("without refusals, these erasures remain: %v, %v", erased, err)
 		}
 	})
@@ -233,7 +233,7 @@ func TestReprocessingDoesNotUndoAnErasure(t *testing.T) {
 func TestReprocessingDoesNotUndoTheErasureOfAnIdentity(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		broken := newTenantSourceNode(t, s, store, "", brokenTransform)
 		fixed := newTenantSourceNode(t, s, store, "", `body.map(x, {"type": "paid", "tenant_id": x[0], "identity_id": x[1], "data": 1})`)
 		broken.consume(t, []broker.Message{shopMessage(0, `[["acme","ann"],["acme","bob"],["globex","ann"]]`)})
@@ -260,7 +260,7 @@ func (r racingErasure) Refusal(ctx context.Context, name, digest string, maxAge 
 func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(0, `["acme","globex"]`)})
 		fixed := newTenantSourceNode(t, s, racingErasure{store, s.e}, "", perTenantTransform)
 		fixed.expect(t, "POST", reprocessPath, "{}", "remaining", "[]")
@@ -274,14 +274,14 @@ func TestAnErasureDuringReprocessingCoversItsEvents(t *testing.T) {
 func TestErasureFindsRefusalsUnderEachNameOfATenant(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
-		store := engineparts.Of(s.e).Capabilities.Sources
+		store := engineparts.Of(s.e).Store
 		for i, c := range []struct{ sourceTenant, transform, erase string }{
 			{"uid-0", brokenTransform, "app_0"},
 			{"app_1", brokenTransform, "uid-1"},
 			{"", `{"type": "not a type", "tenant_id": "uid-2", "data": 1}`, "app_2"},
 		} {
 			setUID := func(app *surehook.Tenant) { app.UID = fmt.Sprint("uid-", i) }
-			if _, err := engineparts.Of(s.e).Capabilities.Applications.Save(t.Context(), fmt.Sprint("app_", i), true, setUID, nil); err != nil {
+			if _, err := engineparts.Of(s.e).Store.SaveApplication(t.Context(), fmt.Sprint("app_", i), true, setUID, nil); err != nil {
 				t.Fatal(err)
 			}
 			n := newTenantSourceNode(t, s, store, c.sourceTenant, c.transform)
@@ -291,7 +291,7 @@ func TestErasureFindsRefusalsUnderEachNameOfATenant(t *testing.T) {
 			n.expect(t, "GET", refusalsPath, "", "items.#", "0")
 		}
 
-		if _, err := s.e.Store().PutSetting(t.Context(), storage.DeletedUIDSetting+"gone", []byte("app_gone"), true); err != nil {
+		if _, err := engineparts.Of(s.e).Store.PutSetting(t.Context(), storage.DeletedUIDSetting+"gone", []byte("app_gone"), true); err != nil {
 			t.Fatal(err)
 		}
 		newTenantSourceNode(t, s, store, "", brokenTransform).consume(t, []broker.Message{shopMessage(3, `["gone"]`)})

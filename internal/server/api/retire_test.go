@@ -18,7 +18,7 @@ func TestUnreadOutboxIsAProblemUntilItIsRetired(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		s := open(t)
 		enginetest.StoppedOutbox(t, s.e, "shop")
-		tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Capabilities.Sources, Logger: slog.New(slog.DiscardHandler)})
+		tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Store, Logger: slog.New(slog.DiscardHandler)})
 		tracker.Start(t.Context())
 		defer tracker.Stop(t.Context())
 		node := &sourceNode{handler: api.New(api.Options{Engine: s.e, Sources: tracker})}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/server/api/reference"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -44,7 +45,7 @@ type Options struct {
 	Operator      func(token string) bool
 	Store, Portal string
 	LookThrough   int
-	Rules         []*surehook.APIKey
+	Rules         []*storage.APIKey
 	Limits        RequestLimits
 	SvixJWT       access.SvixJWT
 	Email         bool // whether this node sends email

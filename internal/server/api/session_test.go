@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 )
 
@@ -22,7 +23,7 @@ func sum(text string) []byte {
 }
 
 // as asks in a session's name.
-func (s *site) as(n *surehook.Session, method, path, body string) (int, map[string]any) {
+func (s *site) as(n *storage.Session, method, path, body string) (int, map[string]any) {
 	s.t.Helper()
 	h, err := api.AsSession(s.t.Context(), s.h, n)
 	if err != nil {
@@ -49,8 +50,8 @@ func TestSessionsAskInTheNameOfTheirKey(t *testing.T) {
 	key, id := a.field("key").(string), a.field("id").(string)
 	s.hook(`{"url":"https://example.com/in"}`)
 	s.hook(`{"url":"https://example.com/in","tenant_id":"acme"}`)
-	console := &surehook.Session{ID: "ses_1", Kind: surehook.SessionConsole, KeyHash: sum(key)}
-	portal := &surehook.Session{ID: "ses_2", Kind: surehook.SessionPortal, KeyHash: sum(key), Tenant: "acme", Permissions: []string{"read"}}
+	console := &storage.Session{ID: "ses_1", Kind: storage.SessionConsole, KeyHash: sum(key)}
+	portal := &storage.Session{ID: "ses_2", Kind: storage.SessionPortal, KeyHash: sum(key), Tenant: "acme", Permissions: []string{"read"}}
 	if code, m := s.as(console, "GET", "/v1/webhooks", ""); code != 200 || len(m["items"].([]any)) != 2 {
 		t.Errorf("%d %v", code, m)
 	}
@@ -68,7 +69,7 @@ func TestSessionsAskInTheNameOfTheirKey(t *testing.T) {
 	if a := s.admin("DELETE", "/v1/keys/"+id, ""); a.Status != http.StatusNoContent {
 		t.Fatalf("%s", a.Raw)
 	}
-	for _, n := range []*surehook.Session{console, portal, {Kind: surehook.SessionConsole}, {Kind: "other", KeyHash: sum(adminKey)}, {Kind: surehook.SessionPortal, KeyHash: sum(adminKey)}} {
+	for _, n := range []*storage.Session{console, portal, {Kind: storage.SessionConsole}, {Kind: "other", KeyHash: sum(adminKey)}, {Kind: storage.SessionPortal, KeyHash: sum(adminKey)}} {
 		if _, err := api.AsSession(t.Context(), s.h, n); surehook.CodeOf(err) != surehook.Unauthorized {
 			t.Errorf("%+v: %v", n, err)
 		}
@@ -84,7 +85,7 @@ func TestPortalLinks(t *testing.T) {
 	}
 	token := u.Query().Get("token")
 	link, err := s.store.Session(t.Context(), sum(token))
-	if err != nil || link.Kind != surehook.SessionLink || link.Tenant != "acme" || strings.Join(link.Permissions, " ") != "mail:read read webhooks:manage" ||
+	if err != nil || link.Kind != storage.SessionLink || link.Tenant != "acme" || strings.Join(link.Permissions, " ") != "mail:read read webhooks:manage" ||
 		link.ExpiresAt.Sub(link.CreatedAt) != time.Minute {
 		t.Errorf("%+v %v", link, err)
 	}

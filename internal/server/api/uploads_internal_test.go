@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/testkit"
 )
@@ -57,7 +57,7 @@ func startUpload(b bodyReader, tenant, key string, length int64, pause time.Dura
 		conn := &pacedConn{httptest.NewRecorder(), uploadSize, pause, make(chan struct{}, 1)}
 		r := httptest.NewRequest(http.MethodPost, "/", conn)
 		r.ContentLength = length
-		_, done, err := b.read(conn, r, &access.Principal{Key: &surehook.APIKey{ID: key, Tenant: tenant}}, false)
+		_, done, err := b.read(conn, r, &access.Principal{Key: &storage.APIKey{ID: key, Tenant: tenant}}, false)
 		if err != nil {
 			status <- new(server).problem("", err).Status
 			return
@@ -113,7 +113,7 @@ func TestTenantProcessesOneLargestBodyAtATime(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		b := newBodyReader(uploadSize, 4*uploadSize)
 		r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(make([]byte, uploadSize)))
-		_, done, err := b.read(httptest.NewRecorder(), r, &access.Principal{Key: &surehook.APIKey{ID: "a1", Tenant: "a"}}, false)
+		_, done, err := b.read(httptest.NewRecorder(), r, &access.Principal{Key: &storage.APIKey{ID: "a1", Tenant: "a"}}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -148,7 +148,7 @@ func TestLargeBodiesPassTheGateBeforeReadingAndDecoding(t *testing.T) {
 			r := httptest.NewRequest(http.MethodPost, "/", body)
 			go func() {
 				defer close(gate)
-				_, done, err := b.read(httptest.NewRecorder(), r, &access.Principal{Key: &surehook.APIKey{ID: "key", Tenant: c.tenant}}, false)
+				_, done, err := b.read(httptest.NewRecorder(), r, &access.Principal{Key: &storage.APIKey{ID: "key", Tenant: c.tenant}}, false)
 				if err != nil {
 					t.Error(err)
 					return

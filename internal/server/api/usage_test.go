@@ -22,7 +22,7 @@ func TestUsageReports(t *testing.T) {
 		row := func(tenant, partner string, day storage.Day, events, bytes int64) storage.UsageRow {
 			return storage.UsageRow{TenantDay: storage.TenantDay{Tenant: tenant, Day: first + day}, Partner: partner, UsageCounts: storage.UsageCounts{Events: events, Bytes: bytes}}
 		}
-		_, err := engineparts.Of(s.e).Capabilities.Usage.Add(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: []storage.UsageRow{
+		_, err := engineparts.Of(s.e).Store.AddUsage(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: []storage.UsageRow{
 			row("acme", "north", 0, 1, 10), row("acme", "north", 1, 2, 10), row("acme", "south", 1, 4, 10),
 			row("bolt", "", 1, 7, 5), row("cogs", "south", 2, 3, 1<<40), row("", "", 2, 8, 1),
 		}})
@@ -71,7 +71,7 @@ func TestATenantSeesNoUsageOfADeletedTenantWithItsID(t *testing.T) {
 		for events, day := range map[int64]storage.Day{1: today - 1, 2: today, 4: today + 2} {
 			rows = append(rows, storage.UsageRow{Tenant: "acme", Day: day, Events: events})
 		}
-		if _, err := engineparts.Of(s.e).Capabilities.Usage.Add(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: rows}); err != nil {
+		if _, err := engineparts.Of(s.e).Store.AddUsage(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: rows}); err != nil {
 			t.Fatal(err)
 		}
 		s.admin("PUT", "/v1/tenants/acme", `{}`).succeeded()

@@ -19,6 +19,7 @@ import (
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service/apikeys"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestHiddenTypesAppearNowhere(t *testing.T) {
@@ -31,7 +32,7 @@ func TestHiddenTypesAppearNowhere(t *testing.T) {
 	s.put("order.archived", `{"archived":true}`)
 	operational := surehook.OperationalEventTypes()[0].Name
 	for _, name := range []string{surehook.TypeTest, surehook.TypeDisabled, operational} {
-		s.check(s.store.PutEventType(t.Context(), &surehook.EventType{Name: name, CreatedAt: time.Now(), UpdatedAt: time.Now()}, nil))
+		s.check(storetest.PutEventType(t.Context(), s.store, &surehook.EventType{Name: name, CreatedAt: time.Now(), UpdatedAt: time.Now()}, nil))
 	}
 	if !maps.Equal(before, s.crawl()) {
 		t.Error("hidden types changed a page or the OpenAPI document")

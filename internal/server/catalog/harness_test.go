@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/catalog"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
@@ -26,7 +27,7 @@ const adminKey = "test-admin-key-0123456789"
 
 // countingStore counts the reads that a request for the catalog could cause.
 type countingStore struct {
-	surehook.Store
+	storage.Store
 	reads atomic.Int64
 	down  atomic.Bool
 }
@@ -39,7 +40,7 @@ func (s *countingStore) EventTypes(ctx context.Context) ([]*surehook.EventType, 
 	return s.Store.EventTypes(ctx)
 }
 
-func (s *countingStore) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+func (s *countingStore) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
 	s.reads.Add(1)
 	return s.Store.KeyByHash(ctx, hash)
 }

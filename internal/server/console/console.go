@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/attempts"
 	"github.com/surehook/surehook/internal/server/console/audit"
 	"github.com/surehook/surehook/internal/server/console/authentication"
@@ -51,12 +51,12 @@ import (
 // Options of the pages. Service, Sessions and NewID are required.
 type Options struct {
 	// AppToken lets Svix app tokens open the portal; nil: they do not.
-	AppToken func(ctx context.Context, token string) (*surehook.Session, error)
+	AppToken func(ctx context.Context, token string) (*storage.Session, error)
 
 	Service *service.Parts
 	// Refused is called with the name of each rate limit that refuses a request; it may be nil.
 	Refused  func(limit string)
-	Sessions surehook.Sessions
+	Sessions storage.Sessions
 	NewID    func(prefix string) string
 	Logger   *slog.Logger
 	Version  string
@@ -117,8 +117,8 @@ func New(opt Options) (*Console, error) {
 		return nil, err
 	}
 	c := &Console{server: server, streams: overview.NewStreams()}
-	for _, kind := range []surehook.SessionKind{surehook.SessionConsole, surehook.SessionPortal} {
-		funcs := display.Funcs(kind == surehook.SessionPortal)
+	for _, kind := range []storage.SessionKind{storage.SessionConsole, storage.SessionPortal} {
+		funcs := display.Funcs(kind == storage.SessionPortal)
 		maps.Copy(funcs, format.Funcs)
 		maps.Copy(funcs, charts.Funcs)
 		pages, err := layout.NewPages(funcs, forms.Parts, tables.Parts, charts.Parts, verdict.Parts, display.Parts)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -93,7 +94,7 @@ func awsSite(t *testing.T, change ...func(*engine.Options)) (*site, *fakeAWS) {
 	for _, f := range change {
 		f(&opt)
 	}
-	s := &site{t: t, e: enginetest.Start(t, opt), store: opt.Store}
+	s := &site{t: t, e: enginetest.Start(t, opt), store: opt.Store.(storage.Store)}
 	if _, _, err := api.EnsureAdminKey(t.Context(), s.e, adminKey); err != nil {
 		t.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/console"
 	"github.com/surehook/surehook/internal/service/apikeys"
@@ -44,7 +44,7 @@ const adminKey = "test-admin-key-0123456789"
 type site struct {
 	t     testing.TB
 	e     *engine.Engine
-	store surehook.Store
+	store storage.Store
 	api   *api.Handler
 	pages *console.Console
 	srv   *httptest.Server
@@ -64,7 +64,7 @@ func lite(t testing.TB, change ...func(*console.Options)) *site {
 	return open(t, enginetest.SQLite(t), change...)
 }
 
-func open(t testing.TB, store surehook.Store, change ...func(*console.Options)) *site {
+func open(t testing.TB, store storage.Store, change ...func(*console.Options)) *site {
 	t.Helper()
 	e := enginetest.Start(t, engine.Options{Store: store, MaxWebhooks: -1, AllowNetworks: enginetest.Loopback()})
 	if _, _, err := api.EnsureAdminKey(t.Context(), e, adminKey); err != nil {
@@ -85,7 +85,7 @@ func (s *site) serveAPI(o api.Options, change ...func(*console.Options)) {
 	for _, f := range change {
 		f(&opt)
 	}
-	var rules []*surehook.APIKey
+	var rules []*storage.APIKey
 	if opt.OIDC != nil {
 		opt.Public, rules = &url.URL{Scheme: "http", Host: srv.Listener.Addr().String()}, opt.OIDC.Keys()
 	}

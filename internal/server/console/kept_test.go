@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
 // troubled is a store that takes no tenants, and holds those who look up keys, while it
 // is told to.
 type troubled struct {
-	surehook.Store
+	storage.Store
 	full atomic.Bool
 	hold atomic.Pointer[chan struct{}]
 }
@@ -30,7 +31,7 @@ func (s *troubled) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehoo
 	return s.Store.PutTenant(ctx, t, a)
 }
 
-func (s *troubled) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+func (s *troubled) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
 	if c := s.hold.Load(); c != nil {
 		<-*c
 	}

@@ -28,7 +28,7 @@ func (s *site) withRefusedRows() *outboxtest.Database {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Capabilities.Sources,
+	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Store,
 		Sources: []source.Config{{Name: "shop", Type: source.TypeOutbox, Outbox: table}}})
 	s.serveAPI(api.Options{Sources: tracker, RefusedRows: outbox.NewRefusals(1 << 20)})
 	return db

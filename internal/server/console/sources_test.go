@@ -57,7 +57,7 @@ func TestAnOutboxPageOpensWithoutItsDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Capabilities.Sources,
+	tracker := source.NewTracker(source.TrackerOptions{Store: engineparts.Of(s.e).Store,
 		Sources: []source.Config{{Name: "shop", Type: source.TypeOutbox, Outbox: table}}})
 	tracker.Statuses()["shop"].SetBacklog(4200, storage.OutboxTableRows{LagMillis: 42_000, Refused: 1234})
 	s.serveAPI(api.Options{Sources: tracker, RefusedRows: outbox.NewRefusals(1 << 20)})

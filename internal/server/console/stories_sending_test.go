@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -83,7 +84,7 @@ func TestBrowserAnEndpointMoves(t *testing.T) {
 
 // gated is a store that lets a replay's second step wait.
 type gated struct {
-	surehook.Store
+	storage.Store
 	steps atomic.Int32
 	open  chan struct{}
 }

@@ -96,14 +96,14 @@ func TestTenantContactsForm(t *testing.T) {
 func TestEmailFailuresAreShown(t *testing.T) {
 	s := lite(t)
 	ctx := t.Context()
-	queue := engineparts.Of(s.e).Capabilities.Mail
+	queue := engineparts.Of(s.e).Store
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	check(queue.Activate(ctx, time.Hour, time.Hour))
+	check(queue.ActivateMail(ctx, time.Hour, time.Hour))
 	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme Ltd"}`)
 	gone := receivertest.New(t, func(int, receivertest.Request) receivertest.Answer { return receivertest.Answer{Status: 410} })
 	s.hook(`{"url":"` + gone.URL + `","tenant_id":"acme"}`)
@@ -111,13 +111,13 @@ func TestEmailFailuresAreShown(t *testing.T) {
 	policy := storage.MailPolicy{Burst: 1, Interval: time.Hour, MaxItems: 1, Recipients: func(*surehook.Tenant) []string { return []string{"ops@example.com"} }}
 	var message *storage.MailMessage
 	s.until("a message is due", func() bool {
-		_, err := queue.Compose(ctx, policy)
+		_, err := queue.ComposeMail(ctx, policy)
 		check(err)
-		message, err = queue.Claim(ctx, time.Hour)
+		message, err = queue.ClaimMail(ctx, time.Hour)
 		check(err)
 		return message != nil
 	})
-	check(queue.Reject(ctx, message.ID, "550 <unknown> user"))
+	check(queue.RejectMail(ctx, message.ID, "550 <unknown> user"))
 
 	b := s.signIn(adminKey)
 	b.sees(b.get("/console/system"), 200, "550 &lt;unknown&gt; user", "not sent", ">Acme Ltd</a>")

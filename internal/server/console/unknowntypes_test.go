@@ -48,7 +48,7 @@ func TestConsoleShowsPublishedTypesThatTheCatalogLacks(t *testing.T) {
 			s.publish(fmt.Sprintf(`{"type":"order.n%d","data":{}}`, i))
 		}
 		b.sees(b.get(page), 200, "And 3 more.")
-		uses, err := engineparts.Of(s.e).Capabilities.RecentTypes(t.Context(), surehook.Viewer{}, 2)
+		uses, err := engineparts.Of(s.e).Store.RecentTypes(t.Context(), surehook.Viewer{}, 2)
 		if err != nil || len(uses) != 2 {
 			t.Errorf("a sample of 2 events has the types %v (%v), want 2", uses, err)
 		}

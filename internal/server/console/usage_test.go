@@ -20,7 +20,7 @@ func (s *site) withUsage() {
 		batch.Rows = append(batch.Rows, storage.UsageRow{TenantDay: storage.TenantDay{Tenant: "acme", Day: today - storage.Day(age)},
 			UsageCounts: storage.UsageCounts{Events: events, Bytes: events << 10, Deliveries: 2 * events, Attempts: 3 * events}})
 	}
-	if _, err := engineparts.Of(s.e).Capabilities.Usage.Add(s.t.Context(), batch); err != nil {
+	if _, err := engineparts.Of(s.e).Store.AddUsage(s.t.Context(), batch); err != nil {
 		s.t.Fatal(err)
 	}
 }

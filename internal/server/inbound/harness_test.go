@@ -27,6 +27,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
 	"github.com/surehook/surehook/internal/testkit"
@@ -72,14 +73,14 @@ const sourcesFile = `sources:
 
 // watchedStore records the events that a real store has committed, and can be made to fail.
 type watchedStore struct {
-	surehook.Store
+	storage.Store
 	failing atomic.Bool
 
 	mu  sync.Mutex
 	ids [][2]string // tenant and ID
 }
 
-func (s *watchedStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (s *watchedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	if s.failing.Load() {
 		return nil, surehook.Errorf(surehook.Unavailable, "the disk is full")
 	}
@@ -126,7 +127,7 @@ func openSources(t *testing.T, file string) *site {
 	})
 	check(t, err)
 	// The statuses get a store of their own, because a wrapped store has no capabilities.
-	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: engineparts.Of(enginetest.New(t, engine.Options{})).Capabilities.Sources})
+	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: engineparts.Of(enginetest.New(t, engine.Options{})).Store})
 	public, err := url.Parse(publicURL)
 	check(t, err)
 	s.engine = enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})

@@ -21,13 +21,13 @@ import (
 type agingApp struct {
 	*usecase.Service
 	t      *testing.T
-	store  surehook.Store
+	store  storage.Store
 	caller *access.Principal
 	hours  atomic.Int64 // ahead of the real time
 }
 
 func newAgingApp(t *testing.T, dsn string) *agingApp {
-	a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &access.Principal{Key: &surehook.APIKey{Permissions: []string{"read", "events:write"}}}}
+	a := &agingApp{t: t, store: enginetest.Open(t, dsn), caller: &access.Principal{Key: &storage.APIKey{Permissions: []string{"read", "events:write"}}}}
 	if err := a.store.PutTenant(t.Context(), &surehook.Tenant{ID: "a"}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 		if _, _, err := a.store.PruneTenant(t.Context(), "a", time.Now().Add(time.Hour), 10); err != nil {
 			t.Fatal(err)
 		}
-		log := storage.Resolve(a.store).MessageLog
+		log := a.store
 		for _, key := range messagelog.Keys(first) {
 			if _, err := log.KeyHolder(t.Context(), key); surehook.CodeOf(err) != surehook.NotFound {
 				t.Errorf("%s outlived its event: %v", key, err)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const minKeyText = 16
@@ -20,7 +22,7 @@ const minKeyText = 16
 // EnsureAdminKey makes the first admin key when the store has no keys yet: the
 // given one, or a new one, which is shown this once. Later calls change nothing.
 func EnsureAdminKey(ctx context.Context, e *engine.Engine, given string) (shown string, created bool, err error) {
-	store := e.Store()
+	store := engineparts.Of(e).Store
 	keys, err := store.ListKeys(ctx, surehook.Page{Limit: 1})
 	if err != nil || len(keys) > 0 {
 		return "", false, err
@@ -51,7 +53,7 @@ func EnsureAdminKey(ctx context.Context, e *engine.Engine, given string) (shown 
 
 // IssueAdminKey adds a platform key with every permission directly to a store.
 // The audit log records it with the actor "recover-admin-key".
-func IssueAdminKey(ctx context.Context, store surehook.Keys) (id, token string, err error) {
+func IssueAdminKey(ctx context.Context, store storage.Keys) (id, token string, err error) {
 	now := time.Now().UTC()
 	unique, err := ulid.New(ulid.Timestamp(now), rand.Reader)
 	if err != nil {
@@ -71,7 +73,7 @@ const firstSetting = "first_admin_key"
 
 // first claims the making of the first admin key, for a minute: whoever claimed
 // it before may have died on the way.
-func first(ctx context.Context, store surehook.Settings, now time.Time) (bool, error) {
+func first(ctx context.Context, store storage.Settings, now time.Time) (bool, error) {
 	mine := fmt.Sprintf("%d %s", now.Unix(), rand.Text())
 	was, err := store.PutSetting(ctx, firstSetting, []byte(mine), false)
 	if err != nil || string(was) == mine {

@@ -13,8 +13,8 @@ import (
 
 // An app token is a session that reaches one tenant through the Svix API and opens its portal.
 const (
-	sessionApp                          = storage.SessionAppToken
-	sessionRevoked surehook.SessionKind = "revoked" // marks an app token that was logged out
+	sessionApp                         = storage.SessionAppToken
+	sessionRevoked storage.SessionKind = "revoked" // marks an app token that was logged out
 
 	appTokenLifetime  = 28 * 24 * time.Hour
 	appTokenPrefix    = "appsk_"
@@ -30,7 +30,7 @@ func appPermissions(rights, featureFlags []string) []string {
 }
 
 // liveAppToken finds an app token that has not expired, and whose key is still valid.
-func (a *Authenticator) liveAppToken(ctx context.Context, hash []byte) (*surehook.Session, error) {
+func (a *Authenticator) liveAppToken(ctx context.Context, hash []byte) (*storage.Session, error) {
 	app, err := a.store.Session(ctx, hash)
 	if surehook.CodeOf(err) == surehook.NotFound || err == nil && (app.Kind != sessionApp || !a.now().Before(app.ExpiresAt)) {
 		return nil, errSvixToken
@@ -44,10 +44,10 @@ func (a *Authenticator) liveAppToken(ctx context.Context, hash []byte) (*surehoo
 	return app, err
 }
 
-func revocationHash(app *surehook.Session) []byte { return HashToken("revoked\x00" + string(app.Hash)) }
+func revocationHash(app *storage.Session) []byte { return HashToken("revoked\x00" + string(app.Hash)) }
 
 // AuthenticateAppToken returns the session of an app token, for opening the portal.
-func (a *Authenticator) AuthenticateAppToken(ctx context.Context, token string) (*surehook.Session, error) {
+func (a *Authenticator) AuthenticateAppToken(ctx context.Context, token string) (*storage.Session, error) {
 	c, err := a.AuthenticateSvix(ctx, token, "")
 	if err != nil || c.appToken == nil {
 		return nil, cmp.Or(err, error(errSvixToken))
@@ -56,12 +56,12 @@ func (a *Authenticator) AuthenticateAppToken(ctx context.Context, token string) 
 }
 
 // AppTokenSubject returns the Subject of a portal session that an app token opens.
-func AppTokenSubject(app *surehook.Session) string {
+func AppTokenSubject(app *storage.Session) string {
 	return appTokenPrefix + hex.EncodeToString(app.Hash)
 }
 
 // checkParentToken ends a portal session with the app token that opened it, or its application.
-func (a *Authenticator) checkParentToken(ctx context.Context, session *surehook.Session) error {
+func (a *Authenticator) checkParentToken(ctx context.Context, session *storage.Session) error {
 	encoded, fromToken := strings.CutPrefix(session.Subject, appTokenPrefix)
 	if !fromToken {
 		return nil

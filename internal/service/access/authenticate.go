@@ -11,6 +11,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Credentials configures the ways to authenticate besides API keys. All fields are optional.
@@ -20,24 +22,24 @@ type Credentials struct {
 	Operator func(token string) bool
 	// Rules act as API keys in the sessions that an identity provider opened. A session
 	// finds its rule by the Hash. No bearer token matches a rule.
-	Rules   []*surehook.APIKey
+	Rules   []*storage.APIKey
 	SvixJWT SvixJWT
 }
 
 // Authenticator turns a token or a session into a Principal. It caches API keys.
 type Authenticator struct {
 	e        *engine.Engine
-	store    surehook.Store
+	store    storage.Store
 	now      func() time.Time
 	opt      Credentials
-	svixKey  *surehook.APIKey // nil without a JWT secret
+	svixKey  *storage.APIKey // nil without a JWT secret
 	keys     *keyCache
 	scrapers scrapers
 }
 
 // NewAuthenticator returns an Authenticator, which must be closed.
 func NewAuthenticator(e *engine.Engine, opt Credentials, now func() time.Time, log *slog.Logger) *Authenticator {
-	return &Authenticator{e: e, store: e.Store(), now: now, opt: opt, svixKey: opt.SvixJWT.key(), keys: newKeyCache(e.Store(), now, log)}
+	return &Authenticator{e: e, store: engineparts.Of(e).Store, now: now, opt: opt, svixKey: opt.SvixJWT.key(), keys: newKeyCache(engineparts.Of(e).Store, now, log)}
 }
 
 // NewRequestID returns an ID for a request that came without one.
@@ -49,7 +51,7 @@ func (a *Authenticator) Authenticate(ctx context.Context, token, requestID strin
 		if token == "" || !a.opt.Operator(token) {
 			return nil, errOperator
 		}
-		return &Principal{Key: &surehook.APIKey{ID: "operator", Permissions: permissions}, RequestID: requestID, token: token}, nil
+		return &Principal{Key: &storage.APIKey{ID: "operator", Permissions: permissions}, RequestID: requestID, token: token}, nil
 	}
 	key, err := a.keys.find(ctx, token)
 	if err != nil {
@@ -73,7 +75,7 @@ func (a *Authenticator) Reauthenticate(ctx context.Context, c *Principal) error 
 // AuthenticateSession returns the principal of a live session: its key, or one tenant's
 // portal. It fails with Unauthorized once the API key that opened the session is
 // revoked, or its login rule is gone, and with Forbidden while its tenant is suspended.
-func (a *Authenticator) AuthenticateSession(ctx context.Context, session *surehook.Session) (*Principal, error) {
+func (a *Authenticator) AuthenticateSession(ctx context.Context, session *storage.Session) (*Principal, error) {
 	if len(session.KeyHash) != sha256.Size {
 		return nil, errKey
 	}
@@ -83,15 +85,15 @@ func (a *Authenticator) AuthenticateSession(ctx context.Context, session *sureho
 	}
 	var disabled []Feature
 	switch session.Kind {
-	case surehook.SessionConsole:
-	case surehook.SessionPortal, surehook.SessionLink:
+	case storage.SessionConsole:
+	case storage.SessionPortal, storage.SessionLink:
 		if session.Tenant == "" {
 			return nil, errKey
 		}
 		if err := a.checkParentToken(ctx, session); err != nil {
 			return nil, err
 		}
-		key = &surehook.APIKey{ID: session.ID, Name: "portal", Tenant: session.Tenant}
+		key = &storage.APIKey{ID: session.ID, Name: "portal", Tenant: session.Tenant}
 		key.Permissions, disabled, err = decodePortalRights(session.Permissions)
 		if err != nil {
 			return nil, err
@@ -99,14 +101,14 @@ func (a *Authenticator) AuthenticateSession(ctx context.Context, session *sureho
 	default:
 		return nil, errKey
 	}
-	return a.unlessSuspended(ctx, &Principal{Key: key, tenants: a.e, counted: new(atomic.Bool), disabled: disabled, endUser: session.Kind != surehook.SessionConsole})
+	return a.unlessSuspended(ctx, &Principal{Key: key, tenants: a.e, counted: new(atomic.Bool), disabled: disabled, endUser: session.Kind != storage.SessionConsole})
 }
 
 // ErrSession refuses a browser session that has ended. Its text is shown to the user.
 var ErrSession = surehook.Errorf(surehook.Unauthorized, "Your session has expired. Sign in again.")
 
 // sessionKey returns the API key or the login rule that opened a session.
-func (a *Authenticator) sessionKey(ctx context.Context, session *surehook.Session) (*surehook.APIKey, error) {
+func (a *Authenticator) sessionKey(ctx context.Context, session *storage.Session) (*storage.APIKey, error) {
 	if a.svixKey != nil && bytes.Equal(a.svixKey.Hash, session.KeyHash) {
 		return a.svixKey, nil
 	}

@@ -3,7 +3,7 @@ package access
 import (
 	"slices"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -42,7 +42,7 @@ func (c *Principal) granted(name string) bool { return c.May(storedPermission(na
 func (c *Principal) Allowed(op *operation.Spec) bool { return c.Authorize(op.Access) == nil }
 
 // KeyAllows is Principal.Allowed for a page that has only its session's key, and decides what to offer.
-func KeyAllows(key *surehook.APIKey, op *operation.Spec) bool {
+func KeyAllows(key *storage.APIKey, op *operation.Spec) bool {
 	return (&Principal{Key: key}).Allowed(op)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/endpoints"
@@ -83,7 +84,7 @@ func TestEveryCombinationOfCapabilitiesGrantsWhatItNames(t *testing.T) {
 
 func TestCredentialsWithoutCapabilitiesKeepTheirRights(t *testing.T) {
 	for _, stored := range [][]string{{"read"}, {"read", "webhooks:manage"}, {"read", "flag capability CreateAttempts"}} {
-		c := &access.Principal{Key: &surehook.APIKey{Tenant: "acme", Permissions: stored}}
+		c := &access.Principal{Key: &storage.APIKey{Tenant: "acme", Permissions: stored}}
 		for _, op := range operation.All() {
 			if want := allowedByPermissions(op, stored...); c.Allowed(op) != want {
 				t.Errorf("%v: %s is allowed: %t, want %t", stored, op.ID, !want, want)

@@ -86,7 +86,7 @@ func TestResultsSavedByEarlierReleasesAreReplayed(t *testing.T) {
 	scope, hash := c.Key.ID+" createKey", sha256.Sum256([]byte(`{"tenant_id":"acme","permissions":["read"]}`))
 	name := sha256.Sum256([]byte(scope + "\x00k"))
 	sealed := must(s.Engine.SealAnswer(hex.EncodeToString(name[:]), []byte(`{"Body":{"id":"key_1"}}`)))
-	if err := s.Store.Remember(ctx, scope, "k", hash[:], sealed); err != nil {
+	if err := s.Store.SaveResponse(ctx, scope, "k", hash[:], sealed); err != nil {
 		t.Fatal(err)
 	}
 	got := must(s.Keys.CreateKey(ctx, c, apikeys.CreateKeyRequest{Idempotency: apitypes.Idempotency{IdempotencyKey: "k"}, Body: apikeys.KeyInput{TenantID: "acme", Permissions: []string{"read"}}}))

@@ -18,15 +18,14 @@ import (
 // for use cases that have admitted their caller.
 type Issuer struct {
 	e      *engine.Engine
-	store  surehook.Store
-	caps   *storage.Capabilities
+	store  storage.Store
 	now    func() time.Time
 	portal string
 }
 
 // NewIssuer returns an Issuer whose app tokens open the portal at a URL.
 func NewIssuer(e *engine.Engine, portal string, now func() time.Time) *Issuer {
-	return &Issuer{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, now: now, portal: portal}
+	return &Issuer{e: e, store: engineparts.Of(e).Store, now: now, portal: portal}
 }
 
 // KeyGrant describes a new API key. Tenant is an ID or a uid.
@@ -36,7 +35,7 @@ type KeyGrant struct {
 }
 
 // IssueKey stores a new API key, and returns it with its token.
-func (i *Issuer) IssueKey(ctx context.Context, c *Principal, in KeyGrant) (key *surehook.APIKey, token string, err error) {
+func (i *Issuer) IssueKey(ctx context.Context, c *Principal, in KeyGrant) (key *storage.APIKey, token string, err error) {
 	tenant, err := c.TenantID(in.Tenant)
 	if err != nil {
 		return nil, "", err
@@ -72,7 +71,7 @@ func (i *Issuer) IssueAppToken(ctx context.Context, c *Principal, in AppTokenGra
 	token := appTokenPrefix + NewToken()
 	now := i.now()
 	lifetime := cmp.Or(in.Lifetime, appTokenLifetime)
-	app := &surehook.Session{ID: i.e.NewID("ses"), Kind: sessionApp, Hash: HashToken(token), KeyHash: c.Key.Hash, Subject: in.SessionID,
+	app := &storage.Session{ID: i.e.NewID("ses"), Kind: sessionApp, Hash: HashToken(token), KeyHash: c.Key.Hash, Subject: in.SessionID,
 		Tenant: in.Tenant, Permissions: appPermissions(in.Capabilities.permissions(), in.FeatureFlags), CreatedAt: now, UsedAt: now, ExpiresAt: now.Add(lifetime)}
 	a := c.Audit(i.now(), "app_token.create", app.ID, "")
 	a.Tenant = in.Tenant
@@ -89,13 +88,13 @@ func (i *Issuer) ExpireAppTokens(ctx context.Context, c *Principal, tenant strin
 		if err := i.expireJWTs(ctx, tenant, jwtCutoff{IssuedUntil: i.now().Add(jwtLeeway), At: at}); err != nil {
 			return err
 		}
-		if err := i.caps.TenantAccess.ExpirePortal(ctx, tenant, at); err != nil {
+		if err := i.store.ExpirePortal(ctx, tenant, at); err != nil {
 			return err
 		}
 	}
 	a := c.Audit(i.now(), "app_token.expire", tenant, "")
 	a.Tenant = tenant
-	return i.caps.Applications.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
+	return i.store.ExpireSessions(ctx, sessionApp, tenant, sessionIDs, at, a)
 }
 
 // RevokeAppToken revokes the caller's app token. Deleting its session would let a JWT be adopted again.
@@ -120,7 +119,7 @@ func (i *Issuer) EndPortalAccess(ctx context.Context, c *Principal, name string)
 		return err
 	}
 	for _, tenant := range slices.Compact([]string{name, id}) {
-		if err := i.caps.TenantAccess.EndSessions(ctx, tenant); err != nil {
+		if err := i.store.EndTenantSessions(ctx, tenant); err != nil {
 			return fmt.Errorf("ending the tenant's portal sessions: %w", err)
 		}
 	}

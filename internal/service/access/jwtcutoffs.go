@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -26,7 +25,7 @@ const (
 	maxJWTCutoffs    = 16 // with more, they are merged into the strictest
 )
 
-func jwtCutoffs(ctx context.Context, store surehook.Settings, tenant string) ([]jwtCutoff, error) {
+func jwtCutoffs(ctx context.Context, store storage.Settings, tenant string) ([]jwtCutoff, error) {
 	raw, err := store.Setting(ctx, jwtCutoffSetting+tenant)
 	if err != nil {
 		return nil, storage.IgnoreNotFound(err)

@@ -23,7 +23,7 @@ const (
 
 // keyCache keeps looked-up keys for a few seconds.
 type keyCache struct {
-	store surehook.Store
+	store storage.Store
 	now   func() time.Time
 	age   time.Duration
 	once  singleflight.Group
@@ -35,12 +35,12 @@ type keyCache struct {
 }
 
 type cachedKey struct {
-	key        *surehook.APIKey
+	key        *storage.APIKey
 	at         time.Time
-	generation int64 // see surehook.Lease
+	generation int64 // see storage.Lease
 }
 
-func newKeyCache(store surehook.Store, now func() time.Time, log *slog.Logger) *keyCache {
+func newKeyCache(store storage.Store, now func() time.Time, log *slog.Logger) *keyCache {
 	return &keyCache{store: store, now: now, age: maxKeyAge, entries: make(map[[32]byte]cachedKey),
 		uses: keyUses{store: store, log: log, every: keyUseEvery}}
 }
@@ -48,7 +48,7 @@ func newKeyCache(store surehook.Store, now func() time.Time, log *slog.Logger) *
 var errKey = surehook.Errorf(surehook.Unauthorized, "the API key is missing, unknown or revoked; send Authorization: Bearer KEY")
 
 // find gives the key of a bearer token.
-func (k *keyCache) find(ctx context.Context, token string) (*surehook.APIKey, error) {
+func (k *keyCache) find(ctx context.Context, token string) (*storage.APIKey, error) {
 	if token == "" || len(token) > maxKeyText {
 		return nil, errKey
 	}
@@ -57,7 +57,7 @@ func (k *keyCache) find(ctx context.Context, token string) (*surehook.APIKey, er
 }
 
 // findHash gives a key by its hash.
-func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey, error) {
+func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*storage.APIKey, error) {
 	k.mu.RLock()
 	e, ok := k.entries[sum]
 	k.mu.RUnlock()
@@ -70,7 +70,7 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*surehook.APIKey
 }
 
 // findUncached is separate from findHash because it moves sum to the heap.
-func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*surehook.APIKey, error) {
+func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*storage.APIKey, error) {
 	flight := string(sum[:])
 	if storage.IsUrgent(ctx) {
 		flight += " urgent" // it must not wait for an ordinary lookup
@@ -82,12 +82,12 @@ func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time
 	if err != nil {
 		return nil, err
 	}
-	key := found.(*surehook.APIKey)
+	key := found.(*storage.APIKey)
 	k.uses.saw(key.Key, now)
 	return key, nil
 }
 
-func (k *keyCache) load(ctx context.Context, sum [32]byte) (*surehook.APIKey, error) {
+func (k *keyCache) load(ctx context.Context, sum [32]byte) (*storage.APIKey, error) {
 	k.mu.RLock()
 	round := k.round
 	k.mu.RUnlock()

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 // keyUses remembers when keys were used, and writes it down for all of them
 // together, now and then: a request neither waits for it nor fails by it.
 type keyUses struct {
-	store surehook.Keys
+	store storage.Keys
 	log   *slog.Logger
 	every time.Duration
 
@@ -54,7 +54,7 @@ func (u *keyUses) write(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, keyUseTime)
 	defer cancel()
-	err := u.store.KeysUsed(ctx, used)
+	err := u.store.RecordKeyUse(ctx, used)
 	if err == nil {
 		return
 	}

@@ -10,19 +10,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
 // keyStore counts what is written of keys.
 type keyStore struct {
-	surehook.Keys
+	storage.Keys
 	mu     sync.Mutex // the timer that writes is not ordered with the test
 	writes []map[int64]time.Time
 	err    error
 }
 
-func (s *keyStore) KeysUsed(_ context.Context, used map[int64]time.Time) error {
+func (s *keyStore) RecordKeyUse(_ context.Context, used map[int64]time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes = append(s.writes, maps.Clone(used))

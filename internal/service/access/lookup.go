@@ -16,8 +16,7 @@ import (
 // have admitted their caller. Its lookups report an object that the caller may not see as missing.
 type Policy struct {
 	e     *engine.Engine
-	store surehook.Store
-	caps  *storage.Capabilities
+	store storage.Store
 	parts *engineparts.Common
 	types *catalog.Catalog
 	now   func() time.Time
@@ -26,7 +25,7 @@ type Policy struct {
 // NewPolicy returns a Policy.
 func NewPolicy(e *engine.Engine, types *catalog.Catalog, now func() time.Time) *Policy {
 	parts := &engineparts.Of(e).Common
-	return &Policy{e: e, store: e.Store(), caps: parts.Capabilities, parts: parts, types: types, now: now}
+	return &Policy{e: e, store: parts.Store, parts: parts, types: types, now: now}
 }
 
 // Endpoint reads an endpoint that the caller may see.

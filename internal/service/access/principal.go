@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/operation"
 )
@@ -14,7 +15,7 @@ import (
 // Principal is an authenticated caller during one request. Rate limits count it once,
 // however many use cases it calls. It is not safe for concurrent use.
 type Principal struct {
-	Key       *surehook.APIKey
+	Key       *storage.APIKey
 	RequestID string
 	// Replayed reports that the latest use case returned the saved result of an
 	// earlier request with the same idempotency key.
@@ -22,10 +23,10 @@ type Principal struct {
 	// AllFieldErrors makes validation report every invalid field, not only the first.
 	AllFieldErrors bool
 
-	token    string            // empty for a session
-	appToken *surehook.Session // nil for other credentials
-	endUser  bool              // a portal session or an app token, which the operator gives to a customer
-	disabled []Feature         // turned off by a portal session's link
+	token    string           // empty for a session
+	appToken *storage.Session // nil for other credentials
+	endUser  bool             // a portal session or an app token, which the operator gives to a customer
+	disabled []Feature        // turned off by a portal session's link
 	tenants  tenantDirectory
 	admitted *operation.Spec // the operation that Admit last allowed
 	prepaid  *operation.Spec // the operation that ReserveOutbound has counted

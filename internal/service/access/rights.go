@@ -18,7 +18,7 @@ type Rights interface {
 func (p *Policy) KeyRights(ctx context.Context, keyIDs []string) (map[string]Rights, error) {
 	rights := map[string]Rights{}
 	for ids := range slices.Chunk(keyIDs, 1000) {
-		keys, err := p.caps.Subscriptions.ValidKeys(ctx, ids)
+		keys, err := p.store.ValidKeys(ctx, ids)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // SvixJWT accepts the tokens that a Svix server issued for one organization.
@@ -44,18 +45,18 @@ type svixClaims struct {
 
 // key returns the key that organization tokens act as. Its hash depends on the secret,
 // so changing the secret also ends the app tokens and sessions that they created.
-func (j SvixJWT) key() *surehook.APIKey {
+func (j SvixJWT) key() *storage.APIKey {
 	if len(j.Secret) == 0 {
 		return nil
 	}
 	mac := hmac.New(sha256.New, j.Secret)
 	mac.Write([]byte("surehook organization key\x00" + j.Organization))
-	return &surehook.APIKey{ID: j.Organization, Name: "Svix token", Hash: mac.Sum(nil), Permissions: permissions}
+	return &storage.APIKey{ID: j.Organization, Name: "Svix token", Hash: mac.Sum(nil), Permissions: permissions}
 }
 
 // AuthenticateSvix is Authenticate for the Svix API, which also takes app tokens and Svix's JWTs.
 func (a *Authenticator) AuthenticateSvix(ctx context.Context, token, requestID string) (*Principal, error) {
-	var app *surehook.Session
+	var app *storage.Session
 	var err error
 	switch claims := a.verifyJWT(token); {
 	case claims != nil && claims.Organization == "" && claims.Subject == a.svixKey.ID:
@@ -76,7 +77,7 @@ func (a *Authenticator) AuthenticateSvix(ctx context.Context, token, requestID s
 	if err != nil {
 		return nil, err
 	}
-	key := &surehook.APIKey{ID: app.ID, Name: "app token", Tenant: app.Tenant, Permissions: app.Permissions}
+	key := &storage.APIKey{ID: app.ID, Name: "app token", Tenant: app.Tenant, Permissions: app.Permissions}
 	return a.unlessSuspended(ctx, &Principal{Key: key, RequestID: requestID, tenants: a.e, appToken: app, endUser: true})
 }
 
@@ -96,9 +97,9 @@ func (a *Authenticator) verifyJWT(token string) *svixClaims {
 }
 
 // adoptJWT stores a verified app token on first use, so that it can be revoked like ours.
-func (a *Authenticator) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*surehook.Session, error) {
+func (a *Authenticator) adoptJWT(ctx context.Context, token string, claims *svixClaims) (*storage.Session, error) {
 	hash := HashToken(token[:strings.LastIndexByte(token, '.')]) // a signature has several spellings
-	app := &surehook.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: a.svixKey.Hash,
+	app := &storage.Session{ID: "jwt_" + hex.EncodeToString(hash[:12]), Kind: sessionApp, Hash: hash, KeyHash: a.svixKey.Hash,
 		Tenant: claims.Subject, Permissions: appPermissions([]string{surehook.PermWebhooksManage}, claims.FeatureFlags), CreatedAt: a.now()}
 	cutoffs, err := jwtCutoffs(ctx, a.store, app.Tenant)
 	if err != nil {

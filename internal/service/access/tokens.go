@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // NewToken returns 32 random bytes as URL-safe text.
@@ -32,8 +32,8 @@ func newKeyText() string {
 }
 
 // newKey makes a platform key's row from its text.
-func newKey(id, name, token string, perms []string, now time.Time) *surehook.APIKey {
-	return &surehook.APIKey{ID: id, Name: name, Hash: HashToken(token), Hint: hint(token), Permissions: perms, CreatedAt: now}
+func newKey(id, name, token string, perms []string, now time.Time) *storage.APIKey {
+	return &storage.APIKey{ID: id, Name: name, Hash: HashToken(token), Hint: hint(token), Permissions: perms, CreatedAt: now}
 }
 
 func hint(token string) string {

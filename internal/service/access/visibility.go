@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/attemptlog"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // This file decides who may see an event, its data, and the bodies of its attempts.
@@ -22,7 +23,7 @@ const (
 )
 
 // StoreNow returns the time by the clock that decides whether a scheduled event is due.
-func (p *Policy) StoreNow() time.Time { return p.caps.Now(p.now) }
+func (p *Policy) StoreNow() time.Time { return storage.Now(p.store, p.now) }
 
 // SeesEvent reports whether an event exists for this caller at a time. An event keeps the
 // partner that it was accepted under.

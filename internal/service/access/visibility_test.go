@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Most callers have already narrowed their query to the tenant, so their tests pass without this rule.
@@ -15,13 +16,13 @@ func TestKeySeesOnlyTheEventsOfItsScope(t *testing.T) {
 		"globex":   {Tenant: "globex", Partner: "reseller"},
 	}
 	tests := map[string]struct {
-		key  surehook.APIKey
+		key  storage.APIKey
 		sees map[string]bool
 	}{
-		"platform":         {surehook.APIKey{}, map[string]bool{"platform": true, "acme": true, "globex": true}},
-		"tenant":           {surehook.APIKey{Tenant: "acme"}, map[string]bool{"acme": true}},
-		"partner":          {surehook.APIKey{Partner: "reseller"}, map[string]bool{"globex": true}},
-		"partner's tenant": {surehook.APIKey{Tenant: "initech", Partner: "reseller"}, nil},
+		"platform":         {storage.APIKey{}, map[string]bool{"platform": true, "acme": true, "globex": true}},
+		"tenant":           {storage.APIKey{Tenant: "acme"}, map[string]bool{"acme": true}},
+		"partner":          {storage.APIKey{Partner: "reseller"}, map[string]bool{"globex": true}},
+		"partner's tenant": {storage.APIKey{Tenant: "initech", Partner: "reseller"}, nil},
 	}
 	for name, test := range tests {
 		caller := &Principal{Key: &test.key}

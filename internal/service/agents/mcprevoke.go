@@ -77,7 +77,7 @@ func (s *Service) readRights(ctx context.Context, keyIDs, types []string) (right
 	if rights.keys, err = s.policy.KeyRights(ctx, keyIDs); err != nil {
 		return rights, err
 	}
-	if rights.revisions, err = s.caps.Subscriptions.SchemaRevisions(ctx, types); err != nil {
+	if rights.revisions, err = s.store.SchemaRevisions(ctx, types); err != nil {
 		return rights, err
 	}
 	rights.types, err = s.storedCatalog(ctx)
@@ -148,7 +148,7 @@ func (p *pendingSubscription) latestRevocation(ctx context.Context) (string, err
 }
 
 func (p *pendingSubscription) begin(ctx context.Context) error {
-	revisions, err := p.service.caps.Subscriptions.SchemaRevisions(ctx, []string{p.subscription.Event})
+	revisions, err := p.service.store.SchemaRevisions(ctx, []string{p.subscription.Event})
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (s *Service) findSubscription(ctx context.Context, who subscriber, p *mcpPa
 	r.Subscription = mcpevents.Subscription{Subscriber: who.Subscriber, ID: who.SubscriptionID(r.URL, p.Name, arguments),
 		Dialect: p.dialect, Event: p.Name, Granted: slices.Contains(who.access.RestrictedTypes, p.Name)}
 	r.By = who.actor()
-	r.Existing, err = s.caps.Subscriptions.Find(ctx, who.Tenant, who.Partner, r.ID)
+	r.Existing, err = s.store.FindSubscription(ctx, who.Tenant, who.Partner, r.ID)
 	return r, err
 }
 

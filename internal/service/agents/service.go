@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -17,8 +16,7 @@ import (
 // Service has the use cases of sentinels and MCP Events.
 type Service struct {
 	e         *engine.Engine
-	store     surehook.Store
-	caps      *storage.Capabilities
+	store     storage.Store
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -32,7 +30,7 @@ type Service struct {
 // New returns a Service, and gives the engine its periodic check of the subscriptions' access.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, saved *idempotency.Results,
 	types *catalog.Catalog, log *slog.Logger, sentinels *sentinel.Service, limits access.RequestLimits) *Service {
-	s := &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+	s := &Service{e: e, store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, saved: saved, types: types, log: log, sentinels: sentinels, limits: limits}
 	s.parts.Subscriptions.CheckAccessWith(func(ctx context.Context) error { return s.endLostSubscriptions(ctx, "") })
 	return s

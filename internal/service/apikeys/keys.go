@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -44,7 +45,7 @@ type KeyCreated struct {
 	Warnings []string `json:"warnings,omitempty" doc:"Probable mistakes in the request, such as a misspelled permission."`
 }
 
-func viewKey(k *surehook.APIKey) KeyView {
+func viewKey(k *storage.APIKey) KeyView {
 	return KeyView{ID: k.ID, Name: k.Name, Hint: k.Hint, TenantID: apitypes.NullString(k.Tenant), PartnerID: apitypes.NullString(k.Partner), Permissions: access.ShownPermissions(k.Permissions), CreatedAt: apitypes.Timestamp(k.CreatedAt),
 		RevokedAt: apitypes.Timestamp(k.RevokedAt), LastUsedAt: apitypes.Timestamp(k.LastUsedAt)}
 }
@@ -109,8 +110,8 @@ func (s *Service) ListKeys(ctx context.Context, c *access.Principal, in paging.L
 	if err != nil {
 		return nil, err
 	}
-	return paging.NewList("keys", p, rows, func(k *surehook.APIKey) int64 { return k.Key },
-		func(k *surehook.APIKey) (KeyView, bool) { return viewKey(k), true }), nil
+	return paging.NewList("keys", p, rows, func(k *storage.APIKey) int64 { return k.Key },
+		func(k *storage.APIKey) (KeyView, bool) { return viewKey(k), true }), nil
 }
 
 // RevokeKey revokes an API key.

@@ -16,7 +16,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Store is the part of surehook.Store that a Catalog reads.
+// Store is the part of storage.Store that a Catalog reads.
 type Store interface {
 	ListEvents(ctx context.Context, f surehook.EventFilter, p surehook.Page) ([]*surehook.Event, error)
 }
@@ -26,7 +26,7 @@ type Options struct {
 	Cache    *typecheck.Cache
 	Store    Store
 	Types    storage.EventTypeCatalog
-	Payloads storage.PayloadReader
+	Payloads storage.History
 	// EachEndpoint visits the endpoints that count as subscribers, including those of sentinels.
 	EachEndpoint func(ctx context.Context, visit func(*surehook.Endpoint)) error
 	// CheckPermission returns an error for the field at path unless name is a valid permission.
@@ -56,7 +56,7 @@ func New(opt Options) *Catalog {
 // All reads the event types from the store, sorted by name. The caller owns the slice, but
 // must not change the types.
 func (c *Catalog) All(ctx context.Context) ([]*surehook.EventType, error) {
-	return c.opt.Types.All(ctx)
+	return c.opt.Types.EventTypes(ctx)
 }
 
 // Lock admits one caller at a time on this node. Hold it from All to Save if the saved type
@@ -80,7 +80,7 @@ func (c *Catalog) write(ctx context.Context, audit Auditor, writes ...storage.Ev
 		}
 		writes[i].Audit = audit(action, w.Type.Name)
 	}
-	if err := c.opt.Types.Write(ctx, writes); err != nil {
+	if err := c.opt.Types.WriteEventTypes(ctx, writes); err != nil {
 		return err
 	}
 	c.Invalidate()

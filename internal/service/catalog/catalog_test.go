@@ -27,11 +27,10 @@ func newOptions(t *testing.T) Options {
 	store, err := sqlite.Open(t.Context(), enginetest.MigratedFile(t, t.TempDir()), sqlite.Options{})
 	must(t, err)
 	t.Cleanup(func() { must(t, store.Close()) })
-	caps := storage.Resolve(store)
 	return Options{
 		Store:    store,
-		Types:    caps.Types,
-		Payloads: caps.Payloads,
+		Types:    store,
+		Payloads: store,
 		EachEndpoint: func(_ context.Context, visit func(*surehook.Endpoint)) error {
 			visit(&surehook.Endpoint{EventTypes: []string{"order.*"}})
 			return nil
@@ -42,7 +41,7 @@ func newOptions(t *testing.T) Options {
 
 // newNode returns a Catalog with a cache of its own.
 func newNode(opt Options, now func() time.Time) *Catalog {
-	opt.Cache = typecheck.NewCache(typecheck.Options{Load: opt.Types.All, Lease: opt.Store.(surehook.Store).Lease, Now: now, Logger: slog.New(slog.DiscardHandler)})
+	opt.Cache = typecheck.NewCache(typecheck.Options{Load: opt.Types.EventTypes, Lease: opt.Store.(storage.Store).Lease, Now: now, Logger: slog.New(slog.DiscardHandler)})
 	return New(opt)
 }
 

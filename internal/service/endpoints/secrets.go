@@ -19,7 +19,7 @@ const oldSecondaryWarning = "the secondary signature still uses the old signing 
 
 // Rotate replaces the secret of an endpoint that the caller may change.
 func Rotate(ctx context.Context, e *engine.Engine, c *access.Principal, id, given string, overlap time.Duration) (*RotatedSecret, error) {
-	before, err := e.Store().Endpoint(ctx, id)
+	before, err := engineparts.Of(e).Store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}

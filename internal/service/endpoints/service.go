@@ -3,8 +3,9 @@ package endpoints
 import (
 	"log/slog"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/catalog"
 	"github.com/surehook/surehook/internal/service/customprofiles"
@@ -15,7 +16,7 @@ import (
 // Service has the use cases of endpoints.
 type Service struct {
 	e          *engine.Engine
-	store      surehook.Store
+	store      storage.Store
 	gate       *access.Gate
 	policy     *access.Policy
 	saved      *idempotency.Results
@@ -28,6 +29,6 @@ type Service struct {
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, saved *idempotency.Results,
 	types *catalog.Catalog, eventTypes *eventtypes.Service, profiles *customprofiles.Service, log *slog.Logger) *Service {
-	return &Service{e: e, store: e.Store(), gate: gate, policy: policy, saved: saved, types: types, eventTypes: eventTypes,
+	return &Service{e: e, store: engineparts.Of(e).Store, gate: gate, policy: policy, saved: saved, types: types, eventTypes: eventTypes,
 		profiles: profiles, log: log}
 }

@@ -12,7 +12,7 @@ import (
 
 // Service has the use cases of event types.
 type Service struct {
-	caps   *storage.Capabilities
+	store  storage.Store
 	parts  *engineparts.Common
 	gate   *access.Gate
 	policy *access.Policy
@@ -22,6 +22,6 @@ type Service struct {
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, types *catalog.Catalog, now func() time.Time) *Service {
-	return &Service{caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate, policy: policy, types: types,
+	return &Service{store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate, policy: policy, types: types,
 		now: now}
 }

@@ -47,7 +47,7 @@ func (s *Service) ListUnknownTypes(ctx context.Context, c *access.Principal, in 
 	if len(known) == 0 {
 		return out, nil
 	}
-	uses, err := s.caps.RecentTypes(ctx, c.Viewer(), unknownTypeSample)
+	uses, err := s.store.RecentTypes(ctx, c.Viewer(), unknownTypeSample)
 	if err != nil {
 		return nil, err
 	}

@@ -203,6 +203,6 @@ func (s *Service) searchAttempts(ctx context.Context, c *access.Principal, ep *s
 		f.Event = ev.Key
 	}
 	return paging.SearchInSteps(p, s.scanLimit, func(p surehook.Page, n int) ([]surehook.Attempt, int64, error) {
-		return s.caps.Attempts.SearchAttempts(ctx, f, p, n)
+		return s.store.SearchAttempts(ctx, f, p, n)
 	})
 }

@@ -153,7 +153,7 @@ func (s *Service) lettersByFilter(ctx context.Context, c *access.Principal, in *
 		return out, err
 	}
 	for range bulkReplayScans {
-		if out.letters, out.next, err = s.caps.DeadLetters.ScanDeadLetters(ctx, f, out.next, bulkReplayStep); err != nil {
+		if out.letters, out.next, err = s.store.ScanDeadLetters(ctx, f, out.next, bulkReplayStep); err != nil {
 			return out, err
 		}
 		if len(out.letters) > 0 || out.next == (storage.DeadLetterPosition{}) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -89,7 +89,7 @@ func (s *Service) ListDeadLetters(ctx context.Context, c *access.Principal, in L
 			}
 		}
 	}
-	data, err := Payloads(ctx, s.caps.Payloads, keys, access.MaxPageData)
+	data, err := Payloads(ctx, s.store, keys, access.MaxPageData)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in
 				return nil, err
 			}
 		}
-		ctx := claim.Local(ctx) // only first attempts are delayed, and each endpoint would wait again
+		ctx := storage.Local(ctx) // only first attempts are delayed, and each endpoint would wait again
 		batches := byHook(letters)
 		for _, b := range batches { // check every endpoint before anything is queued
 			if _, err := s.e.CheckReplay(ctx, b.hook, b.keys, b.path); err != nil {

@@ -98,7 +98,7 @@ func (s *Service) readEventEndpoints(ctx context.Context, c *access.Principal, e
 	if ev.Type == surehook.TypeTest {
 		return s.readTestEndpoint(ctx, ev, p)
 	}
-	scope, err := s.caps.Routing.Scope(ctx, ev, c.Viewer(), p)
+	scope, err := s.store.EndpointsInScope(ctx, ev, c.Viewer(), p)
 	if err != nil {
 		return nil, err
 	}
@@ -237,11 +237,11 @@ func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:
 
 // fates counts the deliveries of listed events, by the events' keys.
 func (s *Service) fates(ctx context.Context, c *access.Principal, events []*surehook.Event) (map[int64]*Fate, error) {
-	counts, err := s.store.Fates(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.Viewer(), mostFates+1)
+	counts, err := s.store.CountDeliveries(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.Viewer(), mostFates+1)
 	if err != nil {
 		return nil, err
 	}
-	skipped, err := s.caps.Routing.SkippedWhileDisabled(ctx, events, c.Viewer(), s.parts.Router.Subscribed)
+	skipped, err := s.store.SkippedWhileDisabled(ctx, events, c.Viewer(), s.parts.Router.Subscribed)
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +263,7 @@ func (s *Service) addPendingCauses(ctx context.Context, c *access.Principal, fat
 	if len(events) == 0 {
 		return nil
 	}
-	causes, err := s.caps.Activity.PendingCauses(ctx, c.Viewer(), events, mostFates)
+	causes, err := s.store.PendingCauses(ctx, c.Viewer(), events, mostFates)
 	if err != nil {
 		return err
 	}

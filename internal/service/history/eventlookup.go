@@ -93,7 +93,7 @@ func (l eventLookup) byID(ctx context.Context) error {
 	if l.tenant != "" {
 		return l.add(storage.AllowDamaged(l.s.store.Event(ctx, &l.tenant, l.id)))
 	}
-	tenants, err := l.s.caps.EventTenants(ctx, l.id, maxSharingTenants)
+	tenants, err := l.s.store.EventTenants(ctx, l.id, maxSharingTenants)
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func (l eventLookup) byAlias(ctx context.Context) error {
 }
 
 func (l eventLookup) byUID(ctx context.Context) error {
-	log := l.s.caps.MessageLog
+	log := l.s.store
 	if l.tenant != "" {
 		key, err := log.KeyHolder(ctx, messagelog.UIDKey(l.tenant, l.id))
 		if err != nil {

@@ -66,7 +66,7 @@ type Fate struct {
 // mostFates limits each count in a Fate.
 const mostFates = 100
 
-func viewFate(f surehook.Fate, disabled int) *Fate {
+func viewFate(f storage.DeliveryCounts, disabled int) *Fate {
 	return &Fate{Pending: min(f.Pending, mostFates), Succeeded: min(f.Succeeded, mostFates), Dead: min(f.Dead, mostFates),
 		Canceled: min(f.Canceled, mostFates), Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, f.Canceled, disabled) > mostFates}
 }
@@ -229,7 +229,7 @@ func (s *Service) GetEvent(ctx context.Context, c *access.Principal, in apitypes
 	if c.Tenant() != "" {
 		return &v, nil
 	}
-	others, err := s.caps.OtherTenants(ctx, ev)
+	others, err := storage.OtherTenants(ctx, s.store, ev)
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +240,7 @@ func (s *Service) GetEvent(ctx context.Context, c *access.Principal, in apitypes
 
 // Payloads reads the data of events in the given order, until it has at least maxBytes.
 // Events that are gone, erased or damaged have none.
-func Payloads(ctx context.Context, from storage.PayloadReader, events []int64, maxBytes int) (map[int64][]byte, error) {
+func Payloads(ctx context.Context, from storage.History, events []int64, maxBytes int) (map[int64][]byte, error) {
 	var distinct []int64
 	for _, key := range events {
 		if !slices.Contains(distinct, key) {
@@ -320,7 +320,7 @@ func (s *Service) refuseAmbiguous(ctx context.Context, c *access.Principal, in a
 	if namesTenant || unique {
 		return nil
 	}
-	tenants, err := s.caps.EventTenants(ctx, ev.ID, maxSharingTenants)
+	tenants, err := s.store.EventTenants(ctx, ev.ID, maxSharingTenants)
 	if err != nil {
 		return fmt.Errorf("finding events with the same ID: %w", err)
 	}

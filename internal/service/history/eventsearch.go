@@ -119,7 +119,7 @@ func (t *textSearch) searchableData(ctx context.Context, events []*surehook.Even
 			keys = append(keys, ev.Key)
 		}
 	}
-	return Payloads(ctx, t.s.caps.Payloads, keys, maxBytes)
+	return Payloads(ctx, t.s.store, keys, maxBytes)
 }
 
 // add records a match. data is nil if the caller may not read it.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -15,13 +16,14 @@ import (
 	"github.com/surehook/surehook/internal/service/signin"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	const value = "private-value"
 	ctx := t.Context()
 	s := servicetest.New(t)
-	if err := s.Store.PutEventType(ctx, &surehook.EventType{Name: servicetest.AcmeEvent.Type, Requires: "orders:read"}, nil); err != nil {
+	if err := storetest.PutEventType(ctx, s.Store, &surehook.EventType{Name: servicetest.AcmeEvent.Type, Requires: "orders:read"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := s.Engine.CreateWebhook(ctx, engine.Webhook{URL: servicetest.FailingReceiver(t), Tenant: "acme"}, engine.Actor{}); err != nil {
@@ -52,6 +54,6 @@ func TestForwardedHeadersAreShownOnlyWithTheData(t *testing.T) {
 	for _, key := range []apikeys.KeyInput{{TenantID: "acme", Permissions: []string{"read"}}, servicetest.Keys[4]} {
 		expect("a key without the type's permission", s.Caller(t, key), false)
 	}
-	must(s.Store.Erase(ctx, surehook.Erasure{Keys: []int64{key}}, 1, nil))
+	must(s.Store.Erase(ctx, storage.Erasure{Keys: []int64{key}}, 1, nil))
 	expect("after the erasure, a permitted key", permitted, false)
 }

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -15,8 +14,7 @@ import (
 // Service has the use cases of history and replay.
 type Service struct {
 	e         *engine.Engine
-	store     surehook.Store
-	caps      *storage.Capabilities
+	store     storage.Store
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -29,6 +27,6 @@ type Service struct {
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, saved *idempotency.Results,
 	now func() time.Time, log *slog.Logger, scanLimit int) *Service {
-	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+	return &Service{e: e, store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, saved: saved, now: now, log: log, scanLimit: scanLimit}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/validation"
 )
@@ -19,14 +21,14 @@ import (
 // Results saves the results of requests in the store.
 type Results struct {
 	e       *engine.Engine
-	store   surehook.Store
+	store   storage.Store
 	log     *slog.Logger
 	flights flights
 }
 
 // New returns the Results of a node.
 func New(e *engine.Engine, log *slog.Logger) *Results {
-	return &Results{e: e, store: e.Store(), log: log}
+	return &Results{e: e, store: engineparts.Of(e).Store, log: log}
 }
 
 // savedResult is the stored form of a result, which other releases read too.
@@ -70,7 +72,7 @@ func Do[O any](ctx context.Context, r *Results, c *access.Principal, what, key s
 	}
 	out, err := do()
 	if err != nil {
-		if gave := r.store.Unreserve(context.WithoutCancel(ctx), scope, key); gave != nil {
+		if gave := r.store.ReleaseRequest(context.WithoutCancel(ctx), scope, key); gave != nil {
 			r.log.Warn("cannot release an Idempotency-Key; it stays reserved for two minutes", "request_id", c.RequestID, "error", gave)
 		}
 		return nil, err
@@ -99,7 +101,7 @@ const underWay = 5 * time.Second
 func (r *Results) reserve(ctx context.Context, scope, key string, sum []byte) (hash, sealed []byte, err error) {
 	give := time.After(underWay)
 	for {
-		hash, sealed, err = r.store.Reserve(ctx, scope, key, sum)
+		hash, sealed, err = r.store.ReserveRequest(ctx, scope, key, sum)
 		if err != nil || hash == nil || len(sealed) > 0 || string(hash) != string(sum) {
 			return hash, sealed, err
 		}
@@ -122,7 +124,7 @@ func (r *Results) remember(ctx context.Context, c *access.Principal, scope, key,
 		sealed, err = r.e.SealAnswer(name, plain)
 	}
 	if err == nil {
-		err = r.store.Remember(context.WithoutCancel(ctx), scope, key, hash, sealed)
+		err = r.store.SaveResponse(context.WithoutCancel(ctx), scope, key, hash, sealed)
 	}
 	if err != nil {
 		r.log.Warn("cannot save the response for an Idempotency-Key", "request_id", c.RequestID, "error", err)

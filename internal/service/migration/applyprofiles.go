@@ -92,7 +92,7 @@ func (s *Service) planProfile(ctx context.Context, plan *profilePlan, in *NamedP
 	if err != nil {
 		return err
 	}
-	if err := s.caps.Profiles.CheckPut(ctx, in.Name, d); err != nil {
+	if err := s.store.CheckProfile(ctx, in.Name, d); err != nil {
 		return err
 	}
 	plan.drafts.Definitions[in.Name] = d

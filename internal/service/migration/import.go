@@ -146,7 +146,7 @@ func (im *importBatch) plan(ctx context.Context, c *access.Principal) ([]*import
 			return nil, r.err
 		}
 	}
-	stored, err := im.s.caps.EndpointBatches.Find(ctx, apitypes.MapSlice(named, func(r *importRow) storage.EndpointName { return r.name }))
+	stored, err := im.s.store.FindEndpoints(ctx, apitypes.MapSlice(named, func(r *importRow) storage.EndpointName { return r.name }))
 	if err != nil {
 		return nil, err
 	}
@@ -295,7 +295,7 @@ func (im *importBatch) save(ctx context.Context, rows []*importRow, dryRun bool)
 	case len(creates) == 0 && len(updates) == 0:
 		return nil
 	case dryRun:
-		return im.s.caps.EndpointBatches.Check(ctx, creates, updates)
+		return im.s.store.CheckEndpoints(ctx, creates, updates)
 	}
 	return im.engine.Save(ctx, creates, updates)
 }

@@ -5,7 +5,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -18,8 +17,7 @@ import (
 // Service has the use cases of apply, import, export and comparison.
 type Service struct {
 	e          *engine.Engine
-	store      surehook.Store
-	caps       *storage.Capabilities
+	store      storage.Store
 	parts      *engineparts.Common
 	gate       *access.Gate
 	policy     *access.Policy
@@ -36,7 +34,7 @@ type Service struct {
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, types *catalog.Catalog,
 	eventTypes *eventtypes.Service, profiles *customprofiles.Service, log *slog.Logger) *Service {
-	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+	return &Service{e: e, store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, types: types, eventTypes: eventTypes, profiles: profiles, applying: semaphore.NewWeighted(1),
 		importing: semaphore.NewWeighted(1), log: log}
 }

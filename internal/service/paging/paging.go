@@ -140,7 +140,7 @@ func SearchInSteps[R any](p surehook.Page, scanLimit int, step func(p surehook.P
 }
 
 // EachEndpoint visits all endpoints of a kind, newest first.
-func EachEndpoint(ctx context.Context, store surehook.Endpoints, kind surehook.EndpointKind, visit func(*surehook.Endpoint)) error {
+func EachEndpoint(ctx context.Context, store storage.Endpoints, kind surehook.EndpointKind, visit func(*surehook.Endpoint)) error {
 	page := surehook.Page{Limit: 1000}
 	for {
 		endpoints, err := store.ListEndpoints(ctx, surehook.EndpointFilter{Kind: kind}, page)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -48,7 +49,7 @@ func Enqueue(ctx context.Context, e *engine.Engine, store Store, cloudEvents boo
 	var aliased []surehook.Event
 	var positions []int
 	for i, ev := range events {
-		if r := receipts[i]; r.Err == nil || surehook.CodeOf(r.Err) != surehook.Conflict || errors.Is(r.Err, surehook.ErrConfigChanged) {
+		if r := receipts[i]; r.Err == nil || surehook.CodeOf(r.Err) != surehook.Conflict || errors.Is(r.Err, storage.ErrConfigChanged) {
 			continue
 		}
 		// If the holder's source is unknown, an extra event is better than a lost one.
@@ -105,7 +106,7 @@ func aliasSequenced(ctx context.Context, e *engine.Engine, events []surehook.Eve
 // IDHolder returns the stored event with ev's id, or nil if there is none or it is
 // still in the outbox.
 func IDHolder(ctx context.Context, e *engine.Engine, ev surehook.Event) (*surehook.Event, error) {
-	holder, err := storage.AllowDamaged(e.Store().Event(ctx, &ev.Tenant, ev.ID))
+	holder, err := storage.AllowDamaged(engineparts.Of(e).Store.Event(ctx, &ev.Tenant, ev.ID))
 	if code := surehook.CodeOf(err); code == surehook.NotFound || code == surehook.InvalidRequest { // Enqueue reports an invalid tenant
 		return nil, nil
 	}

@@ -3,15 +3,16 @@ package pull
 import (
 	"context"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 )
 
 // Service has the use cases of inboxes.
 type Service struct {
 	e      *engine.Engine
-	store  surehook.Store
+	store  storage.Store
 	gate   *access.Gate
 	policy *access.Policy
 	auth   *access.Authenticator
@@ -22,7 +23,7 @@ type Service struct {
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, auth *access.Authenticator) *Service {
-	s := &Service{e: e, store: e.Store(), gate: gate, policy: policy, auth: auth}
+	s := &Service{e: e, store: engineparts.Of(e).Store, gate: gate, policy: policy, auth: auth}
 	s.closing, s.close = context.WithCancel(context.Background())
 	return s
 }

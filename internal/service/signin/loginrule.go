@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/access"
 )
@@ -16,7 +17,7 @@ import (
 type LoginRule struct {
 	Claim string // its name; with dots where it is within another
 	Value string // the whole of it, or what it ends with after a *
-	Key   surehook.APIKey
+	Key   storage.APIKey
 	Text  string // as it was configured
 }
 

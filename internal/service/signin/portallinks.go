@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -83,7 +84,7 @@ func (s *Service) CreatePortalLink(ctx context.Context, c *access.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	link := &surehook.Session{ID: s.e.NewID("ses"), Kind: surehook.SessionLink, Hash: access.HashToken(token), KeyHash: c.Key.Hash, Tenant: tenant,
+	link := &storage.Session{ID: s.e.NewID("ses"), Kind: storage.SessionLink, Hash: access.HashToken(token), KeyHash: c.Key.Hash, Tenant: tenant,
 		Permissions: access.EncodePortalRights(perms, in.DisabledFeatures),
 		CreatedAt:   now, UsedAt: now, ExpiresAt: now.Add(time.Duration(in.ExpiresIn) * time.Second)}
 	a := c.Audit(s.now(), "portal_link.create", link.ID, "")

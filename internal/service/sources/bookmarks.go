@@ -20,25 +20,25 @@ func (s *Intake) SourceBookmark(ctx context.Context, name string) ([]byte, error
 
 // StoreIncarnation returns a number that changes when a shared store is copied or its server restarts.
 func (s *Intake) StoreIncarnation() (incarnation int64, shared bool) {
-	if s.caps.Cluster == nil {
+	if s.store.Cluster() == nil {
 		return 0, false
 	}
-	return s.caps.Cluster.Incarnation(), true
+	return s.store.Cluster().Incarnation(), true
 }
 
 // OutboxRole returns this store's role at an outbox table.
 func (s *Intake) OutboxRole(ctx context.Context, table storage.OutboxRef) (storage.OutboxRole, error) {
-	return s.caps.Sources.OutboxRole(ctx, table)
+	return s.store.OutboxRole(ctx, table)
 }
 
 // ChangeOutboxRole changes that role if it is still from, and returns the result.
 func (s *Intake) ChangeOutboxRole(ctx context.Context, table storage.OutboxRef, from, to storage.OutboxRole) (storage.OutboxRole, error) {
-	return s.caps.Sources.ChangeOutboxRole(ctx, table, from, to)
+	return s.store.ChangeOutboxRole(ctx, table, from, to)
 }
 
 // HasEndpoint reports whether the store has any endpoint.
 func (s *Intake) HasEndpoint(ctx context.Context) (bool, error) {
-	return s.caps.Sources.HasEndpoint(ctx)
+	return s.store.HasEndpoint(ctx)
 }
 
 // SaveSourceBookmark saves a broker source's position. An existing one remains unless overwrite is set.

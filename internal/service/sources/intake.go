@@ -23,14 +23,13 @@ import (
 // declares each source in the server's settings.
 type Intake struct {
 	e     *engine.Engine
-	store surehook.Store
-	caps  *storage.Capabilities
+	store storage.Store
 	types *catalog.Catalog
 }
 
 // NewIntake returns an Intake.
 func NewIntake(e *engine.Engine, types *catalog.Catalog) *Intake {
-	return &Intake{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, types: types}
+	return &Intake{e: e, store: engineparts.Of(e).Store, types: types}
 }
 
 // MaxSourceEvents limits the list that a source's transform returns for one message.

@@ -9,19 +9,21 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/sources"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/servicetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // unreliableStore fails some appends, before or after the commit.
 type unreliableStore struct {
-	surehook.Store
+	storage.Store
 	random *rand.Rand
 }
 
-func (s *unreliableStore) Append(ctx context.Context, version int64, items []surehook.Append) ([]surehook.Appended, error) {
+func (s *unreliableStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
 	switch s.random.IntN(4) {
 	case 0:
 		return nil, surehook.Errorf(surehook.Internal, "refused")
@@ -99,7 +101,7 @@ func TestRedeliveryIsADuplicateAfterASchemaChange(t *testing.T) {
 	}
 	must(s.Intake.PublishFromSource(t.Context(), "acme", []sources.SourceMessage{event("stored")}))
 	strict := &surehook.EventType{Name: "count", Schema: []byte(`{"type":"object"}`), Validate: true}
-	if err := s.Store.PutEventType(t.Context(), strict, nil); err != nil {
+	if err := storetest.PutEventType(t.Context(), s.Store, strict, nil); err != nil {
 		t.Fatal(err)
 	}
 	engineparts.Of(s.Engine).EventTypes.Invalidate()

@@ -65,7 +65,7 @@ func (s *Service) ReprocessRefusals(ctx context.Context, c *access.Principal, in
 		return nil, err
 	}
 	// The entry comes first, so that an interrupted call has one too.
-	if err := s.caps.Applications.Audit(ctx, c.Audit(s.now(), "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
+	if err := s.store.Audit(ctx, c.Audit(s.now(), "source.reprocess", in.Name, fmt.Sprintf(`{"refusals":%d}`, len(ids)))); err != nil {
 		return nil, err
 	}
 	r := reprocessor{s: s, actor: c.Actor(), config: &config, result: ReprocessResult{Remaining: []RemainingRefusal{}}}
@@ -83,7 +83,7 @@ func (s *Service) retryRows(ctx context.Context, c *access.Principal, config *so
 	if len(ids) > 0 {
 		details = fmt.Sprintf(`{"refusals":%d}`, len(ids))
 	}
-	if err := s.caps.Applications.Audit(ctx, c.Audit(s.now(), "source.reprocess", config.Name, details)); err != nil {
+	if err := s.store.Audit(ctx, c.Audit(s.now(), "source.reprocess", config.Name, details)); err != nil {
 		return nil, err
 	}
 	retried, err := s.opt.RefusedRows.Retry(ctx, config.Outbox, ids)

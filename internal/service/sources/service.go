@@ -23,7 +23,7 @@ type Options struct {
 // Service has the use cases of sources.
 type Service struct {
 	e      *engine.Engine
-	caps   *storage.Capabilities
+	store  storage.Store
 	gate   *access.Gate
 	now    func() time.Time
 	intake *Intake
@@ -32,5 +32,5 @@ type Service struct {
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, now func() time.Time, intake *Intake, opt Options) *Service {
-	return &Service{e: e, caps: engineparts.Of(e).Capabilities, gate: gate, now: now, intake: intake, opt: opt}
+	return &Service{e: e, store: engineparts.Of(e).Store, gate: gate, now: now, intake: intake, opt: opt}
 }

@@ -30,12 +30,12 @@ func (s *Service) ListEndpointActivity(ctx context.Context, c *access.Principal,
 	if err := s.gate.Begin(c, operation.ListEndpointActivity, &in); err != nil {
 		return nil, err
 	}
-	ids, err := s.caps.Activity.Visible(ctx, c.Viewer(), in.IDs)
+	ids, err := s.store.VisibleEndpoints(ctx, c.Viewer(), in.IDs)
 	if err != nil {
 		return nil, fmt.Errorf("looking up endpoints: %w", err)
 	}
 	keys := slices.Sorted(maps.Keys(ids))
-	activity, err := s.caps.Activity.OfEndpoints(ctx, c.Viewer(), keys)
+	activity, err := s.store.EndpointActivity(ctx, c.Viewer(), keys)
 	if err != nil {
 		return nil, fmt.Errorf("reading the endpoints' activity: %w", err)
 	}
@@ -75,14 +75,14 @@ func (s *Service) ListTroubledTenants(ctx context.Context, c *access.Principal, 
 	if err := s.gate.Begin(c, operation.ListTroubledTenants, &in); err != nil {
 		return nil, err
 	}
-	keys, err := s.caps.Activity.Troubled(ctx, c.Viewer(), rankedEndpoints)
+	keys, err := s.store.TroubledEndpoints(ctx, c.Viewer(), rankedEndpoints)
 	if err != nil {
 		return nil, fmt.Errorf("finding the endpoints that need attention: %w", err)
 	}
 	if len(keys) == 0 {
 		return &paging.List[TenantActivity]{}, nil
 	}
-	endpoints, err := s.caps.Activity.Endpoints(ctx, keys)
+	endpoints, err := s.store.EndpointsWithKeys(ctx, keys)
 	if err != nil {
 		return nil, fmt.Errorf("reading the endpoints that need attention: %w", err)
 	}
@@ -106,7 +106,7 @@ func (s *Service) tenantActivity(ctx context.Context, c *access.Principal, tenan
 	if len(visible) == 0 {
 		return nil, nil
 	}
-	activity, err := s.caps.Activity.OfTenants(ctx, c.Viewer(), visible)
+	activity, err := s.store.TenantActivity(ctx, c.Viewer(), visible)
 	if err != nil {
 		return nil, fmt.Errorf("reading the tenants' activity: %w", err)
 	}

@@ -27,7 +27,7 @@ type TroubledEndpoint struct {
 // worstEndpoints returns the caller's endpoints that need attention, with the largest backlog first.
 // It reads every endpoint in the caller's scope, as the overview's counts do.
 func (s *Service) worstEndpoints(ctx context.Context, c *access.Principal, limit int) ([]TroubledEndpoint, error) {
-	keys, err := s.caps.Activity.Troubled(ctx, c.Viewer(), limit)
+	keys, err := s.store.TroubledEndpoints(ctx, c.Viewer(), limit)
 	if err != nil {
 		return nil, fmt.Errorf("finding the endpoints that need attention: %w", err)
 	}
@@ -35,11 +35,11 @@ func (s *Service) worstEndpoints(ctx context.Context, c *access.Principal, limit
 	if len(keys) == 0 {
 		return out, nil
 	}
-	endpoints, err := s.caps.Activity.Endpoints(ctx, keys)
+	endpoints, err := s.store.EndpointsWithKeys(ctx, keys)
 	if err != nil {
 		return nil, fmt.Errorf("reading the endpoints that need attention: %w", err)
 	}
-	activity, err := s.caps.Activity.OfEndpoints(ctx, c.Viewer(), keys)
+	activity, err := s.store.EndpointActivity(ctx, c.Viewer(), keys)
 	if err != nil {
 		return nil, fmt.Errorf("reading the endpoints' activity: %w", err)
 	}

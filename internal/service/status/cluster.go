@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
@@ -18,7 +17,7 @@ const diskFullSetting = "disk_full_until"
 // A full disk may refuse that write, so it has a row that is small enough for a page that exists
 // already. The other nodes list it for the given duration: a node that gets no events cannot notice it.
 func (s *Service) ShareProblems(ctx context.Context, problems []StatusProblem, duration time.Duration) error {
-	if s.caps.Cluster == nil {
+	if s.store.Cluster() == nil {
 		return nil
 	}
 	if HasProblem(problems, ProblemDiskFull) {
@@ -30,7 +29,7 @@ func (s *Service) ShareProblems(ctx context.Context, problems []StatusProblem, d
 }
 
 func (s *Service) diskFullElsewhere(ctx context.Context) bool {
-	if s.caps.Cluster == nil {
+	if s.store.Cluster() == nil {
 		return false
 	}
 	text, err := s.store.Setting(ctx, diskFullSetting)
@@ -43,10 +42,10 @@ func (s *Service) diskFullElsewhere(ctx context.Context) bool {
 
 // registry returns an empty list on SQLite, and with an error.
 func (s *Service) registry(ctx context.Context) (*storage.NodeList, error) {
-	if s.caps.Nodes == nil {
+	if s.store.NodeRegistry() == nil {
 		return &storage.NodeList{}, nil
 	}
-	registry, err := s.caps.Nodes.ReadNodes(ctx)
+	registry, err := s.store.NodeRegistry().ReadNodes(ctx)
 	if err != nil {
 		return &storage.NodeList{}, err
 	}
@@ -72,7 +71,7 @@ func addOtherNodes(problems []StatusProblem, registry *storage.NodeList) []Statu
 }
 
 // viewClusterNode agrees with the problems: it has the same name, and does not wait for a silent node's lease to expire.
-func (s *Service) viewClusterNode(n surehook.Node, registry *storage.NodeList) NodeView {
+func (s *Service) viewClusterNode(n storage.Node, registry *storage.NodeList) NodeView {
 	view := s.viewNode(n)
 	if _, silent := s.store.Lease().Silent[n.Epoch]; silent {
 		view.Lost = true

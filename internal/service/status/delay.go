@@ -23,7 +23,7 @@ type DeliveryDelay struct {
 
 // delay returns nil if there is nothing to measure.
 func (s *Service) delay(ctx context.Context, v surehook.Viewer) (*DeliveryDelay, error) {
-	sample, err := s.caps.RecentDelays(ctx, v, delaySample)
+	sample, err := s.store.RecentDelays(ctx, v, delaySample)
 	if err != nil {
 		return nil, fmt.Errorf("measuring the delivery delay: %w", err)
 	}

@@ -42,7 +42,7 @@ func (s *Service) ListEmailFailures(ctx context.Context, c *access.Principal, in
 		return nil, err
 	}
 	out := &EmailFailures{Enabled: s.opt.Email}
-	messages, err := s.caps.Mail.Failures(ctx, tenant, maxEmailFailures)
+	messages, err := s.store.MailFailures(ctx, tenant, maxEmailFailures)
 	if err != nil {
 		return nil, fmt.Errorf("listing failed email: %w", err)
 	}

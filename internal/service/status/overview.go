@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/history"
@@ -150,7 +151,7 @@ func (s *Service) ListNodes(ctx context.Context, c *access.Principal, in apitype
 	return &paging.List[NodeView]{Items: apitypes.MapSlice(nodes, s.viewNode)}, nil
 }
 
-func (s *Service) viewNode(n surehook.Node) NodeView {
+func (s *Service) viewNode(n storage.Node) NodeView {
 	return NodeView{Name: apitypes.NullString(n.Name), Here: n.Epoch == s.store.Lease().Epoch, Delivers: n.Delivers, Lost: n.Lost, StartedAt: apitypes.Timestamp(n.StartedAt)}
 }
 
@@ -220,9 +221,9 @@ func (s *Service) CountPending(ctx context.Context, c *access.Principal, in apit
 	if err != nil {
 		return nil, err
 	}
-	count := s.store.Waiting
+	count := s.store.WaitingDeliveries
 	if !c.SeesScheduled() {
-		count = s.caps.Schedule.WaitingUnscheduled
+		count = s.store.WaitingUnscheduled
 	}
 	w, err := count(ctx, ep.Key, history.MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)

@@ -104,7 +104,7 @@ func (s *Service) NodeProblems() []StatusProblem {
 	} else if endpoints := s.parts.Background.Stalls(); endpoints != "" {
 		problems = append(problems, newProblem(ProblemDeliveriesStalled, "Due deliveries have made no progress for minutes, although their receivers were working: "+endpoints))
 	}
-	problems = append(problems, backgroundProblems(s.parts.Background, s.caps.Jobs)...)
+	problems = append(problems, backgroundProblems(s.parts.Background, s.store.Jobs())...)
 	problems = append(problems, faultProblems(s.parts.Faults)...)
 	if s.opt.EmailFailure == nil {
 		return problems
@@ -161,7 +161,7 @@ func HasProblem(problems []StatusProblem, code string) bool {
 
 // nobodyDelivers reports whether every delivering node has stopped or gone silent.
 func (s *Service) nobodyDelivers() bool {
-	if s.caps.Cluster == nil {
+	if s.store.Cluster() == nil {
 		return false
 	}
 	if s.stopping() { // this node is silent on purpose

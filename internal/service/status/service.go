@@ -3,7 +3,6 @@ package status
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -26,8 +25,7 @@ type Options struct {
 // Service has the use cases of status and statistics.
 type Service struct {
 	e         *engine.Engine
-	store     surehook.Store
-	caps      *storage.Capabilities
+	store     storage.Store
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -42,8 +40,8 @@ type Service struct {
 
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, now func() time.Time, opt Options) *Service {
-	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
-		policy: policy, now: now, opt: opt, started: now(), sums: &sums{store: e.Store(), now: now},
-		standings: &standings{store: engineparts.Of(e).Capabilities.Activity, now: now},
+	return &Service{e: e, store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate,
+		policy: policy, now: now, opt: opt, started: now(), sums: &sums{store: engineparts.Of(e).Store, now: now},
+		standings: &standings{store: engineparts.Of(e).Store, now: now},
 		expiry:    &expiryCache{find: engineparts.Of(e).FirstExpiry}}
 }

@@ -27,30 +27,30 @@ type standings struct {
 }
 
 type standingAt struct {
-	storage.Standing
+	storage.EndpointCounts
 	at time.Time
 }
 
 // get counts anew unless an answer of that age is there.
-func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Duration) (storage.Standing, error) {
+func (s *standings) get(ctx context.Context, of surehook.Viewer, age time.Duration) (storage.EndpointCounts, error) {
 	if age <= 0 {
-		return s.store.Standing(ctx, of)
+		return s.store.CountEndpoints(ctx, of)
 	}
 	s.mu.Lock()
 	l, ok := s.latest[of]
 	s.mu.Unlock()
 	if old := s.now().Sub(l.at); ok && old >= 0 && old < age {
-		return l.Standing, nil
+		return l.EndpointCounts, nil
 	}
 	fresh, err, _ := s.once.Do(fmt.Sprintf("%q %q %t", of.Tenant, of.Partner, of.HideScheduled), func() (any, error) {
 		at := s.now()
-		st, err := s.store.Standing(context.WithoutCancel(ctx), of) // its caller's end must not fail the others
+		st, err := s.store.CountEndpoints(context.WithoutCancel(ctx), of) // its caller's end must not fail the others
 		if err == nil {
 			s.keep(of, standingAt{st, at})
 		}
 		return st, err
 	})
-	return fresh.(storage.Standing), err
+	return fresh.(storage.EndpointCounts), err
 }
 
 func (s *standings) keep(of surehook.Viewer, l standingAt) {

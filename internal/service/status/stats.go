@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -50,7 +51,7 @@ func (s *Service) GetWebhookStats(ctx context.Context, c *access.Principal, in G
 	if err != nil {
 		return nil, err
 	}
-	return s.sum(ctx, surehook.StatsFilter{Endpoint: ep.Key}, in.StatsWindow)
+	return s.sum(ctx, storage.StatsFilter{Endpoint: ep.Key}, in.StatsWindow)
 }
 
 // GetStats sums over all endpoints that the caller sees.
@@ -58,10 +59,10 @@ func (s *Service) GetStats(ctx context.Context, c *access.Principal, in StatsWin
 	if err := s.gate.Begin(c, operation.Stats, &in); err != nil {
 		return nil, err
 	}
-	return s.sum(ctx, surehook.StatsFilter{For: c.Viewer()}, in)
+	return s.sum(ctx, storage.StatsFilter{For: c.Viewer()}, in)
 }
 
-func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindow) (*Stats, error) {
+func (s *Service) sum(ctx context.Context, f storage.StatsFilter, in StatsWindow) (*Stats, error) {
 	until, since, step := in.Until, in.Since, time.Duration(in.Step)*time.Second
 	if until.IsZero() {
 		until = s.now()
@@ -75,7 +76,7 @@ func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindo
 	case until.Sub(since)/step > maxBuckets:
 		return nil, surehook.Invalid("step_s", "produces more than 1000 buckets; use a larger step or a shorter time range")
 	}
-	var rows []surehook.StatsBucket
+	var rows []storage.StatsBucket
 	var err error
 	from := since
 	if in.Wait > 0 {
@@ -90,7 +91,7 @@ func (s *Service) sum(ctx context.Context, f surehook.StatsFilter, in StatsWindo
 	if err != nil {
 		return nil, err
 	}
-	items := apitypes.MapSlice(rows, func(b surehook.StatsBucket) StatsBucket {
+	items := apitypes.MapSlice(rows, func(b storage.StatsBucket) StatsBucket {
 		return StatsBucket{Start: apitypes.Timestamp(b.Start), Attempts: b.Attempts, Succeeded: b.Succeeded, Failed: b.Failed, Dead: b.Dead,
 			P50MS: apitypes.Millis(b.P50), P95MS: apitypes.Millis(b.P95), P99MS: apitypes.Millis(b.P99)}
 	})

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // settled is how long after its end a bucket may still change: an attempt is
@@ -26,12 +26,12 @@ const maxSums = 20_000
 // sums remembers the buckets of the past, which don't change any more, so that who
 // looks again waits only for the newest ones to be summed.
 type sums struct {
-	store surehook.Endpoints
+	store storage.Activity
 	now   func() time.Time
 	once  singleflight.Group
 
 	mu     sync.Mutex
-	past   map[sumOf]surehook.StatsBucket
+	past   map[sumOf]storage.StatsBucket
 	latest map[sumOf]latestSums
 }
 
@@ -39,21 +39,21 @@ type sums struct {
 type latestSums struct {
 	at    time.Time
 	until time.Time
-	rows  []surehook.StatsBucket
+	rows  []storage.StatsBucket
 }
 
 type sumOf struct {
-	f     surehook.StatsFilter
+	f     storage.StatsFilter
 	step  time.Duration
 	start int64
 }
 
 // get sums attempts. Windows that begin on a whole step share their buckets.
-func (s *sums) get(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
+func (s *sums) get(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	if since.UnixNano()%int64(step) != 0 {
-		return s.store.Stats(ctx, f, since, until, step)
+		return s.store.AttemptStats(ctx, f, since, until, step)
 	}
-	var out []surehook.StatsBucket
+	var out []storage.StatsBucket
 	s.mu.Lock()
 	for next := since; next.Before(until); next = next.Add(step) {
 		b, ok := s.past[sumOf{f, step, next.UnixNano()}]
@@ -74,12 +74,12 @@ func (s *sums) get(ctx context.Context, f surehook.StatsFilter, since, until tim
 	// One caller sums for all that ask for the same; its own end must not fail them.
 	name := fmt.Sprintf("%q %q %d %v %d %d", f.For.Tenant, f.For.Partner, f.Endpoint, step, rest.Unix(), until.Unix())
 	fresh, err, _ := s.once.Do(name, func() (any, error) {
-		return s.store.Stats(context.WithoutCancel(ctx), f, rest, until, step)
+		return s.store.AttemptStats(context.WithoutCancel(ctx), f, rest, until, step)
 	})
 	if err != nil {
 		return nil, err
 	}
-	rows := fresh.([]surehook.StatsBucket)
+	rows := fresh.([]storage.StatsBucket)
 	s.keep(f, step, until, rows)
 	return append(out, rows...), nil
 }
@@ -90,7 +90,7 @@ const most = 8
 // newest sums from the newest bucket back until the window is whole or wait is over, and
 // tells where its sums begin. Those that may still change are always among them, and at
 // least one other, so that whoever asks again gets on.
-func (s *sums) newest(ctx context.Context, f surehook.StatsFilter, since, until time.Time, step, wait time.Duration) (out []surehook.StatsBucket, from time.Time, err error) {
+func (s *sums) newest(ctx context.Context, f storage.StatsFilter, since, until time.Time, step, wait time.Duration) (out []storage.StatsBucket, from time.Time, err error) {
 	from = until
 	for from.After(since) && !from.Add(settled).Before(s.now()) {
 		from = from.Add(-step)
@@ -131,19 +131,19 @@ func (s *sums) newest(ctx context.Context, f surehook.StatsFilter, since, until 
 	return out, from, nil
 }
 
-func (s *sums) known(of sumOf) (surehook.StatsBucket, bool) {
+func (s *sums) known(of sumOf) (storage.StatsBucket, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b, ok := s.past[of]
 	return b, ok
 }
 
-func (s *sums) keep(f surehook.StatsFilter, step time.Duration, until time.Time, rows []surehook.StatsBucket) {
+func (s *sums) keep(f storage.StatsFilter, step time.Duration, until time.Time, rows []storage.StatsBucket) {
 	now := s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.past == nil || len(s.past)+len(s.latest)*2+len(rows) > maxSums {
-		s.past, s.latest = make(map[sumOf]surehook.StatsBucket), make(map[sumOf]latestSums)
+		s.past, s.latest = make(map[sumOf]storage.StatsBucket), make(map[sumOf]latestSums)
 	}
 	for i, b := range rows {
 		if b.Start.Add(step + settled).Before(now) {

@@ -55,7 +55,7 @@ type EndpointStates struct {
 	Disabled int64 `json:"disabled" doc:"Disabled endpoints."`
 }
 
-func endpointStates(st storage.Standing) EndpointStates {
+func endpointStates(st storage.EndpointCounts) EndpointStates {
 	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 }
 
@@ -135,11 +135,9 @@ func (s *Service) operatorVerdict(ctx context.Context) (*Status, error) {
 	nodes, nodesErr := s.store.Nodes(ctx)
 	out := newStatus(addOtherNodes(problems, registry))
 	out.Sources = apitypes.MapSlice(sources, viewSource)
-	out.Nodes = apitypes.MapSlice(nodes, func(n surehook.Node) NodeView { return s.viewClusterNode(n, registry) })
-	if s.caps.FreeDisk != nil {
-		if free, known := s.caps.FreeDisk(); known {
-			out.FreeDiskBytes = &free
-		}
+	out.Nodes = apitypes.MapSlice(nodes, func(n storage.Node) NodeView { return s.viewClusterNode(n, registry) })
+	if free, known := s.store.FreeDisk(); known {
+		out.FreeDiskBytes = &free
 	}
 	return out, cmp.Or(sourcesErr, registryErr, nodesErr)
 }
@@ -170,7 +168,7 @@ func (s *Service) deliveries(ctx context.Context, c *access.Principal, in GetSta
 	if err := s.gate.Begin(c, operation.GetStatus, &in); err != nil {
 		return nil, err
 	}
-	st, err := s.caps.Activity.Standing(ctx, c.Viewer())
+	st, err := s.store.CountEndpoints(ctx, c.Viewer())
 	if err != nil {
 		return nil, err
 	}

@@ -95,7 +95,7 @@ func (s *Service) appEndpoint(ctx context.Context, c *access.Principal, app *sur
 	if !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
-	return s.caps.Applications.Endpoint(ctx, app.ID, idOrUID)
+	return s.store.ApplicationEndpoint(ctx, app.ID, idOrUID)
 }
 
 func (s *Service) createApplication(ctx context.Context, c *access.Principal, in *ApplicationInput, getIfExists bool) (_ *surehook.Tenant, created bool, _ error) {
@@ -119,7 +119,7 @@ func (s *Service) createApplication(ctx context.Context, c *access.Principal, in
 
 // currentApplication is application without the cache.
 func (s *Service) currentApplication(ctx context.Context, c *access.Principal, idOrUID string) (*surehook.Tenant, error) {
-	app, err := s.caps.Applications.Find(ctx, idOrUID)
+	app, err := s.store.FindApplication(ctx, idOrUID)
 	if err == nil && !c.Sees(app.ID) {
 		return nil, errNoApplication
 	}
@@ -134,7 +134,7 @@ func (s *Service) ListApplications(ctx context.Context, c *access.Principal, in 
 	if err := s.gate.Begin(c, operation.ListApplications, &in); err != nil {
 		return nil, err
 	}
-	return s.caps.Applications.List(ctx, c.Partner(), in)
+	return s.store.ListApplications(ctx, c.Partner(), in)
 }
 
 // GetApplication finds a tenant by ID or uid.

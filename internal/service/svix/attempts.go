@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/event/svixid"
 	"github.com/surehook/surehook/internal/core/messagelog"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/history"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -56,7 +57,7 @@ func (s *Service) attemptKey(ctx context.Context, q messagelog.Search, id string
 	if !ok {
 		return 0, errNoAttempt
 	}
-	return s.caps.MessageLog.AttemptKey(ctx, q, native)
+	return s.store.AttemptKey(ctx, q, native)
 }
 
 // ListMessageAttempts lists the attempts of a message, of an endpoint, or of both.
@@ -71,7 +72,7 @@ func (s *Service) ListMessageAttempts(ctx context.Context, c *access.Principal, 
 			return nil, iteratorError(err)
 		}
 	}
-	found, err := s.caps.MessageLog.Attempts(ctx, q)
+	found, err := s.store.MessageAttempts(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +97,7 @@ func (s *Service) beginAttempt(ctx context.Context, c *access.Principal, op *ope
 		return at, nil, err
 	}
 	q.Cursor = key + 1
-	found, err := s.caps.MessageLog.Attempts(ctx, q)
+	found, err := s.store.MessageAttempts(ctx, q)
 	if err != nil || len(found.Rows) == 0 || found.Rows[0].Key != key {
 		return at, nil, cmp.Or(err, error(errNoAttempt))
 	}
@@ -120,7 +121,7 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *access.Principal, in M
 	}
 	entry := c.Audit(s.now(), "event.erase", at.event.ID, `{"response":"`+a.ID+`"}`)
 	entry.Tenant = at.app.ID
-	if err := s.caps.MessageLog.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
+	if err := s.store.ExpungeResponse(ctx, &a.Attempt, entry); err != nil {
 		return err
 	}
 	return s.store.Scrub(ctx)
@@ -128,7 +129,7 @@ func (s *Service) ExpungeResponse(ctx context.Context, c *access.Principal, in M
 
 // AttemptCounts is the result of CountAttempts.
 type AttemptCounts struct {
-	surehook.StatsBucket
+	storage.StatsBucket
 	Unattempted int64 // deliveries that wait for their first attempt, up to MaxPendingCount
 	Canceled    int64 // deliveries, with the same limit
 }
@@ -148,15 +149,15 @@ func (s *Service) CountAttempts(ctx context.Context, c *access.Principal, in Mes
 	case span <= 0:
 		return sum, nil
 	}
-	buckets, err := s.store.Stats(ctx, surehook.StatsFilter{Endpoint: at.endpoint.Key}, since, until, 2*longest)
+	buckets, err := s.store.AttemptStats(ctx, storage.StatsFilter{Endpoint: at.endpoint.Key}, since, until, 2*longest)
 	if err != nil {
 		return sum, err
 	}
 	sum.StatsBucket = buckets[0]
 	search := messagelog.Search{Endpoint: at.endpoint.Key, After: since, Before: until, ScanLimit: history.MaxPendingCount, HideScheduled: !c.SeesScheduled()}
-	if sum.Unattempted, err = s.caps.MessageLog.Unattempted(ctx, search); err != nil {
+	if sum.Unattempted, err = s.store.CountUnattempted(ctx, search); err != nil {
 		return sum, err
 	}
-	sum.Canceled, err = s.caps.MessageLog.Canceled(ctx, search)
+	sum.Canceled, err = s.store.CountCanceled(ctx, search)
 	return sum, err
 }

@@ -103,7 +103,7 @@ func (s *Service) ListAppEndpoints(ctx context.Context, c *access.Principal, in 
 	if err != nil {
 		return nil, err
 	}
-	endpoints, err := s.caps.Applications.Endpoints(ctx, app.ID, in.Range)
+	endpoints, err := s.store.ApplicationEndpoints(ctx, app.ID, in.Range)
 	for _, ep := range endpoints {
 		views = append(views, viewAppEndpoint(c, ep))
 	}

@@ -62,10 +62,10 @@ func (s *Service) checkUnregisteredHolder(ctx context.Context, uid string) error
 	if uid == "" {
 		return nil
 	}
-	if _, err := s.caps.Applications.Find(ctx, uid); surehook.CodeOf(err) != surehook.NotFound {
+	if _, err := s.store.FindApplication(ctx, uid); surehook.CodeOf(err) != surehook.NotFound {
 		return err
 	}
-	endpoints, err := s.caps.Applications.Endpoints(ctx, uid, IDRange{Limit: 1})
+	endpoints, err := s.store.ApplicationEndpoints(ctx, uid, IDRange{Limit: 1})
 	if err != nil {
 		return fmt.Errorf("listing a tenant's endpoints: %w", err)
 	}

@@ -136,7 +136,7 @@ func loadPayloads[R any](ctx context.Context, s *Service, c *access.Principal, r
 			keys = append(keys, event(r).Key)
 		}
 	}
-	data, err := history.Payloads(ctx, s.caps.Payloads, keys, access.MaxPageData)
+	data, err := history.Payloads(ctx, s.store, keys, access.MaxPageData)
 	for _, r := range rows {
 		ev := event(r)
 		ev.Data = data[ev.Key]
@@ -186,7 +186,7 @@ func (s *Service) ListMessages(ctx context.Context, c *access.Principal, in Mess
 		}
 		q.Cursor = ev.Key
 	}
-	found, err := s.caps.MessageLog.Messages(ctx, q)
+	found, err := s.store.Messages(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -251,7 +251,7 @@ func (s *Service) destinations(ctx context.Context, c *access.Principal, app *su
 	for i, d := range deliveries {
 		keys[i] = d.EndpointKey
 	}
-	endpoints, err := s.caps.Applications.EndpointsByKey(ctx, app.ID, keys)
+	endpoints, err := s.store.ApplicationEndpointsByKey(ctx, app.ID, keys)
 	if err != nil {
 		return nil, err
 	}

@@ -169,7 +169,7 @@ func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*
 	if key == "" {
 		return nil, nil
 	}
-	holder, err := s.caps.MessageLog.KeyHolder(ctx, key)
+	holder, err := s.store.KeyHolder(ctx, key)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil, nil
 	} else if err != nil {
@@ -177,7 +177,7 @@ func (s *Service) keyHolder(ctx context.Context, key string, since time.Time) (*
 	}
 	ev, err := storage.AllowDamaged(s.store.EventByKey(ctx, holder))
 	if surehook.CodeOf(err) == surehook.NotFound || err == nil && ev.OccurredAt.Before(since) {
-		return nil, s.caps.MessageLog.ReleaseKey(ctx, key, holder)
+		return nil, s.store.ReleaseKey(ctx, key, holder)
 	}
 	return ev, err
 }

@@ -5,7 +5,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -17,8 +16,7 @@ import (
 // Service has the use cases of the Svix API.
 type Service struct {
 	e         *engine.Engine
-	store     surehook.Store
-	caps      *storage.Capabilities
+	store     storage.Store
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -34,7 +32,7 @@ type Service struct {
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, policy *access.Policy, auth *access.Authenticator, issuer *access.Issuer,
 	saved *idempotency.Results, types *catalog.Catalog, now func() time.Time, scanLimit int) *Service {
-	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, parts: &engineparts.Of(e).Common, gate: gate,
+	return &Service{e: e, store: engineparts.Of(e).Store, parts: &engineparts.Of(e).Common, gate: gate,
 		policy: policy, auth: auth, issuer: issuer, saved: saved, types: types, now: now, scanLimit: scanLimit,
 		reading: semaphore.NewWeighted(1)}
 }

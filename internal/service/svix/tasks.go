@@ -87,7 +87,7 @@ func (s *Service) ListTasks(ctx context.Context, c *access.Principal, in TaskQue
 		}
 		q.Cursor = task.Key
 	}
-	rows, err := s.caps.MessageLog.Tasks(ctx, q, in.Kind, in.States)
+	rows, err := s.store.Tasks(ctx, q, in.Kind, in.States)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/tenants"
@@ -13,7 +14,7 @@ import (
 
 func TestALoginRuleKeepsItsTenantOrPartnerFromBeingDeleted(t *testing.T) {
 	ctx := t.Context()
-	s := servicetest.Start(t, service.Options{Rules: []*surehook.APIKey{{}, {Tenant: "acme"}, {Partner: "north"}}})
+	s := servicetest.Start(t, service.Options{Rules: []*storage.APIKey{{}, {Tenant: "acme"}, {Partner: "north"}}})
 	admin := s.Caller(t, servicetest.Keys[0])
 	acme, north, other := apitypes.ByID{ID: "acme"}, apitypes.ByID{ID: "north"}, apitypes.ByID{ID: "other"}
 	servicetest.Must(s.Tenants.OffboardTenant(ctx, admin, acme))

@@ -109,7 +109,7 @@ func (s *Service) ListUnregisteredTenants(ctx context.Context, c *access.Princip
 	search := newTenantSearch(in.Search)
 	out.Next = in.After
 	err := storage.ScanPage(in.Limit, tenantScanLimit, func(n int) (bool, error) {
-		ids, next, err := s.caps.TenantIndex.Unregistered(ctx, out.Next, n)
+		ids, next, err := s.store.UnregisteredTenants(ctx, out.Next, n)
 		if err != nil {
 			return false, fmt.Errorf("listing unregistered tenants: %w", err)
 		}
@@ -150,7 +150,7 @@ func (s *Service) GetTenantLabels(ctx context.Context, c *access.Principal, in T
 		return nil, err
 	}
 	out := &paging.List[TenantLabel]{}
-	tenants, err := s.caps.TenantIndex.ByIDs(ctx, in.IDs)
+	tenants, err := s.store.TenantsWithIDs(ctx, in.IDs)
 	if err != nil {
 		return nil, fmt.Errorf("reading tenants' names: %w", err)
 	}

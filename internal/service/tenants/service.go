@@ -3,7 +3,6 @@ package tenants
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -13,8 +12,7 @@ import (
 // Service has the use cases of tenants and partners.
 type Service struct {
 	e             *engine.Engine
-	store         surehook.Store
-	caps          *storage.Capabilities
+	store         storage.Store
 	gate          *access.Gate
 	auth          *access.Authenticator
 	issuer        *access.Issuer
@@ -25,6 +23,6 @@ type Service struct {
 // New returns a Service.
 func New(e *engine.Engine, gate *access.Gate, auth *access.Authenticator, issuer *access.Issuer,
 	now func() time.Time, changed access.Changed) *Service {
-	return &Service{e: e, store: e.Store(), caps: engineparts.Of(e).Capabilities, gate: gate, auth: auth, issuer: issuer, now: now,
+	return &Service{e: e, store: engineparts.Of(e).Store, gate: gate, auth: auth, issuer: issuer, now: now,
 		accessChanged: changed}
 }

@@ -58,7 +58,7 @@ func (s *Service) ListUsage(ctx context.Context, c *access.Principal, in ListUsa
 	if c.Partner() != "" && q.Partner != c.Partner() {
 		return nil, &access.PermissionError{Required: surehook.PermAdmin, Scope: "platform"}
 	}
-	rows, err := s.caps.Usage.List(ctx, q)
+	rows, err := s.store.ListUsage(ctx, q)
 	if err != nil {
 		return nil, err
 	}

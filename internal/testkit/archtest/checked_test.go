@@ -38,7 +38,7 @@ func checkedProduct(t *testing.T) *checkedCode {
 		return productCache.code
 	}
 	code := &checkedCode{fset: token.NewFileSet()}
-	code.importer = importer.ForCompiler(code.fset, "gc", exportData(t, module+"/internal/cli", module+"/store/storetest", module+"/receiver"))
+	code.importer = importer.ForCompiler(code.fset, "gc", exportData(t, module+"/internal/cli", module+"/receiver"))
 	for _, p := range packages(t) {
 		if isExempt(p.name()) {
 			continue

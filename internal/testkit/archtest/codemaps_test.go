@@ -123,7 +123,7 @@ func TestNamesInTheDispatcherMapExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	declared := declaredNames(t, append(files, "store.go", "internal/core/claim/step.go", "engine/internal/progress/watcher.go",
+	declared := declaredNames(t, append(files, "outcome.go", "internal/core/storage/queue.go", "internal/core/storage/claim.go", "engine/internal/progress/watcher.go",
 		"engine/internal/dispatch/schedule/lane.go", "engine/internal/dispatch/request/sender.go")...)
 	for _, match := range goName.FindAllStringSubmatch(fileText(t, dispatcherMap), -1) {
 		if name := match[1]; !strings.HasSuffix(name, ".go") && !declared[name] {

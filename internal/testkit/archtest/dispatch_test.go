@@ -30,7 +30,7 @@ var deciderImports = []string{
 	"cmp", "iter", "math", "math/bits", "reflect", "slices", "time",
 	"net/http", // for status codes
 	"golang.org/x/time/rate",
-	module, module + "/profile", module + "/internal/dispatch", module + "/internal/core/claim", module + "/internal/core/endpoint/retry",
+	module, module + "/profile", module + "/internal/core/storage", module + "/internal/core/endpoint/retry",
 	module + "/internal/core/endpoint/endpointstate",
 }
 
@@ -58,7 +58,7 @@ func TestDispatcherImportsPointOneWay(t *testing.T) {
 			case internal:
 			case slices.Contains(deciders, part) && !slices.Contains(deciderImports, path):
 				t.Errorf("%s imports %s, but must decide without locks or I/O", p.ImportPath, path)
-			case part == "request" && slices.Contains([]string{"internal/core/claim", "internal/core/storage"}, name(path)):
+			case part == "request" && name(path) == "internal/core/storage":
 				t.Errorf("%s imports %s, but must not know the store", p.ImportPath, path)
 			}
 		}

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // callers exceeds the connections of either store.
@@ -19,7 +21,7 @@ const callers = 20
 
 // Store is a store under test, with the connections that each class of requests may hold.
 type Store struct {
-	surehook.Store
+	storage.Store
 	Cheap, Expensive int64
 	// Read calls hold while it has one of the store's connections.
 	Read func(ctx context.Context, hold func()) error
@@ -45,19 +47,19 @@ func CheckReservedConnections(t *testing.T, s Store) {
 	cheap := s.occupy(t, budget.Cheap, s.Cheap)
 	_, err = s.EventTypes(budget.Exempt(request(t, "healthy", budget.Cheap)))
 	check(err)
-	_, version, err := s.Changes(t.Context(), 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 	check(err)
-	_, err = s.Append(t.Context(), version, []surehook.Append{{
+	_, err = s.Append(t.Context(), version, []storage.Append{{
 		Event:   &surehook.Event{ID: "evt_1", Type: "a", OccurredAt: time.Now(), Data: []byte("1")},
-		Targets: []surehook.Target{{EndpointKey: endpoint.Key}},
+		Targets: []storage.Target{{EndpointKey: endpoint.Key}},
 	}})
 	check(err)
-	claim, err := s.Claim(t.Context(), endpoint.Key, 1, 1)
+	claim, err := storetest.ClaimOldest(t.Context(), s, endpoint.Key, 1, 1)
 	check(err)
 	if len(claim.Rows) != 1 {
 		t.Fatalf("claimed %d deliveries, want 1", len(claim.Rows))
 	}
-	_, err = s.Record(t.Context(), []surehook.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.Skip}}, nil)
+	_, err = s.Record(t.Context(), []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionSkip}}, nil)
 	check(err)
 
 	if expensive.Load() != s.Expensive || cheap.Load() != s.Cheap {

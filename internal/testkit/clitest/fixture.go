@@ -72,7 +72,7 @@ func (f *ImportFixture) Run(file, flags string, code int, want ...string) (stdou
 // Endpoint reads an endpoint from the store by its UID.
 func (f *ImportFixture) Endpoint(tenant, uid string) *surehook.Endpoint {
 	f.T.Helper()
-	found, err := engineparts.Of(f.Engine).Capabilities.EndpointBatches.Find(f.T.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
+	found, err := engineparts.Of(f.Engine).Store.FindEndpoints(f.T.Context(), []storage.EndpointName{{Tenant: tenant, UID: uid}})
 	f.Check(err)
 	return found[0]
 }
@@ -114,7 +114,7 @@ func (f *ApplyFixture) Apply(file, flags string, code int, want ...string) (stde
 // Disable disables an endpoint in the store, as the server would for reason.
 func (f *ApplyFixture) Disable(id, reason string) {
 	f.T.Helper()
-	_, err := f.Engine.Store().UpdateEndpoint(f.T.Context(), id, func(ep *surehook.Endpoint) error {
+	_, err := engineparts.Of(f.Engine).Store.UpdateEndpoint(f.T.Context(), id, func(ep *surehook.Endpoint) error {
 		ep.Enabled = false
 		ep.DisabledReason = reason
 		return nil

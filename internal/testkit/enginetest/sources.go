@@ -25,7 +25,7 @@ func trackSources(t testing.TB, e *engine.Engine, others []source.Config, refuse
 	t.Helper()
 	tracker := source.NewTracker(source.TrackerOptions{
 		Sources: append([]source.Config{{Name: "orders", Type: source.TypeKafka, Tenant: "acme"}}, others...),
-		Store:   engineparts.Of(e).Capabilities.Sources,
+		Store:   engineparts.Of(e).Store,
 	})
 	for _, body := range refused {
 		refusal := source.Refusal{Position: "orders/0/7", Reason: "is not valid JSON", Body: []byte(body)}
@@ -44,7 +44,7 @@ func StoppedOutbox(t testing.TB, e *engine.Engine, name string) {
 		Node:     storage.SourceNode{Source: name, ID: "stopped", State: string(source.Stopped)},
 		Watched:  true,
 	}
-	if err := engineparts.Of(e).Capabilities.Sources.Report(t.Context(), []storage.SourceReport{report}); err != nil {
+	if err := engineparts.Of(e).Store.ReportSources(t.Context(), []storage.SourceReport{report}); err != nil {
 		t.Fatal(err)
 	}
 }

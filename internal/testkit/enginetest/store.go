@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/store/postgres"
@@ -49,7 +49,7 @@ func Database(t testing.TB) string {
 }
 
 // Open opens the PostgreSQL store at dsn, or a new SQLite store if dsn is empty.
-func Open(t testing.TB, dsn string) surehook.Store {
+func Open(t testing.TB, dsn string) storage.Store {
 	t.Helper()
 	if dsn == "" {
 		return SQLite(t)
@@ -116,6 +116,3 @@ func closeOnCleanup(t testing.TB, store io.Closer) {
 		}
 	})
 }
-
-// Wrap hides a store's type, as a program does that adds tracing or metrics to it.
-func Wrap(store surehook.Store) surehook.Store { return struct{ surehook.Store }{store} }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -54,15 +55,15 @@ func TestRetentionCanRunRightAfterTheStart(t *testing.T) {
 var errUnreadable = errors.New("the outbox is unreadable")
 
 type failingOutbox struct {
-	surehook.Store
+	storage.Store
 	failing atomic.Bool
 }
 
-func (s *failingOutbox) Outbox(ctx context.Context, limit int) ([]surehook.OutboxEvent, error) {
+func (s *failingOutbox) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	if s.failing.Load() {
 		return nil, errUnreadable
 	}
-	return s.Store.Outbox(ctx, limit)
+	return s.Store.ReadOutbox(ctx, limit)
 }
 
 func TestTryJobReturnsTheErrorOfANewRun(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -58,7 +59,7 @@ func (w *world) interruptRecoveries() {
 
 func (r *recovery) restartUnsteady() {
 	r.restart(func(o *engine.Options) {
-		r.store.Store = o.Store
+		r.store.Store = o.Store.(storage.Store)
 		o.Store = r.store
 	})
 }
@@ -174,7 +175,7 @@ func (r *recovery) requireAllArrived() {
 
 // unsteadyStore passes all calls to the real store, but can delay or lose the steps of jobs.
 type unsteadyStore struct {
-	surehook.Store
+	storage.Store
 	beforeUpdate atomic.Pointer[func()]        // runs once, before an endpoint is changed
 	blocked      atomic.Pointer[chan struct{}] // steps wait until it is closed
 

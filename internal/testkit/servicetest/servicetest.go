@@ -14,6 +14,8 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
@@ -43,7 +45,7 @@ var AcmeEvent = surehook.Event{Type: "order.paid", Tenant: "acme", Data: []byte(
 type Node struct {
 	*service.Parts
 	Engine *engine.Engine
-	Store  surehook.Store
+	Store  storage.Store
 }
 
 // New returns a node with default options.
@@ -58,7 +60,7 @@ func Start(t *testing.T, opt service.Options) *Node {
 		opt.Sources = enginetest.SourcesWithOutbox(t, opt.Engine, "{")
 		opt.DecodeMessage = func(*source.Config, *source.Message) (sources.SourceMessage, error) { return nil, nil }
 	}
-	n := &Node{Parts: service.New(opt), Engine: opt.Engine, Store: opt.Engine.Store()}
+	n := &Node{Parts: service.New(opt), Engine: opt.Engine, Store: engineparts.Of(opt.Engine).Store}
 	t.Cleanup(func() { n.Close(context.Background()) })
 	return n
 }
@@ -82,7 +84,7 @@ func startEngine(t *testing.T) *engine.Engine {
 
 // Token stores an API key, and returns its bearer token.
 func (n *Node) Token(t *testing.T, in apikeys.KeyInput) string {
-	admin := &access.Principal{Key: &surehook.APIKey{ID: "test", Permissions: []string{"admin"}}}
+	admin := &access.Principal{Key: &storage.APIKey{ID: "test", Permissions: []string{"admin"}}}
 	in.Platform = in.TenantID == "" && in.PartnerID == ""
 	return Must(n.Keys.CreateKey(t.Context(), admin, apikeys.CreateKeyRequest{Body: in})).Key
 }
@@ -93,7 +95,7 @@ func (n *Node) Caller(t *testing.T, in apikeys.KeyInput) *access.Principal {
 }
 
 // PortalLink creates a link, and returns its stored session.
-func (n *Node) PortalLink(t *testing.T, in signin.PortalLinkInput) *surehook.Session {
+func (n *Node) PortalLink(t *testing.T, in signin.PortalLinkInput) *storage.Session {
 	link := Must(n.SignIn.CreatePortalLink(t.Context(), n.Caller(t, Keys[0]), in))
 	_, token, _ := strings.Cut(link.URL, "token=")
 	hash := sha256.Sum256([]byte(token))

@@ -20,8 +20,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/move"
 	"github.com/surehook/surehook/internal/server/api"
 	"github.com/surehook/surehook/internal/server/svix"
@@ -127,16 +127,16 @@ func eachRelease(t *testing.T, opt engine.Options, test func(*testing.T, *server
 
 // eachUpgrade runs a test for each way in which a release's data reaches this version.
 func eachUpgrade(t *testing.T, release string, opt engine.Options, test func(*testing.T, *server)) {
-	openSQLite := func(ctx context.Context, path string) (surehook.Store, error) {
+	openSQLite := func(ctx context.Context, path string) (storage.Store, error) {
 		return sqlite.Open(ctx, path, sqlite.Options{})
 	}
-	openPostgres := func(ctx context.Context, dsn string) (surehook.Store, error) {
+	openPostgres := func(ctx context.Context, dsn string) (storage.Store, error) {
 		return postgres.Open(ctx, dsn, postgres.Options{})
 	}
 	for _, c := range []struct {
 		name, responses string
 		prepare         func(*testing.T, string) string
-		open            func(context.Context, string) (surehook.Store, error)
+		open            func(context.Context, string) (storage.Store, error)
 		tier            testkit.Tier
 	}{
 		{"SQLite", "sqlite.json", oldSQLite, openSQLite, testkit.Basic},
@@ -159,7 +159,7 @@ func eachUpgrade(t *testing.T, release string, opt engine.Options, test func(*te
 
 // start runs an engine without retention or a replay window, because the data is
 // years old. All requests go to the test's receivers, whatever port was stored.
-func (s *server) start(t *testing.T, store surehook.Store, opt engine.Options) {
+func (s *server) start(t *testing.T, store storage.Store, opt engine.Options) {
 	s.receiver = receivertest.New(t, respond)
 	addresses := map[uint16]string{}
 	if s.TLS != nil {

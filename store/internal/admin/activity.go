@@ -12,7 +12,7 @@ import (
 // activity implements storage.Activity.
 type activity struct{ db DB }
 
-func (x activity) Endpoints(ctx context.Context, keys []int64) ([]*surehook.Endpoint, error) {
+func (x activity) EndpointsWithKeys(ctx context.Context, keys []int64) ([]*surehook.Endpoint, error) {
 	rows, err := endpoints.list(ctx, x.db, `WHERE e.key = ANY($1::bigint[]) AND e.deleted = false`, keys)
 	byKey := make(map[int64]*surehook.Endpoint, len(rows))
 	for _, e := range rows {
@@ -21,7 +21,7 @@ func (x activity) Endpoints(ctx context.Context, keys []int64) ([]*surehook.Endp
 	return inOrder(keys, byKey), err
 }
 
-func (x activity) Visible(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error) {
+func (x activity) VisibleEndpoints(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error) {
 	var q Query
 	q.Add(`e.id = ANY(?::text[]) AND `+unindexed+`e.deleted = false`, TextArray(ids))
 	q.VisibleTo(v, `e.key`)
@@ -34,7 +34,7 @@ func (x activity) Visible(ctx context.Context, v surehook.Viewer, ids []string) 
 	return found, err
 }
 
-func (x activity) OfEndpoints(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]storage.EndpointActivity, error) {
+func (x activity) EndpointActivity(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]storage.EndpointActivity, error) {
 	if len(endpoints) == 0 {
 		return map[int64]storage.EndpointActivity{}, nil
 	}

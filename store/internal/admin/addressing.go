@@ -21,7 +21,7 @@ const idOfName = `
 // not know yet that a uid has moved to a new endpoint.
 type addressing struct{ db DB }
 
-func (a addressing) Resolve(ctx context.Context, events []*surehook.Event) (refusals []error, err error) {
+func (a addressing) ResolveWebhookIDs(ctx context.Context, events []*surehook.Event) (refusals []error, err error) {
 	names := collectNames(events)
 	read := a.db.Read
 	if len(names.rows) == 1 {

@@ -16,13 +16,10 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Store implements the administrative methods of surehook.Store. Both stores embed it,
+// Store implements the administrative methods of storage.Store. Both stores embed it,
 // so each exported method becomes part of their public API. Put other queries on an
-// unexported type, and add it to Capabilities.
+// unexported type, and add it to Shared.
 type Store struct{ db DB }
-
-// New returns a Store that runs its statements on db.
-func New(db DB) Store { return Store{db} }
 
 // DB is a store's database. Read and Write may run f more than once.
 type DB interface {
@@ -39,7 +36,7 @@ type DB interface {
 	// EndpointSearch returns a condition that finds the text ? in the ID, uid, description or
 	// URL of the endpoint e. It ignores ASCII case, and the URL's query and fragment.
 	EndpointSearch() string
-	// Generation returns the current surehook.Lease.Generation.
+	// Generation returns the current storage.Lease.Generation.
 	Generation() int64
 	// SealPeriods implements storage.Recovery.
 	SealPeriods(ctx context.Context, endpoints ...int64) error
@@ -112,14 +109,14 @@ type Tx interface {
 
 	// EndDeliveries removes locked, free pending rows. With letters, each leaves a dead
 	// letter and an attempt that have the code.
-	EndDeliveries(rows []surehook.Delivery, code surehook.Code, letters bool) error
+	EndDeliveries(rows []storage.Delivery, code surehook.Code, letters bool) error
 	// CancelDeliveries replaces the pending rows of deliveries, claimed or not, with cancellations. The
 	// deliveries are sorted by event and endpoint. See Sequences for the rows that waited behind them.
 	CancelDeliveries(deliveries []storage.DeliveryKey) ([]CanceledRow, error)
 	// AddAttempts stores attempts that made no request, and sets their keys and IDs.
 	AddAttempts(attempts []*surehook.Attempt) error
 	// EraseEvents erases one or more events, whose keys ascend, and sets the counts in out.
-	EraseEvents(keys []int64, out *surehook.Erased) error
+	EraseEvents(keys []int64, out *storage.Erased) error
 	// DeleteEvents removes events that have no pending rows, with their unique keys.
 	DeleteEvents(keys []int64) error
 }

@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, damaged: apiKeyDamaged, columns: func(k *surehook.APIKey) columns {
+var apiKeys = source[storage.APIKey]{what: "API key", from: `api_keys`, damaged: apiKeyDamaged, columns: func(k *storage.APIKey) columns {
 	return columns{
 		{"key", &k.Key}, {"id", &k.ID}, {"name", &k.Name}, {"hash", &k.Hash}, {"hint", &k.Hint},
 		{"tenant", &k.Tenant}, {"partner", &k.Partner}, {"permissions", &k.Permissions},
@@ -17,14 +18,14 @@ var apiKeys = source[surehook.APIKey]{what: "API key", from: `api_keys`, damaged
 }, checks: map[string]check{"revoked_at": isNumber}}
 
 // apiKeyDamaged leaves the key without permissions, so that it can still be listed and revoked.
-func apiKeyDamaged(k *surehook.APIKey, _ string) string {
+func apiKeyDamaged(k *storage.APIKey, _ string) string {
 	k.Permissions = nil
 	return k.ID
 }
 
 // CreateKey stores a new API key.
-func (s Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.AuditEntry) error {
-	return save(ctx, s.db, k, func(tx Tx, k *surehook.APIKey) error {
+func (s Store) CreateKey(ctx context.Context, k *storage.APIKey, a *surehook.AuditEntry) error {
+	return save(ctx, s.db, k, func(tx Tx, k *storage.APIKey) error {
 		key, now, err := tx.NewKey()
 		if err != nil {
 			return err
@@ -41,12 +42,12 @@ func (s Store) CreateKey(ctx context.Context, k *surehook.APIKey, a *surehook.Au
 }
 
 // KeyByHash finds an API key, even a revoked one.
-func (s Store) KeyByHash(ctx context.Context, hash []byte) (*surehook.APIKey, error) {
+func (s Store) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
 	return apiKeys.find(ctx, s.db, `WHERE hash = $1`, hash)
 }
 
 // ListKeys lists API keys, newest first.
-func (s Store) ListKeys(ctx context.Context, p surehook.Page) ([]*surehook.APIKey, error) {
+func (s Store) ListKeys(ctx context.Context, p surehook.Page) ([]*storage.APIKey, error) {
 	return apiKeys.page(ctx, s.db, Query{}, `key`, p)
 }
 

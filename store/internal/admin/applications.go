@@ -13,8 +13,8 @@ type Applications struct{ DB DB }
 
 var applications = source[surehook.Tenant]{what: "application", from: tenants.from, columns: tenants.columns, damaged: tenantDamaged, checks: tenantChecks}
 
-// Find finds a tenant by uid or ID.
-func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Tenant, err error) {
+// FindApplication finds a tenant by uid or ID.
+func (s Applications) FindApplication(ctx context.Context, idOrUID string) (t *surehook.Tenant, err error) {
 	err = s.DB.ReadOnce(ctx, func(tx Tx) error {
 		t, err = applications.one(tx, `WHERE id = coalesce((SELECT id FROM surehook.tenants WHERE uid = $1 AND uid <> ''), $1)`, idOrUID)
 		return err
@@ -22,8 +22,8 @@ func (s Applications) Find(ctx context.Context, idOrUID string) (t *surehook.Ten
 	return t, err
 }
 
-// TenantID resolves a tenant's name.
-func (s Applications) TenantID(ctx context.Context, name string) (id string, anyUID bool, err error) {
+// ApplicationID resolves a tenant's name.
+func (s Applications) ApplicationID(ctx context.Context, name string) (id string, anyUID bool, err error) {
 	err = s.DB.ReadOnce(ctx, func(tx Tx) error {
 		return tx.Query(`SELECT `+TenantIDSQL(`$1`)+`,
 			(SELECT min(uid) FROM surehook.tenants WHERE uid <> '') IS NOT NULL`, []any{name}, []any{&id, &anyUID}, func() {})
@@ -31,8 +31,8 @@ func (s Applications) TenantID(ctx context.Context, name string) (id string, any
 	return id, anyUID, err
 }
 
-// List lists a partner's tenants, or all tenants.
-func (s Applications) List(ctx context.Context, partner string, r storage.IDRange) ([]*surehook.Tenant, error) {
+// ListApplications lists a partner's tenants, or all tenants.
+func (s Applications) ListApplications(ctx context.Context, partner string, r storage.IDRange) ([]*surehook.Tenant, error) {
 	var q Query
 	q.filter(`partner = ? AND partner <> ''`, partner)
 	return readRange(ctx, s.DB, applications, q, `id`, r)
@@ -49,8 +49,8 @@ func readRange[T any](ctx context.Context, db DB, from source[T], q Query, colum
 	return from.list(ctx, db, clauses, q.Args...)
 }
 
-// Save creates or changes a tenant.
-func (s Applications) Save(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (t *surehook.Tenant, err error) {
+// SaveApplication creates or changes a tenant.
+func (s Applications) SaveApplication(ctx context.Context, id string, create bool, change func(*surehook.Tenant), a *surehook.AuditEntry) (t *surehook.Tenant, err error) {
 	err = s.DB.Write(ctx, func(tx Tx) error {
 		key, now, err := tx.NewKey()
 		if err != nil {
@@ -134,8 +134,8 @@ func requireApplication(tx Tx, e *surehook.Endpoint) error {
 	return err
 }
 
-// Delete removes a tenant with its endpoints, API keys, app tokens, portal links and portal sessions.
-func (s Applications) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
+// DeleteApplication removes a tenant with its endpoints, API keys, app tokens, portal links and portal sessions.
+func (s Applications) DeleteApplication(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	defer s.DB.RetentionChanged()
 	return s.DB.Write(ctx, func(tx Tx) error {
 		app, err := applications.one(tx, `WHERE id = $1 FOR UPDATE`, id)
@@ -191,20 +191,20 @@ func endpointsOf(tenant string) (q Query) {
 	return q
 }
 
-// Endpoint finds a tenant's endpoint by ID or uid.
-func (s Applications) Endpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error) {
+// ApplicationEndpoint finds a tenant's endpoint by ID or uid.
+func (s Applications) ApplicationEndpoint(ctx context.Context, tenant, idOrUID string) (*surehook.Endpoint, error) {
 	q := endpointsOf(tenant)
 	q.Add(`(e.id = ? OR e.uid = ? AND e.uid <> '')`, idOrUID, idOrUID)
 	return endpoints.find(ctx, s.DB, q.Where(), q.Args...)
 }
 
-// Endpoints lists a tenant's endpoints.
-func (s Applications) Endpoints(ctx context.Context, tenant string, r storage.IDRange) ([]*surehook.Endpoint, error) {
+// ApplicationEndpoints lists a tenant's endpoints.
+func (s Applications) ApplicationEndpoints(ctx context.Context, tenant string, r storage.IDRange) ([]*surehook.Endpoint, error) {
 	return readRange(ctx, s.DB, endpoints, endpointsOf(tenant), `e.id`, r)
 }
 
-// EndpointsByKey reads those of some endpoints that are a tenant's.
-func (s Applications) EndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error) {
+// ApplicationEndpointsByKey reads those of some endpoints that are a tenant's.
+func (s Applications) ApplicationEndpointsByKey(ctx context.Context, tenant string, keys []int64) ([]*surehook.Endpoint, error) {
 	q := endpointsOf(tenant)
 	q.anyOf(`e.key`, keys)
 	return endpoints.list(ctx, s.DB, q.Where(), q.Args...)

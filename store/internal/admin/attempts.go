@@ -117,7 +117,7 @@ func (s Store) EndpointAttempts(ctx context.Context, endpoint int64, p surehook.
 	})
 }
 
-// SearchAttempts implements attemptlog.Searcher.
+// SearchAttempts implements storage.History.
 func (s Store) SearchAttempts(ctx context.Context, f attemptlog.Filter, p surehook.Page, scanLimit int) (rows []surehook.Attempt, resume int64, err error) {
 	rows, err = readHistory(ctx, s.db, func(tx HistoryTx) ([]surehook.Attempt, error) {
 		t := eventAttemptTimeline(tx, f.Event, f.Endpoint)

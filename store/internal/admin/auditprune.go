@@ -18,7 +18,7 @@ const profileChange = `a.action = 'webhook.update' AND a.details LIKE '%"profile
 // auditPruner implements storage.AuditLog.
 type auditPruner struct{ db DB }
 
-func (p auditPruner) Prune(ctx context.Context, cutoff time.Time, after int64, limit int) (next int64, err error) {
+func (p auditPruner) PruneAuditLog(ctx context.Context, cutoff time.Time, after int64, limit int) (next int64, err error) {
 	err = p.db.Write(ctx, func(tx Tx) error {
 		err := tx.Query(`SELECT max(key) FROM (SELECT key, at FROM surehook.audit_log WHERE key > $1 ORDER BY key LIMIT $2) page WHERE at < $3`,
 			[]any{after, limit, cutoff}, []any{&next}, func() {})

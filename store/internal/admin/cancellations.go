@@ -43,8 +43,8 @@ func Sequences(rows []CanceledRow) (waiting, continuing row.Sequences) {
 	return waiting.Once(), continuing.Once()
 }
 
-// Cancel implements storage.Cancellations.
-func (c Cancellations) Cancel(ctx context.Context, deliveries []storage.CancelTarget, a *surehook.AuditEntry) (out []storage.Cancellation, err error) {
+// CancelDeliveries implements storage.Cancellations.
+func (c Cancellations) CancelDeliveries(ctx context.Context, deliveries []storage.CancelTarget, a *surehook.AuditEntry) (out []storage.Cancellation, err error) {
 	keys := make([]storage.DeliveryKey, len(deliveries))
 	deadAttempt := make(map[storage.DeliveryKey]bool)
 	for i, d := range deliveries {
@@ -86,8 +86,8 @@ func (c Cancellations) Cancel(ctx context.Context, deliveries []storage.CancelTa
 	return out, nil
 }
 
-// Among implements storage.Cancellations.
-func (c Cancellations) Among(ctx context.Context, events []int64) ([]storage.Cancellation, error) {
+// CancellationsOf implements storage.Cancellations.
+func (c Cancellations) CancellationsOf(ctx context.Context, events []int64) ([]storage.Cancellation, error) {
 	return readHistory(ctx, c.DB, func(tx HistoryTx) (out []storage.Cancellation, err error) {
 		var found storage.Cancellation
 		l := Lookup{Table: "cancellations", Events: events, Columns: `x.event_key, x.endpoint_key, x.canceled_at, x.owner IS NOT NULL`}
@@ -99,11 +99,11 @@ func (c Cancellations) Among(ctx context.Context, events []int64) ([]storage.Can
 // SettleCancellations must follow outcomes that found no pending row. If such a delivery was
 // canceled while it was claimed, a success deletes the cancellation, and any other outcome confirms
 // it. The caller must unpark the returned sequences.
-func SettleCancellations(tx Tx, outcomes ...*surehook.Outcome) (freed row.Sequences, err error) {
+func SettleCancellations(tx Tx, outcomes ...*storage.Outcome) (freed row.Sequences, err error) {
 	sent, unsent := map[int64][]int64{}, map[int64][]int64{}
 	for _, o := range outcomes {
 		d := &o.Delivery
-		if o.Decision == surehook.Finish {
+		if o.Decision == surehook.DecisionComplete {
 			sent[d.EndpointKey] = append(sent[d.EndpointKey], d.EventKey)
 		} else {
 			unsent[d.EndpointKey] = append(unsent[d.EndpointKey], d.EventKey)

@@ -9,8 +9,8 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Pending implements storage.Cancellations.
-func (c Cancellations) Pending(ctx context.Context, sel storage.DeliverySelection, after storage.DeliveryKey, limit int) ([]storage.PendingDelivery, storage.DeliveryKey, error) {
+// PendingDeliveries implements storage.Cancellations.
+func (c Cancellations) PendingDeliveries(ctx context.Context, sel storage.DeliverySelection, after storage.DeliveryKey, limit int) ([]storage.PendingDelivery, storage.DeliveryKey, error) {
 	var next storage.DeliveryKey
 	rows, err := readHistory(ctx, c.DB, func(tx HistoryTx) ([]storage.PendingDelivery, error) {
 		next = storage.DeliveryKey{}
@@ -77,8 +77,8 @@ func selectedEvents(sel storage.DeliverySelection) (q Query) {
 	return q
 }
 
-// Sent implements storage.Cancellations.
-func (c Cancellations) Sent(ctx context.Context, sel storage.DeliverySelection, below int64, limit int) (sent int, next int64, err error) {
+// CountSent implements storage.Cancellations.
+func (c Cancellations) CountSent(ctx context.Context, sel storage.DeliverySelection, below int64, limit int) (sent int, next int64, err error) {
 	sent, err = readHistory(ctx, c.DB, func(tx HistoryTx) (int, error) {
 		keys := sel.Events
 		if len(keys) == 0 {

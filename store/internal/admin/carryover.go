@@ -18,7 +18,7 @@ type CarryOver struct {
 	DB DB
 	// Identity is a query for a text that the store shares only with its backups.
 	Identity      string
-	Store         surehook.Store
+	Store         storage.Store
 	Cancellations storage.Cancellations
 	Deletion      storage.Deletion
 	// EnqueueAgain moves all outbox rows but some to the end, as if they were enqueued now. It is nil

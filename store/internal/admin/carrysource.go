@@ -12,8 +12,8 @@ import (
 // This file starts a carry-over. A wrong source must be refused, because the operator
 // deletes the replaced store after a success.
 
-// From implements storage.CarryOver.
-func (c CarryOver) From(ctx context.Context, source any, opt storage.CarryOptions) (storage.Carrier, error) {
+// CarryFrom implements storage.CarryOver.
+func (c CarryOver) CarryFrom(ctx context.Context, source any, opt storage.CarryOptions) (storage.Carrier, error) {
 	from, _ := source.(CarryOver)
 	var identities [2]string
 	for i, side := range []CarryOver{c, from} {

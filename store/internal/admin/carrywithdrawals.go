@@ -24,7 +24,7 @@ func (c *carrier) Revocations(ctx context.Context) (keys, sessions int, err erro
 	if err != nil {
 		return 0, 0, err
 	}
-	live = slices.DeleteFunc(live, func(k *surehook.APIKey) bool { return revokedAt[k.ID].IsZero() })
+	live = slices.DeleteFunc(live, func(k *storage.APIKey) bool { return revokedAt[k.ID].IsZero() })
 	for _, k := range live {
 		err := c.write(ctx, func(tx Tx) error {
 			_, err := tx.Exec(`UPDATE surehook.api_keys SET revoked_at = $2 WHERE id = $1`, k.ID, revokedAt[k.ID])
@@ -126,7 +126,7 @@ func (c *carrier) erase(ctx context.Context, data, labels []int64) error {
 		return nil
 	}
 	for batch := range slices.Chunk(data, carryBatch) {
-		if _, err := c.target.Store.Erase(ctx, surehook.Erasure{Keys: batch}, len(batch), nil); err != nil {
+		if _, err := c.target.Store.Erase(ctx, storage.Erasure{Keys: batch}, len(batch), nil); err != nil {
 			return err
 		}
 	}
@@ -227,7 +227,7 @@ func (c *carrier) Cancellations(ctx context.Context) (canceled int, err error) {
 			return err
 		}
 		for batch := range slices.Chunk(targets, carryPage) {
-			if _, err := c.target.Cancellations.Cancel(ctx, batch, nil); err != nil {
+			if _, err := c.target.Cancellations.CancelDeliveries(ctx, batch, nil); err != nil {
 				return err
 			}
 		}
@@ -257,7 +257,7 @@ func (c *carrier) canceledDeliveries(ctx context.Context, pairs []eventPair, end
 		inTarget[p.own.Key] = p.other.Key
 	}
 	events := keysOf(pairs, func(p eventPair) int64 { return p.own.Key })
-	single, err := c.source.Cancellations.Among(ctx, events)
+	single, err := c.source.Cancellations.CancellationsOf(ctx, events)
 	if err != nil {
 		return nil, err
 	}

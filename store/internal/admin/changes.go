@@ -1,11 +1,8 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"math"
-	"slices"
 
 	"github.com/surehook/surehook"
 )
@@ -14,20 +11,6 @@ import (
 const FeedPage = 2000
 
 const configVersionSQL = `SELECT value FROM surehook.counters WHERE name = 'config'`
-
-// Changes returns the endpoints that changed after a configuration version, and the current version.
-func (s Store) Changes(ctx context.Context, version int64) (changed []*surehook.Endpoint, current int64, err error) {
-	latest := make(map[int64]*surehook.Endpoint)
-	current, err = feed(s).Changes(ctx, version, func(page []*surehook.Endpoint) {
-		for _, e := range page {
-			latest[e.Key] = e
-		}
-	})
-	if err != nil {
-		return nil, 0, err
-	}
-	return slices.SortedFunc(maps.Values(latest), func(a, b *surehook.Endpoint) int { return cmp.Compare(a.Key, b.Key) }), current, nil
-}
 
 // endpointPager reads the endpoints table in pages, each in a snapshot of its own.
 type endpointPager struct {

@@ -14,13 +14,7 @@ const hasFailuresSQL = `(e.consecutive_failures > 0 OR e.expression_failures > 0
 // unprovenSQL holds for an endpoint e with a URL that has never had a successful attempt.
 const unprovenSQL = `(e.last_success_at = 0 AND e.inbox = 0)`
 
-// Standing counts the endpoints that v may see by state, and their pending deliveries and dead letters.
-func (s Store) Standing(ctx context.Context, v surehook.Viewer) (surehook.Standing, error) {
-	out, err := activity(s).Standing(ctx, v)
-	return out.Standing, err
-}
-
-func (x activity) Standing(ctx context.Context, v surehook.Viewer) (out storage.Standing, err error) {
+func (x activity) CountEndpoints(ctx context.Context, v surehook.Viewer) (out storage.EndpointCounts, err error) {
 	err = x.db.Read(ctx, func(tx Tx) error {
 		set, err := VisibleEndpoints(tx, v, 0)
 		if err != nil {
@@ -92,12 +86,12 @@ func (s Store) InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.In
 
 // SentinelDeliveries sums up the deliveries of each sentinel that has had an event. Sentinels have no
 // status for canceled deliveries, so those count as dead.
-func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]surehook.SentinelDelivery, error) {
-	return readHistory(ctx, s.db, func(tx HistoryTx) (map[int64]surehook.SentinelDelivery, error) {
-		out := make(map[int64]surehook.SentinelDelivery)
+func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[int64]storage.SentinelDelivery, error) {
+	return readHistory(ctx, s.db, func(tx HistoryTx) (map[int64]storage.SentinelDelivery, error) {
+		out := make(map[int64]storage.SentinelDelivery)
 		var active []int64
 		var key int64
-		d := surehook.SentinelDelivery{Any: true}
+		d := storage.SentinelDelivery{Any: true}
 		err := tx.Query(`SELECT w.key,
 			(SELECT count(*) FROM surehook.sentinel_events x JOIN surehook.pending p ON p.event_key = x.event_key AND p.endpoint_key = x.endpoint_key
 				WHERE x.endpoint_key = w.key),
@@ -121,10 +115,10 @@ func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[i
 	})
 }
 
-// Waiting implements surehook.Endpoints. Counting in due order keeps PostgreSQL on the
+// WaitingDeliveries implements storage.Endpoints. Counting in due order keeps PostgreSQL on the
 // endpoint's index; otherwise it may scan the pending deliveries of all endpoints.
-func (s Store) Waiting(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error) {
-	var waiting surehook.Waiting
+func (s Store) WaitingDeliveries(ctx context.Context, endpoint int64, most int) (storage.Waiting, error) {
+	var waiting storage.Waiting
 	err := s.db.Read(ctx, func(tx Tx) error {
 		return tx.Query(waitingSQL(``), []any{endpoint, most, row.Parked}, []any{&waiting.Deliveries, &waiting.Next}, func() {})
 	})

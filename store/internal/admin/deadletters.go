@@ -39,7 +39,7 @@ func (s Store) ListDeadLetters(ctx context.Context, f surehook.DeadLetterFilter,
 	}))
 }
 
-// deadLetterScanner implements storage.DeadLetterScanner.
+// deadLetterScanner implements storage.DeadLetters.
 type deadLetterScanner struct{ db DB }
 
 func (s deadLetterScanner) ScanDeadLetters(ctx context.Context, f surehook.DeadLetterFilter, after storage.DeadLetterPosition, limit int) ([]surehook.DeadLetter, storage.DeadLetterPosition, error) {
@@ -114,7 +114,7 @@ func readDeadLetters(tx HistoryTx, keys []int64, f surehook.DeadLetterFilter) ([
 	return letters, err
 }
 
-// DiscardDeadLetters implements surehook.DeadLetters.
+// DiscardDeadLetters implements storage.DeadLetters.
 func (s Store) DiscardDeadLetters(ctx context.Context, keys []int64, a *surehook.AuditEntry) (int, error) {
 	var discarded int64
 	err := s.db.Write(ctx, func(tx Tx) (err error) {

@@ -8,8 +8,8 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// recentDelays implements storage.Capabilities.RecentDelays.
-func (s Store) recentDelays(ctx context.Context, v surehook.Viewer, n int) ([]storage.Delay, error) {
+// RecentDelays implements storage.Store.RecentDelays.
+func (s Store) RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]storage.Delay, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]storage.Delay, error) {
 		t, err := recentAttemptTimeline(tx, v, n)
 		if err != nil {

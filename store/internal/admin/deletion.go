@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // One transaction of a deletion removes at most this many events, or rows that refer to them.
@@ -26,8 +27,8 @@ type Deletion struct {
 }
 
 // DeleteEvents implements storage.Deletion. Unlike an erasure, it inserts nothing but the audit entry.
-func (d Deletion) DeleteEvents(ctx context.Context, sel surehook.Erasure, a *surehook.AuditEntry) (surehook.Erased, error) {
-	var out surehook.Erased
+func (d Deletion) DeleteEvents(ctx context.Context, sel storage.Erasure, a *surehook.AuditEntry) (storage.Erased, error) {
+	var out storage.Erased
 	for {
 		var step deletionStep
 		err := d.Write(ctx, func(tx Tx) error {
@@ -62,7 +63,7 @@ type deletionStep struct {
 	done               bool  // the events are deleted too
 }
 
-func (s *deletionStep) run(sel surehook.Erasure) error {
+func (s *deletionStep) run(sel storage.Erasure) error {
 	if err := s.tx.Lock(ResponsesLock); err != nil {
 		return err
 	}
@@ -164,7 +165,7 @@ func (s *deletionStep) dropDeliveries(keys []int64) error {
 // find the event, to end the delivery.
 func (s *deletionStep) deleteEvents(keys, held []int64) error {
 	if len(held) > 0 {
-		if err := s.tx.EraseEvents(held, &surehook.Erased{}); err != nil {
+		if err := s.tx.EraseEvents(held, &storage.Erased{}); err != nil {
 			return err
 		}
 		if err := eraseLabels(s.tx, held); err != nil {

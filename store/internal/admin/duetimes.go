@@ -33,8 +33,8 @@ type DueTimes struct {
 	RecordedAt string
 }
 
-// Clamp implements storage.DueTimes.
-func (d DueTimes) Clamp(ctx context.Context, pause func() error) (total int64, err error) {
+// ClampDueTimes implements storage.DueTimes.
+func (d DueTimes) ClampDueTimes(ctx context.Context, pause func() error) (total int64, err error) {
 	for _, limit := range timeLimits {
 		n, err := d.clampColumn(ctx, limit.table, limit.column, limit.ahead)
 		if err != nil {

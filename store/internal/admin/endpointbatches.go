@@ -23,7 +23,7 @@ func countOfScope(condition string) string {
 	return `(SELECT count(*) FROM surehook.endpoints e WHERE` + ofScope + ` AND ` + condition + `)`
 }
 
-func (b endpointBatches) Find(ctx context.Context, names []storage.EndpointName) ([]*surehook.Endpoint, error) {
+func (b endpointBatches) FindEndpoints(ctx context.Context, names []storage.EndpointName) ([]*surehook.Endpoint, error) {
 	rows := make([][]string, len(names))
 	for i, name := range names {
 		rows[i] = []string{name.Tenant, name.Partner, name.UID}
@@ -56,7 +56,7 @@ func endpointsByKeys(tx Tx, keys []int64) ([]*surehook.Endpoint, error) {
 	return found, nil
 }
 
-func (b endpointBatches) Check(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
+func (b endpointBatches) CheckEndpoints(ctx context.Context, creates []*storage.NewEndpoint, updates []*storage.EndpointUpdate) error {
 	return b.db.Read(ctx, func(tx Tx) error {
 		if err := admitEndpoints(tx, creates); err != nil || len(updates) == 0 {
 			return err
@@ -145,7 +145,7 @@ func admitEndpoints(tx Tx, batch []*storage.NewEndpoint) error {
 	return nil
 }
 
-func (b endpointBatches) Create(ctx context.Context, batch []*storage.NewEndpoint) error {
+func (b endpointBatches) CreateEndpoints(ctx context.Context, batch []*storage.NewEndpoint) error {
 	if len(batch) == 0 {
 		return nil
 	}
@@ -214,7 +214,7 @@ func insertEndpoints(tx Tx, created []*surehook.Endpoint) error {
 	return err
 }
 
-func (b endpointBatches) Update(ctx context.Context, batch []*storage.EndpointUpdate) error {
+func (b endpointBatches) UpdateEndpoints(ctx context.Context, batch []*storage.EndpointUpdate) error {
 	if len(batch) == 0 {
 		return nil
 	}

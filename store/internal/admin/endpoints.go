@@ -48,8 +48,8 @@ func (s Store) Endpoint(ctx context.Context, id string) (*surehook.Endpoint, err
 }
 
 // Tombstone finds a deleted endpoint.
-func Tombstone(ctx context.Context, db DB, key int64) (*surehook.Endpoint, error) {
-	return endpoints.find(ctx, db, `WHERE e.key = $1 AND e.deleted = true`, key)
+func (s Store) Tombstone(ctx context.Context, key int64) (*surehook.Endpoint, error) {
+	return endpoints.find(ctx, s.db, `WHERE e.key = $1 AND e.deleted = true`, key)
 }
 
 // ListEndpoints lists the endpoints that match f, newest first.

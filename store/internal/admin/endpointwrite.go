@@ -81,7 +81,7 @@ func attachInbox(tx Tx, e *surehook.Endpoint) error {
 	switch e.Inbox {
 	case 0:
 		return nil
-	case surehook.OwnInbox:
+	case storage.OwnInbox:
 		e.Inbox = e.Key
 		_, err := tx.Exec(insertInbox, e.Key)
 		return err
@@ -318,7 +318,7 @@ func recordEndpointChange(tx Tx, key int64, a *surehook.AuditEntry) error {
 
 // DisableEndpoint disables a locked, enabled endpoint because of a failed attempt. The
 // audit entry and the event that report it are written in the same transaction.
-func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt, rule surehook.HealthRule, out *surehook.Recorded) error {
+func DisableEndpoint(tx Tx, key int64, reason string, trigger *surehook.Attempt, rule storage.HealthRule, out *storage.Recorded) error {
 	_, err := tx.Exec(`UPDATE surehook.endpoints SET enabled = false, disabled_reason = $2, version = version + 1, updated_at = surehook.clock()
 		WHERE key = $1`, key, reason)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // maxStepBytes ends a step of an erasure early. Both databases log about as much as they
@@ -14,13 +15,13 @@ const maxStepBytes = 4 << 20
 // ResponsesLock keeps responses from being recorded while events are erased or deleted.
 const ResponsesLock = "responses"
 
-// Erase runs one step of surehook.Erasing.Erase.
-func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (surehook.Erased, error) {
+// Erase runs one step of storage.Eraser.Erase.
+func Erase(tx Tx, sel storage.Erasure, limit int, a *surehook.AuditEntry) (storage.Erased, error) {
 	keys, next, err := erasureStep(tx, sel, limit)
 	if err != nil {
-		return surehook.Erased{}, err
+		return storage.Erased{}, err
 	}
-	out := surehook.Erased{Next: next}
+	out := storage.Erased{Next: next}
 	if len(keys) > 0 {
 		if err := tx.EraseEvents(keys, &out); err != nil {
 			return out, err
@@ -39,7 +40,7 @@ func Erase(tx Tx, sel surehook.Erasure, limit int, a *surehook.AuditEntry) (sure
 
 // erasureStep lists the events of one step of an erasure, including those that are already
 // erased. next is the key after which the following step starts, or 0 after the last step.
-func erasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int64, err error) {
+func erasureStep(tx Tx, sel storage.Erasure, limit int) (keys []int64, next int64, err error) {
 	if len(sel.Keys) > 0 {
 		return slices.Compact(slices.Sorted(slices.Values(sel.Keys))), 0, nil
 	}
@@ -68,7 +69,7 @@ func erasureStep(tx Tx, sel surehook.Erasure, limit int) (keys []int64, next int
 }
 
 // inOutbox selects the outbox events that an erasure covers.
-func inOutbox(sel surehook.Erasure, ids []string) Query {
+func inOutbox(sel storage.Erasure, ids []string) Query {
 	var q Query
 	if len(ids) > 0 {
 		q.Add(`event_id = ANY(?::text[])`, TextArray(ids))
@@ -80,8 +81,8 @@ func inOutbox(sel surehook.Erasure, ids []string) Query {
 	return q
 }
 
-// EraseRefused implements surehook.Erasing.
-func (s Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
+// EraseRefused implements storage.Eraser.
+func (s Store) EraseRefused(ctx context.Context, sel storage.Erasure, ids []string, limit int, a *surehook.AuditEntry) ([]string, error) {
 	q := inOutbox(sel, ids)
 	q.Add(`refused > ?`, 0)
 	sql := `DELETE FROM surehook.outbox WHERE id IN (SELECT id FROM surehook.outbox` + q.Where() +
@@ -101,8 +102,8 @@ func (s Store) EraseRefused(ctx context.Context, sel surehook.Erasure, ids []str
 	return erased, err
 }
 
-// ErasureWaits implements surehook.Erasing.
-func (s Store) ErasureWaits(ctx context.Context, sel surehook.Erasure, ids []string, before int64) (n int, last int64, err error) {
+// UnroutedErasures implements storage.Eraser.
+func (s Store) UnroutedErasures(ctx context.Context, sel storage.Erasure, ids []string, before int64) (n int, last int64, err error) {
 	q := inOutbox(sel, ids)
 	if before > 0 {
 		q.Add(`id <= ?`, before)

@@ -46,7 +46,7 @@ func lockSource(tx Tx, id storage.SourceID) error {
 	return err
 }
 
-func (s eventSources) Report(ctx context.Context, reports []storage.SourceReport) error {
+func (s eventSources) ReportSources(ctx context.Context, reports []storage.SourceReport) error {
 	// All nodes lock sources in the same order.
 	sorted := slices.SortedFunc(slices.Values(reports), func(a, b storage.SourceReport) int { return cmp.Compare(a.Name, b.Name) })
 	return s.db.Write(ctx, func(tx Tx) error {
@@ -94,7 +94,7 @@ func reportSource(tx Tx, r *storage.SourceReport) error {
 	return err
 }
 
-func (s eventSources) List(ctx context.Context, nodeTimeout time.Duration) (totals []storage.SourceTotals, nodes []storage.SourceNode, err error) {
+func (s eventSources) ListSources(ctx context.Context, nodeTimeout time.Duration) (totals []storage.SourceTotals, nodes []storage.SourceNode, err error) {
 	err = s.db.Read(ctx, func(tx Tx) error {
 		nodes = nil
 		if totals, err = values(sourceTotals.all(tx, `ORDER BY name`)); err != nil {
@@ -150,7 +150,7 @@ func (s eventSources) DiscardRefusals(ctx context.Context, name string, digests 
 // maxSourceLease is further ahead than any lease can end, unless the clock has gone back.
 const maxSourceLease = 15 * time.Second
 
-func (s eventSources) TakeLease(ctx context.Context, name, node string, duration time.Duration) (held bool, err error) {
+func (s eventSources) TakeSourceLease(ctx context.Context, name, node string, duration time.Duration) (held bool, err error) {
 	err = s.db.Write(ctx, func(tx Tx) error {
 		n, err := tx.Exec(`INSERT INTO surehook.source_readers (name, node, expires_at) VALUES ($1, $2, surehook.clock() + $3)
 			ON CONFLICT (name) DO UPDATE SET node = excluded.node, expires_at = excluded.expires_at
@@ -162,7 +162,7 @@ func (s eventSources) TakeLease(ctx context.Context, name, node string, duration
 	return held, err
 }
 
-func (s eventSources) Expire(ctx context.Context, keep storage.SourceRetention) error {
+func (s eventSources) ExpireSources(ctx context.Context, keep storage.SourceRetention) error {
 	known, err := sourceTotals.list(ctx, s.db, `LIMIT 1`) // spares a store without sources a write
 	if err != nil {
 		return err

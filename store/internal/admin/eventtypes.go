@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/surehook/surehook"
 )
@@ -32,11 +31,6 @@ func eventTypeDamaged(t *surehook.EventType, column string) string {
 	return t.Name
 }
 
-// PutEventType creates or updates an event type.
-func (s Store) PutEventType(ctx context.Context, t *surehook.EventType, a *surehook.AuditEntry) error {
-	return save(ctx, s.db, t, func(tx Tx, t *surehook.EventType) error { return putEventType(tx, t, a) })
-}
-
 // putEventType always advances updated_at, which typeCatalog relies on.
 func putEventType(tx Tx, t *surehook.EventType, a *surehook.AuditEntry) (err error) {
 	if t.UpdatedAt, err = tx.Now(); err != nil {
@@ -61,16 +55,6 @@ func putEventType(tx Tx, t *surehook.EventType, a *surehook.AuditEntry) (err err
 		return err
 	}
 	return Audit(tx, a)
-}
-
-// EventTypes lists all event types by name.
-func (s Store) EventTypes(ctx context.Context) ([]*surehook.EventType, error) {
-	return eventTypes.list(ctx, s.db, `ORDER BY name`)
-}
-
-// DeleteEventType deletes an event type.
-func (s Store) DeleteEventType(ctx context.Context, name string, a *surehook.AuditEntry) error {
-	return s.db.Write(ctx, func(tx Tx) error { return deleteEventType(tx, &surehook.EventType{Name: name}, a) })
 }
 
 func deleteEventType(tx Tx, t *surehook.EventType, a *surehook.AuditEntry) error {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A delivery often expires at the moment when retention deletes its event. Its last attempt
@@ -22,7 +23,7 @@ const OutlastsEvent = `(code = '` + string(surehook.EventUnavailable) + `' AND r
 
 // ExpiredNames returns the ResponseRecord of the attempts that end some deliveries with a code, by
 // the event's key. It has entries only for deliveries that expire: an erased event gets none.
-func ExpiredNames(tx Tx, rows []surehook.Delivery, code surehook.Code) (map[int64][]byte, error) {
+func ExpiredNames(tx Tx, rows []storage.Delivery, code surehook.Code) (map[int64][]byte, error) {
 	if code != surehook.EventUnavailable || len(rows) == 0 {
 		return nil, nil
 	}

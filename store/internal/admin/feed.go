@@ -9,15 +9,15 @@ import (
 // feed implements storage.ConfigFeed.
 type feed struct{ db DB }
 
-func (f feed) Version(ctx context.Context) (int64, error) {
+func (f feed) ConfigVersion(ctx context.Context) (int64, error) {
 	return readScalar[int64](ctx, f.db, "counter", configVersionSQL)
 }
 
-func (f feed) Endpoints(ctx context.Context, visit func([]*surehook.Endpoint)) error {
+func (f feed) VisitEndpoints(ctx context.Context, visit func([]*surehook.Endpoint)) error {
 	return f.pager(visit).byKey(ctx, `e.deleted = false`)
 }
 
-func (f feed) Changes(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
+func (f feed) VisitChanges(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
 	pager := f.pager(visit)
 	version, err := pager.changedSince(ctx, since)
 	if err != nil || version <= since {
@@ -48,7 +48,7 @@ var tenantSettings = source[surehook.Tenant]{from: `tenants`, damaged: tenantDam
 	return columns{{"key", &t.Key}, {"id", &t.ID}, {"partner", &t.Partner}, {"events_days", &t.EventsDays}}
 }}
 
-func (f feed) Partners(ctx context.Context, visit func(tenant, partner string)) error {
+func (f feed) VisitPartners(ctx context.Context, visit func(tenant, partner string)) error {
 	last := &surehook.Tenant{}
 	for {
 		page, err := tenantSettings.list(ctx, f.db, `WHERE partner <> '' AND (partner, key) > ($1, $2) ORDER BY partner, key LIMIT $3`, last.Partner, last.Key, FeedPage)
@@ -65,7 +65,7 @@ func (f feed) Partners(ctx context.Context, visit func(tenant, partner string)) 
 	}
 }
 
-func (f feed) Retentions(ctx context.Context, visit func(tenant string, days int) error) error {
+func (f feed) VisitRetentions(ctx context.Context, visit func(tenant string, days int) error) error {
 	after := ""
 	for {
 		page, err := tenantSettings.list(ctx, f.db, `WHERE events_days > 0 AND id > $1 ORDER BY id LIMIT $2`, after, FeedPage)

@@ -36,7 +36,7 @@ type Verdict struct {
 	Standing
 	Changed bool // the standing must be stored
 
-	rule    surehook.HealthRule
+	rule    storage.HealthRule
 	reason  string // for disabling the endpoint, or ""
 	trigger *surehook.Attempt
 	expired int
@@ -53,7 +53,7 @@ func countExpired(tx Tx, endpoint int64, deliveries int) error {
 }
 
 // Apply counts a locked endpoint's expired deliveries, and disables it if its attempts violate its health rule.
-func (v *Verdict) Apply(tx Tx, out *surehook.Recorded) error {
+func (v *Verdict) Apply(tx Tx, out *storage.Recorded) error {
 	if err := countExpired(tx, v.Key, v.expired); err != nil {
 		return err
 	}
@@ -65,13 +65,13 @@ func (v *Verdict) Apply(tx Tx, out *surehook.Recorded) error {
 
 // Judge applies the health rules to one call of Record.
 type Judge struct {
-	rules  map[int64]surehook.HealthRule
+	rules  map[int64]storage.HealthRule
 	limits map[int64]time.Duration // see storage.GuardedQueue.Record
 	now    time.Time
 }
 
 // NewJudge takes the arguments of Record, and the time by the store's clock.
-func NewJudge(ctx context.Context, rules map[int64]surehook.HealthRule, now time.Time) Judge {
+func NewJudge(ctx context.Context, rules map[int64]storage.HealthRule, now time.Time) Judge {
 	return Judge{rules: rules, limits: storage.FailureLimits(ctx), now: now.Round(0)}
 }
 

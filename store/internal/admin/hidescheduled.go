@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -69,8 +70,8 @@ func scheduledFor(ctx context.Context, db DB, v surehook.Viewer) (int64, error) 
 	})
 }
 
-func (s schedule) WaitingUnscheduled(ctx context.Context, endpoint int64, most int) (surehook.Waiting, error) {
-	return readHistory(ctx, s.db, func(tx HistoryTx) (waiting surehook.Waiting, err error) {
+func (s schedule) WaitingUnscheduled(ctx context.Context, endpoint int64, most int) (storage.Waiting, error) {
+	return readHistory(ctx, s.db, func(tx HistoryTx) (waiting storage.Waiting, err error) {
 		events, err := scheduledAt(tx, EndpointSet{Keys: []int64{endpoint}})
 		if err != nil {
 			return waiting, err

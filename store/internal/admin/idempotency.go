@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -17,8 +17,8 @@ const (
 		ON CONFLICT (scope, name) DO UPDATE SET request_hash = $3, answer = $4, created_at = $5 WHERE `
 )
 
-// Reserve claims an idempotency key. If it is taken, Reserve returns what is stored for it.
-func (s Store) Reserve(ctx context.Context, scope, key string, hash []byte) (requestHash, response []byte, err error) {
+// ReserveRequest claims an idempotency key. If it is taken, Reserve returns what is stored for it.
+func (s Store) ReserveRequest(ctx context.Context, scope, key string, hash []byte) (requestHash, response []byte, err error) {
 	err = s.db.Write(ctx, func(tx Tx) error {
 		requestHash, response = nil, nil
 		now, err := tx.Now()
@@ -26,7 +26,7 @@ func (s Store) Reserve(ctx context.Context, scope, key string, hash []byte) (req
 			return err
 		}
 		n, err := tx.Exec(putResponse+`i.created_at <= $6 OR length(i.answer) = 0 AND i.created_at <= $7`,
-			scope, key, orEmpty(hash), []byte{}, now, now.Add(-rememberFor), now.Add(-surehook.ReservedFor))
+			scope, key, orEmpty(hash), []byte{}, now, now.Add(-rememberFor), now.Add(-storage.ReservedFor))
 		if err != nil || n == 1 {
 			return err
 		}
@@ -42,13 +42,13 @@ func (s Store) Reserve(ctx context.Context, scope, key string, hash []byte) (req
 	return requestHash, response, err
 }
 
-// Unreserve releases an idempotency key that has no response.
-func (s Store) Unreserve(ctx context.Context, scope, key string) error {
+// ReleaseRequest releases an idempotency key that has no response.
+func (s Store) ReleaseRequest(ctx context.Context, scope, key string) error {
 	return exec(ctx, s.db, `DELETE FROM surehook.idempotency WHERE scope = $1 AND name = $2 AND length(answer) = 0`, scope, key)
 }
 
-// Remember stores the response for an idempotency key, and deletes some expired keys.
-func (s Store) Remember(ctx context.Context, scope, key string, requestHash, response []byte) error {
+// SaveResponse stores the response for an idempotency key, and deletes some expired keys.
+func (s Store) SaveResponse(ctx context.Context, scope, key string, requestHash, response []byte) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		now, err := tx.Now()
 		if err != nil {

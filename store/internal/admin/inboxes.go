@@ -3,12 +3,12 @@ package admin
 import (
 	"math"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Numbered runs surehook.Inboxes.Numbered.
-func Numbered(tx Tx, inbox, upTo int64, limit int) ([]surehook.Delivery, error) {
+// Numbered runs storage.Inboxes.Numbered.
+func Numbered(tx Tx, inbox, upTo int64, limit int) ([]storage.Delivery, error) {
 	last, err := scalar[int64](tx, "inbox", `SELECT last FROM surehook.inboxes WHERE key = $1`, inbox)
 	if err != nil {
 		return nil, err
@@ -19,9 +19,9 @@ func Numbered(tx Tx, inbox, upTo int64, limit int) ([]surehook.Delivery, error) 
 	return PendingDeliveries(tx, `WHERE inbox = $1 AND number <= $2 ORDER BY number LIMIT $3`, inbox, upTo, limit)
 }
 
-// InboxExcess locks and returns the deliveries that one step of surehook.Inboxes.Trim ends, and
+// InboxExcess locks and returns the deliveries that one step of storage.Inboxes.Trim ends, and
 // reports whether another step is needed. unnumbered means that some may still lack a number.
-func InboxExcess(tx Tx, inbox int64, b *surehook.InboxBound, unnumbered bool, limit int) (rows []surehook.Delivery, more bool, err error) {
+func InboxExcess(tx Tx, inbox int64, b *storage.InboxBound, unnumbered bool, limit int) (rows []storage.Delivery, more bool, err error) {
 	upTo := int64(math.MaxInt64)
 	if b != nil {
 		if unnumbered {
@@ -40,7 +40,7 @@ const OverBoundSQL = `SELECT coalesce(max(number), 0) FROM (SELECT number, row_n
 	FROM surehook.pending WHERE inbox = $1 WINDOW w AS (ORDER BY number DESC ROWS UNBOUNDED PRECEDING)) x WHERE events > $2 OR bytes > $3`
 
 // overBound returns the highest number that exceeds an inbox's bound, or 0. Usually the sums show that none does.
-func overBound(tx Tx, inbox int64, b *surehook.InboxBound) (int64, error) {
+func overBound(tx Tx, inbox int64, b *storage.InboxBound) (int64, error) {
 	within, err := scalar[bool](tx, "result", `SELECT count(*) <= $2 AND coalesce(sum(size), 0) <= $3 FROM surehook.pending WHERE inbox = $1`,
 		inbox, orUnlimited(b.Events), orUnlimited(b.Bytes))
 	if err != nil || within {

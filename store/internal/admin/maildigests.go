@@ -19,8 +19,8 @@ const (
 	digestBatch = 20
 )
 
-// Compose implements storage.MailQueue. It writes nothing while there is no work.
-func (q mailQueue) Compose(ctx context.Context, policy storage.MailPolicy) (more bool, err error) {
+// ComposeMail implements storage.MailQueue. It writes nothing while there is no work.
+func (q mailQueue) ComposeMail(ctx context.Context, policy storage.MailPolicy) (more bool, err error) {
 	var work bool
 	err = q.db.Read(ctx, func(tx Tx) error {
 		due, err := dueTenants(tx, policy)

@@ -24,7 +24,7 @@ var (
 	}, damaged: func(m *storage.MailMessage, _ string) string { return m.ID }} // the sender rejects an empty digest
 )
 
-func (q mailQueue) Activate(ctx context.Context, duration, keepRejected time.Duration) error {
+func (q mailQueue) ActivateMail(ctx context.Context, duration, keepRejected time.Duration) error {
 	return q.db.Write(ctx, func(tx Tx) error {
 		if err := tx.Lock(mailLock); err != nil {
 			return err
@@ -55,7 +55,7 @@ const dueMessages = `WHERE rejected = false AND due <= (SELECT surehook.clock())
 	AND NOT EXISTS (SELECT 1 FROM surehook.settings WHERE name = '` + PauseSetting + `') AND NOT EXISTS (SELECT 1 FROM surehook.mail_messages o
 	WHERE o.rejected = false AND o.tenant = mail_messages.tenant AND o.recipient = mail_messages.recipient AND o.id < mail_messages.id)`
 
-func (q mailQueue) Claim(ctx context.Context, lease time.Duration) (claimed *storage.MailMessage, err error) {
+func (q mailQueue) ClaimMail(ctx context.Context, lease time.Duration) (claimed *storage.MailMessage, err error) {
 	due, err := mailSummaries.list(ctx, q.db, dueMessages+` LIMIT 1`) // spares an idle store a write
 	if err != nil {
 		return nil, err
@@ -78,19 +78,19 @@ func (q mailQueue) Claim(ctx context.Context, lease time.Duration) (claimed *sto
 	return claimed, err
 }
 
-func (q mailQueue) Delete(ctx context.Context, id string) error {
+func (q mailQueue) DeleteMail(ctx context.Context, id string) error {
 	return exec(ctx, q.db, `DELETE FROM surehook.mail_messages WHERE id = $1`, id)
 }
 
-func (q mailQueue) Retry(ctx context.Context, id string, delay time.Duration, cause string) error {
+func (q mailQueue) RetryMail(ctx context.Context, id string, delay time.Duration, cause string) error {
 	return exec(ctx, q.db, `UPDATE surehook.mail_messages SET due = surehook.clock() + $2, error = $3 WHERE id = $1`, id, delay.Milliseconds(), cause)
 }
 
-func (q mailQueue) Reject(ctx context.Context, id, cause string) error {
+func (q mailQueue) RejectMail(ctx context.Context, id, cause string) error {
 	return exec(ctx, q.db, `UPDATE surehook.mail_messages SET rejected = true, error = $2 WHERE id = $1`, id, cause)
 }
 
-func (q mailQueue) Failures(ctx context.Context, tenant string, limit int) ([]*storage.MailMessage, error) {
+func (q mailQueue) MailFailures(ctx context.Context, tenant string, limit int) ([]*storage.MailMessage, error) {
 	var query Query
 	query.Add(`error <> ''`)
 	query.filter(`tenant = ?`, tenant)

@@ -6,11 +6,11 @@ import (
 	"github.com/surehook/surehook/internal/core/messagelog"
 )
 
-func (m messageLog) Unattempted(ctx context.Context, s messagelog.Search) (int64, error) {
+func (m messageLog) CountUnattempted(ctx context.Context, s messagelog.Search) (int64, error) {
 	return m.countNewest(ctx, s, pendingEvents, `event_key, attempt`, `p.attempt = 0`)
 }
 
-func (m messageLog) Canceled(ctx context.Context, s messagelog.Search) (int64, error) {
+func (m messageLog) CountCanceled(ctx context.Context, s messagelog.Search) (int64, error) {
 	return m.countNewest(ctx, s, canceledEvents, `event_key`, ``)
 }
 

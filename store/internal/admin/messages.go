@@ -10,9 +10,6 @@ import (
 
 type messageLog struct{ db DB }
 
-// MessageLog returns the queries of the Svix API. It is for Surehook's own use.
-func (s Store) MessageLog() messagelog.Store { return messageLog(s) }
-
 func (m messageLog) KeyHolder(ctx context.Context, key string) (int64, error) {
 	return readScalar[int64](ctx, m.db, "message", `SELECT key FROM surehook.message_keys WHERE id = $1`, key)
 }

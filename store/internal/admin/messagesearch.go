@@ -171,7 +171,7 @@ func (r deliveryRecord) describe(m *messagelog.Message) {
 	}
 }
 
-func (m messageLog) Attempts(ctx context.Context, s messagelog.Search) (messagelog.Page[messagelog.Attempt], error) {
+func (m messageLog) MessageAttempts(ctx context.Context, s messagelog.Search) (messagelog.Page[messagelog.Attempt], error) {
 	return search(ctx, m.db, attemptList(s), s)
 }
 

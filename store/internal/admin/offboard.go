@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-func (x tenantAccess) EndSessions(ctx context.Context, tenant string) error {
+func (x tenantAccess) EndTenantSessions(ctx context.Context, tenant string) error {
 	return x.db.Write(ctx, func(tx Tx) error {
 		_, err := endSessionsOf(tx, tenant)
 		return err
@@ -22,7 +22,7 @@ func (x tenantAccess) ExpirePortal(ctx context.Context, tenant string, at time.T
 			return err
 		}
 		_, err := tx.Exec(`UPDATE surehook.sessions SET expires_at = $3 WHERE tenant = $1 AND kind = $2 AND expires_at > $3`,
-			tenant, string(surehook.SessionPortal), at)
+			tenant, string(storage.SessionPortal), at)
 		return err
 	})
 }
@@ -34,14 +34,14 @@ func endSessionsOf(tx Tx, tenant string) (int, error) {
 		return 0, err
 	}
 	others, err := tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind IN ($2, $3)`,
-		tenant, string(surehook.SessionPortal), string(storage.SessionAppToken))
+		tenant, string(storage.SessionPortal), string(storage.SessionAppToken))
 	return int(links + others), err
 }
 
 // deleteLinksOf must be a statement of its own, before the one that ends portal sessions.
 // It waits for a link that is being opened, so that the next statement sees the new session.
 func deleteLinksOf(tx Tx, tenant string) (int64, error) {
-	return tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind = $2`, tenant, string(surehook.SessionLink))
+	return tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind = $2`, tenant, string(storage.SessionLink))
 }
 
 func (x tenantAccess) Offboard(ctx context.Context, tenant, uid string, a *surehook.AuditEntry) (ended storage.Offboarded, err error) {

@@ -33,7 +33,7 @@ func DropRefused(tx Tx, before time.Time, limit int, condition string, args ...a
 	return tx.Exec(`DELETE FROM surehook.outbox WHERE id = ANY($1::bigint[])`, ids)
 }
 
-// refusedEventCounter implements storage.RefusedEventCounter.
+// refusedEventCounter implements storage.Outbox.
 type refusedEventCounter struct{ db DB }
 
 func (c refusedEventCounter) CountRefusedEvents(ctx context.Context) (storage.RefusedEvents, error) {

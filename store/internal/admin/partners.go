@@ -120,8 +120,8 @@ func (s Store) DeletePartner(ctx context.Context, id string, a *surehook.AuditEn
 	})
 }
 
-// Suspended lists the IDs of suspended partners in order.
-func (s Store) Suspended(ctx context.Context) ([]string, error) {
+// SuspendedPartners lists the IDs of suspended partners in order.
+func (s Store) SuspendedPartners(ctx context.Context) ([]string, error) {
 	ids := source[string]{from: `partners`, columns: func(id *string) columns { return columns{{"id", id}} }}
 	return values(ids.listOnce(ctx, s.db, `WHERE suspended <> false ORDER BY id`))
 }

@@ -124,7 +124,7 @@ func (p pauser) Resume(ctx context.Context, a *surehook.AuditEntry) error {
 func (p pauser) OldestPending(ctx context.Context) ([]storage.OldestPending, error) {
 	sql := row.InWindow(`SELECT p.endpoint_key, coalesce(t.events_days, 0), min(e.occurred_at), min(`+row.WindowStart+`)
 		FROM surehook.pending p JOIN surehook.events e ON e.key = p.event_key LEFT JOIN surehook.tenants t ON t.id = e.tenant
-		GROUP BY 1, 2`, surehook.Window{FromAcceptance: true})
+		GROUP BY 1, 2`, storage.Window{FromAcceptance: true})
 	return readValue(ctx, p.db, func(tx Tx) (all []storage.OldestPending, err error) {
 		var o storage.OldestPending
 		err = tx.Query(sql, nil, []any{&o.Endpoint, &o.EventsDays, &o.OccurredAt, &o.StartedAt}, func() { all = append(all, o) })

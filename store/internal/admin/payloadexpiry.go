@@ -15,8 +15,8 @@ type PayloadExpiry struct {
 	Ends string // its condition: the event has a period and a payload
 }
 
-// Expired implements storage.PayloadExpiry.
-func (x PayloadExpiry) Expired(ctx context.Context, now time.Time, after storage.ExpiredPayload) ([]storage.ExpiredPayload, error) {
+// ExpiredPayloads implements storage.PayloadExpiry.
+func (x PayloadExpiry) ExpiredPayloads(ctx context.Context, now time.Time, after storage.ExpiredPayload) ([]storage.ExpiredPayload, error) {
 	return readValue(ctx, x.DB, func(tx Tx) ([]storage.ExpiredPayload, error) {
 		var found []storage.ExpiredPayload
 		var p storage.ExpiredPayload

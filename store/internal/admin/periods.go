@@ -26,7 +26,7 @@ func (r recovery) SealPeriods(ctx context.Context, endpoints ...int64) error {
 	return r.db.SealPeriods(ctx, endpoints...)
 }
 
-func (r recovery) End(ctx context.Context, id string) (storage.ReplayEnd, error) {
+func (r recovery) ReplayEnd(ctx context.Context, id string) (storage.ReplayEnd, error) {
 	return readValue(ctx, r.db, func(tx Tx) (storage.ReplayEnd, error) { return readEnd(tx, id) })
 }
 
@@ -44,7 +44,7 @@ func readEnd(tx Tx, id string) (storage.ReplayEnd, error) {
 	return *end, nil
 }
 
-func (r recovery) FixEnd(ctx context.Context, job *surehook.Replay) (end storage.ReplayEnd, err error) {
+func (r recovery) FixReplayEnd(ctx context.Context, job *surehook.Replay) (end storage.ReplayEnd, err error) {
 	if err := r.db.SealPeriods(ctx, job.EndpointKey); err != nil {
 		return end, err
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -14,15 +14,15 @@ const (
 	setWatchers  = `UPDATE surehook.polls SET sentinels = $3 WHERE provider = $1 AND subject = $2`
 )
 
-var polls = source[surehook.Poll]{
+var polls = source[storage.Poll]{
 	from: `polls`,
-	columns: func(p *surehook.Poll) columns {
+	columns: func(p *storage.Poll) columns {
 		return columns{
 			{"provider", &p.Provider}, {"subject", &p.Subject}, {"sentinels", &p.Sentinels},
 			{"state", &p.State}, {"failures", &p.Failures}, {"error", &p.Error},
 		}
 	},
-	finish: func(_ Tx, p *surehook.Poll) { p.State = orEmpty(p.State) },
+	finish: func(_ Tx, p *storage.Poll) { p.State = orEmpty(p.State) },
 }
 
 // WatchPoll adds a sentinel to a subject's poll, and creates the poll if necessary.
@@ -40,7 +40,7 @@ func (s Store) WatchPoll(ctx context.Context, provider, subject, sentinel string
 			return ErrRetry
 		case err != nil || slices.Contains(watchers, sentinel):
 			return err
-		case len(watchers) >= surehook.MaxPollSentinels:
+		case len(watchers) >= storage.MaxPollSentinels:
 			return row.TooManyWatch()
 		}
 		_, err = tx.Exec(setWatchers, provider, subject, append(watchers, sentinel))
@@ -67,8 +67,8 @@ func (s Store) UnwatchPoll(ctx context.Context, provider, subject, sentinel stri
 	})
 }
 
-// ClaimPolls implements surehook.Polls. It skips the polls that another node is claiming.
-func ClaimPolls(ctx context.Context, db DB, provider string, subjects []string, hold time.Duration, limit int) (claimed []*surehook.Poll, next time.Duration, err error) {
+// ClaimPolls implements storage.Polls. It skips the polls that another node is claiming.
+func ClaimPolls(ctx context.Context, db DB, provider string, subjects []string, hold time.Duration, limit int) (claimed []*storage.Poll, next time.Duration, err error) {
 	err = db.Write(ctx, func(tx Tx) error {
 		now, err := tx.Now()
 		if err != nil {
@@ -101,7 +101,7 @@ func ClaimPolls(ctx context.Context, db DB, provider string, subjects []string, 
 }
 
 // SavePoll stores a poll's result, unless the poll has been claimed again.
-func (s Store) SavePoll(ctx context.Context, p *surehook.Poll, wait time.Duration) (saved bool, err error) {
+func (s Store) SavePoll(ctx context.Context, p *storage.Poll, wait time.Duration) (saved bool, err error) {
 	err = s.db.Write(ctx, func(tx Tx) error {
 		n, err := tx.Exec(`UPDATE surehook.polls SET state = $3, due = surehook.clock() + $4, failures = $5, error = $6
 			WHERE provider = $1 AND subject = $2 AND due = $7`,

@@ -27,7 +27,7 @@ func (p *priorityRow) dueAfter(now time.Time) time.Time {
 	return time.UnixMilli(p.due).UTC()
 }
 
-func (s priorityRetries) Request(ctx context.Context, r storage.PriorityRequest) (status storage.PriorityStatus, err error) {
+func (s priorityRetries) RequestPriority(ctx context.Context, r storage.PriorityRequest) (status storage.PriorityStatus, err error) {
 	err = s.db.Write(ctx, func(tx Tx) error {
 		status, err = requestPriority(tx, r)
 		if err != nil || !status.Pending {
@@ -110,7 +110,7 @@ func insertPriority(tx Tx, r storage.PriorityRequest, attempt int64, dueAt time.
 	return err
 }
 
-func (s priorityRetries) Open(ctx context.Context) ([]storage.PriorityDelivery, error) {
+func (s priorityRetries) PriorityDeliveries(ctx context.Context) ([]storage.PriorityDelivery, error) {
 	return readValue(ctx, s.db, func(tx Tx) (open []storage.PriorityDelivery, err error) {
 		now, err := tx.Now()
 		if err != nil {

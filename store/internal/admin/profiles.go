@@ -77,7 +77,7 @@ func holdProfile(tx Tx, e *surehook.Endpoint) error {
 	return nil
 }
 
-func (s customProfiles) Put(ctx context.Context, name string, d *surehook.ProfileDefinition, makeDefault *bool, a *surehook.AuditEntry) (*surehook.CustomProfile, error) {
+func (s customProfiles) PutProfile(ctx context.Context, name string, d *surehook.ProfileDefinition, makeDefault *bool, a *surehook.AuditEntry) (*surehook.CustomProfile, error) {
 	return writeValue(ctx, s.db, func(tx Tx) (*surehook.CustomProfile, error) {
 		if err := tx.Lock("profiles"); err != nil {
 			return nil, err
@@ -108,7 +108,7 @@ func (s customProfiles) Put(ctx context.Context, name string, d *surehook.Profil
 	})
 }
 
-func (s customProfiles) CheckPut(ctx context.Context, name string, d *surehook.ProfileDefinition) error {
+func (s customProfiles) CheckProfile(ctx context.Context, name string, d *surehook.ProfileDefinition) error {
 	return s.db.Read(ctx, func(tx Tx) error {
 		_, err := checkProfile(tx, name, d, ``)
 		return err
@@ -174,7 +174,7 @@ func writeProfile(tx Tx, p *profileRow, d *surehook.ProfileDefinition, a *sureho
 	return tx.ConfigChanged()
 }
 
-func (s customProfiles) Delete(ctx context.Context, name string, a *surehook.AuditEntry) error {
+func (s customProfiles) DeleteProfile(ctx context.Context, name string, a *surehook.AuditEntry) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		if err := tx.Lock("profiles"); err != nil {
 			return err
@@ -192,7 +192,7 @@ func (s customProfiles) Delete(ctx context.Context, name string, a *surehook.Aud
 	})
 }
 
-func (s customProfiles) Get(ctx context.Context, name string) (*surehook.CustomProfile, error) {
+func (s customProfiles) Profile(ctx context.Context, name string) (*surehook.CustomProfile, error) {
 	p, err := profileRows.find(ctx, s.db, `WHERE name = $1`, name)
 	if err != nil {
 		return nil, err
@@ -200,7 +200,7 @@ func (s customProfiles) Get(ctx context.Context, name string) (*surehook.CustomP
 	return p.decode()
 }
 
-func (s customProfiles) Default(ctx context.Context) (*surehook.CustomProfile, error) {
+func (s customProfiles) DefaultProfile(ctx context.Context) (*surehook.CustomProfile, error) {
 	marked, err := profileRows.list(ctx, s.db, `WHERE is_default = true`)
 	if err != nil || len(marked) == 0 {
 		return nil, err
@@ -208,8 +208,8 @@ func (s customProfiles) Default(ctx context.Context) (*surehook.CustomProfile, e
 	return marked[0].decode()
 }
 
-// List leaves out a profile that cannot be decoded. Get reports it.
-func (s customProfiles) List(ctx context.Context) ([]*surehook.CustomProfile, error) {
+// ListProfiles leaves out a profile that cannot be decoded. Get reports it.
+func (s customProfiles) ListProfiles(ctx context.Context) ([]*surehook.CustomProfile, error) {
 	return readValue(ctx, s.db, func(tx Tx) ([]*surehook.CustomProfile, error) {
 		rows, err := profileRows.all(tx, `ORDER BY name`)
 		all := make([]*surehook.CustomProfile, 0, len(rows))
@@ -225,7 +225,7 @@ func (s customProfiles) List(ctx context.Context) ([]*surehook.CustomProfile, er
 	})
 }
 
-func (s customProfiles) Format(ctx context.Context, id string) (*surehook.ProfileDefinition, error) {
+func (s customProfiles) ProfileFormat(ctx context.Context, id string) (*surehook.ProfileDefinition, error) {
 	text, err := readScalar[string](ctx, s.db, "wire format", `SELECT format FROM surehook.profile_formats WHERE id = $1`, id)
 	if err != nil {
 		return nil, err

@@ -73,7 +73,7 @@ func (s Store) OpenPullSession(ctx context.Context, session *surehook.PullSessio
 	})
 }
 
-// EndPullSession implements surehook.PullSessions. It disables the session's endpoints, and ends their sentinels.
+// EndPullSession implements storage.PullSessions. It disables the session's endpoints, and ends their sentinels.
 func EndPullSession(ctx context.Context, db DB, session int64, reason string, idle time.Duration, a *surehook.AuditEntry) (bool, error) {
 	return writeValue(ctx, db, func(tx Tx) (bool, error) {
 		now, err := tx.Now()
@@ -146,7 +146,7 @@ func (s Store) EndedPullSessions(ctx context.Context, limit int) ([]*surehook.Pu
 	return pullSessions.list(ctx, s.db, `WHERE ended_at > 0 AND `+sessionHasRows+` ORDER BY ended_at LIMIT $1`, limit)
 }
 
-// ForgetPullSessions implements surehook.PullSessions.
+// ForgetPullSessions implements storage.PullSessions.
 func (s Store) ForgetPullSessions(ctx context.Context, ended time.Duration, limit int) (int, error) {
 	var keys []int64
 	err := s.db.Write(ctx, func(tx Tx) error {

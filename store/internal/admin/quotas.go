@@ -39,7 +39,7 @@ func (u usage) Quotas(ctx context.Context, ids []string) (map[string]*surehook.Q
 	return quotas, nil
 }
 
-func (u usage) Accepted(ctx context.Context, tenant string, ids []string) (accepted []string, err error) {
+func (u usage) AcceptedIDs(ctx context.Context, tenant string, ids []string) (accepted []string, err error) {
 	// One statement, so that an event that moves out of the outbox is found in one of the places.
 	sql := u.sql.StoredIDs + ` UNION ALL SELECT event_id FROM surehook.outbox WHERE tenant = $1 AND event_id = ANY($2::text[])`
 	err = u.db.ReadHistory(ctx, func(tx HistoryTx) error { // it uses the indexes whatever the statistics say

@@ -7,8 +7,8 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// recentTypes implements storage.Capabilities.RecentTypes.
-func (s Store) recentTypes(ctx context.Context, v surehook.Viewer, n int) (map[string]storage.TypeUse, error) {
+// RecentTypes implements storage.Store.RecentTypes.
+func (s Store) RecentTypes(ctx context.Context, v surehook.Viewer, n int) (map[string]storage.TypeUse, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) (map[string]storage.TypeUse, error) {
 		t, err := eventTimeline(tx, surehook.EventFilter{Tenant: v.Tenant, Partner: v.Partner}, 0)
 		if err != nil {

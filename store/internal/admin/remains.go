@@ -69,7 +69,7 @@ func eraseEndedAccess(tx Tx, tenant string) error {
 	if _, err := tx.Exec(`DELETE FROM surehook.mail_messages WHERE tenant = $1`, tenant); err != nil {
 		return err
 	}
-	_, err = tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind = $2`, tenant, string(surehook.SessionConsole))
+	_, err = tx.Exec(`DELETE FROM surehook.sessions WHERE tenant = $1 AND kind = $2`, tenant, string(storage.SessionConsole))
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -31,7 +32,7 @@ type ReplayStep struct {
 }
 
 // Run returns up to limit events with keys above after.
-func (s ReplaySearch) Run(f surehook.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
+func (s ReplaySearch) Run(f storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {
 	since := int64(-1 << 62)
 	if !f.Since.IsZero() {
 		since = row.CeilMillis(f.Since)

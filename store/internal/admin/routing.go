@@ -54,7 +54,7 @@ func scopeKeys(q *Query, events []*surehook.Event, v surehook.Viewer, cond strin
 	return strings.Join(owners, ` UNION ALL `)
 }
 
-func (r routing) Scope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]storage.ScopedEndpoint, error) {
+func (r routing) EndpointsInScope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]storage.ScopedEndpoint, error) {
 	return readValue(ctx, r.db, func(tx Tx) ([]storage.ScopedEndpoint, error) {
 		var q Query
 		events := []*surehook.Event{ev}

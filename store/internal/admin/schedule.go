@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
 // schedule implements storage.Schedule.
 type schedule struct{ db DB }
 
-func (s schedule) Cancel(ctx context.Context, event int64, a *surehook.AuditEntry) (canceledAt time.Time, err error) {
+func (s schedule) CancelEvent(ctx context.Context, event int64, a *surehook.AuditEntry) (canceledAt time.Time, err error) {
 	return writeValue(ctx, s.db, func(tx Tx) (time.Time, error) { return cancelEvent(tx, event, a) })
 }
 
@@ -60,7 +61,7 @@ func (s schedule) NextArrival(ctx context.Context, inbox int64) (next time.Time,
 	return next, err
 }
 
-func (s schedule) Times(ctx context.Context, events []int64) (map[int64]surehook.Event, error) {
+func (s schedule) ScheduledTimes(ctx context.Context, events []int64) (map[int64]surehook.Event, error) {
 	found := map[int64]surehook.Event{}
 	err := s.db.ReadOnce(ctx, func(tx Tx) error {
 		var key int64
@@ -82,10 +83,10 @@ func (s schedule) DueWhileDisabled(ctx context.Context) (endpoints []int64, err 
 	return endpoints, err
 }
 
-func (s schedule) Arrivals(ctx context.Context, endpoint int64, after, until time.Time, limit int) (rows []surehook.Delivery, err error) {
+func (s schedule) Arrivals(ctx context.Context, endpoint int64, after, until time.Time, limit int) (rows []storage.Delivery, err error) {
 	err = s.db.ReadOnce(ctx, func(tx Tx) error {
 		rows = nil
-		d := surehook.Delivery{EndpointKey: endpoint}
+		d := storage.Delivery{EndpointKey: endpoint}
 		return tx.Query(`SELECT p.event_key, p.id, p.attempt, p.first_attempt FROM surehook.pending p WHERE p.endpoint_key = $1 AND p.inbox IS NOT NULL
 			AND (SELECT e.deliver_at > $2 AND e.deliver_at <= $3 FROM surehook.events e WHERE e.key = p.event_key) LIMIT $4`,
 			[]any{endpoint, after, until, limit}, []any{&d.EventKey, &d.ID, &d.Attempt, &d.FirstAttempt}, func() { rows = append(rows, d) })

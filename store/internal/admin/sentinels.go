@@ -26,7 +26,7 @@ const (
 	lockSentinels = `SELECT 1 FROM surehook.sentinels WHERE endpoint_key = ANY($1::bigint[]) ORDER BY endpoint_key FOR UPDATE`
 )
 
-// EndSentinels implements surehook.Sentinels.
+// EndSentinels implements storage.Sentinels.
 func (s Store) EndSentinels(ctx context.Context, limit int) (int, bool, error) {
 	var ended []int64
 	err := s.db.Write(ctx, func(tx Tx) error {
@@ -74,7 +74,7 @@ func lockAndExpire(tx Tx, keys []int64) error {
 	return err
 }
 
-// ReapSentinels implements surehook.Sentinels.
+// ReapSentinels implements storage.Sentinels.
 func (s Store) ReapSentinels(ctx context.Context, ended time.Duration, limit int, a *surehook.AuditEntry) (int, bool, error) {
 	var reaped []int64
 	err := s.db.Write(ctx, func(tx Tx) error {
@@ -120,7 +120,7 @@ func dropSentinels(tx Tx, keys []int64, a *surehook.AuditEntry) (dropped []int64
 	return dropped, tx.EndpointChanged(dropped...)
 }
 
-// TrimSentinel runs surehook.Sentinels.TrimSentinel. Usually a count shows that there is nothing to do.
+// TrimSentinel runs storage.Sentinels.TrimSentinel. Usually a count shows that there is nothing to do.
 func TrimSentinel(tx Tx, endpoint int64, most, limit int) (ended int, more bool, err error) {
 	waiting := `WHERE endpoint_key = $1 AND owner IS NULL AND NOT ` + row.ScheduledAfter(`(SELECT surehook.clock())`)
 	count, err := scalar[int](tx, "result", `SELECT count(*) FROM surehook.pending `+waiting, endpoint)

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-var sessions = source[surehook.Session]{what: "session", from: `sessions`, columns: func(s *surehook.Session) columns {
+var sessions = source[storage.Session]{what: "session", from: `sessions`, columns: func(s *storage.Session) columns {
 	return columns{
 		{"hash", &s.Hash}, {"id", &s.ID}, {"kind", (*string)(&s.Kind)}, {"key_hash", &s.KeyHash},
 		{"subject", &s.Subject}, {"tenant", &s.Tenant}, {"permissions", &s.Permissions},
@@ -18,10 +19,10 @@ var sessions = source[surehook.Session]{what: "session", from: `sessions`, colum
 }}
 
 // OpenSession stores a session, consumes its link if there is one, and deletes some expired sessions.
-func (s Store) OpenSession(ctx context.Context, session *surehook.Session, link []byte, a *surehook.AuditEntry) error {
+func (s Store) OpenSession(ctx context.Context, session *storage.Session, link []byte, a *surehook.AuditEntry) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		if link != nil {
-			n, err := tx.Exec(`DELETE FROM surehook.sessions WHERE hash = $1 AND kind = $2`, link, string(surehook.SessionLink))
+			n, err := tx.Exec(`DELETE FROM surehook.sessions WHERE hash = $1 AND kind = $2`, link, string(storage.SessionLink))
 			if err != nil || n == 0 {
 				return cmp.Or(err, notFound("link"))
 			}
@@ -37,7 +38,7 @@ func (s Store) OpenSession(ctx context.Context, session *surehook.Session, link 
 }
 
 // Session finds a session, even an expired one.
-func (s Store) Session(ctx context.Context, hash []byte) (*surehook.Session, error) {
+func (s Store) Session(ctx context.Context, hash []byte) (*storage.Session, error) {
 	return sessions.find(ctx, s.db, `WHERE hash = $1`, hash)
 }
 
@@ -53,7 +54,7 @@ func (s Store) EndSession(ctx context.Context, hash []byte) error {
 
 // ExpireSessions makes a tenant's sessions of one kind expire no later than at. With
 // subjects, it affects only the sessions that have one of them.
-func (s Applications) ExpireSessions(ctx context.Context, kind surehook.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error {
+func (s Applications) ExpireSessions(ctx context.Context, kind storage.SessionKind, tenant string, subjects []string, at time.Time, a *surehook.AuditEntry) error {
 	var q Query
 	q.Add(`expires_at > ? AND kind = ? AND tenant = ?`, at, string(kind), tenant)
 	if len(subjects) > 0 {

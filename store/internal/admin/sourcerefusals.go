@@ -35,7 +35,7 @@ var (
 	}}
 )
 
-func (s eventSources) Refuse(ctx context.Context, id storage.SourceID, refusals []storage.SourceRefusal, limits storage.RefusalLimits) (storage.Refused, error) {
+func (s eventSources) AddRefusals(ctx context.Context, id storage.SourceID, refusals []storage.SourceRefusal, limits storage.RefusalLimits) (storage.Refused, error) {
 	var list refusalList
 	err := s.db.Write(ctx, func(tx Tx) error {
 		list = refusalList{tx: tx, source: id, limits: limits}
@@ -248,7 +248,7 @@ func namesOfTenant(tx Tx, id string) ([]string, error) {
 	return names, err
 }
 
-func (s eventSources) Erasures(ctx context.Context, name string) (storage.Erasures, error) {
+func (s eventSources) SourceErasures(ctx context.Context, name string) (storage.Erasures, error) {
 	return readValue(ctx, s.db, func(tx Tx) (storage.Erasures, error) {
 		erased := storage.Erasures{}
 		var tenant string

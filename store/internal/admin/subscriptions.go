@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
@@ -15,7 +16,7 @@ type subscriptions struct{ db DB }
 // planners from choosing endpoints_scope, which would read the whole scope.
 const withUIDInScope = `e.uid <> '' AND e.deleted = false AND e.tenant = $1 AND e.partner || '' = $2`
 
-func (s subscriptions) Find(ctx context.Context, tenant, partner, uid string) (*surehook.Endpoint, error) {
+func (s subscriptions) FindSubscription(ctx context.Context, tenant, partner, uid string) (*surehook.Endpoint, error) {
 	found, err := endpoints.listOnce(ctx, s.db, `WHERE `+withUIDInScope+` AND e.uid = $3`, tenant, partner, uid)
 	if err != nil || len(found) == 0 {
 		return nil, err
@@ -26,7 +27,7 @@ func (s subscriptions) Find(ctx context.Context, tenant, partner, uid string) (*
 	return found[0], nil
 }
 
-func (s subscriptions) Create(ctx context.Context, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) (bool, error) {
+func (s subscriptions) CreateSubscription(ctx context.Context, e *surehook.Endpoint, limit int, a *surehook.AuditEntry) (bool, error) {
 	subscriber := mcpevents.Of(e).Subscriber
 	var taken bool
 	err := save(ctx, s.db, e, func(tx Tx, e *surehook.Endpoint) (err error) {
@@ -63,7 +64,7 @@ func checkSubscriptionLimit(tx Tx, subscriber mcpevents.Subscriber, limit int) e
 	return nil
 }
 
-func (s subscriptions) Renew(ctx context.Context, endpoint int64, until time.Time) (bool, error) {
+func (s subscriptions) RenewSubscription(ctx context.Context, endpoint int64, until time.Time) (bool, error) {
 	return writeValue(ctx, s.db, func(tx Tx) (bool, error) {
 		n, err := tx.Exec(`UPDATE surehook.sentinels SET until_at = $2 WHERE endpoint_key = $1 AND status <> 'expired' AND until_at > surehook.clock()`,
 			endpoint, until)
@@ -71,7 +72,7 @@ func (s subscriptions) Renew(ctx context.Context, endpoint int64, until time.Tim
 	})
 }
 
-func (s subscriptions) Delete(ctx context.Context, keys []int64, a *surehook.AuditEntry) ([]*surehook.Endpoint, error) {
+func (s subscriptions) DeleteSubscriptions(ctx context.Context, keys []int64, a *surehook.AuditEntry) ([]*surehook.Endpoint, error) {
 	return writeValue(ctx, s.db, func(tx Tx) ([]*surehook.Endpoint, error) {
 		if _, err := tx.Exec(lockEndpoints, keys); err != nil {
 			return nil, err
@@ -85,6 +86,6 @@ func (s subscriptions) Delete(ctx context.Context, keys []int64, a *surehook.Aud
 	})
 }
 
-func (s subscriptions) ValidKeys(ctx context.Context, ids []string) ([]*surehook.APIKey, error) {
+func (s subscriptions) ValidKeys(ctx context.Context, ids []string) ([]*storage.APIKey, error) {
 	return apiKeys.listOnce(ctx, s.db, `WHERE id = ANY($1::text[]) AND revoked_at = 0`, TextArray(ids))
 }

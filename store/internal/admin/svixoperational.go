@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/event/svixid"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -29,15 +30,15 @@ var svixEquivalent = map[string]string{
 }
 
 // addMessageNotice collects the Svix event that an outcome causes, if any.
-func (t *Tally) addMessageNotice(o *surehook.Outcome) {
+func (t *Tally) addMessageNotice(o *storage.Outcome) {
 	a, eventType := o.Attempt, ""
 	switch {
-	case o.Decision == surehook.Finish && a.Number > failingAttempt:
+	case o.Decision == surehook.DecisionComplete && a.Number > failingAttempt:
 		eventType = svixid.AttemptRecovered
 	case o.Delivery.Manual:
-	case o.Decision == surehook.Again && a.Number == failingAttempt:
+	case o.Decision == surehook.DecisionRetry && a.Number == failingAttempt:
 		eventType = svixid.AttemptFailing
-	case o.Decision == surehook.Bury && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable:
+	case o.Decision == surehook.DecisionFail && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable:
 		eventType = svixid.AttemptExhausted
 	}
 	if eventType != "" && !a.Late && a.EventTenant != "" && reportable(a) {

@@ -12,7 +12,7 @@ import (
 // Tally collects one endpoint's newly stored attempts in a batch, for its health
 // and its operational events. A repeated batch stores none, so it emits nothing.
 type Tally struct {
-	surehook.Tally
+	storage.HealthTally
 	end              time.Time           // when the last attempt finished, by the clock of the node that made it
 	success, failure *surehook.Attempt   // the last of each
 	retried          []*surehook.Attempt // failures that are at least their delivery's fourth attempt
@@ -27,8 +27,8 @@ type Tally struct {
 }
 
 // Add counts an outcome whose attempt was stored for the first time.
-func (t *Tally) Add(o *surehook.Outcome) {
-	t.Tally.Add(o)
+func (t *Tally) Add(o *storage.Outcome) {
+	t.HealthTally.Add(o)
 	t.addMessageNotice(o)
 	a := o.Attempt
 	if done := a.CreatedAt.Add(a.Duration); done.After(t.end) {
@@ -50,7 +50,7 @@ func (t *Tally) Add(o *surehook.Outcome) {
 			t.retried = append(t.retried, a)
 		}
 	}
-	if o.Decision == surehook.Bury && !a.Late && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable {
+	if o.Decision == surehook.DecisionFail && !a.Late && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable {
 		t.exhausted = append(t.exhausted, attemptNotice(surehook.TypeDeliveryExhausted, a))
 	}
 }
@@ -69,7 +69,7 @@ func (t *Tally) Failing(tx Tx, was bool, before, h surehook.Health) (bool, error
 		t.resumed = before.LastFailureAt.After(before.LastSuccessAt)
 	}
 	if was {
-		if t.success == nil || h.ConsecutiveFailures >= surehook.FailingFrom {
+		if t.success == nil || h.ConsecutiveFailures >= storage.FailingFrom {
 			t.resumed = false
 			return true, nil
 		}
@@ -96,7 +96,7 @@ func (t *Tally) Failing(tx Tx, was bool, before, h surehook.Health) (bool, error
 // failingCause returns the attempt that makes an endpoint failing, or nil: since the last
 // success, ten attempts have failed, or four of one delivery.
 func (t *Tally) failingCause(tx Tx, h surehook.Health) (*surehook.Attempt, error) {
-	if h.ConsecutiveFailures >= surehook.FailingFrom {
+	if h.ConsecutiveFailures >= storage.FailingFrom {
 		return t.failure, nil
 	}
 	if h.ConsecutiveFailures < failingAttempt {

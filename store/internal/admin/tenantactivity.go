@@ -21,7 +21,7 @@ type tenantEndpoint struct {
 	lastFailure   time.Time
 }
 
-func (x activity) OfTenants(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]storage.TenantActivity, error) {
+func (x activity) TenantActivity(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]storage.TenantActivity, error) {
 	return readHistory(ctx, x.db, func(tx HistoryTx) (map[string]storage.TenantActivity, error) {
 		found, err := endpointsOfTenants(tx, tenants)
 		if err != nil {

@@ -36,7 +36,7 @@ func (s Store) DeleteTenant(ctx context.Context, id string, a *surehook.AuditEnt
 	return err
 }
 
-func (x tenantAccess) CheckDeletion(ctx context.Context, tenant string) error {
+func (x tenantAccess) CheckTenantDeletion(ctx context.Context, tenant string) error {
 	return x.db.Read(ctx, func(tx Tx) error { return refuseTenantInUse(tx, tenant) })
 }
 

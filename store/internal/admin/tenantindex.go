@@ -7,10 +7,10 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// tenantIndex implements storage.TenantIndex.
+// tenantIndex implements storage.Tenants.
 type tenantIndex struct{ db DB }
 
-func (x tenantIndex) ByIDs(ctx context.Context, ids []string) ([]*surehook.Tenant, error) {
+func (x tenantIndex) TenantsWithIDs(ctx context.Context, ids []string) ([]*surehook.Tenant, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -26,7 +26,7 @@ const endpointTenantsSQL = `SELECT w.tenant, EXISTS (SELECT 1 FROM surehook.tena
 	FROM (SELECT DISTINCT tenant FROM surehook.endpoints WHERE deleted = false AND tenant > $1 ORDER BY tenant LIMIT $2) w
 	ORDER BY w.tenant`
 
-func (x tenantIndex) Unregistered(ctx context.Context, after string, n int) (ids []string, next string, err error) {
+func (x tenantIndex) UnregisteredTenants(ctx context.Context, after string, n int) (ids []string, next string, err error) {
 	var last string
 	var examined int
 	err = x.db.Read(ctx, func(tx Tx) error {

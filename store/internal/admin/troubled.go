@@ -25,7 +25,7 @@ type troubledEndpoint struct {
 	firstFailureMS int64
 }
 
-func (x activity) Troubled(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error) {
+func (x activity) TroubledEndpoints(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error) {
 	found, err := readValue(ctx, x.db, func(tx Tx) (map[int64]troubledEndpoint, error) { return findTroubled(tx, v) })
 	if err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ var typeRevisions = source[typeRevision]{from: `event_types`, columns: func(r *t
 	return columns{{"name", &r.name}, {"updated_at", &r.updatedAt}}
 }}
 
-func (c *typeCatalog) All(ctx context.Context) ([]*surehook.EventType, error) {
+func (c *typeCatalog) EventTypes(ctx context.Context) ([]*surehook.EventType, error) {
 	var known typesByName
 	before := c.known.Load()
 	if before != nil {
@@ -75,7 +75,7 @@ func readChangedTypes(tx Tx, known typesByName) ([]*surehook.EventType, error) {
 	return all, nil
 }
 
-func (c *typeCatalog) Write(ctx context.Context, changes []storage.EventTypeWrite) error {
+func (c *typeCatalog) WriteEventTypes(ctx context.Context, changes []storage.EventTypeWrite) error {
 	saved := make([]surehook.EventType, len(changes))
 	err := c.db.Write(ctx, func(tx Tx) error {
 		// Two imports could otherwise lock the same rows in different orders.

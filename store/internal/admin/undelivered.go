@@ -59,7 +59,7 @@ func requeueUndelivered(tx Tx, endpoint int64, events []int64) (int64, error) {
 // recovery implements storage.Recovery.
 type recovery struct{ db DB }
 
-func (r recovery) Progress(ctx context.Context, scope storage.RecoveryScope) (storage.RecoveryProgress, error) {
+func (r recovery) RecoveryProgress(ctx context.Context, scope storage.RecoveryScope) (storage.RecoveryProgress, error) {
 	return readHistory(ctx, r.db, func(tx HistoryTx) (p storage.RecoveryProgress, err error) {
 		if err := countQueued(tx, scope, &p); err != nil {
 			return p, err

@@ -32,7 +32,7 @@ type usage struct {
 	sql UsageSQL
 }
 
-func (u usage) Add(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+func (u usage) AddUsage(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
 	// All nodes lock rows in one order.
 	slices.SortFunc(batch.Rows, func(a, b storage.UsageRow) int {
 		return cmp.Or(compareTenantDays(a.TenantDay, b.TenantDay), cmp.Compare(a.Partner, b.Partner))
@@ -73,7 +73,7 @@ func (u usage) addOnce(tx Tx, batch *storage.UsageBatch) error {
 	return nil
 }
 
-func (u usage) Totals(ctx context.Context, keys []storage.TenantDay) (storage.UsageTotals, error) {
+func (u usage) UsageTotals(ctx context.Context, keys []storage.TenantDay) (storage.UsageTotals, error) {
 	return readValue(ctx, u.db, func(tx Tx) (storage.UsageTotals, error) { return usageTotals(tx, keys) })
 }
 
@@ -105,7 +105,7 @@ const (
 	quotaNoticeDays = 2
 )
 
-func (u usage) Prune(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error) {
+func (u usage) PruneUsage(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error) {
 	err = u.db.Write(ctx, func(tx Tx) error {
 		now, err := tx.Now()
 		if err != nil {

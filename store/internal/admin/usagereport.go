@@ -19,7 +19,7 @@ func usageSum(count string) string {
 	return `CAST(sum(CASE WHEN ` + count + ` > 0 THEN ` + count + ` ELSE 0 END) AS bigint)`
 }
 
-func (u usage) List(ctx context.Context, report storage.UsageQuery) (rows []storage.UsageRow, err error) {
+func (u usage) ListUsage(ctx context.Context, report storage.UsageQuery) (rows []storage.UsageRow, err error) {
 	var q Query
 	q.filter(`tenant = ?`, report.Tenant)
 	q.filter(`partner = ? AND partner <> ''`, report.Partner)

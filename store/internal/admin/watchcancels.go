@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-var watchCancels = source[surehook.WatchCancel]{from: `watch_cancels`, columns: func(w *surehook.WatchCancel) columns {
+var watchCancels = source[storage.WatchCancel]{from: `watch_cancels`, columns: func(w *storage.WatchCancel) columns {
 	return columns{{"key", &w.Key}, {"provider", &w.Provider}, {"watch", &w.Watch}, {"tries", &w.Tries}}
 }}
 
@@ -23,18 +23,18 @@ func (s Store) PlanWatch(ctx context.Context, provider, watch string, wait time.
 	return plan, err
 }
 
-// Cancels lists the cancellations that are due.
-func (s Store) Cancels(ctx context.Context, limit int) ([]surehook.WatchCancel, error) {
+// DueCancels lists the cancellations that are due.
+func (s Store) DueCancels(ctx context.Context, limit int) ([]storage.WatchCancel, error) {
 	return values(watchCancels.list(ctx, s.db, `WHERE retry_at <= surehook.clock() ORDER BY retry_at, key LIMIT $1`, limit))
 }
 
-// Cancelled removes a completed cancellation.
-func (s Store) Cancelled(ctx context.Context, key int64) error {
+// CompleteCancel removes a completed cancellation.
+func (s Store) CompleteCancel(ctx context.Context, key int64) error {
 	return exec(ctx, s.db, `DELETE FROM surehook.watch_cancels WHERE key = $1`, key)
 }
 
-// PutOffCancel reschedules a failed cancellation, unless another node already has.
-func (s Store) PutOffCancel(ctx context.Context, w surehook.WatchCancel, wait time.Duration) error {
+// DeferCancel reschedules a failed cancellation, unless another node already has.
+func (s Store) DeferCancel(ctx context.Context, w storage.WatchCancel, wait time.Duration) error {
 	return exec(ctx, s.db, `UPDATE surehook.watch_cancels SET tries = tries + 1, retry_at = surehook.clock() + $3 WHERE key = $1 AND tries = $2`,
 		w.Key, w.Tries, wait.Milliseconds())
 }

@@ -24,7 +24,7 @@ func setWatched(tx Tx, name string, watched bool) error {
 	return err
 }
 
-func (s eventSources) Watched(ctx context.Context) (map[string]time.Time, error) {
+func (s eventSources) WatchedSources(ctx context.Context) (map[string]time.Time, error) {
 	reported := map[string]time.Time{}
 	err := s.db.ReadOnce(ctx, func(tx Tx) error {
 		clear(reported)
@@ -42,14 +42,14 @@ func touchSource(tx Tx, name string) (bool, error) {
 	return n > 0, err
 }
 
-func (s eventSources) Probe(ctx context.Context, name string) error {
+func (s eventSources) ProbeSource(ctx context.Context, name string) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		_, err := touchSource(tx, name)
 		return err
 	})
 }
 
-func (s eventSources) Retire(ctx context.Context, name string, nodeTimeout time.Duration, check func([]storage.SourceNode) error, a *surehook.AuditEntry) error {
+func (s eventSources) RetireSource(ctx context.Context, name string, nodeTimeout time.Duration, check func([]storage.SourceNode) error, a *surehook.AuditEntry) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		exists, err := touchSource(tx, name) // a report waits for this lock
 		if err != nil {

@@ -2,7 +2,9 @@
 // matched before them.
 package configcheck
 
-import "github.com/surehook/surehook"
+import (
+	"github.com/surehook/surehook/internal/core/storage"
+)
 
 // MaxChanges is the number of changes that a store reads for a check. An append that
 // is this far behind is refused.
@@ -17,8 +19,8 @@ type Change struct {
 }
 
 // Strictest returns the strictest check that any item asks for.
-func Strictest(items []surehook.Append) surehook.VersionCheck {
-	check := surehook.CheckNone
+func Strictest(items []storage.Append) storage.VersionCheck {
+	check := storage.CheckNone
 	for i := range items {
 		check = min(check, items[i].Check)
 	}
@@ -26,7 +28,7 @@ func Strictest(items []surehook.Append) surehook.VersionCheck {
 }
 
 // Affects reports whether a change after version concerns any of the items.
-func Affects(changes []Change, version int64, items []surehook.Append) bool {
+func Affects(changes []Change, version int64, items []storage.Append) bool {
 	if len(changes) >= MaxChanges {
 		return true
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // OutboxBytes bounds the data that one reading of the outbox gives: it is held in
@@ -14,13 +15,13 @@ const OutboxBytes = 4 << 20
 var ErrLastAdmin = surehook.Errorf(surehook.Conflict, "this is the last admin key; create another one first")
 
 // Admin tells a platform key that can make others.
-func Admin(k *surehook.APIKey) bool {
+func Admin(k *storage.APIKey) bool {
 	return k.RevokedAt.IsZero() && k.Tenant == "" && slices.Contains(k.Permissions, surehook.PermAdmin)
 }
 
 // TooManyWatch refuses another sentinel on a subject.
 func TooManyWatch() error {
-	return surehook.Errorf(surehook.LimitReached, "this subject has reached its limit of %d sentinels", surehook.MaxPollSentinels)
+	return surehook.Errorf(surehook.LimitReached, "this subject has reached its limit of %d sentinels", storage.MaxPollSentinels)
 }
 
 // ErrNumber refuses a number that an inbox hasn't given out.

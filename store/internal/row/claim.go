@@ -1,27 +1,27 @@
 package row
 
 import (
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // ClassCondition returns the SQL condition for the unclaimed rows of a class. It
 // matches the predicate of the class's partial index in both databases.
-func ClassCondition(c claim.Class) string {
+func ClassCondition(c storage.Class) string {
 	switch c {
-	case claim.First:
+	case storage.FirstAttempts:
 		return `owner IS NULL AND attempt = 0 AND replayed = 0`
-	case claim.Retry:
+	case storage.Retries:
 		return `owner IS NULL AND (attempt > 0 OR replayed > 0)`
 	}
 	return `owner IS NULL`
 }
 
 // ClassOf returns the class of a row, given whether it was attempted or replayed.
-func ClassOf(retry bool) claim.Class {
+func ClassOf(retry bool) storage.Class {
 	if retry {
-		return claim.Retry
+		return storage.Retries
 	}
-	return claim.First
+	return storage.FirstAttempts
 }
 
 // ReadyForStep returns the SQL condition under which a step may claim the free row p at a time,
@@ -32,7 +32,7 @@ func ReadyForStep(ms string) string {
 }
 
 // ClaimOrder returns the ORDER BY clause of a selection.
-func ClaimOrder(s claim.Selection) string {
+func ClaimOrder(s storage.ClaimSelection) string {
 	if s.Newest {
 		return ` ORDER BY due DESC, event_key DESC`
 	}

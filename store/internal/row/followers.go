@@ -1,16 +1,15 @@
 package row
 
 import (
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // FollowerBudget decides which later rows of their sequences join the first rows of a
-// claim. See claim.Selection.Followers.
+// claim. See storage.ClaimSelection.Followers.
 type FollowerBudget struct {
 	Rows, Bytes int // that the selection has left
 	Now         int64
-	Crashes     claim.CrashPolicy
+	Crashes     storage.CrashPolicy
 
 	extended map[int64]bool // by order key
 }
@@ -26,7 +25,7 @@ func (b *FollowerBudget) Exhausted() bool { return b.Rows <= 0 || b.Bytes <= 0 }
 
 // Extend reports whether followers may be added to the first row of a sequence. It
 // allows that once per order key, because two owners can share one.
-func (b *FollowerBudget) Extend(first *surehook.Delivery, order int64) bool {
+func (b *FollowerBudget) Extend(first *storage.Delivery, order int64) bool {
 	if order == 0 || b.extended[order] || first.Lost >= b.Crashes.IsolateFrom {
 		return false
 	}

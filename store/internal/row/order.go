@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Parked is the due time of a row at an ordered endpoint that can't go yet: one
@@ -49,7 +50,7 @@ func OrderKey(tenant, owner string) int64 {
 type Sequence struct{ Endpoint, Order int64 }
 
 // SequenceOf returns the sequence of an event's delivery to a target. Its Order is 0 if there is none.
-func SequenceOf(e *surehook.Event, t surehook.Target) Sequence {
+func SequenceOf(e *surehook.Event, t storage.Target) Sequence {
 	if !t.Ordered {
 		return Sequence{Endpoint: t.EndpointKey}
 	}

@@ -14,7 +14,7 @@ const maxKeptPrefix = 160
 // Kept returns the append that keeps an outbox event whose ID another event has taken. The new
 // ID depends only on the old one and the content, so a repeated event is kept once. The store
 // gives the event no sequence number, and ends its deliveries in the same transaction.
-func Kept(a *surehook.Append) *surehook.Append {
+func Kept(a *storage.Append) *storage.Append {
 	e := *a.Event
 	content := e.ContentHash()
 	sum := sha256.Sum256(append(content[:], e.ID...))
@@ -23,36 +23,36 @@ func Kept(a *surehook.Append) *surehook.Append {
 	kept.Event = &e
 	kept.Targets = nil
 	for _, endpoint := range a.Failed {
-		kept.Targets = append(kept.Targets, surehook.Target{EndpointKey: endpoint})
+		kept.Targets = append(kept.Targets, storage.Target{EndpointKey: endpoint})
 	}
 	for _, t := range a.Targets {
-		if !t.Sighting.Silent {
-			kept.Targets = append(kept.Targets, surehook.Target{EndpointKey: t.EndpointKey})
+		if !t.Match.Unwanted {
+			kept.Targets = append(kept.Targets, storage.Target{EndpointKey: t.EndpointKey})
 		}
 	}
 	return &kept
 }
 
 // KeptDeliveries returns the pending rows of a kept event that was stored with a key.
-func KeptDeliveries(kept *surehook.Append, key int64) []surehook.Delivery {
-	rows := make([]surehook.Delivery, len(kept.Targets))
+func KeptDeliveries(kept *storage.Append, key int64) []storage.Delivery {
+	rows := make([]storage.Delivery, len(kept.Targets))
 	for i, t := range kept.Targets {
-		rows[i] = surehook.Delivery{EventKey: key, EndpointKey: t.EndpointKey, FirstAttempt: 1}
+		rows[i] = storage.Delivery{EventKey: key, EndpointKey: t.EndpointKey, FirstAttempt: 1}
 	}
 	return rows
 }
 
 // FailedDeliveries returns the rows for Append.Failed of an event that was stored with a key.
-func FailedDeliveries(a *surehook.Append, key int64) []surehook.Delivery {
-	rows := make([]surehook.Delivery, len(a.Failed))
+func FailedDeliveries(a *storage.Append, key int64) []storage.Delivery {
+	rows := make([]storage.Delivery, len(a.Failed))
 	for i, endpoint := range a.Failed {
-		rows[i] = surehook.Delivery{EventKey: key, EndpointKey: endpoint, FirstAttempt: 1}
+		rows[i] = storage.Delivery{EventKey: key, EndpointKey: endpoint, FirstAttempt: 1}
 	}
 	return rows
 }
 
 // KeptError is the result of an append whose event was kept with a number of new dead letters.
-func KeptError(kept *surehook.Append, deadLetters int) error {
+func KeptError(kept *storage.Append, deadLetters int) error {
 	return surehook.Errorf(surehook.Conflict, "an event with this ID already exists with different content").
 		WithCause(&storage.KeptError{ID: kept.Event.ID, DeadLetters: deadLetters})
 }

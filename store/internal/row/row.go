@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Statuses are stored as their place in this list.
@@ -229,7 +230,7 @@ func CeilMillis(t time.Time) int64 {
 const maxBuckets = 10_000
 
 // Buckets makes the buckets of a window: every step has one.
-func Buckets(since, until time.Time, step time.Duration) ([]surehook.StatsBucket, error) {
+func Buckets(since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	if step < time.Millisecond || !since.Before(until) {
 		return nil, surehook.Invalid("step", "the time range and the step must be positive")
 	}
@@ -241,7 +242,7 @@ func Buckets(since, until time.Time, step time.Duration) ([]surehook.StatsBucket
 	if n > maxBuckets {
 		return nil, surehook.Invalid("step", "is too small for the time range")
 	}
-	out := make([]surehook.StatsBucket, n)
+	out := make([]storage.StatsBucket, n)
 	for i := range out {
 		out[i].Start = since.Add(time.Duration(i) * step)
 	}

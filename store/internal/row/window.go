@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// WindowStart stands for surehook.Window.Start of the event e in a statement that is
+// WindowStart stands for storage.Window.Start of the event e in a statement that is
 // passed to InWindow.
 const WindowStart = `{window start}`
 
@@ -17,7 +18,7 @@ const WindowStart = `{window start}`
 const eventStart = `(CASE WHEN e.deliver_at > e.created_at THEN e.deliver_at ELSE e.created_at END)`
 
 // InWindow replaces WindowStart in a statement.
-func InWindow(sql string, w surehook.Window) string {
+func InWindow(sql string, w storage.Window) string {
 	start := `e.occurred_at`
 	if w.FromAcceptance {
 		start = `(CASE WHEN ` + eventStart + ` > e.occurred_at THEN ` + eventStart + ` ELSE e.occurred_at END)`
@@ -25,7 +26,7 @@ func InWindow(sql string, w surehook.Window) string {
 	return strings.ReplaceAll(sql, WindowStart, start)
 }
 
-// WindowMillis returns a duration of a surehook.Window in milliseconds. Zero, which means
+// WindowMillis returns a duration of a storage.Window in milliseconds. Zero, which means
 // no limit, becomes a number that no age reaches and that SQL can still calculate with.
 func WindowMillis(d time.Duration) int64 {
 	if d == 0 {
@@ -37,7 +38,7 @@ func WindowMillis(d time.Duration) int64 {
 // SearchFrom returns the time at which a replay starts to read every event. An event that
 // was accepted long before it can match only by its occurred_at, which has its own index.
 // A scheduled event can be accepted well before its window starts.
-func SearchFrom(f surehook.ReplayFilter) time.Time {
+func SearchFrom(f storage.ReplayFilter) time.Time {
 	if earliest := f.Horizon.Add(-surehook.MaxScheduleAhead); earliest.After(f.Since) {
 		return earliest
 	}
@@ -47,7 +48,7 @@ func SearchFrom(f surehook.ReplayFilter) time.Time {
 // WindowTime returns the Unix millisecond as of which a replay's window is applied, unless the
 // store's clock is earlier. It comes from the caller's Horizon, so a background job keeps its
 // window through downtime and clock steps.
-func WindowTime(f surehook.ReplayFilter) int64 {
+func WindowTime(f storage.ReplayFilter) int64 {
 	if f.Horizon.IsZero() || f.Window.Most == 0 {
 		return math.MaxInt64
 	}

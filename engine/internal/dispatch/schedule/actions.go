@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Actions is what the caller of Lane.Step must do. A zero field asks for nothing.
@@ -13,20 +13,20 @@ type Actions struct {
 	Release []Item  // return these deliveries to the store, and then send Freed
 	Discard []Item  // forget these deliveries, whose lease has ended
 
-	WakeAt     time.Time       // move the lane's only timer to this time, and then send TimerFired
-	QueueClaim *QueuedClaim    // wait in a ClaimQueue, and then send ClaimTurn
-	EndRows    *Ending         // end a bounded number of deliveries in the store, and then send RowsEnded
-	Expire     *surehook.Place // expire a bounded number of deliveries from here, and then send Expired
+	WakeAt     time.Time              // move the lane's only timer to this time, and then send TimerFired
+	QueueClaim *QueuedClaim           // wait in a ClaimQueue, and then send ClaimTurn
+	EndRows    *Ending                // end a bounded number of deliveries in the store, and then send RowsEnded
+	Expire     *storage.QueuePosition // expire a bounded number of deliveries from here, and then send Expired
 
 	Announce    bool // tell the other nodes that the endpoint has due deliveries
 	Scan        bool // scan the store, which finds the deliveries of a retired lane
 	RefundProbe bool // a probe has succeeded; see ProbeBudget
 
 	// The responses to single events.
-	Reserved bool             // to Reserve
-	Claim    *claim.Request   // to ClaimTurn: make it, and then send Claimed or ClaimFailed
-	Outcome  surehook.Outcome // to Responded: record it
-	Settled  []Settlement     // to BatchResponded: record them
+	Reserved bool                  // to Reserve
+	Claim    *storage.ClaimRequest // to ClaimTurn: make it, and then send Claimed or ClaimFailed
+	Outcome  storage.Outcome       // to Responded: record it
+	Settled  []Settlement          // to BatchResponded: record them
 }
 
 // reset keeps the array of Start, which most events use.
@@ -43,7 +43,7 @@ type Payload interface {
 
 // Item is a delivery that this node has claimed.
 type Item struct {
-	surehook.Delivery
+	storage.Delivery
 	Payload Payload
 
 	isolated bool // may be the cause of crashes; see crashPolicy

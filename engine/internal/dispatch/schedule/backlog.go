@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 // backlog is one class of a lane's deliveries: the rows in memory, and what is
 // known about the rows in the store.
 type backlog struct {
-	class     claim.Class
+	class     storage.Class
 	items     []Item
 	reserved  int // places promised to appends that are being committed
 	running   int // requests in flight
@@ -41,9 +41,9 @@ type backlog struct {
 	nextDue  time.Time // when the next row becomes due; zero if unknown
 }
 
-func (b *backlog) retry() bool { return b.class == claim.Retry }
+func (b *backlog) retry() bool { return b.class == storage.Retries }
 
-func (b *backlog) in(class claim.Class) bool { return class == claim.Any || class == b.class }
+func (b *backlog) in(class storage.Class) bool { return class == storage.AnyClass || class == b.class }
 
 func (b *backlog) rows() int { return len(b.items) + b.gathered.followers }
 

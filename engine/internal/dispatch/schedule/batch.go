@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Batch is the deliveries of one request to an endpoint with batches. It belongs to its
@@ -34,7 +35,7 @@ type run struct {
 // Settlement is a delivery of a batch with the outcome to record.
 type Settlement struct {
 	Payload Payload
-	Outcome surehook.Outcome
+	Outcome storage.Outcome
 }
 
 func newBatch(s *batcher, first *Item) *Batch {
@@ -142,15 +143,15 @@ func (b *Batch) Unsent() [][]Item {
 }
 
 // outcomes decides what the attempts mean for the deliveries in the body.
-func (b *Batch) outcomes(attempts []*surehook.Attempt, v verdict) []surehook.Outcome {
-	outcomes := make([]surehook.Outcome, 0, len(attempts))
+func (b *Batch) outcomes(attempts []*surehook.Attempt, v verdict) []storage.Outcome {
+	outcomes := make([]storage.Outcome, 0, len(attempts))
 	for _, r := range b.runs {
 		for i := range r.sent {
 			o := b.policy.outcome(r.sent[i].Delivery, attempts[len(outcomes)], v)
 			o.SameRequest = len(outcomes) > 0
 			// A failure must not use up the retries of a sequence's later events. Without
 			// batches, they would not have been sent yet.
-			if i > 0 && o.Decision == surehook.Again && b.policy.defaults.ExtraAttempts {
+			if i > 0 && o.Decision == surehook.DecisionRetry {
 				o.Extra = true
 			}
 			outcomes = append(outcomes, o)
@@ -160,7 +161,7 @@ func (b *Batch) outcomes(attempts []*surehook.Attempt, v verdict) []surehook.Out
 }
 
 // settle either splits the batch, or returns the outcomes to record.
-func (b *Batch) settle(outcomes []surehook.Outcome, v verdict, receiver *control) []Settlement {
+func (b *Batch) settle(outcomes []storage.Outcome, v verdict, receiver *control) []Settlement {
 	if b.shrink(outcomes, v, receiver) {
 		return nil
 	}
@@ -172,7 +173,7 @@ func (b *Batch) settle(outcomes []surehook.Outcome, v verdict, receiver *control
 		b.batcher.trialFailed(receiver)
 		return b.failTrial(settled)
 	}
-	if !decided(outcomes, surehook.Again) {
+	if !decided(outcomes, surehook.DecisionRetry) {
 		return settled
 	}
 	for i := range b.runs {
@@ -184,7 +185,7 @@ func (b *Batch) settle(outcomes []surehook.Outcome, v verdict, receiver *control
 }
 
 // shrink splits a batch whose outcomes should not be recorded, and reports whether it did.
-func (b *Batch) shrink(outcomes []surehook.Outcome, v verdict, receiver *control) bool {
+func (b *Batch) shrink(outcomes []storage.Outcome, v verdict, receiver *control) bool {
 	size := b.splitSize(outcomes)
 	switch {
 	case size > 0:
@@ -206,7 +207,7 @@ func (b *Batch) shrink(outcomes []surehook.Outcome, v verdict, receiver *control
 // splitSize returns the size of the batches that replace a request, or 0 if the response
 // calls for no split. A request with several events never makes a dead letter, unless
 // the failure is about the endpoint.
-func (b *Batch) splitSize(outcomes []surehook.Outcome) int {
+func (b *Batch) splitSize(outcomes []storage.Outcome) int {
 	a := outcomes[0].Attempt
 	switch {
 	case len(outcomes) == 1:
@@ -224,26 +225,26 @@ func (b *Batch) splitSize(outcomes []surehook.Outcome) int {
 	case surehook.Status410, surehook.SecretUnavailable, surehook.InvalidURL:
 		return 0
 	}
-	if decided(outcomes, surehook.Bury) {
+	if decided(outcomes, surehook.DecisionFail) {
 		return 1
 	}
 	return 0
 }
 
-func half(outcomes []surehook.Outcome) int { return (len(outcomes) + 1) / 2 }
+func half(outcomes []storage.Outcome) int { return (len(outcomes) + 1) / 2 }
 
 // decided reports whether any outcome has a decision.
-func decided(outcomes []surehook.Outcome, decision surehook.Decision) bool {
-	return slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool { return o.Decision == decision })
+func decided(outcomes []storage.Outcome, decision surehook.Decision) bool {
+	return slices.ContainsFunc(outcomes, func(o storage.Outcome) bool { return o.Decision == decision })
 }
 
 // failedAgain reports whether a request with several events has failed, and was a retry.
-func failedAgain(outcomes []surehook.Outcome) bool {
+func failedAgain(outcomes []storage.Outcome) bool {
 	if len(outcomes) == 1 || outcomes[0].Attempt.Code.Ours() {
 		return false
 	}
-	return slices.ContainsFunc(outcomes, func(o surehook.Outcome) bool {
-		return o.Decision == surehook.Again && o.Delivery.Attempt > 0
+	return slices.ContainsFunc(outcomes, func(o storage.Outcome) bool {
+		return o.Decision == surehook.DecisionRetry && o.Delivery.Attempt > 0
 	})
 }
 
@@ -261,15 +262,15 @@ func (b *Batch) split(size int) {
 // is down. If it succeeds, the rest of the batch is halved. Otherwise the batch's outcomes
 // are recorded, and its events are retried together.
 type trial struct {
-	runs     []run                      // of the batch, with the event to send first
-	outcomes map[int64]surehook.Outcome // by delivery ID
-	jitter   jitter                     // of those outcomes
+	runs     []run                     // of the batch, with the event to send first
+	outcomes map[int64]storage.Outcome // by delivery ID
+	jitter   jitter                    // of those outcomes
 }
 
 // startTrial replaces the runs with one queue entry, so that recalls, memory limits and
 // releases cover the rows that wait for the trial's result.
-func (b *Batch) startTrial(outcomes []surehook.Outcome, v verdict) {
-	t := &trial{outcomes: make(map[int64]surehook.Outcome, len(outcomes)), jitter: v.jitter}
+func (b *Batch) startTrial(outcomes []storage.Outcome, v verdict) {
+	t := &trial{outcomes: make(map[int64]storage.Outcome, len(outcomes)), jitter: v.jitter}
 	for _, o := range outcomes {
 		o.SameRequest = true // the endpoint's health counts the trial
 		t.outcomes[o.Delivery.ID] = o

@@ -7,7 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func newBatchWorld(t *testing.T, ordered bool) *world {
@@ -36,7 +36,7 @@ func TestABatchWaitsOnlyIfOtherEventsCanJoinIt(t *testing.T) {
 			r.Attempt = tc.attempt
 			r.FirstAttempt = tc.firstAttempt
 			r.Lost = tc.lost
-			w.step(DueAt{Class: claim.Any, Time: r.Due})
+			w.step(DueAt{Class: storage.AnyClass, Time: r.Due})
 			w.run(surehook.MaxBatchWait / 2)
 			if waits := len(w.rows) > 0; waits != tc.waits {
 				t.Errorf("the delivery waits for its batch: %t, want %t", waits, tc.waits)

@@ -3,9 +3,8 @@ package schedule
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -21,11 +20,11 @@ const (
 // the most affected for later, so a restart loop with another cause cannot turn them into
 // dead letters. A stable process isolates only those that have also crashed a stable one.
 var (
-	probationCrashes = claim.CrashPolicy{IsolateFrom: 3, DeferFrom: 5}
-	stableCrashes    = claim.CrashPolicy{IsolateFrom: 6, DeferFrom: claim.MaxCrashes}
+	probationCrashes = storage.CrashPolicy{IsolateFrom: 3, DeferFrom: 5}
+	stableCrashes    = storage.CrashPolicy{IsolateFrom: 6, DeferFrom: storage.MaxCrashes}
 )
 
-func crashPolicy(uptime time.Duration) claim.CrashPolicy {
+func crashPolicy(uptime time.Duration) storage.CrashPolicy {
 	if uptime < probation {
 		return probationCrashes
 	}
@@ -40,8 +39,8 @@ type claimer struct {
 
 	// A lane can be in several claim queues, because its state changes while it waits.
 	inQueue  [ClaimKinds]bool
-	running  *claim.Request // nil unless a claim is running
-	dueSince time.Time      // of the first attempts, when that claim began
+	running  *storage.ClaimRequest // nil unless a claim is running
+	dueSince time.Time             // of the first attempts, when that claim began
 
 	// informed is set once the lane may know something that other nodes do not. Until then,
 	// it has only had the results of scans, which every node makes.
@@ -96,9 +95,9 @@ func (c *claimer) refill() {
 }
 
 // selections returns what the lane should claim now.
-func (c *claimer) selections() []claim.Selection {
+func (c *claimer) selections() []storage.ClaimSelection {
 	if len(c.queue.toClaim) > 0 {
-		return []claim.Selection{c.queue.prioritySelection()}
+		return []storage.ClaimSelection{c.queue.prioritySelection()}
 	}
 	first := c.selection(&c.queue.first)
 	retries := c.selection(&c.queue.retries)
@@ -107,11 +106,11 @@ func (c *claimer) selections() []claim.Selection {
 	case b == nil:
 		return nil
 	case first.Limit > 0 && retries.Limit > 0 && !c.gate.breaker.Restricts(false):
-		return []claim.Selection{first, retries}
+		return []storage.ClaimSelection{first, retries}
 	case b.retry():
-		return []claim.Selection{retries}
+		return []storage.ClaimSelection{retries}
 	}
-	return []claim.Selection{first}
+	return []storage.ClaimSelection{first}
 }
 
 // wanted reports whether rows of a class could be used soon.
@@ -139,11 +138,11 @@ func (c *claimer) canary(b *backlog) int64 {
 
 // selection returns what to claim for one class. Its Limit is not positive if a
 // claim is not worth its write.
-func (c *claimer) selection(b *backlog) claim.Selection {
+func (c *claimer) selection(b *backlog) storage.ClaimSelection {
 	if !c.wanted(b) {
-		return claim.Selection{}
+		return storage.ClaimSelection{}
 	}
-	s := claim.Selection{Class: b.class, Newest: c.gate.newestFirst(b), Event: c.canary(b), Followers: max(c.policy.Batch.MaxEvents-1, 0)}
+	s := storage.ClaimSelection{Class: b.class, Newest: c.gate.newestFirst(b), Event: c.canary(b), Followers: max(c.policy.Batch.MaxEvents-1, 0)}
 	memory := c.node.Memory()
 	occupied := b.occupied()
 	depth := c.depthFor(b)
@@ -183,8 +182,8 @@ func (c *claimer) depthFor(b *backlog) int {
 	return c.depth()
 }
 
-func (c *claimer) kindOf(selections []claim.Selection) ClaimKind {
-	retry := selections[0].Class == claim.Retry // first attempts come first, if there are any
+func (c *claimer) kindOf(selections []storage.ClaimSelection) ClaimKind {
+	retry := selections[0].Class == storage.Retries // first attempts come first, if there are any
 	switch {
 	case len(c.queue.toClaim) > 0:
 		return HealthyClaim
@@ -204,7 +203,7 @@ func (c *claimer) kindOf(selections []claim.Selection) ClaimKind {
 // will replace. It returns false if the lane no longer needs a claim of that kind.
 func (c *claimer) begin(turn ClaimTurn) bool {
 	if turn.Kind == ProbeClaim && c.gate.probesOnlyRetries() {
-		c.queue.markDue(claim.First) // see Lane.scanned
+		c.queue.markDue(storage.FirstAttempts) // see Lane.scanned
 	}
 	if !c.policy.live || c.gate.hold.active() || c.draining() {
 		return false
@@ -217,7 +216,7 @@ func (c *claimer) begin(turn ClaimTurn) bool {
 		c.queue.clearDue()
 		return false
 	}
-	c.running = &claim.Request{Endpoint: c.policy.Key, Selections: selections, Crashes: crashPolicy(turn.Uptime), MayPostpone: true,
+	c.running = &storage.ClaimRequest{Endpoint: c.policy.Key, Selections: selections, Crashes: crashPolicy(turn.Uptime), MayPostpone: true,
 		Ordered: c.policy.Ordered}
 	c.actions.Claim = c.running
 	c.dueSince = c.queue.first.dueSince
@@ -262,7 +261,7 @@ func (c *claimer) finish(result Claimed) {
 	c.running = nil
 }
 
-func (c *claimer) noteRemainder(b *backlog, got *surehook.Claim) {
+func (c *claimer) noteRemainder(b *backlog, got *storage.Claim) {
 	soon := c.now.Add(claimPause)
 	switch {
 	case got.More:
@@ -276,7 +275,7 @@ func (c *claimer) noteRemainder(b *backlog, got *surehook.Claim) {
 	}
 }
 
-func (c *claimer) enqueue(b *backlog, got *surehook.Claim, payloads []Payload) {
+func (c *claimer) enqueue(b *backlog, got *storage.Claim, payloads []Payload) {
 	if c.queue.batcher != nil {
 		c.queue.batcher.claimed(len(got.Rows))
 	}
@@ -297,7 +296,7 @@ func (c *claimer) enqueue(b *backlog, got *surehook.Claim, payloads []Payload) {
 
 // arrival treats a row that another node or the outbox has just stored like one
 // that was pushed, unless it is part of a backlog.
-func (c *claimer) arrival(d *surehook.Delivery, backlog bool) arrival {
+func (c *claimer) arrival(d *storage.Delivery, backlog bool) arrival {
 	if backlog || d.Attempt > 0 || c.storeTime().Sub(d.Due) > onTimeFor {
 		return arrival{}
 	}
@@ -308,5 +307,5 @@ func (c *claimer) failed() {
 	c.running = nil
 	c.queue.toClaim = nil
 	c.queue.clearDue()
-	c.queue.expect(claim.Any, c.now.Add(StoreRetry))
+	c.queue.expect(storage.AnyClass, c.now.Add(StoreRetry))
 }

@@ -3,14 +3,14 @@ package schedule
 import (
 	"slices"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // share is this node's part of an endpoint's cap: the whole where it is alone,
 // else an equal part, rounded down. Where that is nothing, the endpoint's home
 // node has the whole cap and the others none. So the cap holds over all nodes,
 // but for the seconds in which they learn of one that came or went.
-func share(lease *surehook.Lease, endpoint int64, limit int) int {
+func share(lease *storage.Lease, endpoint int64, limit int) int {
 	nodes := senders(lease, endpoint)
 	n := len(nodes)
 	if n <= 1 {
@@ -27,7 +27,7 @@ func share(lease *surehook.Lease, endpoint int64, limit int) int {
 
 // senders returns the nodes that share an endpoint. A silent node counts only while it
 // holds some of the endpoint's deliveries, because it may still be sending them.
-func senders(lease *surehook.Lease, endpoint int64) []int64 {
+func senders(lease *storage.Lease, endpoint int64) []int64 {
 	if len(lease.Silent) == 0 {
 		return lease.Nodes
 	}
@@ -52,7 +52,7 @@ func home(nodes []int64, endpoint int64) int64 {
 }
 
 // Home returns the node that does an endpoint's periodic work.
-func Home(lease *surehook.Lease, endpoint int64) int64 {
+func Home(lease *storage.Lease, endpoint int64) int64 {
 	if len(lease.Nodes) <= 1 {
 		return lease.Epoch
 	}

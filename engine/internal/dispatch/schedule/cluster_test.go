@@ -5,8 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -20,11 +19,11 @@ func TestSilentNodeKeepsOnlyEndpointsThatItHolds(t *testing.T) {
 		for _, limit := range []int{1, 2, 6} {
 			running := 0
 			for _, epoch := range []int64{1, 3} {
-				running += share(&surehook.Lease{Epoch: epoch, Nodes: nodes, Silent: map[int64][]int64{silent: held}}, endpoint, limit)
+				running += share(&storage.Lease{Epoch: epoch, Nodes: nodes, Silent: map[int64][]int64{silent: held}}, endpoint, limit)
 			}
 			want := limit
 			if slices.Contains(held, endpoint) {
-				want -= share(&surehook.Lease{Epoch: silent, Nodes: nodes}, endpoint, limit)
+				want -= share(&storage.Lease{Epoch: silent, Nodes: nodes}, endpoint, limit)
 			}
 			if running != want {
 				t.Errorf("endpoint %d with cap %d: the running nodes may send %d, want %d", endpoint, limit, running, want)
@@ -46,7 +45,7 @@ func TestOnlyTheHomeNodeSendsScannedRowsWhileClaimsAreCrowded(t *testing.T) {
 		{"crowded", true, profile.Standard.Name, scannedAt, false},
 		{"not crowded", false, profile.Standard.Name, scannedAt, true},
 		{"fixed schedule", true, profile.Pylota.Name, scannedAt, true},
-		{"known only here", true, profile.Standard.Name, func(due time.Time) Event { return DueAt{Class: claim.Retry, Time: due} }, true},
+		{"known only here", true, profile.Standard.Name, func(due time.Time) Event { return DueAt{Class: storage.Retries, Time: due} }, true},
 	} {
 		for seed := range uint64(20) {
 			w := newWorld(t, seed)

@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -67,8 +67,8 @@ func (c *control) meter(now time.Time) arrival {
 }
 
 // begin registers an attempt.
-func (c *control) begin(now time.Time, d *surehook.Delivery, class claim.Class, onTime bool) ticket {
-	return ticket{number: c.survivors.start(), retry: d.Attempt > 0, probe: c.breaker.Start(class == claim.Retry), request: c.limiter.Start(now, onTime)}
+func (c *control) begin(now time.Time, d *storage.Delivery, class storage.Class, onTime bool) ticket {
+	return ticket{number: c.survivors.start(), retry: d.Attempt > 0, probe: c.breaker.Start(class == storage.Retries), request: c.limiter.Start(now, onTime)}
 }
 
 // end registers the result of an attempt.

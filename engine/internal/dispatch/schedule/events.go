@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Event is an input of Lane.Step: one of the types in this file.
@@ -45,22 +45,22 @@ type (
 	Unreserve struct{}
 	// Push fills a reserved place with the stored delivery.
 	Push struct {
-		Delivery surehook.Delivery
+		Delivery storage.Delivery
 		Payload  Payload
 	}
 	// Stepped passes a delivery that was claimed with the outcome of its predecessor; see Lane.StepBytes.
 	Stepped struct {
-		Class    claim.Class
-		Delivery surehook.Delivery
+		Class    storage.Class
+		Delivery storage.Delivery
 		Payload  Payload
 	}
 	// Stored reports new deliveries that are due in the store.
-	Stored struct{ Class claim.Class }
+	Stored struct{ Class storage.Class }
 	// Freed reports existing deliveries that have become available in the store.
 	Freed struct{}
 	// DueAt reports when a delivery in the store becomes due.
 	DueAt struct {
-		Class claim.Class
+		Class storage.Class
 		Time  time.Time
 		Event int64 // of the delivery, if it is known
 	}
@@ -82,7 +82,7 @@ type (
 	}
 	// Claimed is the result of Actions.Claim.
 	Claimed struct {
-		Claims   []surehook.Claim
+		Claims   []storage.Claim
 		Payloads []Payload // of the claims' rows, in order
 	}
 	// ClaimFailed is the result of Actions.Claim if nothing was claimed.
@@ -91,7 +91,7 @@ type (
 	RowsEnded struct{ More, Failed bool }
 	// Expired is the result of Actions.Expire.
 	Expired struct {
-		Next   surehook.Place // where to continue; zero at the end of the rows, unless Failed
+		Next   storage.QueuePosition // where to continue; zero at the end of the rows, unless Failed
 		Failed bool
 	}
 )

@@ -5,12 +5,11 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/surehook/surehook"
-	released "github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // WaitReason says why a lane is not sending its due deliveries.
-type WaitReason = released.WaitReason
+type WaitReason string
 
 // The reasons for a lane to wait, with the event that ends each.
 const (
@@ -124,7 +123,7 @@ func (g *gate) consultLimiter(b *backlog) {
 
 // admit takes what a request of this size needs from the lease, the node and the rate limit.
 // If something is missing, check reports it from then on.
-func (g *gate) admit(lease *surehook.Lease, size int) bool {
+func (g *gate) admit(lease *storage.Lease, size int) bool {
 	switch {
 	case !lease.Lasts(g.now, g.policy.Timeout+LeaseMargin):
 		// The row stays queued: if the lease is renewed after all, nobody else would free it.
@@ -138,7 +137,7 @@ func (g *gate) admit(lease *surehook.Lease, size int) bool {
 }
 
 // takeRateToken reports whether the rate limit allows a request, and otherwise pauses the lane.
-func (g *gate) takeRateToken(lease *surehook.Lease) bool {
+func (g *gate) takeRateToken(lease *storage.Lease) bool {
 	if g.rate == nil {
 		return true
 	}
@@ -171,7 +170,7 @@ func newRateLimiter(perSecond float64) *rate.Limiter {
 func burst(perSecond float64) int { return max(int(perSecond), 1) }
 
 // maximum returns how many requests this node may ever have in flight.
-func (g *gate) maximum(lease *surehook.Lease) int {
+func (g *gate) maximum(lease *storage.Lease) int {
 	switch {
 	case g.policy.paused, g.policy.Pulled():
 		return 0
@@ -182,7 +181,7 @@ func (g *gate) maximum(lease *surehook.Lease) int {
 }
 
 // assignRole gives the limiter this node's part of the endpoint's concurrency.
-func (g *gate) assignRole(lease *surehook.Lease) {
+func (g *gate) assignRole(lease *storage.Lease) {
 	maximum := g.maximum(lease)
 	if maximum == 0 {
 		g.role = roleNone
@@ -197,7 +196,7 @@ func (g *gate) assignRole(lease *surehook.Lease) {
 }
 
 // secondary reports whether this node may leave the endpoint to another one, its home node.
-func (g *gate) secondary(lease *surehook.Lease) bool {
+func (g *gate) secondary(lease *storage.Lease) bool {
 	sharing := senders(lease, g.policy.Key)
 	if len(sharing) <= 1 || !g.policy.defaults.Announces {
 		return false

@@ -3,7 +3,7 @@ package schedule
 import (
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // FaultRetry is how long a fault of the node holds a lane before it tries again.
@@ -53,11 +53,11 @@ func (h *hold) set(held bool) {
 		h.pass = passOutdated
 	default:
 		h.state = holdResuming
-		h.expireFrom(surehook.Place{})
+		h.expireFrom(storage.QueuePosition{})
 	}
 }
 
-func (h *hold) expireFrom(at surehook.Place) {
+func (h *hold) expireFrom(at storage.QueuePosition) {
 	h.pass = passCurrent
 	h.actions.Expire = &at
 }
@@ -69,8 +69,8 @@ func (h *hold) expired(e Expired) bool {
 	switch {
 	case h.state != holdResuming, h.draining():
 	case pass == passOutdated:
-		h.expireFrom(surehook.Place{})
-	case e.Failed, e.Next != surehook.Place{}:
+		h.expireFrom(storage.QueuePosition{})
+	case e.Failed, e.Next != storage.QueuePosition{}:
 		h.expireFrom(e.Next)
 	default:
 		h.state = holdOff

@@ -19,7 +19,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // isolatedWait is how long an isolated row may wait in a paused lane. Other lanes
@@ -47,7 +47,7 @@ type Lane struct {
 // NewLane returns an empty lane. It makes no call to node that changes anything.
 func NewLane(node Node, policy *Policy, held bool) *Lane {
 	l := &Lane{env: env{node: node, policy: policy}}
-	l.queue = queue{env: &l.env, first: backlog{class: claim.First}, retries: backlog{class: claim.Retry}, prefetch: prefetch{rows: queueStart}}
+	l.queue = queue{env: &l.env, first: backlog{class: storage.FirstAttempts}, retries: backlog{class: storage.Retries}, prefetch: prefetch{rows: queueStart}}
 	l.gate = gate{env: &l.env, control: &control{}, queue: &l.queue, hold: hold{env: &l.env}, account: account{env: &l.env},
 		rate: newRateLimiter(policy.Limits.Rate)}
 	l.claimer = claimer{env: &l.env, queue: &l.queue, gate: &l.gate}
@@ -94,7 +94,7 @@ func (l *Lane) Step(now time.Time, event Event) *Actions {
 	case Stored:
 		l.stored(e.Class)
 	case Freed:
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 		l.gate.announce()
 		l.advance()
 	case DueAt:
@@ -169,7 +169,7 @@ func (l *Lane) advance() {
 // ends its rows once more, after which the node can drop it.
 func (l *Lane) advanceIfWaiting() {
 	if l.policy.Deleted {
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 	}
 	if l.queue.waiting() || l.gate.account.spare != nil {
 		l.advance()
@@ -185,7 +185,7 @@ func (l *Lane) rowsAdded() {
 }
 
 // send is advance for a live endpoint.
-func (l *Lane) send(lease *surehook.Lease) {
+func (l *Lane) send(lease *storage.Lease) {
 	g := &l.gate
 	g.assignRole(lease)
 	if g.role == roleStandby {
@@ -219,7 +219,7 @@ func (l *Lane) send(lease *surehook.Lease) {
 }
 
 // startAttempts starts queued deliveries until all of them must wait.
-func (l *Lane) startAttempts(lease *surehook.Lease) {
+func (l *Lane) startAttempts(lease *storage.Lease) {
 	g := &l.gate
 	for {
 		b := g.nextBacklog()
@@ -297,9 +297,9 @@ func (l *Lane) endRows() {
 func (l *Lane) rowsEnded(e RowsEnded) {
 	l.state = laneActive
 	if e.Failed {
-		l.queue.expect(claim.Any, l.now.Add(StoreRetry))
+		l.queue.expect(storage.AnyClass, l.now.Add(StoreRetry))
 	} else if e.More {
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 	}
 	l.advance() // rows may have been freed meanwhile, or the endpoint enabled again
 }
@@ -326,7 +326,7 @@ func (l *Lane) push(e Push) {
 	l.advance()
 }
 
-func (l *Lane) stored(class claim.Class) {
+func (l *Lane) stored(class storage.Class) {
 	l.gate.arrive(l.now)
 	if l.queue.batcher != nil {
 		l.queue.batcher.unclaimed++
@@ -336,7 +336,7 @@ func (l *Lane) stored(class claim.Class) {
 }
 
 // dueAt notes when a row will be due. The rows of a deleted endpoint end at once.
-func (l *Lane) dueAt(class claim.Class, t time.Time) {
+func (l *Lane) dueAt(class storage.Class, t time.Time) {
 	if l.policy.Deleted {
 		l.advanceIfWaiting()
 		return
@@ -347,16 +347,16 @@ func (l *Lane) dueAt(class claim.Class, t time.Time) {
 func (l *Lane) scanned(due time.Time) {
 	switch {
 	case !l.policy.live:
-		l.dueAt(claim.Any, due)
+		l.dueAt(storage.AnyClass, due)
 	case l.gate.standingBy(l.now):
 		// Every node scans for itself, so these rows are not announced to the home node.
 		// A scan follows each change of membership, which may have made this node the home.
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 		l.advance()
 	case l.gate.probesOnlyRetries():
-		l.dueAt(claim.Retry, due) // the probe's claim also looks for first attempts
+		l.dueAt(storage.Retries, due) // the probe's claim also looks for first attempts
 	default:
-		l.dueAt(claim.Any, due)
+		l.dueAt(storage.AnyClass, due)
 	}
 }
 
@@ -404,7 +404,7 @@ func (l *Lane) expired(e Expired) {
 		if l.policy.adaptive && l.policy.Limits.InitialConcurrency == 0 { // nobody has said what the receiver can take
 			l.gate.limiter.StartSlowly(l.now)
 		}
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 		l.advance()
 	}
 }
@@ -429,7 +429,7 @@ func (l *Lane) configure(e Configured) {
 	// The store may have rows to end, or rows that waited for the endpoint or for each other.
 	unblocked := !old.live || old.paused || (old.Ordered && !l.policy.Ordered)
 	if (unblocked || !l.policy.live) && l.node.Phase() != Starting {
-		l.queue.markDue(claim.Any)
+		l.queue.markDue(storage.AnyClass)
 	}
 	l.advance()
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 var laneSeeds = flag.Uint64("sequences", 400, "how many sequences TestNoDeliveryIsStranded draws")
@@ -80,7 +80,7 @@ func (w *world) disturb() {
 		r := w.store(100)
 		r.Lost = oneOf(d, 0, 6)
 		r.Due = r.Due.Add(oneOf(d, 0, time.Minute))
-		w.step(DueAt{Class: claim.First, Time: r.Due})
+		w.step(DueAt{Class: storage.FirstAttempts, Time: r.Due})
 	case n == 22:
 		w.setNodes(oneOf(d, 1, 1, 2, 3))
 	case n > 23 && len(w.rows) > 0:
@@ -261,7 +261,7 @@ func TestAnOpenBreakerReleasesAnIsolatedDelivery(t *testing.T) {
 	w.run(time.Second)
 	isolated := w.store(1)
 	isolated.Lost = 3
-	w.step(Stored{Class: claim.Any})
+	w.step(Stored{Class: storage.AnyClass})
 	w.run(time.Second)
 	if !isolated.owned {
 		t.Fatal("the delivery is not waiting behind the request in flight")
@@ -278,7 +278,7 @@ func TestAnOpenBreakerReleasesAnIsolatedDelivery(t *testing.T) {
 	}
 	w.respond = func() (int, time.Duration) { return 200, ms }
 	w.run(2 * time.Hour)
-	if got := w.ended[isolated.ID]; len(w.rows) > 0 || got != surehook.Finish {
+	if got := w.ended[isolated.ID]; len(w.rows) > 0 || got != surehook.DecisionComplete {
 		t.Errorf("%d rows are left, and the isolated delivery ended as %v", len(w.rows), got)
 	}
 }
@@ -319,7 +319,7 @@ func TestOurOwnFaultsDoNotCountAgainstTheReceiver(t *testing.T) {
 	w.own(r)
 	turn := w.lane.Step(w.now(), Push{Delivery: r.Delivery, Payload: r.payload}).Start[0]
 	outcome := w.lane.Step(w.now(), Responded{Turn: turn, Attempt: &surehook.Attempt{Number: 1, Code: surehook.Crashed}}).Outcome
-	if outcome.Decision != surehook.Bury || w.lane.gate.failures != 0 {
+	if outcome.Decision != surehook.DecisionFail || w.lane.gate.failures != 0 {
 		t.Errorf("decision %v, and %d failures of the receiver", outcome.Decision, w.lane.gate.failures)
 	}
 }

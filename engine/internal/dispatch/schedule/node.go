@@ -3,8 +3,8 @@ package schedule
 import (
 	"time"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Node is the state and capacity that a lane shares with the node's other lanes. A
@@ -12,8 +12,8 @@ import (
 // may block or call the lane.
 type Node interface {
 	Phase() Phase
-	Lease() surehook.Lease
-	// Generation returns the surehook.Lease.Generation in which the endpoints were loaded.
+	Lease() storage.Lease
+	// Generation returns the storage.Lease.Generation in which the endpoints were loaded.
 	Generation() int64
 	// StoreNow returns the time by the store's clock, which decides what is due.
 	StoreNow() time.Time

@@ -82,7 +82,7 @@ func (s *subscriber) add(events int, pause time.Duration, bad bool) {
 
 func (s *subscriber) deadLetters() (n int) {
 	for _, decision := range s.ended {
-		if decision == surehook.Bury {
+		if decision == surehook.DecisionFail {
 			n++
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/breaker"
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -41,16 +42,16 @@ type verdict struct {
 }
 
 // Unsent returns the outcome of an attempt that made no request. random is in [0, 1).
-func (p *Policy) Unsent(d surehook.Delivery, a *surehook.Attempt, random float64) surehook.Outcome {
+func (p *Policy) Unsent(d storage.Delivery, a *surehook.Attempt, random float64) storage.Outcome {
 	return p.outcome(d, a, verdict{jitter: fixedJitter(random)})
 }
 
 // outcome decides what an attempt means for its delivery, and sets the attempt's status.
-func (p *Policy) outcome(d surehook.Delivery, a *surehook.Attempt, v verdict) surehook.Outcome {
-	o := surehook.Outcome{Delivery: d, Attempt: a, Version: p.Version, Decision: surehook.Bury}
+func (p *Policy) outcome(d storage.Delivery, a *surehook.Attempt, v verdict) storage.Outcome {
+	o := storage.Outcome{Delivery: d, Attempt: a, Version: p.Version, Decision: surehook.DecisionFail}
 	switch class := p.class(a); {
 	case class == profile.Succeeded:
-		o.Decision = surehook.Finish
+		o.Decision = surehook.DecisionComplete
 	case d.Last: // a resend of a delivery that had no retry waiting
 	default:
 		if class == profile.Retry {
@@ -65,10 +66,10 @@ func (p *Policy) outcome(d surehook.Delivery, a *surehook.Attempt, v verdict) su
 }
 
 // failure describes a failed attempt's delivery to the breaker.
-func (p *Policy) failure(o *surehook.Outcome) breaker.Failure {
+func (p *Policy) failure(o *storage.Outcome) breaker.Failure {
 	number := o.Attempt.Number - o.Delivery.FirstAttempt + 1
 	f := breaker.Failure{Event: o.Delivery.EventKey, Repeated: number > 1}
-	if o.Decision == surehook.Again {
+	if o.Decision == surehook.DecisionRetry {
 		f.AttemptsLeft = retry.Attempts(p.retry) - number
 		f.Wait = o.Wait
 	}
@@ -85,27 +86,24 @@ func (p *Policy) class(a *surehook.Attempt) profile.Decision {
 	return profile.Classify(p.profile, a.Code, a.HTTPStatus)
 }
 
-func (p *Policy) retryOnSchedule(o *surehook.Outcome, v verdict) {
+func (p *Policy) retryOnSchedule(o *storage.Outcome, v verdict) {
 	number := o.Attempt.Number - o.Delivery.FirstAttempt + 1
 	if wait, again := retry.Next(p.retry, number, v.retryAfter, v.jitter.Random()); again {
-		o.Decision = surehook.Again
+		o.Decision = surehook.DecisionRetry
 		o.Wait = wait
 	}
 }
 
 // allowsOverloadRetries reports whether a delivery may have attempts outside its retry
-// schedule. A custom store would count them, and so shorten the schedule.
+// schedule.
 func (p *Policy) allowsOverloadRetries() bool {
-	if !p.defaults.ExtraAttempts {
-		return false
-	}
 	ownSchedule := len(p.Limits.Waits) > 0 || p.Limits.Attempts > 0
 	return p.profile.OverloadRetries && !ownSchedule
 }
 
 // retrySoon replaces the next step of the retry schedule with an extra attempt, if
 // the delivery has one left.
-func (p *Policy) retrySoon(o *surehook.Outcome, v verdict) {
+func (p *Policy) retrySoon(o *storage.Outcome, v verdict) {
 	wait, again := retry.Next(overloadPolicy, o.Attempt.Number, v.retryAfter, v.jitter.Random())
 	if !again {
 		return
@@ -115,16 +113,16 @@ func (p *Policy) retrySoon(o *surehook.Outcome, v verdict) {
 		firstDelay, _ := retry.Next(p.retry, 1, 0, v.jitter.Random())
 		wait = max(wait, firstDelay)
 	}
-	o.Decision = surehook.Again
+	o.Decision = surehook.DecisionRetry
 	o.Wait = wait
 	o.Extra = true
 }
 
 func statusOf(d surehook.Decision) surehook.AttemptStatus {
 	switch d {
-	case surehook.Finish:
+	case surehook.DecisionComplete:
 		return surehook.AttemptSucceeded
-	case surehook.Again:
+	case surehook.DecisionRetry:
 		return surehook.AttemptFailed
 	}
 	return surehook.AttemptDead

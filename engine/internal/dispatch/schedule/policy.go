@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/engine/internal/dispatch/limiter"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -25,11 +26,9 @@ const (
 
 // Defaults are the node's settings that apply to every endpoint.
 type Defaults struct {
-	Concurrency   int           // the cap of endpoints without one; zero makes them adaptive
-	ExtraAttempts bool          // the store honors surehook.Outcome.Extra
-	Announces     bool          // the store can tell other nodes about due deliveries
-	SingleQueue   bool          // the store cannot claim a chosen event, which serial retries need
-	LeaseLength   time.Duration // zero if leases do not expire
+	Concurrency int           // the cap of endpoints without one; zero makes them adaptive
+	Announces   bool          // the store can tell other nodes about due deliveries
+	LeaseLength time.Duration // zero if leases do not expire
 }
 
 // Policy is the part of an endpoint's configuration that scheduling needs. It is immutable.
@@ -65,7 +64,7 @@ func NewPolicy(e *surehook.Endpoint, p profile.Profile, defaults Defaults) *Poli
 		policy.adaptive = true
 		policy.concurrency = maxAdaptiveConcurrency
 	}
-	if p.SerialRetries && !defaults.SingleQueue {
+	if p.SerialRetries {
 		for k := 1; k < retry.Attempts(policy.retry); k++ {
 			policy.serialSchedule += retry.Table(policy.retry, k)
 		}
@@ -139,7 +138,7 @@ func (p *Policy) limiterConfig(maximum, nodes int, secondary bool) limiter.Confi
 
 // Outlived returns why a delivery must not be sent any more, or surehook.OK. The
 // profile's maximum age does not apply to a replay.
-func (p *Policy) Outlived(d *surehook.Delivery, ev *surehook.Event, now time.Time) (code surehook.Code, reason string) {
+func (p *Policy) Outlived(d *storage.Delivery, ev *surehook.Event, now time.Time) (code surehook.Code, reason string) {
 	if s := p.Sentinel; s != nil && s.Until.Kind == surehook.UntilAt && !now.Before(s.Until.At) {
 		return surehook.ExpiredSentinel, "the sentinel expired"
 	}
@@ -150,7 +149,7 @@ func (p *Policy) Outlived(d *surehook.Delivery, ev *surehook.Event, now time.Tim
 }
 
 // HoldWindow returns how long deliveries may be held, given the endpoint's replay window.
-func (p *Policy) HoldWindow(w surehook.Window) surehook.Window {
+func (p *Policy) HoldWindow(w storage.Window) storage.Window {
 	if maxAge := p.profile.MaxAge; maxAge > 0 {
 		w.Most = min(cmp.Or(w.Most, maxAge), maxAge)
 	}
@@ -158,8 +157,8 @@ func (p *Policy) HoldWindow(w surehook.Window) surehook.Window {
 }
 
 // HealthRule returns when failures disable the endpoint, without the function that builds the event.
-func (p *Policy) HealthRule() surehook.HealthRule {
-	return surehook.HealthRule{After: p.profile.Disable.After, Over: p.profile.Disable.Over, Gone: p.profile.Gone}
+func (p *Policy) HealthRule() storage.HealthRule {
+	return storage.HealthRule{After: p.profile.Disable.After, Over: p.profile.Disable.Over, Gone: p.profile.Gone}
 }
 
 // Ending says how the deliveries of a disabled or deleted endpoint end.

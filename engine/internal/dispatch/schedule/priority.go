@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // A delivery that a person has retried takes the lane's next request. It ignores what the
@@ -60,8 +60,8 @@ func (q *queue) promote(event int64) bool {
 
 // prioritySelection claims the next row in toClaim. Any class would do, but the claim's
 // result also updates what is known about that class in the store.
-func (q *queue) prioritySelection() claim.Selection {
-	return claim.Selection{Class: claim.Retry, Event: q.toClaim[0], Limit: 1, MaxBytes: 1}
+func (q *queue) prioritySelection() storage.ClaimSelection {
+	return storage.ClaimSelection{Class: storage.Retries, Event: q.toClaim[0], Limit: 1, MaxBytes: 1}
 }
 
 // promoteClaimed follows a claim. The row of requested is not claimed again: if the claim

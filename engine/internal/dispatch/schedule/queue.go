@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // queue holds a lane's two backlogs, and moves rows in and out of them.
@@ -18,7 +18,7 @@ type queue struct {
 
 // backlogs returns both backlogs, indexed by class.
 func (q *queue) backlogs() [2]*backlog {
-	return [2]*backlog{claim.First: &q.first, claim.Retry: &q.retries}
+	return [2]*backlog{storage.FirstAttempts: &q.first, storage.Retries: &q.retries}
 }
 
 func (q *queue) rows() int    { return q.first.rows() + q.retries.rows() }
@@ -29,7 +29,7 @@ func (q *queue) due() bool    { return q.first.due() || q.retries.due() }
 func (q *queue) waiting() bool { return q.due() || q.rows() > 0 || len(q.toClaim) > 0 }
 
 // markDue notes that the store may have due rows of a class.
-func (q *queue) markDue(class claim.Class) {
+func (q *queue) markDue(class storage.Class) {
 	for _, b := range q.backlogs() {
 		if b.in(class) {
 			b.markDue()
@@ -43,7 +43,7 @@ func (q *queue) clearDue() {
 }
 
 // expect notes when a row in the store will be due.
-func (q *queue) expect(class claim.Class, t time.Time) {
+func (q *queue) expect(class storage.Class, t time.Time) {
 	for _, b := range q.backlogs() {
 		if !b.in(class) {
 			continue

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -57,7 +57,7 @@ func (l *loadFailures) add(failed bool) {
 func (l loadFailures) share() float64 { return float64(l.failed) / float64(max(l.total, 1)) }
 
 type simDelivery struct {
-	surehook.Delivery
+	storage.Delivery
 	published time.Duration
 	node      *simNode // that accepted the event
 	arrival
@@ -156,7 +156,7 @@ func (s *simulator) publishFrom(random *rand.Rand) {
 		if s.senders[node].standingBy(s.clock) {
 			node = 0 // the home node
 		}
-		d := &simDelivery{Delivery: surehook.Delivery{FirstAttempt: 1}, published: s.now}
+		d := &simDelivery{Delivery: storage.Delivery{FirstAttempt: 1}, published: s.now}
 		s.published++
 		d.node = s.senders[node]
 		d.arrival = d.node.arrive(s.clock)
@@ -231,9 +231,9 @@ func (s *simulator) noteWait(d *simDelivery) {
 
 func (s *simulator) send(n *simNode, d *simDelivery) {
 	s.noteWait(d)
-	class := claim.First
+	class := storage.FirstAttempts
 	if d.Attempt > 0 {
-		class = claim.Retry
+		class = storage.Retries
 	}
 	ticket := n.begin(s.clock, &d.Delivery, class, d.Attempt == 0 && d.onTime(s.clock))
 	n.running++
@@ -256,7 +256,7 @@ func (s *simulator) exchange(n *simNode, d *simDelivery, ticket ticket) {
 	}
 	s.after(res.took, func() {
 		n.running--
-		o := surehook.Outcome{Delivery: d.Delivery, Attempt: &surehook.Attempt{Number: d.Attempt + 1, HTTPStatus: res.status, Code: codeOf(res.status)}}
+		o := storage.Outcome{Delivery: d.Delivery, Attempt: &surehook.Attempt{Number: d.Attempt + 1, HTTPStatus: res.status, Code: codeOf(res.status)}}
 		s.finish(n, ticket, &o, res.retryAfter)
 		s.record(d, &o, res)
 		s.fill(n)
@@ -264,13 +264,13 @@ func (s *simulator) exchange(n *simNode, d *simDelivery, ticket ticket) {
 }
 
 // record does the store's part.
-func (s *simulator) record(d *simDelivery, o *surehook.Outcome, res response) {
-	if o.Decision == surehook.Finish {
+func (s *simulator) record(d *simDelivery, o *storage.Outcome, res response) {
+	if o.Decision == surehook.DecisionComplete {
 		s.delivered++
 		s.lastDelivery = s.now
 		s.responseTime += res.took
 	}
-	if o.Decision != surehook.Again {
+	if o.Decision != surehook.DecisionRetry {
 		return
 	}
 	d.Attempt++
@@ -315,7 +315,7 @@ func (s *simulator) unpaused(n *simNode) bool {
 }
 
 // finish does the part of Lane.responded that the limiter depends on.
-func (s *simulator) finish(n *simNode, t ticket, o *surehook.Outcome, retryAfter time.Duration) {
+func (s *simulator) finish(n *simNode, t ticket, o *storage.Outcome, retryAfter time.Duration) {
 	v := verdict{retryAfter: retryAfter, overloaded: n.servesOthers(s.clock, o.Attempt, retryAfter), jitter: s.jitter}
 	*o = s.policy.outcome(o.Delivery, o.Attempt, v)
 	f := s.policy.feedback(o.Attempt, retryAfter)

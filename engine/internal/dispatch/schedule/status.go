@@ -4,7 +4,7 @@ import (
 	"iter"
 	"time"
 
-	released "github.com/surehook/surehook/internal/dispatch"
+	"github.com/surehook/surehook"
 )
 
 // Policy returns the endpoint's current policy.
@@ -14,10 +14,10 @@ func (l *Lane) Policy() *Policy { return l.policy }
 func (l *Lane) LastBlock() LastBlock { return l.blocked }
 
 // Stats returns the lane's state for users.
-func (l *Lane) Stats(now time.Time) released.LaneStats {
+func (l *Lane) Stats(now time.Time) LaneStats {
 	l.setNow(now)
 	g := &l.gate
-	s := released.LaneStats{Endpoint: l.policy.Endpoint, Queued: l.queue.rows(), InFlight: l.queue.running(),
+	s := LaneStats{Endpoint: l.policy.Endpoint, Queued: l.queue.rows(), InFlight: l.queue.running(),
 		Breaker: g.breaker.State(now), Since: g.breaker.OpenedAt(), Adaptive: l.policy.adaptive}
 	g.assignRole(new(l.node.Lease()))
 	if g.role == roleSender {
@@ -84,4 +84,18 @@ func (l *Lane) Remembers(now time.Time) bool {
 	g := &l.gate
 	rateUsed := g.rate != nil && g.rate.TokensAt(now) < float64(g.rate.Burst())
 	return rateUsed || g.breaker.Restricts(true) || g.standingBy(now)
+}
+
+// LaneStats is a snapshot of one endpoint's lane.
+type LaneStats struct {
+	Endpoint *surehook.Endpoint
+	Queued   int       // deliveries queued in the lane
+	InFlight int       // requests
+	Breaker  string    // closed, open or half_open
+	Since    time.Time // when the circuit breaker opened
+	Until    time.Time // while the circuit breaker is open, the time of the next request
+
+	Limit    int        // current concurrency limit on this node
+	Adaptive bool       // Limit follows the receiver's capacity instead of a configured cap
+	Waiting  WaitReason // why due deliveries are not being sent; empty if nothing delays them
 }

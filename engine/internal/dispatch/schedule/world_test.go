@@ -8,7 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine/internal/dispatch/fairshare"
-	"github.com/surehook/surehook/internal/core/claim"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/profile"
 )
 
@@ -58,7 +58,7 @@ type world struct {
 }
 
 type storedRow struct {
-	surehook.Delivery
+	storage.Delivery
 	payload *testPayload
 	owned   bool
 }
@@ -88,7 +88,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func (w *world) policy() *Policy {
 	p, _ := profile.ByName(w.endpoint.Profile)
-	return NewPolicy(new(w.endpoint), p, Defaults{ExtraAttempts: true, Announces: true})
+	return NewPolicy(new(w.endpoint), p, Defaults{Announces: true})
 }
 
 func (w *world) now() time.Time { return w.origin.Add(w.clock) }
@@ -124,7 +124,7 @@ func (w *world) step(e Event, then ...func(*Actions)) {
 		w.soon(func() { w.deliver(t) })
 	}
 	for _, it := range a.Release {
-		w.record(surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Release})
+		w.record(storage.Outcome{Delivery: it.Delivery, Decision: surehook.DecisionRelease})
 	}
 	if at := a.WakeAt; !at.IsZero() {
 		w.setTimer(at)
@@ -180,7 +180,7 @@ func (w *world) kill() {
 // store adds a pending row.
 func (w *world) store(size int) *storedRow {
 	w.lastID++
-	r := &storedRow{Delivery: surehook.Delivery{ID: w.lastID, EventKey: w.lastID, FirstAttempt: 1, Due: w.StoreNow()},
+	r := &storedRow{Delivery: storage.Delivery{ID: w.lastID, EventKey: w.lastID, FirstAttempt: 1, Due: w.StoreNow()},
 		payload: &testPayload{event: surehook.Event{Key: w.lastID, Data: eventData[:size], CreatedAt: w.StoreNow(), OccurredAt: w.StoreNow()}}}
 	w.rows = append(w.rows, r)
 	return r
@@ -189,7 +189,7 @@ func (w *world) store(size int) *storedRow {
 func (w *world) publish(size int) {
 	if w.endpoint.Ordered || !w.lane.Sends(w.now()) {
 		w.store(size)
-		w.step(Stored{Class: claim.First})
+		w.step(Stored{Class: storage.FirstAttempts})
 		return
 	}
 	w.step(Reserve{Size: size}, func(a *Actions) {
@@ -209,7 +209,7 @@ func (w *world) commit(size int, reserved bool) {
 		w.step(Push{Delivery: r.Delivery, Payload: r.payload})
 	default:
 		w.store(size)
-		w.step(Stored{Class: claim.First})
+		w.step(Stored{Class: storage.FirstAttempts})
 	}
 }
 
@@ -228,7 +228,7 @@ func (w *world) available() []*storedRow {
 	return slices.DeleteFunc(slices.Clone(rows), func(r *storedRow) bool { return r.owned })
 }
 
-func (w *world) claim(request *claim.Request) {
+func (w *world) claim(request *storage.ClaimRequest) {
 	if w.storeDown {
 		w.step(ClaimFailed{})
 		return
@@ -244,7 +244,7 @@ func (w *world) claim(request *claim.Request) {
 	w.soon(func() { w.step(result) })
 }
 
-func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
+func (w *world) selectRows(s storage.ClaimSelection) (got storage.Claim) {
 	rows := w.available()
 	slices.SortStableFunc(rows, func(a, b *storedRow) int { return a.Due.Compare(b.Due) })
 	if s.Newest {
@@ -254,14 +254,14 @@ func (w *world) selectRows(s claim.Selection) (got surehook.Claim) {
 	take := func(r *storedRow, follows bool) {
 		w.own(r)
 		bytes += r.payload.Size()
-		got.Rows = append(got.Rows, surehook.Claimed{Delivery: r.Delivery, Follows: follows})
+		got.Rows = append(got.Rows, storage.Claimed{Delivery: r.Delivery, Follows: follows})
 	}
 	full := func() bool { return len(got.Rows) >= s.Limit || bytes >= s.MaxBytes }
 	for _, r := range rows {
 		switch {
 		case r.EventKey == s.Event && !r.Due.After(w.StoreNow()):
 			take(r, false)
-		case (r.Attempt > 0) != (s.Class == claim.Retry):
+		case (r.Attempt > 0) != (s.Class == storage.Retries):
 		case r.Due.After(w.StoreNow()):
 			got.Next = earliest(r.Due, got.Next)
 		case full(), s.Event != 0:
@@ -295,7 +295,7 @@ func (w *world) end(r *storedRow, d surehook.Decision) {
 }
 
 // record stores an outcome when the store is up, and tells the lane as the recorder does.
-func (w *world) record(o surehook.Outcome) {
+func (w *world) record(o storage.Outcome) {
 	w.soon(func() {
 		r := w.row(o.Delivery.ID)
 		switch {
@@ -303,17 +303,17 @@ func (w *world) record(o surehook.Outcome) {
 			w.after(time.Second, func() { w.record(o) })
 		case r == nil, r.Epoch != o.Delivery.Epoch, !r.owned: // the lease has ended
 			w.step(Freed{})
-		case o.Decision == surehook.Release:
+		case o.Decision == surehook.DecisionRelease:
 			r.owned = false
 			w.step(Freed{})
-		case o.Decision == surehook.Again:
+		case o.Decision == surehook.DecisionRetry:
 			r.owned = false
 			r.Attempt++
 			r.Due = w.StoreNow().Add(o.Wait)
 			if o.Extra {
 				r.FirstAttempt++
 			}
-			w.step(DueAt{Class: claim.Retry, Time: r.Due, Event: r.EventKey})
+			w.step(DueAt{Class: storage.Retries, Time: r.Due, Event: r.EventKey})
 		default:
 			w.end(r, o.Decision)
 			if w.endpoint.Ordered {
@@ -334,9 +334,9 @@ func (w *world) advanceSequence() {
 	}
 	r := rows[0]
 	w.own(r)
-	next := Stepped{Class: claim.First, Delivery: r.Delivery, Payload: r.payload}
+	next := Stepped{Class: storage.FirstAttempts, Delivery: r.Delivery, Payload: r.payload}
 	if r.Attempt > 0 {
-		next.Class = claim.Retry
+		next.Class = storage.Retries
 	}
 	w.soon(func() { w.step(next) })
 }
@@ -350,25 +350,25 @@ func (w *world) endRows(e *Ending) {
 	for _, r := range slices.Clone(w.rows) {
 		keep := r.owned || (e.DueOnly && r.Due.After(w.StoreNow()))
 		if !keep && n < rowsPerStep {
-			w.end(r, surehook.Bury)
+			w.end(r, surehook.DecisionFail)
 			n++
 		}
 	}
 	w.step(RowsEnded{More: n == rowsPerStep})
 }
 
-func (w *world) expire(from surehook.Place) {
+func (w *world) expire(from storage.QueuePosition) {
 	switch {
 	case w.storeDown:
 		w.after(StoreRetry, func() { w.step(Expired{Next: from, Failed: true}) })
 	case w.dice.chance(0.5):
-		w.step(Expired{Next: surehook.Place{Event: 1}})
+		w.step(Expired{Next: storage.QueuePosition{Event: 1}})
 	default:
 		w.step(Expired{})
 	}
 }
 
-func attemptAt(d *surehook.Delivery, status int) *surehook.Attempt {
+func attemptAt(d *storage.Delivery, status int) *surehook.Attempt {
 	if status == connectionRefused {
 		return &surehook.Attempt{Number: d.Attempt + 1, Code: surehook.Connect}
 	}
@@ -412,7 +412,7 @@ func (w *world) place(it *Item) Placement {
 	}
 	placement := oneOf(w.dice, Recorded, Deferred, Released)
 	if placement == Recorded {
-		w.record(surehook.Outcome{Delivery: it.Delivery, Decision: surehook.Skip})
+		w.record(storage.Outcome{Delivery: it.Delivery, Decision: surehook.DecisionSkip})
 	}
 	return placement
 }
@@ -451,8 +451,8 @@ func (w *world) Memory() Memory {
 	return Memory{Queued: w.queuedBytes + w.otherBytes, Limit: worldMemory}
 }
 
-func (w *world) Lease() surehook.Lease {
-	lease := surehook.Lease{Epoch: w.epoch, Until: w.now().Add(time.Hour)}
+func (w *world) Lease() storage.Lease {
+	lease := storage.Lease{Epoch: w.epoch, Until: w.now().Add(time.Hour)}
 	if w.leaseEnd > 0 {
 		lease.Until = w.origin.Add(w.leaseEnd)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/validator"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
@@ -22,7 +23,7 @@ const MaxAge = 5 * time.Second
 // Options configures a Cache. All fields are required.
 type Options struct {
 	Load   func(context.Context) ([]*surehook.EventType, error) // returns the types, sorted by name
-	Lease  func() surehook.Lease
+	Lease  func() storage.Lease
 	Now    func() time.Time
 	Logger *slog.Logger
 }
@@ -43,7 +44,7 @@ type Snapshot struct {
 
 	schemas    map[string]lazySchema // by name, for the types that validate their events
 	loadedAt   time.Time
-	generation int64 // see surehook.Lease
+	generation int64 // see storage.Lease
 }
 
 // lazySchema is compiled for the type's first event, because compiling a large catalog takes seconds.

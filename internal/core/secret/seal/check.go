@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"github.com/surehook/surehook"
 )
 
 // CheckSetting is the setting that tells whether a keyring is the one that seals
@@ -30,7 +28,7 @@ func unreadable(setting string, err error) error {
 
 // Check compares the ring with the store's mark, which it makes at first use and
 // keeps under the current key. lost takes the ring for the store's from now on.
-func (r *Keyring) Check(ctx context.Context, s surehook.Settings, lost bool) error {
+func (r *Keyring) Check(ctx context.Context, s Settings, lost bool) error {
 	mark, err := r.Seal("settings", "value", CheckSetting, []byte(checkText))
 	if err != nil {
 		return err

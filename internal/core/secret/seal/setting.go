@@ -19,7 +19,7 @@ const EventIDKey = "event_id_key"
 // If the ring cannot decrypt them, it fails like Check, unless lost is set. A
 // substitute is then stored as name.1, name.2 and so on. The oldest readable value is
 // used, so the original applies again once its master key is found.
-func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string, lost bool) ([]byte, error) {
+func (r *Keyring) Setting(ctx context.Context, s Settings, name string, lost bool) ([]byte, error) {
 	failure := ErrOtherKey
 	for generation := 0; ; generation++ {
 		row := name
@@ -50,7 +50,7 @@ func (r *Keyring) Setting(ctx context.Context, s surehook.Settings, name string,
 
 // storedSetting returns a setting's ciphertext. With create, a missing one is generated,
 // and nodes that do so at the same time get the same.
-func (r *Keyring) storedSetting(ctx context.Context, s surehook.Settings, name string, create bool) ([]byte, error) {
+func (r *Keyring) storedSetting(ctx context.Context, s Settings, name string, create bool) ([]byte, error) {
 	if !create {
 		return s.Setting(ctx, name)
 	}
@@ -68,10 +68,16 @@ func (r *Keyring) storedSetting(ctx context.Context, s surehook.Settings, name s
 	return s.PutSetting(ctx, name, []byte(sealed), false)
 }
 
-func (r *Keyring) keep(ctx context.Context, s surehook.Settings, name string, plain []byte) ([]byte, error) {
+func (r *Keyring) keep(ctx context.Context, s Settings, name string, plain []byte) ([]byte, error) {
 	sealed, err := r.Seal("settings", "value", name, plain)
 	if err == nil {
 		_, err = s.PutSetting(ctx, name, []byte(sealed), true)
 	}
 	return plain, err
+}
+
+// Settings is storage.Settings, which this package cannot import.
+type Settings interface {
+	Setting(ctx context.Context, name string) (value []byte, err error)
+	PutSetting(ctx context.Context, name string, value []byte, overwrite bool) ([]byte, error)
 }

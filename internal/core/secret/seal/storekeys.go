@@ -21,7 +21,7 @@ func (r *Keyring) IDs() []string {
 
 // StoreKeys returns the IDs of the keys that may have encrypted the store's secrets, or
 // the error that Check would return. It changes nothing.
-func (r *Keyring) StoreKeys(ctx context.Context, s surehook.Settings) ([]string, error) {
+func (r *Keyring) StoreKeys(ctx context.Context, s Settings) ([]string, error) {
 	mark, err := s.Setting(ctx, CheckSetting)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil, nil
@@ -42,7 +42,7 @@ func (r *Keyring) StoreKeys(ctx context.Context, s surehook.Settings) ([]string,
 
 // ForgetOtherKeys removes the keys that the ring lacks from StoreKeys. The caller
 // has found that no secret needs them, or the operator has declared them lost.
-func (r *Keyring) ForgetOtherKeys(ctx context.Context, s surehook.Settings) error {
+func (r *Keyring) ForgetOtherKeys(ctx context.Context, s Settings) error {
 	recorded, err := recordedKeys(ctx, s)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (r *Keyring) ForgetOtherKeys(ctx context.Context, s surehook.Settings) erro
 }
 
 // recordKeys adds the keys of a ring that has several to StoreKeys.
-func (r *Keyring) recordKeys(ctx context.Context, s surehook.Settings) error {
+func (r *Keyring) recordKeys(ctx context.Context, s Settings) error {
 	if len(r.keys) == 1 {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (r *Keyring) recordKeys(ctx context.Context, s surehook.Settings) error {
 	return putKeys(ctx, s, append(recorded, added...))
 }
 
-func recordedKeys(ctx context.Context, s surehook.Settings) ([]string, error) {
+func recordedKeys(ctx context.Context, s Settings) ([]string, error) {
 	text, err := s.Setting(ctx, keysSetting)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return nil, nil
@@ -78,7 +78,7 @@ func recordedKeys(ctx context.Context, s surehook.Settings) ([]string, error) {
 	return strings.Fields(string(text)), err
 }
 
-func putKeys(ctx context.Context, s surehook.Settings, ids []string) error {
+func putKeys(ctx context.Context, s Settings, ids []string) error {
 	_, err := s.PutSetting(ctx, keysSetting, []byte(strings.Join(ids, " ")), true)
 	return err
 }

@@ -11,8 +11,8 @@ import (
 
 // Store reads custom profiles.
 type Store interface {
-	Get(ctx context.Context, name string) (*surehook.CustomProfile, error)
-	Default(ctx context.Context) (*surehook.CustomProfile, error)
+	Profile(ctx context.Context, name string) (*surehook.CustomProfile, error)
+	DefaultProfile(ctx context.Context) (*surehook.CustomProfile, error)
 }
 
 // Resolver finds the profile that a name means. It reads the store each time, so that a
@@ -40,10 +40,10 @@ func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
 	if d := pending.Definitions[name]; d != nil || !IsCustom(name) {
 		return New(name, d), nil
 	}
-	if r.Store == nil || !ValidName(name) {
+	if !ValidName(name) {
 		return Profile{}, errUnknown()
 	}
-	stored, err := r.Store.Get(ctx, name)
+	stored, err := r.Store.Profile(ctx, name)
 	if surehook.CodeOf(err) == surehook.NotFound {
 		return Profile{}, errUnknown()
 	}
@@ -54,10 +54,7 @@ func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
 }
 
 func (r Resolver) storedDefault(ctx context.Context) (Profile, error) {
-	if r.Store == nil {
-		return New("", nil), nil
-	}
-	stored, err := r.Store.Default(ctx)
+	stored, err := r.Store.DefaultProfile(ctx)
 	if err != nil {
 		return Profile{}, err
 	}

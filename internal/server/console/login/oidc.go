@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/signin"
@@ -34,8 +34,8 @@ type OIDC struct {
 }
 
 // Keys are what the rules' sessions ask the API by.
-func (o *OIDC) Keys() []*surehook.APIKey {
-	var out []*surehook.APIKey
+func (o *OIDC) Keys() []*storage.APIKey {
+	var out []*storage.APIKey
 	for i := range o.Rules {
 		o.Rules[i].Bind(o.Issuer, o.ClientID)
 		out = append(out, &o.Rules[i].Key)

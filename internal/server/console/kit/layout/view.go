@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service/access"
@@ -61,7 +62,7 @@ type View struct {
 	Version string
 	Path    string
 	Form    string // the CSRF token that each form includes
-	Key     *surehook.APIKey
+	Key     *storage.APIKey
 	Live    bool // the request has a session
 	Posted  bool // the page is the response to a form of the portal
 	Done    string

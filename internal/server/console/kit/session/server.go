@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/server/httperror"
 	"github.com/surehook/surehook/internal/server/routetable"
@@ -98,7 +98,7 @@ type Options struct {
 func NewServer(opt Options) (*Server, error) {
 	c := &Server{Settings: opt.Settings, Service: opt.Service, Log: opt.Logger, Now: opt.Logins.Now, Logins: &opt.Logins,
 		Origin: http.NewCrossOriginProtection(), reporter: httperror.Reporter{Log: opt.Logger, Refused: opt.Refused}}
-	c.Logins.Key = func(ctx context.Context, s *surehook.Session) (*surehook.APIKey, error) {
+	c.Logins.Key = func(ctx context.Context, s *storage.Session) (*storage.APIKey, error) {
 		caller, err := c.Service.Auth.AuthenticateSession(ctx, s)
 		if err != nil {
 			return nil, err

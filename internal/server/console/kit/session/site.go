@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
 	"github.com/surehook/surehook/internal/server/theme"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -17,12 +18,12 @@ import (
 type Site struct {
 	*Server
 	Base  string // the prefix, then "/console" or "/portal"
-	kind  surehook.SessionKind
+	kind  storage.SessionKind
 	Pages *layout.Pages
 }
 
 // Portal reports whether the site is the portal.
-func (s *Site) Portal() bool { return s.kind == surehook.SessionPortal }
+func (s *Site) Portal() bool { return s.kind == storage.SessionPortal }
 
 // outside responds to a request without a valid session. A request for a page leads to the sign-in
 // page, and then back.
@@ -114,7 +115,7 @@ func (s *Site) logoFile(logo []byte) http.HandlerFunc {
 }
 
 // NewSite returns the console or the portal, with its static files and its page for unknown paths.
-func (c *Server) NewSite(kind surehook.SessionKind, pages *layout.Pages) *Site {
+func (c *Server) NewSite(kind storage.SessionKind, pages *layout.Pages) *Site {
 	s := &Site{Server: c, Base: c.Settings.Prefix + "/console", kind: kind, Pages: pages}
 	if s.Portal() {
 		s.Base = c.Settings.Prefix + "/portal"

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
 )
 
@@ -54,7 +54,7 @@ func (c *Server) extractTenantTag(r *http.Request) *http.Request {
 }
 
 // bindTenant returns r with the tag of the session's tenant, unless it has another.
-func (s *Site) bindTenant(r *http.Request, session *surehook.Session) (*http.Request, error) {
+func (s *Site) bindTenant(r *http.Request, session *storage.Session) (*http.Request, error) {
 	if !s.Portal() {
 		return r, nil
 	}

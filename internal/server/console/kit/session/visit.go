@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -37,11 +38,11 @@ type Visit struct {
 	*Site
 	W        http.ResponseWriter
 	R        *http.Request
-	Session  *surehook.Session
+	Session  *storage.Session
 	token    string // from the session's cookie
 	form     string // the token that its forms must have
 	tagged   bool   // the request's path named the session's tenant
-	Key      *surehook.APIKey
+	Key      *storage.APIKey
 	caller   *access.Principal
 	Repeated bool // the request repeats a completed one, because its form was sent twice
 }

@@ -1,0 +1,28 @@
+package storetest
+
+import (
+	"context"
+
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
+)
+
+// ClaimOldest claims an endpoint's oldest due deliveries, whatever their class.
+func ClaimOldest(ctx context.Context, q storage.Queue, endpoint int64, limit, maxBytes int) (storage.Claim, error) {
+	claims, err := q.Claim(ctx, storage.ClaimRequest{Endpoint: endpoint, Crashes: storage.DefaultCrashPolicy,
+		Selections: []storage.ClaimSelection{{Class: storage.AnyClass, Limit: limit, MaxBytes: maxBytes}}})
+	if err != nil {
+		return storage.Claim{}, err
+	}
+	return claims[0], nil
+}
+
+// PutEventType saves one event type.
+func PutEventType(ctx context.Context, c storage.EventTypeCatalog, t *surehook.EventType, a *surehook.AuditEntry) error {
+	return c.WriteEventTypes(ctx, []storage.EventTypeWrite{{Type: t, Audit: a}})
+}
+
+// DeleteEventType deletes one event type.
+func DeleteEventType(ctx context.Context, c storage.EventTypeCatalog, name string, a *surehook.AuditEntry) error {
+	return c.WriteEventTypes(ctx, []storage.EventTypeWrite{{Type: &surehook.EventType{Name: name}, Delete: true, Audit: a}})
+}
