@@ -34,7 +34,7 @@ func TestStoredEventBeyondTheDepthLimitCanBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	ep, ev := endpoints[0], &surehook.Event{ID: "deep", Type: "a", OccurredAt: time.Now(), Data: []byte(data)}
-	must[[]storage.Appended](t)(store.Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}}}))
+	must[[]storage.Appended](t)(store.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}}}}))
 	if page, err := c.Pull(ctx, client.WebhookInbox(ep.ID), client.PullInput{}); err != nil || len(page.Items) != 1 || !bytes.Contains(page.Items[0].Body, ev.Data) {
 		t.Error("the event cannot be pulled:", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/postgres"
 )
 
@@ -454,7 +455,7 @@ func TestCancellationsAreDeletedWithTheirEvents(t *testing.T) {
 		_, err := s.Erase(t.Context(), engine.EraseRequest{Tenant: "acme", Delete: true}, engine.Actor{})
 		s.check(err)
 		expect(1)
-		_, _, err = engineparts.Of(s).Store.PruneTenant(t.Context(), "other", time.Now().Add(time.Minute), 100)
+		_, _, err = storetest.PruneCounts(engineparts.Of(s).Store.PruneTenant(t.Context(), "other", storage.PruneRequest{Before: time.Now().Add(time.Minute), Limit: 100}))
 		s.check(err)
 		expect(0)
 	})

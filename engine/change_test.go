@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -273,10 +274,10 @@ func TestADamagedSecretHoldsThatEndpointOnly(t *testing.T) {
 	bad, good := receivertest.New(t, nil), receivertest.New(t, nil)
 	ep, _ := b.hook(bad)
 	b.hook(good)
-	if _, err := b.store.UpdateEndpoint(t.Context(), ep.ID, func(e *surehook.Endpoint) error {
+	if _, err := b.store.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: ep.ID, Change: func(e *surehook.Endpoint) error {
 		e.Secrets.Current = "pm1.AAAA.AAAA.AAAA"
 		return nil
-	}, nil); err != nil {
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	b.publish("a", "1")

@@ -59,7 +59,7 @@ func TestOnlyAChangeInAnEventsScopesRefusesIt(t *testing.T) {
 			}
 			for check, refused := range map[storage.VersionCheck]bool{storage.CheckAll: true, storage.CheckScopes: c.refused} {
 				ev := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Tenant: "t", Partner: "p", Data: []byte("1")}
-				_, err := s.Append(ctx, version, []storage.Append{{Event: ev, Check: check}})
+				_, err := s.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Check: check}}})
 				if errors.Is(err, storage.ErrConfigChanged) != refused {
 					t.Errorf("%s, check %d: %v", c.name, check, err)
 				}

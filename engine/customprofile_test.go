@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -309,11 +310,11 @@ func TestTheDefaultProfileMovesNoEndpoint(t *testing.T) {
 func TestAMissingProfileHoldsDeliveries(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		x := newProfileTest(t, dsn, acmeProfile())
-		_, err := x.store.UpdateEndpoint(x.Context(), x.endpoint.ID, func(ep *surehook.Endpoint) error {
+		_, err := x.store.UpdateEndpoint(x.Context(), storage.EndpointChange{ID: x.endpoint.ID, Change: func(ep *surehook.Endpoint) error {
 			ep.Profile = "lost"
 			ep.ProfileDefinition = nil
 			return nil
-		}, nil)
+		}})
 		x.check(err)
 		x.check(x.patch(engine.Patch{Description: new("it can still be edited")}))
 		x.publish("e", `{}`)

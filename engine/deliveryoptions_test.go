@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -145,10 +146,10 @@ func TestEveryWayToSaveAnEndpointChecksItsDeliveryOptions(t *testing.T) {
 func TestAStoredPylotaEndpointKeepsSendingJSON(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		x := newExpressionTest(t, dsn, engine.Webhook{Profile: "pylota", Transform: `"a"`})
-		_, err := x.store.UpdateEndpoint(x.Context(), x.endpoint.ID, func(ep *surehook.Endpoint) error {
+		_, err := x.store.UpdateEndpoint(x.Context(), storage.EndpointChange{ID: x.endpoint.ID, Change: func(ep *surehook.Endpoint) error {
 			ep.Headers = contentTypeHeader("text/plain") // as an earlier release allowed
 			return nil
-		}, nil)
+		}})
 		x.check(err)
 		x.update(engine.Patch{Description: new("edited"), Transform: new(`"b"`)})
 		x.publish("a", `1`)

@@ -68,7 +68,7 @@
 // Surehook's server needs these methods, and a program that embeds the engine does not.
 // They can change in any release.
 //
-//   - Other ways in: [Engine.EnqueueValidated], [Engine.EnqueueObserved]
+//   - Other ways in: [Engine.EnqueueValidated], [Engine.EnqueueFromSource], [Engine.EnqueueObserved]
 //   - Dry runs: [Engine.CheckEvent], [Engine.CheckWebhook], [Engine.CheckUpdate], [Engine.CheckURL], [Engine.CheckReplay],
 //     [Engine.CheckSentinel], [Engine.PatchTo], [Engine.IsCurrentSecret], [Engine.Matching], [Engine.Subscribed]
 //   - The Svix API: [Engine.Application], [Engine.SaveApplication], [Engine.DeleteApplication], [Engine.CreateSvixWebhook],

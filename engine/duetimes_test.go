@@ -176,7 +176,7 @@ func TestEveryKindOfDueTimeIsClamped(t *testing.T) {
 			n, err := b.store.PendingCount(ctx)
 			return err == nil && n.Due >= deliveries-1
 		})
-		_, err = b.store.Record(ctx, []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionRelease}}, nil)
+		_, err = b.store.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionRelease}}})
 		b.require(err)
 		if n, err := b.store.PendingCount(ctx); err != nil || n.Due != deliveries {
 			t.Errorf("%+v, want %d due: %v", n, deliveries, err)

@@ -86,7 +86,7 @@ func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Ac
 	if ep.Pulled() {
 		return ts.testInbox(ctx, ep, ev)
 	}
-	if _, err := ts.appender.Append(ctx, []*surehook.Event{ev}); err != nil {
+	if _, err := ts.appender.Append(ctx, []*surehook.Event{ev}, intake.Mode{}); err != nil {
 		return nil, err
 	}
 	sent := *ev
@@ -130,8 +130,8 @@ func (ts *tester) testInbox(ctx context.Context, ep *surehook.Endpoint, ev *sure
 	}
 	a := ts.ids.pullAttempt(storage.Delivery{EventKey: ev.Key, EndpointKey: ep.Key})
 	a.EventID, a.EventType, a.EndpointID, a.Test = ev.ID, ev.Type, ep.ID, true
-	err := storage.Guard(ts.store).RecordPulled(ctx, []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: ep.Version,
-		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}})
+	_, err := ts.store.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: ep.Version,
+		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: ep.Key}}}})
 	return a, err
 }
 

@@ -27,7 +27,7 @@ func TestEraserRecallsTheLanesOnlyIfItErasedData(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = store.Close() })
 	ev := &surehook.Event{ID: "evt_1", Tenant: "acme", Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
-	if _, err := store.Append(ctx, 0, []storage.Append{{Event: ev}}); err != nil {
+	if _, err := store.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: ev}}}); err != nil {
 		t.Fatal(err)
 	}
 	lanes := &recallCounter{}

@@ -88,16 +88,16 @@ func (f *fanning) DeferOutbox(ctx context.Context, events []storage.Deferral) er
 	return err
 }
 
-func (f *fanning) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (f *fanning) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	f.mu.Lock()
-	if len(items) > 0 && items[0].Outbox != 0 && len(f.fail) > 0 {
+	if len(r.Items) > 0 && r.Items[0].Outbox != 0 && len(f.fail) > 0 {
 		next := f.fail[0]
 		f.fail = f.fail[1:]
 		f.mu.Unlock()
-		return next(items)
+		return next(r.Items)
 	}
 	f.mu.Unlock()
-	return f.Store.Append(ctx, version, items)
+	return f.Store.Append(ctx, r)
 }
 
 // fanned gives the engine such a store, from its next start on.

@@ -46,11 +46,11 @@ func (f *faulty) count(call string) int {
 	return f.calls[call]
 }
 
-func (f *faulty) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (f *faulty) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	if err := f.ask("append"); err != nil {
 		return nil, err
 	}
-	return f.Store.Append(ctx, version, items)
+	return f.Store.Append(ctx, r)
 }
 
 func (f *faulty) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
@@ -60,11 +60,11 @@ func (f *faulty) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEve
 	return f.Store.ReadOutbox(ctx, limit)
 }
 
-func (f *faulty) Record(ctx context.Context, os []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+func (f *faulty) Record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
 	if err := f.ask("record"); err != nil {
 		return storage.Recorded{}, err
 	}
-	return f.Store.Record(ctx, os, rules)
+	return f.Store.Record(ctx, r)
 }
 
 func (f *faulty) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
@@ -74,11 +74,11 @@ func (f *faulty) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.C
 	return f.Store.Claim(ctx, r)
 }
 
-func (f *faulty) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (f *faulty) EndDeliveries(ctx context.Context, r storage.EndRequest) (storage.Ended, error) {
 	if err := f.ask("end"); err != nil {
-		return 0, err
+		return storage.Ended{}, err
 	}
-	return f.Store.EndDeliveries(ctx, endpoint, code, dueOnly, letters, limit)
+	return f.Store.EndDeliveries(ctx, r)
 }
 
 func (f *faulty) VisitChanges(ctx context.Context, since int64, visit func([]*surehook.Endpoint)) (int64, error) {
@@ -95,11 +95,11 @@ func (f *faulty) Replay(ctx context.Context, endpoint int64, events []int64, a *
 	return f.Store.Replay(ctx, endpoint, events, a)
 }
 
-func (f *faulty) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+func (f *faulty) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
 	if err := f.ask("advance"); err != nil {
-		return err
+		return nil, err
 	}
-	return f.Store.AdvanceReplay(ctx, r, events)
+	return f.Store.AdvanceReplay(ctx, step)
 }
 
 func (f *faulty) PutSetting(ctx context.Context, name string, value []byte, overwrite bool) ([]byte, error) {

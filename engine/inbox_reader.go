@@ -320,12 +320,13 @@ func (ir *inboxReader) fillPage(ctx context.Context, page *PullPage, key int64, 
 // remove records the outcomes of some items. Several readers can reject the same item, so only
 // the one that removes it corrects the usage.
 func (ir *inboxReader) remove(ctx context.Context, outcomes []storage.Outcome, items []storage.InboxItem) error {
-	if err := storage.Guard(ir.store).RecordPulled(ctx, outcomes); err != nil {
+	recorded, err := ir.store.Record(ctx, storage.RecordRequest{Outcomes: outcomes})
+	if err != nil {
 		return err
 	}
 	skipped := map[int64]bool{}
-	for _, o := range outcomes {
-		skipped[o.Delivery.ID] = o.Skipped
+	for i, o := range outcomes {
+		skipped[o.Delivery.ID] = recorded.Effects[i].Skipped
 	}
 	for _, it := range items {
 		if skipped[it.Delivery.ID] {
@@ -449,7 +450,7 @@ func (ir *inboxReader) finishPulled(ctx context.Context, rows []storage.Delivery
 	for i, d := range rows {
 		out[i] = storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: ir.ids.pullAttempt(d)}
 	}
-	if err := storage.Guard(ir.store).RecordPulled(ctx, out); err != nil {
+	if _, err := ir.store.Record(ctx, storage.RecordRequest{Outcomes: out}); err != nil {
 		return err
 	}
 	ir.acked.Add(int64(len(rows)))

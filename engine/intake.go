@@ -43,7 +43,13 @@ func (e *Engine) Enqueue(ctx context.Context, events ...surehook.Event) ([]Recei
 
 // EnqueueValidated is Enqueue for a caller that has applied the types' schemas itself.
 func (e *Engine) EnqueueValidated(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
-	return e.publisher.enqueue(ctx, alreadyValidated, events)
+	return e.publisher.enqueue(ctx, alreadyValidated, intake.Mode{}, events)
+}
+
+// EnqueueFromSource is EnqueueValidated for events that a refusal would lose, so no quota applies.
+// With noWait, an event whose rows another database session has locked fails after a short wait.
+func (e *Engine) EnqueueFromSource(ctx context.Context, noWait bool, events ...surehook.Event) ([]Receipt, error) {
+	return e.publisher.enqueue(ctx, alreadyValidated, intake.Mode{NoQuota: true, NoWait: noWait}, events)
 }
 
 // EnqueueObserved is Enqueue for events that Surehook has built itself, and that a refusal would
@@ -54,13 +60,7 @@ func (e *Engine) EnqueueObserved(ctx context.Context, events ...surehook.Event) 
 	for i := range events {
 		events[i].Platform = events[i].Tenant == ""
 	}
-	return e.publisher.enqueue(WithoutQuota(ctx), failInvalid, events)
-}
-
-// WithoutQuota returns a context with which Publish and Enqueue accept events whatever their
-// tenants' quotas. They still count as usage. Use it for events that a refusal would lose.
-func WithoutQuota(ctx context.Context) context.Context {
-	return intake.WithoutQuota(ctx)
+	return e.publisher.enqueue(ctx, failInvalid, intake.Mode{NoQuota: true}, events)
 }
 
 // CheckEvent returns the error with which Enqueue would refuse an event's content. It stores

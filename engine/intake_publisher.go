@@ -37,16 +37,16 @@ const (
 )
 
 func (pb *publisher) Enqueue(ctx context.Context, events ...surehook.Event) ([]Receipt, error) {
-	return pb.enqueue(ctx, refuseInvalid, events)
+	return pb.enqueue(ctx, refuseInvalid, intake.Mode{}, events)
 }
 
-func (pb *publisher) enqueue(ctx context.Context, mode validation, events []surehook.Event) ([]Receipt, error) {
+func (pb *publisher) enqueue(ctx context.Context, schemas validation, mode intake.Mode, events []surehook.Event) ([]Receipt, error) {
 	if err := pb.gate.Enter(); err != nil {
 		return nil, err
 	}
 	defer pb.gate.Leave()
 	receipts := make([]Receipt, len(events))
-	good, where, err := pb.accept(ctx, mode, events, receipts)
+	good, where, err := pb.accept(ctx, schemas, events, receipts)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (pb *publisher) enqueue(ctx context.Context, mode validation, events []sure
 		return receipts, ctx.Err()
 	}
 	for done := 0; done < len(good); {
-		stored, err := pb.appender.Append(ctx, good[done:])
+		stored, err := pb.appender.Append(ctx, good[done:], mode)
 		if err != nil && done == 0 {
 			return nil, err
 		}

@@ -194,7 +194,7 @@ func TestTheScanFindsEveryEndpointWithDeliveries(t *testing.T) {
 		for i := range int64(clones) {
 			item.Targets = append(item.Targets, storage.Target{EndpointKey: ep.Key + i})
 		}
-		_, err := b.store.Append(t.Context(), 1, []storage.Append{item})
+		_, err := b.store.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{item}})
 		b.require(err)
 		due, err := b.store.DueEndpoints(t.Context())
 		b.require(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/engine/internal/fanout"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -51,7 +52,7 @@ func TestOperationalEventsFollowEndpointChanges(t *testing.T) {
 		s.ok(err)
 		_, err = s.RevokePrevious(ctx, ep.ID, by)
 		s.ok(err)
-		_, err = s.store.UpdateEndpoint(ctx, ep.ID, func(e *surehook.Endpoint) error { e.Secrets.Current += "resealed"; return nil }, nil)
+		_, err = s.store.UpdateEndpoint(ctx, storage.EndpointChange{ID: ep.ID, Change: func(e *surehook.Endpoint) error { e.Secrets.Current += "resealed"; return nil }})
 		s.ok(err)
 		s.ok(s.DeleteWebhook(ctx, ep.ID, by))
 		data := s.emitted("created updated secret_rotated updated deleted")

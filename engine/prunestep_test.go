@@ -38,14 +38,14 @@ func (d *delayedPrune) delay(ctx context.Context, tenant string) (end func()) {
 	return end
 }
 
-func (d *delayedPrune) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
+func (d *delayedPrune) Prune(ctx context.Context, r storage.PruneRequest) (storage.Pruned, error) {
 	defer d.delay(ctx, "")()
-	return d.Store.Prune(ctx, before, limit)
+	return d.Store.Prune(ctx, r)
 }
 
-func (d *delayedPrune) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
+func (d *delayedPrune) PruneTenant(ctx context.Context, tenant string, r storage.PruneRequest) (storage.Pruned, error) {
 	defer d.delay(ctx, tenant)()
-	return d.Store.PruneTenant(ctx, tenant, before, limit)
+	return d.Store.PruneTenant(ctx, tenant, r)
 }
 
 func isClosed(c chan struct{}) func() bool {

@@ -87,14 +87,14 @@ func (s *interruptedStore) wait(ctx context.Context, call string) {
 	}
 }
 
-func (s *interruptedStore) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+func (s *interruptedStore) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
 	s.wait(ctx, "step")
-	return s.Store.AdvanceReplay(ctx, r, events)
+	return s.Store.AdvanceReplay(ctx, step)
 }
 
-func (s *interruptedStore) EndReplay(ctx context.Context, id string, state surehook.ReplayState, reason string, a *surehook.AuditEntry) error {
+func (s *interruptedStore) EndReplay(ctx context.Context, r storage.EndReplayRequest) error {
 	s.wait(ctx, "end")
-	return s.Store.EndReplay(ctx, id, state, reason, a)
+	return s.Store.EndReplay(ctx, r)
 }
 
 // deafStore drops the notices of other nodes' changes.
@@ -157,7 +157,7 @@ func TestEventRoutedBeforeAnEnablingIsRoutedAgain(t *testing.T) {
 		_, err = e.UpdateWebhook(t.Context(), ep.ID, engine.Patch{Enabled: new(true)}, engine.Actor{})
 		succeed(t, err)
 		event := &surehook.Event{ID: "stale", Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
-		if _, err := store.Append(t.Context(), version, []storage.Append{{Event: event, Check: storage.CheckNone}}); !errors.Is(err, storage.ErrConfigChanged) {
+		if _, err := store.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: event, Check: storage.CheckNone}}}); !errors.Is(err, storage.ErrConfigChanged) {
 			t.Errorf("error = %v", err)
 		}
 	})

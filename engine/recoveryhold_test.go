@@ -24,7 +24,7 @@ type steppedStore struct {
 
 var errRefused = errors.New("refused by the test")
 
-func (s *steppedStore) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+func (s *steppedStore) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
 	select {
 	case s.reached <- struct{}{}:
 	default:
@@ -32,12 +32,12 @@ func (s *steppedStore) AdvanceReplay(ctx context.Context, r *surehook.Replay, ev
 	select {
 	case err := <-s.result:
 		if err != nil {
-			return err
+			return nil, err
 		}
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
-	return s.Store.AdvanceReplay(ctx, r, events)
+	return s.Store.AdvanceReplay(ctx, step)
 }
 
 func (s *steppedStore) CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error {
@@ -47,11 +47,11 @@ func (s *steppedStore) CreateReplay(ctx context.Context, r *surehook.Replay, a *
 	return s.Store.CreateReplay(ctx, r, a)
 }
 
-func (s *steppedStore) UpdateEndpoint(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+func (s *steppedStore) UpdateEndpoint(ctx context.Context, c storage.EndpointChange) (*surehook.Endpoint, error) {
 	if s.refuseUpdate.Load() {
 		return nil, errRefused
 	}
-	return s.Store.UpdateEndpoint(ctx, id, f, a)
+	return s.Store.UpdateEndpoint(ctx, c)
 }
 
 // holdTest is a disabled, ordered endpoint that has skipped an event.

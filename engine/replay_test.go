@@ -74,8 +74,8 @@ func TestReplayLooksThroughSoMuch(t *testing.T) {
 // pendingTenantRetention keeps a tenant's expired events, as a store does between two retention passes.
 type pendingTenantRetention struct{ storage.Store }
 
-func (pendingTenantRetention) PruneTenant(context.Context, string, time.Time, int) (events int64, more bool, err error) {
-	return 0, false, nil
+func (pendingTenantRetention) PruneTenant(context.Context, string, storage.PruneRequest) (storage.Pruned, error) {
+	return storage.Pruned{}, nil
 }
 
 // What can't be delivered again is refused by its place in the request, which says

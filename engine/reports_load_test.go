@@ -9,7 +9,9 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // M-04, M-05: publishers, changes by the API, listings, claims of retries and
@@ -31,7 +33,7 @@ func TestM04_OneFileForAll(t *testing.T) {
 	var others, publishers sync.WaitGroup
 	for what, f := range map[string]func(n int) error{
 		"retention": func(int) error {
-			_, _, err := b.store.Prune(context.Background(), b.now().Add(-24*time.Hour), 5)
+			_, _, err := storetest.PruneCounts(b.store.Prune(context.Background(), storage.PruneRequest{Before: b.now().Add(-24 * time.Hour), Limit: 5}))
 			return err
 		},
 		"a change": func(n int) error {

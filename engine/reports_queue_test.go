@@ -30,7 +30,7 @@ type forgetful struct {
 	calls map[string]int
 }
 
-func (f *forgetful) Record(ctx context.Context, os []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+func (f *forgetful) Record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
 	f.mu.Lock()
 	n := f.n % 30
 	f.n++
@@ -42,7 +42,7 @@ func (f *forgetful) Record(ctx context.Context, os []storage.Outcome, rules map[
 	case 1:
 		return storage.Recorded{}, surehook.Errorf(surehook.Internal, "broken")
 	}
-	got, err := f.Store.Record(ctx, os, rules)
+	got, err := f.Store.Record(ctx, r)
 	if n == 2 && err == nil {
 		return storage.Recorded{}, surehook.Errorf(surehook.Unavailable, "the answer got lost")
 	}
@@ -205,7 +205,7 @@ func TestC12_TheRowIsTheQueue(t *testing.T) {
 			ev := surehook.Event{ID: "own", Type: "a", Data: []byte("1")}
 			stored := ev
 			stored.OccurredAt = b.now()
-			out, err := s.Append(t.Context(), version, []storage.Append{{Event: &stored, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
+			out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: &stored, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}}})
 			if err = errors.Join(err, out[0].Err, s.Close()); err != nil { // no lane has heard of it
 				t.Fatal(err)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
@@ -17,10 +18,10 @@ func TestK03_AStoredHeaderThatIsNone(t *testing.T) {
 	b := start(t)
 	r := receivertest.New(t, nil)
 	ep, _ := b.hook(r, func(w *engine.Webhook) { w.Limits.Attempts = 2 })
-	if _, err := b.store.UpdateEndpoint(t.Context(), ep.ID, func(e *surehook.Endpoint) error {
+	if _, err := b.store.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: ep.ID, Change: func(e *surehook.Endpoint) error {
 		e.Headers = map[string]string{"X-Note": "a\r\nX-Evil: {{b}}"}
 		return nil
-	}, nil); err != nil {
+	}}); err != nil {
 		t.Fatal(err)
 	}
 	b.restart()

@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -195,9 +196,9 @@ func TestTheReplayWindowStartsAtTheDeliveryTime(t *testing.T) {
 		s.publish("now", 0)
 		window := storage.Window{Most: time.Millisecond, FromAcceptance: true}
 		testkit.WaitFor(s, time.Minute, "a delivery to expire", func() bool {
-			n, _, err := engineparts.Of(s.e).Store.ExpireDeliveries(s.Context(), ep.Key, window, storage.QueuePosition{}, 10)
+			n, _, err := engineparts.Of(s.e).Store.ExpireDeliveries(s.Context(), storage.ExpireRequest{Endpoint: ep.Key, Window: window, Limit: 10})
 			s.check(err)
-			return n > 0
+			return n.Total > 0
 		})
 		if n := s.pending(); n != (storage.PendingCount{Waiting: 1}) {
 			s.Errorf("pending: %+v", n)
@@ -216,10 +217,10 @@ func TestRetentionCountsFromTheDeliveryTime(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, prune := range map[string]func(s scheduling, before time.Time) (int64, bool, error){
 		"all": func(s scheduling, before time.Time) (int64, bool, error) {
-			return engineparts.Of(s.e).Store.Prune(s.Context(), before, 3)
+			return storetest.PruneCounts(engineparts.Of(s.e).Store.Prune(s.Context(), storage.PruneRequest{Before: before, Limit: 3}))
 		},
 		"tenant": func(s scheduling, before time.Time) (int64, bool, error) {
-			return engineparts.Of(s.e).Store.PruneTenant(s.Context(), "acme", before, 3)
+			return storetest.PruneCounts(engineparts.Of(s.e).Store.PruneTenant(s.Context(), "acme", storage.PruneRequest{Before: before, Limit: 3}))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -55,7 +55,7 @@ func (s scriptedBed) claim(ep *surehook.Endpoint, want int) []storage.Claimed {
 func (s scriptedBed) record(outcomes ...storage.Outcome) {
 	s.t.Helper()
 	for range 2 {
-		if _, err := s.store.Record(s.t.Context(), outcomes, nil); err != nil {
+		if _, err := s.store.Record(s.t.Context(), storage.RecordRequest{Outcomes: outcomes}); err != nil {
 			s.t.Error(err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -55,11 +56,11 @@ func (b *bed) sentinel(r *receivertest.Receiver, change ...func(*engine.Sentinel
 func (b *bed) postponeRetries(sentinels ...*surehook.Endpoint) {
 	b.t.Helper()
 	for _, ep := range sentinels {
-		_, err := b.store.UpdateEndpoint(b.t.Context(), ep.ID, func(e *surehook.Endpoint) error {
+		_, err := b.store.UpdateEndpoint(b.t.Context(), storage.EndpointChange{ID: ep.ID, Change: func(e *surehook.Endpoint) error {
 			e.Limits.Waits = []time.Duration{30 * time.Minute}
 			e.Limits.Attempts = 5
 			return nil
-		}, nil)
+		}})
 		b.require(err)
 	}
 	b.restart()

@@ -25,16 +25,16 @@ type watchedStore struct {
 	partial               partialFailures
 }
 
-func (s *watchedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
-	appended, err := s.Store.Append(ctx, version, items)
+func (s *watchedStore) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
+	appended, err := s.Store.Append(ctx, r)
 	s.append.note(err, s.now)
-	for i := range items {
+	for i := range r.Items {
 		itemErr := err
 		if err == nil {
 			itemErr = appended[i].Err
 		}
 		if s.partial.concerns(itemErr) {
-			s.partial.note(writeTarget{write: "storing events", tenant: items[i].Event.Tenant}, itemErr, s.now())
+			s.partial.note(writeTarget{write: "storing events", tenant: r.Items[i].Event.Tenant}, itemErr, s.now())
 		}
 		if err != nil {
 			break // one call is one failure
@@ -43,11 +43,11 @@ func (s *watchedStore) Append(ctx context.Context, version int64, items []storag
 	return appended, err
 }
 
-func (s *watchedStore) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
-	recorded, err := s.Store.Record(ctx, outcomes, rules)
+func (s *watchedStore) Record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
+	recorded, err := s.Store.Record(ctx, r)
 	s.record.note(err, s.now)
-	if len(outcomes) == 1 && s.partial.concerns(err) { // the recorder splits a batch that fails
-		s.partial.note(writeTarget{write: "recording attempts", key: outcomes[0].Delivery.ID}, err, s.now())
+	if len(r.Outcomes) == 1 && s.partial.concerns(err) { // the recorder splits a batch that fails
+		s.partial.note(writeTarget{write: "recording attempts", key: r.Outcomes[0].Delivery.ID}, err, s.now())
 	}
 	return recorded, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // recovery is an ordered endpoint whose receiver a test breaks and repairs.
@@ -145,8 +146,8 @@ func TestSendUndeliveredSkipsAnEventDeliveredMeanwhile(t *testing.T) {
 		key := b.deliveries(id)[0].EventKey
 		job := &surehook.Replay{ID: "rpl_1", EndpointKey: r.ep.Key, Status: storage.ReplayUndelivered, Until: b.now()}
 		r.check(b.store.CreateReplay(t.Context(), job, nil))
-		job.Cursor = key
-		r.check(b.store.AdvanceReplay(t.Context(), job, []int64{key}))
+		job, err := b.store.AdvanceReplay(t.Context(), storetest.FirstStep(b.store, job.ID, key, key))
+		r.check(err)
 		if job.Queued != 0 || job.Cursor != key {
 			t.Errorf("queued %d, cursor %d", job.Queued, job.Cursor)
 		}

@@ -224,8 +224,9 @@ func TestQuotaFollowsItsSettingsAndTheDay(t *testing.T) {
 		if !ok || refusal.Quota != "events_per_day" || refusal.Limit != 2 {
 			t.Fatalf("the default does not apply again: %v", err)
 		}
-		_, err = m.Publish(engine.WithoutQuota(t.Context()), ev)
+		receipts, err := m.EnqueueObserved(t.Context(), ev)
 		m.check(err)
+		m.check(receipts[0].Err)
 
 		ahead.Store(int64(time.Duration(refusal.RetryAfter) * time.Second))
 		m.publish("acme", "g h i", "ok ok tenant_quota")
@@ -345,8 +346,9 @@ func TestQuotaIsSharedByNodes(t *testing.T) {
 	second.publish("other", "b c d", "ok ok ok")
 	first.check(second.Stop(t.Context()))
 	// The first node learns the total with a save, which an event beyond the quota causes too.
-	_, err := first.Publish(engine.WithoutQuota(t.Context()), surehook.Event{Tenant: "other", Type: "a", Data: []byte(`1`)})
+	receipts, err := first.EnqueueObserved(t.Context(), surehook.Event{Tenant: "other", Type: "a", Data: []byte(`1`)})
 	first.check(err)
+	first.check(receipts[0].Err)
 	first.publish("later", "a", "ok")
 	testkit.WaitFor(t, time.Minute, "a save", func() bool { return first.stored("other").Events == 5 })
 	first.publish("later", "b", "ok")

@@ -130,9 +130,8 @@ func (e *Engine) wireConfig() {
 }
 
 func (e *Engine) wireRetention() {
-	e.retention = retention.New(retention.Options{Store: storage.Guard(e.store), Tenants: e.store, Usage: e.store, AuditLog: e.store,
+	e.retention = retention.New(retention.Options{Store: e.store,
 		Limits: e.member.Limits, Clock: e.clock, Checkpoints: e.checkpoints, Logger: e.log, Endpoint: e.index.Endpoint, Wake: e.wake,
-		Payloads: e.store, Scrub: e.store.Scrub,
 		Erase: func(ctx context.Context, events []int64) error { return e.eraser.eraseKeys(ctx, events) }}) // the eraser is wired later
 }
 

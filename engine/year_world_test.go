@@ -138,9 +138,9 @@ func (l listened) Watch(f func(storage.Change)) {
 	l.Store.Watch(f)
 }
 
-func (l listened) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (l listened) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	l.y.tell()
-	return l.Store.Append(ctx, version, items)
+	return l.Store.Append(ctx, r)
 }
 
 func (l listened) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
@@ -148,9 +148,9 @@ func (l listened) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEv
 	return l.Store.ReadOutbox(ctx, limit)
 }
 
-func (l listened) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+func (l listened) Record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
 	l.y.tell()
-	return l.Store.Record(ctx, outcomes, rules)
+	return l.Store.Record(ctx, r)
 }
 
 func (l listened) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Claim, error) {
@@ -158,14 +158,14 @@ func (l listened) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.
 	return l.Store.Claim(ctx, r)
 }
 
-func (l listened) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (l listened) EndDeliveries(ctx context.Context, r storage.EndRequest) (storage.Ended, error) {
 	l.y.tell()
-	return l.Store.EndDeliveries(ctx, endpoint, code, dueOnly, letters, limit)
+	return l.Store.EndDeliveries(ctx, r)
 }
 
-func (l listened) ExpireDeliveries(ctx context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+func (l listened) ExpireDeliveries(ctx context.Context, r storage.ExpireRequest) (storage.Ended, storage.QueuePosition, error) {
 	l.y.tell()
-	return l.Store.ExpireDeliveries(ctx, endpoint, w, after, limit)
+	return l.Store.ExpireDeliveries(ctx, r)
 }
 
 // connect takes a database, whose clock stands from then on where it was last put.

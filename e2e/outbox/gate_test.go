@@ -90,7 +90,7 @@ type gatedStore struct {
 	gate *storeGate
 }
 
-func (s gatedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (s gatedStore) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	mode, changed := s.gate.arrive()
 	switch mode {
 	case failWrites:
@@ -102,11 +102,11 @@ func (s gatedStore) Append(ctx context.Context, version int64, items []storage.A
 			return nil, ctx.Err()
 		}
 	}
-	appended, err := s.Store.Append(ctx, version, items)
+	appended, err := s.Store.Append(ctx, r)
 	if err != nil {
 		return appended, err
 	}
-	s.gate.record(items)
+	s.gate.record(r.Items)
 	if mode == loseReplies {
 		return nil, errStoreDown
 	}

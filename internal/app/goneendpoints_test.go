@@ -79,11 +79,11 @@ func (s goneSite) create(w engine.Webhook) string {
 // disable is quicker than a delivery, and works with every profile.
 func (s goneSite) disable(id, reason string) string {
 	s.t.Helper()
-	_, err := engineparts.Of(s.Engine).Store.UpdateEndpoint(s.t.Context(), id, func(ep *surehook.Endpoint) error {
+	_, err := engineparts.Of(s.Engine).Store.UpdateEndpoint(s.t.Context(), storage.EndpointChange{ID: id, Change: func(ep *surehook.Endpoint) error {
 		ep.Enabled = false
 		ep.DisabledReason = reason
 		return nil
-	}, nil)
+	}})
 	s.check(err)
 	return id
 }
@@ -167,7 +167,7 @@ func TestOneOfConcurrentChangesTakesTheLastPlace(t *testing.T) {
 				ids = append(ids, s.gone(engine.Webhook{Tenant: tenant}))
 			}
 			// The store is called directly, as by several nodes.
-			store := storage.Guard(engineparts.Of(e).Store)
+			store := engineparts.Of(e).Store
 			enable := func(ep *surehook.Endpoint) error {
 				ep.Enabled = true
 				return nil
@@ -176,7 +176,7 @@ func TestOneOfConcurrentChangesTakesTheLastPlace(t *testing.T) {
 			var group sync.WaitGroup
 			for i, id := range ids {
 				group.Go(func() {
-					_, errs[i] = store.UpdateEndpoint(t.Context(), id, enable, nil, func(*surehook.Endpoint) int { return 1 })
+					_, errs[i] = store.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: id, Change: enable, Limit: func(*surehook.Endpoint) int { return 1 }})
 				})
 			}
 			_, _, errs[rivals] = e.CreateWebhook(t.Context(), enginetest.Scoped(engine.Webhook{Tenant: tenant, URL: s.url}), engine.Actor{})

@@ -289,11 +289,11 @@ func (r *rotation) reseal(ctx context.Context) error {
 }
 
 func (r *rotation) one(ctx context.Context, ep *surehook.Endpoint) error {
-	_, err := storage.Guard(r.store).UpdateEndpoint(ctx, ep.ID, func(now *surehook.Endpoint) error {
+	_, err := r.store.UpdateEndpoint(ctx, storage.EndpointChange{ID: ep.ID, Change: func(now *surehook.Endpoint) error {
 		s, _, err := r.sealed(now)
 		*now = s
 		return err
-	}, nil, storage.NoEndpointLimit)
+	}})
 	if err != nil {
 		return fmt.Errorf("re-encrypting the secret of %s: %w", ep.ID, err)
 	}

@@ -203,10 +203,10 @@ func testRotateMasterKeepsAKeyThatIsStillNeeded(t *testing.T, database string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = store.UpdateEndpoint(t.Context(), eps[0].ID, func(e *surehook.Endpoint) error {
+	_, err = store.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: eps[0].ID, Change: func(e *surehook.Endpoint) error {
 		e.Secrets.Current = eps[1].Secrets.Current // another row's: it doesn't open here
 		return nil
-	}, nil)
+	}})
 	if err := errors.Join(err, store.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestCompressedEventsMoveAsTheyWerePublished(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := []byte(`"` + strings.Repeat("an order line, ", 1000) + `"`)
-	if _, err := source.Append(ctx, 0, []storage.Append{{Event: &surehook.Event{ID: "evt_1", Type: "t", Data: data}}}); err != nil {
+	if _, err := source.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: &surehook.Event{ID: "evt_1", Type: "t", Data: data}}}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := source.Close(); err != nil {

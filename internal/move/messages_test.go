@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/sqlite"
 )
 
@@ -24,7 +25,7 @@ func TestMessageKeysMoveAndGoWithTheirDay(t *testing.T) {
 	source, err := sqlite.Open(ctx, path, sqlite.Options{FreeFloor: -1, Now: func() time.Time { return time.Now().AddDate(0, 0, -10) }})
 	check(nil, err)
 	ev := &surehook.Event{ID: "msg_1", Tenant: "a", Type: "t", Data: []byte("{}"), Message: &surehook.Message{UID: "u", RequestKey: "k"}}
-	check(source.Append(ctx, 0, []storage.Append{{Event: ev}}))
+	check(source.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: ev}}}))
 	check(nil, source.Close())
 	check(try(ctx, path, dsn, nil, nil))
 
@@ -37,7 +38,7 @@ func TestMessageKeysMoveAndGoWithTheirDay(t *testing.T) {
 		}
 	}
 	for more := true; more; check(nil, err) {
-		_, more, err = target.Prune(ctx, time.Now().AddDate(0, 0, -5), 100)
+		_, more, err = storetest.PruneCounts(target.Prune(ctx, storage.PruneRequest{Before: time.Now().AddDate(0, 0, -5), Limit: 100}))
 	}
 	for _, key := range messagelog.Keys(ev) {
 		if _, err := target.KeyHolder(ctx, key); surehook.CodeOf(err) != surehook.NotFound {

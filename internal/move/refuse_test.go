@@ -38,7 +38,7 @@ func small(t *testing.T) string {
 	}
 	for i, targets := range [][]storage.Target{nil, {{EndpointKey: ep.Key}}} {
 		ev := &surehook.Event{ID: fmt.Sprintf("evt_%d", i), Type: "a.b", OccurredAt: time.Now(), Data: []byte(`"a secret"`)}
-		if _, err := s.Append(t.Context(), version, []storage.Append{{Event: ev, Targets: targets}}); err != nil {
+		if _, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: targets}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -99,22 +99,22 @@ type failing struct {
 	before, after atomic.Int32
 }
 
-func (f *failing) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (f *failing) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	gone := surehook.Errorf(surehook.Unavailable, "the disk is away")
 	if f.before.Add(-1) >= 0 {
 		return nil, gone
 	}
 	unknown := f.after.Add(-1) >= 0
 	if unknown { // a store that can't tell what became of a commit frees what it may have stored
-		items = slices.Clone(items)
-		for i := range items {
-			items[i].Targets = slices.Clone(items[i].Targets)
-			for j := range items[i].Targets {
-				items[i].Targets[j].Owned = false
+		r.Items = slices.Clone(r.Items)
+		for i := range r.Items {
+			r.Items[i].Targets = slices.Clone(r.Items[i].Targets)
+			for j := range r.Items[i].Targets {
+				r.Items[i].Targets[j].Owned = false
 			}
 		}
 	}
-	out, err := f.Store.Append(ctx, version, items)
+	out, err := f.Store.Append(ctx, r)
 	if err == nil && unknown {
 		return nil, gone
 	}

@@ -20,7 +20,7 @@ func (s *Store) RecordKeyUse(ctx context.Context, used map[int64]time.Time) erro
 		ats[i] = millis(used[k])
 	}
 	update := func(locking string) error {
-		return s.change(storage.Impatient(ctx), func(ctx context.Context, tx pgx.Tx) error {
+		return s.change(noWait(ctx), func(ctx context.Context, tx pgx.Tx) error {
 			_, err := tx.Exec(ctx, s.q(`UPDATE surehook.api_keys k SET last_used_at = greatest(k.last_used_at, x.at)
 			FROM (SELECT k.key, x.at FROM surehook.api_keys k JOIN unnest($1::bigint[], $2::bigint[]) x(key, at) ON x.key = k.key
 				WHERE k.last_used_at < x.at ORDER BY k.key FOR NO KEY UPDATE OF k`+locking+`) x

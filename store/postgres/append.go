@@ -132,16 +132,16 @@ func (j *appendJob) dataBytes() int {
 }
 
 // Append implements storage.Appender.
-func (s *Store) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (s *Store) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	if err := s.reserve.admit(); err != nil {
 		return nil, err
 	}
-	encoded, err := encodeEvents(items)
+	encoded, err := encodeEvents(r.Items)
 	if err != nil {
 		return nil, wrap(err)
 	}
-	j := &appendJob{version: version, items: items, encoded: encoded, out: make([]storage.Appended, len(items)), done: make(chan error, 1)}
-	if err := s.append.do(ctx, j); err != nil {
+	j := &appendJob{version: r.Version, items: r.Items, encoded: encoded, out: make([]storage.Appended, len(r.Items)), done: make(chan error, 1)}
+	if err := s.append.do(noWaitIf(ctx, r.NoWait), j); err != nil {
 		return nil, err
 	}
 	if j.changed {
@@ -198,7 +198,7 @@ func (s *Store) appendEach(j *appendJob) error {
 	return nil
 }
 
-var impatient = storage.Impatient(context.Background())
+var impatient = noWait(context.Background())
 
 // tryAppend stores the jobs in one transaction, and tells each event's answer.
 func (s *Store) tryAppend(jobs []*appendJob) error {

@@ -29,7 +29,7 @@ func TestAppendCopiesALargeBatchOnlyTwice(t *testing.T) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := s.Append(t.Context(), 0, items)
+		_, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: items})
 		runtime.ReadMemStats(&after)
 		must(t, err)
 		least = min(least, float64(after.TotalAlloc-before.TotalAlloc)/(events*size))

@@ -98,7 +98,7 @@ func (s *Store) Claim(ctx context.Context, r storage.ClaimRequest) ([]storage.Cl
 	if s.closed.Load() {
 		return nil, errClosed
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
+	ctx, cancel := context.WithTimeout(noWait(context.WithoutCancel(ctx)), writeLimit)
 	defer cancel()
 	c, err := s.claim(ctx, r)
 	if err == nil {

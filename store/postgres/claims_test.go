@@ -122,7 +122,7 @@ func churn(t *testing.T, s *Store, ep *surehook.Endpoint, rounds int, owned bool
 			items = append(items, storage.Append{Event: &surehook.Event{ID: fmt.Sprint("c", churned), Type: "a.b", Data: []byte(`1`)},
 				Targets: []storage.Target{{EndpointKey: ep.Key, Owned: owned}}})
 		}
-		out, err := s.Append(t.Context(), version, items)
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: items})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func churn(t *testing.T, s *Store, ep *surehook.Endpoint, rounds int, owned bool
 			batch = append(batch, storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 				EventKey: d.EventKey, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}})
 		}
-		if _, err := s.Record(t.Context(), batch, nil); err != nil {
+		if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: batch}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestN06_RetentionOnTwoNodesAtOnce(t *testing.T) {
 	before := time.Now().Add(-2 * 24 * time.Hour)
 	pass := func(s *Store, _ int) error {
 		for range 1000 {
-			_, more, err := s.Prune(t.Context(), before, 2000)
+			_, more, err := storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: before, Limit: 2000}))
 			if err != nil {
 				t.Logf("%v: %v", err, errors.Unwrap(err))
 				return err
@@ -202,8 +202,8 @@ func TestN11_TheDatabaseSaysWhoseLeaseIsOver(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := nodes[0].Append(t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: "e1", Type: "a.b", Data: []byte(`1`)},
-		Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
+	if _, err := nodes[0].Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: &surehook.Event{ID: "e1", Type: "a.b", Data: []byte(`1`)},
+		Targets: []storage.Target{{EndpointKey: ep.Key}}}}}); err != nil {
 		t.Fatal(err)
 	}
 	claim := func(s *Store) int {

@@ -35,7 +35,7 @@ func TestDeliveriesThatFailTogetherAreDueTogether(t *testing.T) {
 			Number: 1, Status: surehook.AttemptFailed, CreatedAt: time.Now()}
 		outcomes = append(outcomes, storage.Outcome{Delivery: r.Delivery, Attempt: attempt, Decision: surehook.DecisionRetry, Wait: time.Minute})
 	}
-	_, err = s.Record(t.Context(), outcomes, nil)
+	_, err = s.Record(t.Context(), storage.RecordRequest{Outcomes: outcomes})
 	must(t, err)
 	if n := s.countRows(t, `surehook.pending WHERE attempt = 1 AND due = (SELECT min(due) FROM surehook.pending)`); n != deliveries {
 		t.Errorf("%d of %d retries have the earliest due time", n, deliveries)

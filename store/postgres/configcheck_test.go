@@ -17,7 +17,7 @@ func TestAnAppendAfterAnotherTenantsChangeTakesThreeRoundTrips(t *testing.T) {
 		items := of(id, "acme")
 		items[0].Check = storage.CheckScopes
 		roundTrips.Store(0)
-		out, err := s.Append(t.Context(), version, items)
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: items})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}

@@ -97,7 +97,7 @@ func TestWritesOverrideDatabaseDefaults(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := s.Record(ctx, []storage.Outcome{{Delivery: c.Rows[0].Delivery, Decision: surehook.DecisionRelease}}, nil); err != nil || claimable(t, s, ep) != 1 {
+			if _, err := s.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: c.Rows[0].Delivery, Decision: surehook.DecisionRelease}}}); err != nil || claimable(t, s, ep) != 1 {
 				t.Fatal("the delivery was not released:", err)
 			}
 			// A pooler's sessions are shared with other applications.
@@ -170,7 +170,7 @@ func TestEnqueueInASnapshotTransaction(t *testing.T) {
 			t.Fatal(rows, err)
 		}
 		for _, r := range rows {
-			out, err := o.s.Append(ctx, 0, []storage.Append{{Event: r.Event, Outbox: r.ID}})
+			out, err := o.s.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: r.Event, Outbox: r.ID}}})
 			if err != nil || out[0].Err != nil || out[0].Duplicate != (r.Event.ID == id) {
 				t.Errorf("%s: %+v, %v", r.Event.ID, out, err)
 			}

@@ -188,7 +188,7 @@ func TestRepeatedAndSharedIDsTakeOneRoundTrip(t *testing.T) {
 		}
 		// Within a batch, the first tenant in this order gets an ID without an alias.
 		slices.SortStableFunc(items, func(a, b storage.Append) int { return cmp.Compare(a.Event.Tenant, b.Event.Tenant) })
-		out, err := s.Append(t.Context(), 0, items)
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: items})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -225,7 +225,7 @@ func TestNodesThatRaceForAnIDStoreItOncePerTenant(t *testing.T) {
 	const ids, tenants = 10, 3
 	for id := range ids {
 		codes := race(nodes, func(s *Store, n int) error {
-			out, err := s.Append(t.Context(), 0, of(fmt.Sprint("order-", id), fmt.Sprint("tenant-", n%tenants)))
+			out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: of(fmt.Sprint("order-", id), fmt.Sprint("tenant-", n%tenants))})
 			if err != nil {
 				return err
 			}

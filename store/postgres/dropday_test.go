@@ -10,8 +10,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // createDay creates the partition of events for a day that is counted from today.
@@ -26,7 +28,7 @@ func createDay(t *testing.T, s *Store, days int64) partition {
 func pruneMonth(t *testing.T, s *Store) (left int, err error) {
 	t.Helper()
 	cutoff := time.Now().AddDate(0, 0, -30)
-	_, _, err = s.Prune(t.Context(), cutoff, 10)
+	_, _, err = storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: cutoff, Limit: 10}))
 	days, listErr := s.daysBefore(t.Context(), cutoff.UnixMilli()/dayMs)
 	must(t, listErr)
 	return len(days), err

@@ -59,7 +59,7 @@ func TestClaimsSkipRowsThatAnOldSnapshotKeeps(t *testing.T) {
 
 func TestRowsBelowTheBoundAreFound(t *testing.T) {
 	release := func(t *testing.T, s *Store, d storage.Delivery) {
-		if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRelease}}, nil); err != nil {
+		if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRelease}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,7 +19,7 @@ func TestClampPausesBetweenPagesUntilItFindsAWrongTime(t *testing.T) {
 		item.Targets = []storage.Target{{EndpointKey: 1}}
 		items = append(items, item)
 	}
-	_, err := s.Append(t.Context(), 0, items)
+	_, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: items})
 	must(t, err)
 	check := func(wantMoved int64, wantPauses int) {
 		t.Helper()

@@ -14,35 +14,34 @@ import (
 )
 
 // EndDeliveries implements storage.Queue.
-func (s *Store) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (s *Store) EndDeliveries(ctx context.Context, r storage.EndRequest) (storage.Ended, error) {
 	var ended []storage.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended = nil
-		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{endpoint}, s.opt.Schema+claimsOf); err != nil {
+		if _, err := tx.Exec(ctx, s.q(excludeAll), []int64{r.Endpoint}, s.opt.Schema+claimsOf); err != nil {
 			return err
 		}
 		// The endpoint may have been enabled again since the caller checked.
 		var live bool
 		var now int64
 		if err := tx.QueryRow(ctx, s.q(`SELECT surehook.clock(), `+endpointLive),
-			endpoint).Scan(&now, &live); err != nil || live {
+			r.Endpoint).Scan(&now, &live); err != nil || live {
 			return err
 		}
 		before := now
-		if !dueOnly {
+		if !r.DueOnly {
 			before = maxKey
 		}
 		var err error
-		ended, err = admin.EndDue(s.adminTx(ctx, tx), endpoint, before, limit, func(rows []storage.Delivery, more int) error {
-			return s.end(ctx, tx, endpoint, rows, code, now, letters, more)
+		ended, err = admin.EndDue(s.adminTx(ctx, tx), r.Endpoint, before, r.Limit, func(rows []storage.Delivery, more int) error {
+			return s.end(ctx, tx, r.Endpoint, rows, r.Code, now, !r.Discard, more)
 		})
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return storage.Ended{}, err
 	}
-	admin.CountDeadTypes(ctx, adminDB{s}, ended)
-	return len(ended), nil
+	return admin.CountEnded(ctx, adminDB{s}, ended, r.CountTypes), nil
 }
 
 // EndDeliveries implements admin.Tx.

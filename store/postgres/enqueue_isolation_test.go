@@ -61,7 +61,7 @@ func (o *outboxTest) drain() []storage.Appended {
 	for i, r := range rows {
 		items[i] = storage.Append{Event: r.Event, Outbox: r.ID, Check: storage.CheckNone}
 	}
-	out, err := o.s.Append(o.t.Context(), 0, items)
+	out, err := o.s.Append(o.t.Context(), storage.AppendRequest{Version: 0, Items: items})
 	must(o.t, err)
 	return out
 }

@@ -251,13 +251,13 @@ func TestEnqueueRepeats(t *testing.T) {
 	if err != nil || len(rows) != 2 {
 		t.Fatal(rows, err)
 	}
-	out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err := o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}}})
 	if err != nil || out[0].Err != nil || out[0].Duplicate {
 		t.Fatal(out, err)
 	}
 	check("fanned out")
-	out, err = o.s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{Type: "a.b", Data: []byte(`{"a":"<é>"}`), Tenant: "acme", ID: "own:1",
-		Identity: "i", Subjects: []string{"s", `<"&`}, Owner: "o", OccurredAt: time.Now()}}})
+	out, err = o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: &surehook.Event{Type: "a.b", Data: []byte(`{"a":"<é>"}`), Tenant: "acme", ID: "own:1",
+		Identity: "i", Subjects: []string{"s", `<"&`}, Owner: "o", OccurredAt: time.Now()}}}})
 	if err != nil || !out[0].Duplicate || out[0].EventKey != rows[0].Event.Key {
 		t.Error(out, err)
 	}
@@ -357,7 +357,7 @@ func TestEnqueueWaitsForNobody(t *testing.T) {
 	if err != nil || len(rows) != 1 {
 		t.Fatal(rows, err)
 	}
-	out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err := o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}}})
 	if err != nil || out[0].Err != nil || rows[0].Event.Sequence != 1 {
 		t.Fatal("the fan-out waited: ", out, err)
 	}
@@ -368,7 +368,7 @@ func TestEnqueueWaitsForNobody(t *testing.T) {
 	if rows, err = o.s.ReadOutbox(t.Context(), 10); err != nil || len(rows) != 1 {
 		t.Fatal(rows, err)
 	}
-	out, err = o.s.Append(t.Context(), 0, []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}})
+	out, err = o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: rows[0].Event, Outbox: rows[0].ID}}})
 	if err != nil || surehook.CodeOf(out[0].Err) != surehook.Conflict {
 		t.Fatal(out, err)
 	}

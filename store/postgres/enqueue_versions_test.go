@@ -174,7 +174,7 @@ func TestEnqueueTellsARepeatFromAConflict(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range rows {
-		if _, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: r.Event, Outbox: r.ID}}); err != nil {
+		if _, err := o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: r.Event, Outbox: r.ID}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -188,7 +188,7 @@ func TestAppendTellsARepeatOfAnOutboxRowFromAConflict(t *testing.T) {
 	unowned := enqueue(t, o.admin, `SELECT surehook.enqueue('a.b', '1')`)
 	publish := func(id string) storage.Appended {
 		e := &surehook.Event{ID: id, Type: "a.b", Owner: "o", Data: []byte(`1`), OccurredAt: time.Now()}
-		out, err := o.s.Append(t.Context(), 0, []storage.Append{{Event: e}})
+		out, err := o.s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: e}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ func orderJSON(r *rand.Rand, size int) []byte {
 func appendData(t *testing.T, s *Store, id string, data []byte, targets ...storage.Target) *surehook.Event {
 	t.Helper()
 	e := &surehook.Event{ID: id, Type: "a.b", Data: data}
-	out, err := s.Append(t.Context(), 0, []storage.Append{{Event: e, Targets: targets, Check: storage.CheckNone}})
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: e, Targets: targets, Check: storage.CheckNone}}})
 	if err != nil || out[0].Err != nil {
 		t.Fatal(err, out)
 	}
@@ -125,7 +125,7 @@ func TestLargeEventsAreListedWithTheirSubjectEndpoint(t *testing.T) {
 	data := bytes.Repeat([]byte("1"), 10_000)
 	appendData(t, s, "e", data)
 	notice := &surehook.Event{ID: "notice", Type: "a.b", About: "whk_1", Data: data}
-	if _, err := s.Append(t.Context(), 0, []storage.Append{{Event: notice}}); err != nil {
+	if _, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: notice}}}); err != nil {
 		t.Fatal(err)
 	}
 	listed, err := s.ListEvents(t.Context(), surehook.EventFilter{}, surehook.Page{Limit: 10})

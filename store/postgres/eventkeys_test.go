@@ -16,7 +16,7 @@ func of(id, tenant string) []storage.Append {
 
 func (s *Store) appendOne(t *testing.T, id, tenant string) storage.Appended {
 	t.Helper()
-	out, err := s.Append(t.Context(), 0, of(id, tenant))
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: of(id, tenant)})
 	if err != nil || out[0].Err != nil {
 		t.Fatal(err, out)
 	}
@@ -52,7 +52,7 @@ func TestABatchWithAKnownIDIsBegunAgain(t *testing.T) {
 	if !s.append.plain() {
 		t.Fatal("a new id made the node careful")
 	}
-	out, err := s.Append(t.Context(), 0, append(of("evt_2", ""), of("evt_1", "")...))
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: append(of("evt_2", ""), of("evt_1", "")...)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestABatchWithAKnownIDIsBegunAgain(t *testing.T) {
 		t.Error("a known id didn't make the node careful")
 	}
 	s.append.careful.Store(0)
-	if _, err := s.Append(t.Context(), 1, of("evt_3", "")); !errors.Is(err, storage.ErrConfigChanged) {
+	if _, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: of("evt_3", "")}); !errors.Is(err, storage.ErrConfigChanged) {
 		t.Errorf("%v, want that the configuration changed", err)
 	}
 }

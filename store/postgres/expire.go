@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -33,34 +32,34 @@ const expired = `SELECT p.event_key, p.id, p.attempt, p.first_attempt, p.due, co
 
 // ExpireDeliveries implements storage.Queue. It looks without a lock, and takes locks only
 // where there is something to end.
-func (s *Store) ExpireDeliveries(ctx context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+func (s *Store) ExpireDeliveries(ctx context.Context, r storage.ExpireRequest) (storage.Ended, storage.QueuePosition, error) {
 	var next storage.QueuePosition
 	var rows []storage.Delivery
-	args := append(windowArgs(w), endpoint, after.Due, after.Event, limit)
+	args := append(windowArgs(r.Window), r.Endpoint, r.After.Due, r.After.Event, r.Limit)
 	err := s.readByIndex(ctx, func(tx pgx.Tx) (err error) {
-		rows, next, err = admin.ExpiredPage(s.adminTx(ctx, tx), endpoint, limit, row.InWindow(expired, w), args)
+		rows, next, err = admin.ExpiredPage(s.adminTx(ctx, tx), r.Endpoint, r.Limit, row.InWindow(expired, r.Window), args)
 		return err
 	})
 	if err != nil {
-		return 0, after, err
+		return storage.Ended{}, r.After, err
 	}
 	if len(rows) == 0 {
-		return 0, next, nil
+		return storage.Ended{}, next, nil
 	}
 	var events []int64
 	for _, d := range rows {
 		events = append(events, d.EventKey)
 	}
-	ended, err := s.endEvents(ctx, endpoint, events, true)
+	ended, err := s.endEvents(ctx, r.Endpoint, events, true)
 	if err != nil {
-		return 0, after, err
+		return storage.Ended{}, r.After, err
 	}
-	return ended, next, nil
+	return admin.CountEnded(ctx, adminDB{s}, ended, r.CountTypes), next, nil
 }
 
 // endEvents buries the free rows of some events at an endpoint, as event_unavailable.
 // With expired, they count as expired deliveries.
-func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, expired bool) (int, error) {
+func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, expired bool) ([]storage.Delivery, error) {
 	var ended []storage.Delivery
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		ended = nil
@@ -83,22 +82,26 @@ func (s *Store) endEvents(ctx context.Context, endpoint int64, events []int64, e
 		return admin.CountExpired(t, row.Expired{endpoint: n})
 	})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	admin.CountDeadTypes(ctx, adminDB{s}, ended)
-	return len(ended), nil
+	return ended, nil
 }
 
-// expiryStep applies a storage.Expiry to one transaction of retention.
+// pruning is one call of Prune or PruneTenant.
+type pruning struct {
+	storage.PruneRequest
+	expired row.Expired // by its committed transactions
+}
+
+// expiryStep is one transaction of retention.
 type expiryStep struct {
-	expiry  storage.Expiry
 	expired row.Expired
 	parked  map[int64][]int64 // the events of the parked rows that it has locked, by endpoint
 }
 
 // expiring runs a transaction of retention, and counts the deliveries that it ends.
-func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *expiryStep) error) error {
-	step := &expiryStep{expiry: storage.ExpiryOf(ctx), parked: make(map[int64][]int64)}
+func (s *Store) expiring(ctx context.Context, p *pruning, f func(context.Context, pgx.Tx, *expiryStep) error) error {
+	step := &expiryStep{parked: make(map[int64][]int64)}
 	err := s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		step.expired = row.Expired{}
 		if err := f(ctx, tx, step); err != nil {
@@ -109,7 +112,9 @@ func (s *Store) expiring(ctx context.Context, f func(context.Context, pgx.Tx, *e
 	if err != nil {
 		return err
 	}
-	step.expiry.Report(step.expired)
+	for endpoint, deliveries := range step.expired {
+		p.expired[endpoint] += deliveries
+	}
 	for endpoint, events := range step.parked {
 		s.resumeSequences(ctx, endpoint, events)
 	}
@@ -138,10 +143,10 @@ func (s *Store) endExpired(ctx context.Context, tx pgx.Tx, step *expiryStep, row
 // cutoffOutdated reports whether the database's clock has stepped back past the cutoff that
 // the engine computed, which the engine notices only later. A new event may then be dated
 // before the cutoff, so call it after selecting the events or days to delete.
-func (s *Store) cutoffOutdated(ctx context.Context, q querier, before time.Time) (bool, error) {
-	if storage.ExpiryOf(ctx).ClockStepped == nil {
+func (s *Store) cutoffOutdated(ctx context.Context, q querier, r storage.PruneRequest) (bool, error) {
+	if r.ClockStepped == nil {
 		return false, nil // any other caller may choose a cutoff in the future
 	}
 	now, err := s.now(ctx, q)
-	return now < millis(before), err
+	return now < millis(r.Before), err
 }

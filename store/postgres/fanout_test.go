@@ -140,7 +140,7 @@ func TestFanOutOfTwoNodes(t *testing.T) {
 				for i, r := range rows {
 					items[i] = storage.Append{Event: r.Event, Outbox: r.ID}
 				}
-				out, err := s.Append(context.Background(), 0, items)
+				out, err := s.Append(context.Background(), storage.AppendRequest{Version: 0, Items: items})
 				if err != nil {
 					t.Error(err)
 					return

@@ -157,8 +157,8 @@ func (x *script) publish(id, owner string) {
 		if err != nil {
 			return err
 		}
-		out, err = x.s.Append(x.t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: id, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
-			Targets: []storage.Target{{EndpointKey: x.plain.Key, Owned: owner == ""}, {EndpointKey: x.ordered.Key, Ordered: owner != ""}}}})
+		out, err = x.s.Append(x.t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: &surehook.Event{ID: id, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
+			Targets: []storage.Target{{EndpointKey: x.plain.Key, Owned: owner == ""}, {EndpointKey: x.ordered.Key, Ordered: owner != ""}}}}})
 		if err == nil {
 			err = out[0].Err
 		}
@@ -209,7 +209,7 @@ func (x *script) record(rows []storage.Delivery, decide func(i int) surehook.Dec
 		batch = append(batch, o)
 	}
 	x.must("record", func() error {
-		_, err := x.s.Record(x.t.Context(), batch, map[int64]storage.HealthRule{x.plain.Key: {After: 1000}, x.ordered.Key: {After: 1000}})
+		_, err := x.s.Record(x.t.Context(), storage.RecordRequest{Outcomes: batch, Rules: map[int64]storage.HealthRule{x.plain.Key: {After: 1000}, x.ordered.Key: {After: 1000}}})
 		return err
 	})
 	for _, d := range rows {
@@ -232,11 +232,11 @@ func (x *script) all() {
 		return []surehook.Decision{surehook.DecisionComplete, surehook.DecisionRetry, surehook.DecisionFail, surehook.DecisionRelease}[i%4]
 	})
 	x.must("update", func() error {
-		_, err := x.s.UpdateEndpoint(ctx, x.ordered.ID, func(e *surehook.Endpoint) error { e.Ordered = !e.Ordered; return nil }, nil)
+		_, err := x.s.UpdateEndpoint(ctx, storage.EndpointChange{ID: x.ordered.ID, Change: func(e *surehook.Endpoint) error { e.Ordered = !e.Ordered; return nil }})
 		return err
 	})
 	x.must("update back", func() error {
-		_, err := x.s.UpdateEndpoint(ctx, x.ordered.ID, func(e *surehook.Endpoint) error { e.Ordered = true; return nil }, nil)
+		_, err := x.s.UpdateEndpoint(ctx, storage.EndpointChange{ID: x.ordered.ID, Change: func(e *surehook.Endpoint) error { e.Ordered = true; return nil }})
 		return err
 	})
 	x.must("replay", func() error {
@@ -249,7 +249,7 @@ func (x *script) all() {
 	x.must("due", func() error { _, err := x.s.DueEndpoints(ctx); return err })
 	x.must("disable", func() error { return x.enable(false) })
 	x.must("end", func() error {
-		_, err := x.s.EndDeliveries(ctx, x.ordered.Key, surehook.EndpointDisabled, true, true, 2)
+		_, err := x.s.EndDeliveries(ctx, storage.EndRequest{Endpoint: x.ordered.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 2})
 		return err
 	})
 	x.must("enable", func() error { return x.enable(true) })
@@ -257,7 +257,7 @@ func (x *script) all() {
 }
 
 func (x *script) enable(on bool) error {
-	_, err := x.s.UpdateEndpoint(x.t.Context(), x.ordered.ID, func(e *surehook.Endpoint) error { e.Enabled = on; return nil }, nil)
+	_, err := x.s.UpdateEndpoint(x.t.Context(), storage.EndpointChange{ID: x.ordered.ID, Change: func(e *surehook.Endpoint) error { e.Enabled = on; return nil }})
 	return err
 }
 

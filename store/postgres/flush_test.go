@@ -108,7 +108,7 @@ func TestNoResponseOutlivesAnErasureOnAnotherNode(t *testing.T) {
 		if i < 2 { // the others race
 			erased <- <-erased
 		}
-		if _, err := nodes[0].Record(ctx, outcomes, nil); err != nil {
+		if _, err := nodes[0].Record(ctx, storage.RecordRequest{Outcomes: outcomes}); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-erased; err != nil {
@@ -118,7 +118,7 @@ func TestNoResponseOutlivesAnErasureOnAnotherNode(t *testing.T) {
 			t.Fatalf("erasure %d left %d responses", i, n)
 		}
 	}
-	if _, err := nodes[0].Record(ctx, redirected(t, nodes[0], "kept"), nil); err != nil {
+	if _, err := nodes[0].Record(ctx, storage.RecordRequest{Outcomes: redirected(t, nodes[0], "kept")}); err != nil {
 		t.Fatal(err)
 	}
 	if n := nodes[0].countRows(t, `surehook.attempts WHERE response = 'echo'`); n != 1 {
@@ -131,7 +131,7 @@ func redirected(t *testing.T, s *Store, tenant string) []storage.Outcome {
 	t.Helper()
 	items := of("evt_"+tenant, tenant)
 	items[0].Targets = []storage.Target{{EndpointKey: 1, Owned: true}}
-	out, err := s.Append(t.Context(), 0, items)
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: items})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ func TestClearingAnEventsDataErasesItsHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	ev := &surehook.Event{ID: "e", Type: "a", OccurredAt: time.Now(), Data: []byte("1"), Headers: map[string]string{"A": "private"}}
-	if _, err := o.s.Append(t.Context(), version, []storage.Append{{Event: ev}}); err != nil {
+	if _, err := o.s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev}}}); err != nil {
 		t.Fatal(err)
 	}
 	stored := func() (headers string) {
@@ -45,7 +45,7 @@ func TestCompactionKeepsHeaders(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data) // incompressible; it never fails
 	for i := range int64(events) {
 		ev := &surehook.Event{ID: "e" + itoa(i), Type: "a", OccurredAt: time.Now(), Data: data, Headers: map[string]string{"A": itoa(i)}}
-		if _, err := o.s.Append(t.Context(), version, []storage.Append{{Event: ev}}); err != nil {
+		if _, err := o.s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -20,11 +20,11 @@ const successChangesHealth = `(consecutive_failures > 0 OR expression_failures >
 
 // settleHealth updates each endpoint once, in key order, and only on change: a
 // batch of successes of healthy endpoints locks nothing, except MCP subscriptions.
-func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*admin.Tally, rules map[int64]storage.HealthRule, out *storage.Recorded) error {
+func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health admin.Tallies, req storage.RecordRequest, out *storage.Recorded) error {
 	if len(health) == 0 {
 		return nil
 	}
-	judge := admin.NewJudge(ctx, rules, s.clock.now())
+	judge := admin.NewJudge(req, s.clock.now())
 	keys := slices.Sorted(maps.Keys(health))
 	verdicts, err := s.verdicts(ctx, tx, judge, health, healthOf, keys)
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *Store) settleHealth(ctx context.Context, tx pgx.Tx, health map[int64]*a
 }
 
 // verdicts reads endpoints with a form of healthOf, and judges each.
-func (s *Store) verdicts(ctx context.Context, tx pgx.Tx, judge admin.Judge, health map[int64]*admin.Tally, sql string, keys []int64) ([]admin.Verdict, error) {
+func (s *Store) verdicts(ctx context.Context, tx pgx.Tx, judge admin.Judge, health admin.Tallies, sql string, keys []int64) ([]admin.Verdict, error) {
 	standings, err := collect(ctx, tx, scanStanding, s.q(sql), keys)
 	if err != nil {
 		return nil, err

@@ -177,20 +177,20 @@ func (s *Store) NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit
 }
 
 // TrimInbox implements storage.Inboxes.
-func (s *Store) TrimInbox(ctx context.Context, inbox int64, b *storage.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
-	err = s.change(ctx, func(ctx context.Context, tx pgx.Tx) error {
+func (s *Store) TrimInbox(ctx context.Context, r storage.TrimRequest) (ended int, more bool, err error) {
+	err = s.change(noWaitIf(ctx, r.NoWait), func(ctx context.Context, tx pgx.Tx) error {
 		ended, more = 0, false
-		n, err := s.numberIn(ctx, tx, inbox, limit)
+		n, err := s.numberIn(ctx, tx, r.Inbox, r.Limit)
 		if err != nil {
 			return err
 		}
 		t := s.adminTx(ctx, tx)
 		var rows []storage.Delivery
-		if rows, more, err = admin.InboxExcess(t, inbox, b, n == int64(limit), limit); err != nil {
+		if rows, more, err = admin.InboxExcess(t, r.Inbox, r.Bound, n == int64(r.Limit), r.Limit); err != nil {
 			return err
 		}
 		ended = len(rows)
-		return t.EndDeliveries(rows, code, true)
+		return t.EndDeliveries(rows, r.Code, true)
 	})
 	return ended, more, err
 }

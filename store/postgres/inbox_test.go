@@ -46,7 +46,7 @@ func TestInboxOnSeveralNodes(t *testing.T) {
 		wg.Go(func() {
 			for i := range each {
 				ev := &surehook.Event{ID: fmt.Sprintf("evt_%d_%d", w, i), Type: "a", Owner: fmt.Sprint("owner", w%2), Data: []byte(`1`)}
-				out, err := nodes[w%3].Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Remote: true}}}})
+				out, err := nodes[w%3].Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Remote: true}}}}})
 				if err != nil || out[0].Err != nil {
 					t.Error(err, out)
 					return
@@ -101,7 +101,7 @@ func TestInboxAndALateCommit(t *testing.T) {
 	}
 	publish := func(id string, targets ...storage.Target) int64 {
 		t.Helper()
-		out, err := s.Append(ctx, version, []storage.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: []byte(`1`)}, Targets: targets}})
+		out, err := s.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: []byte(`1`)}, Targets: targets}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,8 +21,8 @@ func claimedDelivery(t *testing.T, dsn string) (*Store, storage.Outcome) {
 	if err := s.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	out, err := s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
-		Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}, Check: storage.CheckNone}})
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
+		Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}, Check: storage.CheckNone}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,12 +51,12 @@ func TestOutcomeFromAnEarlierIncarnationNeedsItsClaim(t *testing.T) {
 			exec(t, dsn, c.state)
 			exec(t, dsn, replaceTables)
 			s.renewing.Unlock()
-			outcomes := []storage.Outcome{outcome}
-			if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
+			recorded, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{outcome}})
+			if err != nil {
 				t.Fatal(err)
 			}
 			var left string
-			err := s.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM surehook.pending) || ' pending, ' || (SELECT count(*) FROM surehook.attempts)`).Scan(&left)
+			err = s.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM surehook.pending) || ' pending, ' || (SELECT count(*) FROM surehook.attempts)`).Scan(&left)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -64,8 +64,8 @@ func TestOutcomeFromAnEarlierIncarnationNeedsItsClaim(t *testing.T) {
 			if c.counted {
 				want = "0 pending, 1"
 			}
-			if left != want || outcomes[0].Arrived != c.counted {
-				t.Errorf("got %s attempts and Arrived %v, want %s", left, outcomes[0].Arrived, want)
+			if left != want || recorded.Effects[0].Arrived != c.counted {
+				t.Errorf("got %s attempts and Arrived %v, want %s", left, recorded.Effects[0].Arrived, want)
 			}
 			if after := s.Lease(); after.Generation != before.Generation+1 || after.Epoch <= before.Epoch {
 				t.Errorf("the lease went from %+v to %+v", before, after)
@@ -82,7 +82,7 @@ func TestAppendFromAnEarlierGenerationIsRefused(t *testing.T) {
 	exec(t, dsn, `SELECT surehook.enqueue('a.b', '{}', id => 'other')`)
 	store := func(generation int64) error {
 		event := &surehook.Event{ID: fmt.Sprint("evt", generation), Type: "a.b", Data: []byte(`{}`)}
-		_, err := s.Append(t.Context(), 0, []storage.Append{{Event: event, Outbox: 1, Check: storage.CheckNone, Generation: generation}})
+		_, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: event, Outbox: 1, Check: storage.CheckNone, Generation: generation}}})
 		return err
 	}
 	if err := store(old); !errors.Is(err, storage.ErrConfigChanged) {

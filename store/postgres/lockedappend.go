@@ -36,7 +36,7 @@ func (a *appender) storeAroundLocks(ctx context.Context, j *appendJob) error {
 		w.waiting[key] = append(w.waiting[key], i)
 	}
 	j.changed = false // a failed try may have set it
-	if storage.IsImpatient(ctx) {
+	if isNoWait(ctx) {
 		a.locked.refresh() // other callers do that after each pause
 	}
 	err := w.run(ctx)
@@ -82,7 +82,7 @@ func (w *lockedAppend) run(ctx context.Context) error {
 
 // pause reports whether to try again. An outbox event does not wait, because it stays in its outbox.
 func (w *lockedAppend) pause(ctx context.Context) bool {
-	if storage.IsImpatient(ctx) {
+	if isNoWait(ctx) {
 		return false
 	}
 	if w.job.items[0].Outbox != 0 || !sleep(ctx, lockedPoll) {

@@ -12,7 +12,6 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/svixid"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
@@ -100,7 +99,7 @@ func TestANodeStartsWhileTheRegistryIsLocked(t *testing.T) {
 	running := startLockedNode(t)
 	running.run(`BEGIN; SELECT FROM surehook.settings FOR UPDATE`)
 	starting := enginetest.New(t, engine.Options{Store: enginetest.Open(t, running.dsn), AllowNetworks: enginetest.Loopback(), Retain: time.Hour})
-	check(t, starting.Start(storage.Impatient(t.Context())))
+	check(t, starting.Start(t.Context()))
 	if got, want := engineparts.Of(starting).Retain(), engineparts.Of(running.Engine).Retain(); got != want {
 		t.Errorf("the new node keeps events for %s, want the running node's %s", got, want)
 	}

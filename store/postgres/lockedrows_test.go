@@ -17,7 +17,7 @@ func queueThree(t *testing.T, s *Store, ep *surehook.Endpoint) (events []int64) 
 	t.Helper()
 	for i := range 3 {
 		e := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Tenant: "acme", Owner: "shop", Data: []byte("1")}
-		out, err := s.Append(t.Context(), 1, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: ep.Ordered}}}})
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: ep.Ordered}}}}})
 		must(t, err)
 		must(t, out[0].Err)
 		events = append(events, out[0].EventKey)
@@ -67,8 +67,8 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			if err := s.CreateReplay(ctx, job, nil); err != nil {
 				return err
 			}
-			job.Cursor = events[len(events)-1]
-			return s.AdvanceReplay(ctx, job, events)
+			_, err := s.AdvanceReplay(ctx, storetest.FirstStep(s, job.ID, events[len(events)-1], events...))
+			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -89,7 +89,7 @@ func TestSequenceContinuesAfterItsNextDeliveryWasLocked(t *testing.T) {
 			})
 			success := &surehook.Attempt{ID: newAttemptID(millis(time.Now())), EventKey: events[0], EndpointKey: ep.Key, Number: 1,
 				Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-			_, err = s.Record(t.Context(), []storage.Outcome{{Delivery: first.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: success}}, nil)
+			_, err = s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: first.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: success}}})
 			must(t, err)
 			unlock()
 			must(t, <-done)

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/surehook/surehook/internal/core/storage"
 )
 
 const (
@@ -49,7 +47,7 @@ func isLockWait(err error) bool {
 
 // pauseForLock reports whether a call that has waited so long for a lock should try again.
 func (s *Store) pauseForLock(ctx context.Context, waited time.Duration) bool {
-	if storage.IsImpatient(ctx) || waited >= lockPatience {
+	if isNoWait(ctx) || waited >= lockPatience {
 		return false
 	}
 	pause := min(waited/4, maxLockPause)
@@ -147,3 +145,18 @@ func blockedBy(what string, blockers []blocker) error {
 	names := describeBlockers(blockers[:min(len(blockers), mostHolders)])
 	return unavailable(fmt.Sprintf("%s: blocked by the database session with %s", what, strings.Join(names, ", or ")), nil)
 }
+
+type noWaitKey struct{}
+
+// noWait returns a context in which a write fails with storage.Locked after a short wait for a lock.
+// It carries a request's NoWait through this package's transaction helpers, and never leaves a call.
+func noWait(ctx context.Context) context.Context { return context.WithValue(ctx, noWaitKey{}, true) }
+
+func noWaitIf(ctx context.Context, requested bool) context.Context {
+	if requested {
+		return noWait(ctx)
+	}
+	return ctx
+}
+
+func isNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }

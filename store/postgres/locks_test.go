@@ -32,7 +32,7 @@ func ownedEvent(id, owner string) storage.Append {
 
 // appendOne returns the error of the call or of its event.
 func appendOne(t *testing.T, s *Store, item storage.Append) error {
-	out, err := s.Append(t.Context(), 0, []storage.Append{item})
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{item}})
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func TestALockDelaysOnlyItsOwnEvents(t *testing.T) {
 					}
 				})
 			}
-			out, err := s.Append(t.Context(), 0, []storage.Append{ownedEvent("evt_a", "free"), c.locked(100), ownedEvent("evt_b", "free"), ownedEvent("evt_c", "")})
+			out, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{ownedEvent("evt_a", "free"), c.locked(100), ownedEvent("evt_b", "free"), ownedEvent("evt_c", "")}})
 			must(t, err)
 			for i, result := range out {
 				if locked := i == 1; storage.IsLocked(result.Err) != locked || (result.EventKey == 0) != locked {

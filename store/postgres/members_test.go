@@ -32,10 +32,10 @@ func crashedPair(t *testing.T, dsn string) (running *Store, crashed, held int64)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = nodes[1].Append(t.Context(), version, []storage.Append{{
+	_, err = nodes[1].Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{
 		Event:   &surehook.Event{ID: "evt", Type: "a.b", Data: []byte(`{}`)},
 		Targets: []storage.Target{{EndpointKey: busy.Key, Owned: true}, {EndpointKey: idle.Key}},
-	}})
+	}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,7 +66,7 @@ func (w *sender) send(r storage.Claimed) {
 	if o.Decision == surehook.DecisionComplete && w.step(&o) {
 		return
 	}
-	if _, err := w.s.Record(w.t.Context(), []storage.Outcome{o}, nil); err != nil {
+	if _, err := w.s.Record(w.t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{o}}); err != nil {
 		w.t.Error(err)
 	}
 }
@@ -110,7 +110,7 @@ func TestOrderUnderContention(t *testing.T) {
 	var events []int64
 	for i := range 300 {
 		e := &surehook.Event{ID: fmt.Sprintf("evt_%d", i), Type: "a", Owner: fmt.Sprintf("o%d", i%5), OccurredAt: time.Now(), Data: []byte("1")}
-		out, err := []*Store{a, b}[i%2].Append(ctx, version, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: true}}}})
+		out, err := []*Store{a, b}[i%2].Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: true}}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
@@ -152,7 +152,7 @@ func TestStrandedSequencesAreReleased(t *testing.T) {
 	}
 	for i := range 9 {
 		e := &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a", Owner: fmt.Sprint(i % 3), Data: []byte("1")}
-		if _, err := s.Append(t.Context(), 1, []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true}}}}); err != nil {
+		if _, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true}}}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -72,7 +72,7 @@ func (s *Store) succeed(ctx context.Context) error {
 		return nil
 	}
 	freed := false
-	err := s.change(storage.Impatient(ctx), func(ctx context.Context, tx pgx.Tx) error {
+	err := s.change(noWait(ctx), func(ctx context.Context, tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SET LOCAL lock_timeout = '3s'`); err != nil {
 			return err
 		}

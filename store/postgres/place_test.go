@@ -36,8 +36,8 @@ func TestAPlaceIsTakenOver(t *testing.T) {
 	if err := first.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := first.Append(t.Context(), 1, []storage.Append{{Event: &surehook.Event{ID: "e", Type: "a.b", Data: []byte(`{}`)},
-		Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}}); err != nil {
+	if _, err := first.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: &surehook.Event{ID: "e", Type: "a.b", Data: []byte(`{}`)},
+		Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}}}); err != nil {
 		t.Fatal(err)
 	}
 	beside := open(dir)

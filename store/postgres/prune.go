@@ -28,29 +28,34 @@ const ownDays = `(SELECT t.id FROM surehook.tenants t WHERE t.events_days > 0)`
 // A day that holds events of tenants with days of their own can't be dropped: its
 // other events go one by one, and PruneTenant is left with the rest. See
 // docs/adr/0010. Nor can a day with an event that was scheduled for a day that stays.
-func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, bool, error) {
-	day := before.UnixMilli() / dayMs // the first that stays
+func (s *Store) Prune(ctx context.Context, r storage.PruneRequest) (storage.Pruned, error) {
+	p := &pruning{PruneRequest: r, expired: row.Expired{}}
+	events, more, err := s.pruneDays(ctx, p)
+	return storage.Pruned{Events: events, More: more, Expired: p.expired}, err
+}
+
+func (s *Store) pruneDays(ctx context.Context, p *pruning) (int64, bool, error) {
+	day := p.Before.UnixMilli() / dayMs // the first that stays
 	s.days.advance(day)
 	days, err := s.daysBefore(ctx, day)
 	if err != nil {
 		return 0, false, wrap(err)
 	}
-	if outdated, err := s.cutoffOutdated(ctx, s.pool, before); err != nil || outdated {
+	if outdated, err := s.cutoffOutdated(ctx, s.pool, p.PruneRequest); err != nil || outdated {
 		return 0, false, wrap(err)
 	}
-	expiry := storage.ExpiryOf(ctx)
 	var removed int64
 	var held []int64
 	for _, d := range days { // the oldest first, and one step of it
 		if s.days.fresh(d) {
 			continue
 		}
-		if d >= expiry.KeepFrom.UnixMilli()/dayMs && d <= expiry.KeepTo.UnixMilli()/dayMs {
+		if d >= p.KeepFrom.UnixMilli()/dayMs && d <= p.KeepTo.UnixMilli()/dayMs {
 			continue
 		}
-		n, more, err := s.pruneDay(ctx, d, day*dayMs, limit)
+		n, more, err := s.pruneDay(ctx, p, d, day*dayMs)
 		if postponed, ok := errors.AsType[*postponedError](err); ok {
-			if err := s.postponeDrop(d, before, "their tables are in use", postponed.blockers); err != nil {
+			if err := s.postponeDrop(d, p.Before, "their tables are in use", postponed.blockers); err != nil {
 				return n, false, err
 			}
 			removed = n
@@ -70,13 +75,13 @@ func (s *Store) Prune(ctx context.Context, before time.Time, limit int) (int64, 
 	}
 	var n int64
 	err = s.changeByIndex(ctx, func(ctx context.Context, tx pgx.Tx) (err error) {
-		n, err = admin.DropRefused(s.adminTx(ctx, tx), before, limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
+		n, err = admin.DropRefused(s.adminTx(ctx, tx), p.Before, p.Limit, `(tenant = '' OR tenant NOT IN `+ownDays+`)`)
 		return err
 	})
 	if err == nil && len(held) > 0 {
-		err = s.postponeDrop(held[0], before, "some of their deliveries are still locked or claimed", nil)
+		err = s.postponeDrop(held[0], p.Before, "some of their deliveries are still locked or claimed", nil)
 	}
-	return removed + n, err == nil && n == int64(limit), err
+	return removed + n, err == nil && n == int64(p.Limit), err
 }
 
 // errDayHeld means that a step could remove nothing, because of pending deliveries that are claimed or locked.
@@ -95,7 +100,7 @@ func (s *Store) droppedMeanwhile(ctx context.Context, day int64, err error) bool
 
 // pruneDay makes one step of a day. more: another one would find something to do.
 // Events with a DeliverAt from keepFrom on stay.
-func (s *Store) pruneDay(ctx context.Context, day, keepFrom int64, limit int) (n int64, more bool, err error) {
+func (s *Store) pruneDay(ctx context.Context, p *pruning, day, keepFrom int64) (n int64, more bool, err error) {
 	var keep map[string]bool
 	began := s.days.began()
 	if err := s.again(ctx, func() (err error) { // another node may be dropping the day
@@ -104,7 +109,7 @@ func (s *Store) pruneDay(ctx context.Context, day, keepFrom int64, limit int) (n
 	}); err != nil {
 		return 0, false, err
 	}
-	n, more, over, err := s.pruneRows(ctx, day, keepFrom, limit, keep, began)
+	n, more, over, err := s.pruneRows(ctx, p, day, keepFrom, keep, began)
 	if err != nil || more {
 		return n, more, err
 	}
@@ -293,12 +298,13 @@ var pendingNotKept = `NOT ` + row.ScheduledAfter(`(SELECT greatest(surehook.cloc
 // have no days, and from those that do where the day is kept. more: another step
 // would find something; over: nothing is left. While a row is held, neither is true,
 // and its event keeps its id.
-func (s *Store) pruneRows(ctx context.Context, day, keepFrom int64, limit int, keep map[string]bool, began int64) (n int64, more, over bool, err error) {
+func (s *Store) pruneRows(ctx context.Context, call *pruning, day, keepFrom int64, keep map[string]bool, began int64) (n int64, more, over bool, err error) {
+	limit := call.Limit
 	from, below := keyAt(day*dayMs), keyAt((day+1)*dayMs)
 	events, attempts := partition{"events", day}, partition{"attempts", day}
 	reached := map[partition][3]int64{events: s.days.reached(events), attempts: s.days.reached(attempts)}
 	looked := make(map[partition][3]int64)
-	err = s.expiring(ctx, func(ctx context.Context, tx pgx.Tx, step *expiryStep) error {
+	err = s.expiring(ctx, call, func(ctx context.Context, tx pgx.Tx, step *expiryStep) error {
 		n, more, over = 0, false, false
 		ended, err := s.pruneDeliveries(ctx, tx, step, admin.KeyRange{Low: from, High: below}, keepFrom, limit)
 		if err != nil {
@@ -435,28 +441,29 @@ func (s *Store) pruneKeys(ctx context.Context, tx pgx.Tx, keys []int64) (int64, 
 
 // PruneTenant implements storage.Retention. The attempts that say why deliveries
 // ended stay until their day is dropped.
-func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (int64, bool, error) {
+func (s *Store) PruneTenant(ctx context.Context, tenant string, r storage.PruneRequest) (storage.Pruned, error) {
+	p := &pruning{PruneRequest: r, expired: row.Expired{}}
 	var n int64
 	var more bool
-	err := s.expiring(ctx, func(ctx context.Context, tx pgx.Tx, step *expiryStep) (err error) {
-		if n, more, err = s.pruneOfTenant(ctx, tx, step, tenant, before, limit); err != nil || more {
+	err := s.expiring(ctx, p, func(ctx context.Context, tx pgx.Tx, step *expiryStep) (err error) {
+		if n, more, err = s.pruneOfTenant(ctx, tx, step, tenant, r); err != nil || more {
 			return err
 		}
-		given, err := admin.DropRefused(s.adminTx(ctx, tx), before, limit, `tenant = $3 AND tenant <> ''`, tenant)
-		n, more = n+given, given == int64(limit)
+		given, err := admin.DropRefused(s.adminTx(ctx, tx), r.Before, r.Limit, `tenant = $3 AND tenant <> ''`, tenant)
+		n, more = n+given, given == int64(r.Limit)
 		return err
 	})
-	return n, more, err
+	return storage.Pruned{Events: n, More: more, Expired: p.expired}, err
 }
 
-func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, tenant string, before time.Time, limit int) (n int64, more bool, err error) {
+func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, tenant string, r storage.PruneRequest) (n int64, more bool, err error) {
 	keys, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT e.key FROM surehook.events e WHERE e.tenant = ANY(ARRAY[$1]) AND e.tenant <> '' AND e.key < $2 AND e.deliver_at < $4
 		AND NOT EXISTS (SELECT 1 FROM surehook.pending p WHERE p.event_key = e.key AND p.owner IS NOT NULL OFFSET 0) ORDER BY e.tenant, e.key LIMIT $3`),
-		tenant, timeKey(before), limit, millis(before))
+		tenant, timeKey(r.Before), r.Limit, millis(r.Before))
 	if err != nil || len(keys) == 0 {
 		return 0, false, err
 	}
-	if outdated, err := s.cutoffOutdated(ctx, tx, before); err != nil || outdated {
+	if outdated, err := s.cutoffOutdated(ctx, tx, r); err != nil || outdated {
 		return 0, false, err
 	}
 	rows, err := step.collect(ctx, tx, s.q(`SELECT event_key, endpoint_key, id, attempt, first_attempt, due FROM surehook.pending
@@ -472,7 +479,7 @@ func (s *Store) pruneOfTenant(ctx context.Context, tx pgx.Tx, step *expiryStep, 
 		return 0, false, err
 	}
 	n, err = s.pruneKeys(ctx, tx, keys)
-	return n, len(keys) == limit, err
+	return n, len(keys) == r.Limit, err
 }
 
 // pruneDeliveries ends free rows of events that go, with an attempt that says so.

@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // A step of retention goes on where the last one ended: the rows of a day that is
@@ -31,7 +33,7 @@ func TestEachStepOfRetentionGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := range steps {
-		gone, more, err := s.Prune(ctx, time.Now().AddDate(0, 0, -30), step)
+		gone, more, err := storetest.PruneCounts(s.Prune(ctx, storage.PruneRequest{Before: time.Now().AddDate(0, 0, -30), Limit: step}))
 		if err != nil || gone != step || !more {
 			t.Fatalf("step %d: %d gone, more %t, %v", n, gone, more, err)
 		}
@@ -40,7 +42,7 @@ func TestEachStepOfRetentionGoesOn(t *testing.T) {
 		}
 	}
 	for range 2 { // its partitions, then nothing
-		if _, _, err := s.Prune(ctx, time.Now().AddDate(0, 0, -30), step); err != nil {
+		if _, _, err := storetest.PruneCounts(s.Prune(ctx, storage.PruneRequest{Before: time.Now().AddDate(0, 0, -30), Limit: step})); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -86,7 +88,7 @@ func TestOneStepDropsAllEmptyDays(t *testing.T) {
 			}
 		}
 	}
-	_, more, err := s.Prune(ctx, before, 10)
+	_, more, err := storetest.PruneCounts(s.Prune(ctx, storage.PruneRequest{Before: before, Limit: 10}))
 	if err != nil {
 		t.Fatal(err)
 	}

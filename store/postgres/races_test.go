@@ -82,10 +82,10 @@ func TestUpdatesSeeEachOthersSecrets(t *testing.T) {
 	}
 	for range raceRounds {
 		got := race(nodes, func(s *Store, _ int) error {
-			_, err := s.UpdateEndpoint(ctx, "whk", func(e *surehook.Endpoint) error {
+			_, err := s.UpdateEndpoint(ctx, storage.EndpointChange{ID: "whk", Change: func(e *surehook.Endpoint) error {
 				e.Secrets.Current += "x"
 				return nil
-			}, nil)
+			}})
 			return err
 		})
 		if got["ok"] != racers {
@@ -229,7 +229,7 @@ func publishSome(t *testing.T, s *Store, n int) (keys []int64) {
 		t.Fatal(err)
 	}
 	for i := range n {
-		out, err := s.Append(t.Context(), version, []storage.Append{{Event: &surehook.Event{ID: fmt.Sprint("e", i), Type: "a.b", Data: []byte(`{}`)}}})
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: &surehook.Event{ID: fmt.Sprint("e", i), Type: "a.b", Data: []byte(`{}`)}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
@@ -266,7 +266,7 @@ func sendAll(t *testing.T, s *Store, endpoint int64, stop <-chan struct{}) {
 		if len(batch) == 0 {
 			continue // a claim takes its time by itself
 		}
-		if _, err := s.Record(context.Background(), batch, nil); err != nil {
+		if _, err := s.Record(context.Background(), storage.RecordRequest{Outcomes: batch}); err != nil {
 			t.Error(err)
 			return
 		}

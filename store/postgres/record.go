@@ -47,18 +47,16 @@ const lockRows = `SELECT FROM unnest($1::bigint[], $2::bigint[]) x(event_key, en
 // outcome is one of a batch, with what its move found.
 type outcome struct {
 	*storage.Outcome
+	*storage.Effect
 	hit bool
 	due int64
 }
 
 // Record implements storage.Queue.
-func (s *Store) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
-	defer s.bounds.released(outcomes)
+func (s *Store) Record(ctx context.Context, req storage.RecordRequest) (storage.Recorded, error) {
+	defer s.bounds.released(req.Outcomes)
 	start := time.Now()
-	for i := range outcomes {
-		outcomes[i].Arrived = false
-	}
-	got, err := s.record(ctx, outcomes, rules)
+	got, err := s.record(noWaitIf(ctx, req.NoWait), req)
 	if s.opt.OnBatch != nil {
 		s.opt.OnBatch(BatchStats{Jobs: 1, Duration: time.Since(start), Err: err})
 	}
@@ -69,7 +67,7 @@ func newAttemptID(ms int64) string {
 	return "dlv_" + ulid.MustNew(uint64(ms), ulid.DefaultEntropy()).String()
 }
 
-func (s *Store) record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+func (s *Store) record(ctx context.Context, req storage.RecordRequest) (storage.Recorded, error) {
 	if s.closed.Load() {
 		return storage.Recorded{}, errClosed
 	}
@@ -78,7 +76,7 @@ func (s *Store) record(ctx context.Context, outcomes []storage.Outcome, rules ma
 	var out storage.Recorded
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) (err error) {
-			out, err = s.recordIn(ctx, tx, outcomes, rules)
+			out, err = s.recordIn(ctx, tx, req)
 			return err
 		})
 	})
@@ -88,15 +86,15 @@ func (s *Store) record(ctx context.Context, outcomes []storage.Outcome, rules ma
 // recordIn works in rounds: a delivery's second outcome in a batch meets the row
 // as the first one left it. The common batch, of successes at endpoints that are
 // well, takes two round trips.
-func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
-	var out storage.Recorded
-	health := make(map[int64]*admin.Tally)
-	all := rounds(outcomes, tx.in)
+func (s *Store) recordIn(ctx context.Context, tx *terseTx, req storage.RecordRequest) (storage.Recorded, error) {
+	out := storage.Recorded{Effects: make([]storage.Effect, len(req.Outcomes))}
+	health := make(admin.Tallies)
+	all := rounds(req.Outcomes, out.Effects, tx.in)
 	for i, list := range all {
 		r := &round{list: list, first: i == 0, only: len(all) == 1}
 		batch := &pgx.Batch{}
 		if r.first {
-			excludeErasures(batch, s.opt.Schema, outcomes)
+			excludeErasures(batch, s.opt.Schema, req.Outcomes)
 		}
 		sent := time.Now()
 		if err := s.move(ctx, tx, batch, r); err != nil {
@@ -126,12 +124,12 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, outcomes []storage.Ou
 			return out, err
 		}
 	}
-	return out, s.settleHealth(ctx, tx, health, rules, &out)
+	return out, s.settleHealth(ctx, tx, health, req, &out)
 }
 
 // rounds splits a batch so that no delivery is twice in one round, and sorts
 // each round by row. It leaves out the outcomes that the incarnation does not accept.
-func rounds(outcomes []storage.Outcome, in *incarnation) [][]*outcome {
+func rounds(outcomes []storage.Outcome, effects []storage.Effect, in *incarnation) [][]*outcome {
 	var out [][]*outcome
 	seen := make(map[[2]int64]int, len(outcomes))
 	for i := range outcomes {
@@ -147,7 +145,7 @@ func rounds(outcomes []storage.Outcome, in *incarnation) [][]*outcome {
 		if seen[k]++; n == len(out) {
 			out = append(out, make([]*outcome, 0, len(outcomes)-i))
 		}
-		out[n] = append(out[n], &outcome{Outcome: o})
+		out[n] = append(out[n], &outcome{Outcome: o, Effect: &effects[i]})
 	}
 	for _, r := range out {
 		slices.SortStableFunc(r, func(a, b *outcome) int { return compareRows(&a.Delivery, &b.Delivery) })
@@ -194,26 +192,26 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 	}
 	for _, o := range r.list {
 		d, a := &o.Delivery, o.Attempt
-		o.Skipped = o.hit && o.Decision == surehook.DecisionSkip
-		if !o.hit && o.Decision != surehook.DecisionRecordOnly {
+		effects := row.EffectsOf(o.Outcome, o.hit)
+		*o.Effect = effects.Effect
+		if effects.Missed {
 			r.missed = append(r.missed, o.Outcome)
 		}
-		if o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip {
+		if !effects.KeepAttempt {
 			continue
 		}
-		o.Arrived = o.hit && o.Decision == surehook.DecisionComplete
-		a.Late = !o.hit && (o.Decision == surehook.DecisionRetry || o.Decision == surehook.DecisionFail)
+		a.Late = effects.Late
 		a.NextDue = at(o.due)
 		r.attempts = append(r.attempts, a)
 		switch {
-		case o.Decision == surehook.DecisionFail && o.hit:
+		case effects.AddDeadLetter:
 			ids, err := s.ids.take(ctx, tx, 1)
 			if err != nil {
 				return err
 			}
 			r.dead = append(r.dead, letter{key: keyOf(r.now, ids[0]), event: d.EventKey, endpoint: d.EndpointKey, pending: d.ID, code: a.Code,
 				status: a.HTTPStatus, attempts: a.Number})
-		case o.Decision == surehook.DecisionComplete && (!o.hit || d.FirstAttempt > 1):
+		case effects.DeleteDeadLetter:
 			r.mended[0], r.mended[1] = append(r.mended[0], d.EventKey), append(r.mended[1], d.ID)
 		}
 	}
@@ -222,7 +220,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 }
 
 // keep stores a round's attempts, and what else comes of them.
-func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health map[int64]*admin.Tally, out *storage.Recorded) error {
+func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health admin.Tallies, out *storage.Recorded) error {
 	replays := &pgx.Batch{}
 	s.queueFirstSuccesses(replays, r.list)
 	if replays.Len() > 0 {
@@ -258,7 +256,7 @@ func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
 	var n []int32
 	var events, endpoints []int64
 	for i, o := range list {
-		if d := &o.Delivery; o.Arrived && d.FirstAttempt > 1 {
+		if d := &o.Delivery; row.EffectsOf(o.Outcome, o.hit).CheckEarlierSuccess {
 			n, events, endpoints = append(n, int32(i)), append(events, d.EventKey), append(endpoints, d.EndpointKey)
 		}
 	}
@@ -275,24 +273,11 @@ func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
 }
 
 // tally counts the attempts that were stored for the first time.
-func tally(round []*outcome, kept map[int64]bool, health map[int64]*admin.Tally, out *storage.Recorded) {
+func tally(round []*outcome, kept map[int64]bool, health admin.Tallies, out *storage.Recorded) {
 	for _, o := range round {
-		a := o.Attempt
-		if o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip || !kept[a.Key] {
-			continue
+		if o.Attempt != nil && kept[o.Attempt.Key] {
+			health.Count(o.Outcome, out)
 		}
-		if a.Late {
-			out.Late++
-		}
-		if a.Test {
-			continue
-		}
-		t := health[a.EndpointKey]
-		if t == nil {
-			t = &admin.Tally{}
-			health[a.EndpointKey] = t
-		}
-		t.Add(o.Outcome)
 	}
 }
 

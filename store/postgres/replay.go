@@ -78,14 +78,15 @@ func (s *Store) replay(ctx context.Context, endpoint int64, events []int64, kind
 }
 
 // AdvanceReplay implements storage.Replays.
-func (s *Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
-	if err := s.sharedMethods.AdvanceReplay(ctx, r, events); err != nil {
-		return err
+func (s *Store) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
+	job, err := s.sharedMethods.AdvanceReplay(ctx, step)
+	if err != nil {
+		return nil, err
 	}
-	if len(events) > 0 && storage.SendsUndelivered(r.Status) { // other jobs make parked rows due
-		s.resumeSequences(ctx, r.EndpointKey, events)
+	if len(step.Events) > 0 && storage.SendsUndelivered(job.Status) { // other jobs make parked rows due
+		s.resumeSequences(ctx, job.EndpointKey, step.Events)
 	}
-	return nil
+	return job, nil
 }
 
 // replayEvent is an event that is to be replayed.

@@ -32,7 +32,7 @@ func holding(t *testing.T, s *Store, n int) *surehook.Endpoint {
 		items[i] = storage.Append{Event: &surehook.Event{ID: fmt.Sprint("evt_", i), Type: "a.b", Data: []byte(`1`), OccurredAt: time.Now()},
 			Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}
 	}
-	out, err := s.Append(t.Context(), version, items)
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: items})
 	if err != nil || out[0].Err != nil {
 		t.Fatal(out, err)
 	}

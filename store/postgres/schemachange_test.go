@@ -68,7 +68,7 @@ func deliverOne(ctx context.Context, s *Store) error {
 		return err
 	}
 	event := &surehook.Event{ID: id, Type: "a.b", Data: []byte(`1`)}
-	if _, err := s.Append(ctx, version, []storage.Append{{Event: event, Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
+	if _, err := s.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: event, Targets: []storage.Target{{EndpointKey: ep.Key}}}}}); err != nil {
 		return err
 	}
 	claimed, err := storetest.ClaimOldest(ctx, s, ep.Key, 1, 1<<20)
@@ -79,7 +79,7 @@ func deliverOne(ctx context.Context, s *Store) error {
 		return fmt.Errorf("claimed %d rows", len(claimed.Rows))
 	}
 	attempt := &surehook.Attempt{ID: id, EventKey: event.Key, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}
-	_, err = s.Record(ctx, []storage.Outcome{{Delivery: claimed.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: attempt, Version: 1}}, nil)
+	_, err = s.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: claimed.Rows[0].Delivery, Decision: surehook.DecisionComplete, Attempt: attempt, Version: 1}}})
 	return err
 }
 

@@ -99,7 +99,7 @@ func TestEventsWithOwnersTakeOneRoundTripOnEitherNode(t *testing.T) {
 			const batches = 100
 			for round := range batches {
 				items := drawOwnedEvents(r, round, func() string { return fmt.Sprint("order-", 3*round+r.IntN(c.spread)) })
-				out, err := counted[r.IntN(2)].Append(t.Context(), 0, items)
+				out, err := counted[r.IntN(2)].Append(t.Context(), storage.AppendRequest{Version: 0, Items: items})
 				must(t, err)
 				for i := range items {
 					model.check(t, nodes[0], items[i].Event, out[i])
@@ -125,7 +125,7 @@ func TestNodesThatRaceForOwnersLeaveNoGaps(t *testing.T) {
 			for round := range 20 {
 				codes := race(nodes, func(s *Store, n int) error {
 					r := rand.New(rand.NewPCG(uint64(round), uint64(n)))
-					_, err := s.Append(t.Context(), 0, drawOwnedEvents(r, round, func() string { return fmt.Sprint("order-", r.IntN(3000)) }))
+					_, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: drawOwnedEvents(r, round, func() string { return fmt.Sprint("order-", r.IntN(3000)) })})
 					return err
 				})
 				if codes["ok"] != racers {

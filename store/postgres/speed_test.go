@@ -37,7 +37,7 @@ func BenchmarkBatch(b *testing.B) {
 			}
 		}
 		start := time.Now()
-		out, err := s.Append(b.Context(), 0, items)
+		out, err := s.Append(b.Context(), storage.AppendRequest{Version: 0, Items: items})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func BenchmarkBatch(b *testing.B) {
 			outcomes[k] = storage.Outcome{Delivery: d, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 				EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1, Status: surehook.AttemptSucceeded, HTTPStatus: 200, CreatedAt: time.Now(), Duration: time.Millisecond}}
 		}
-		if _, err := s.Record(b.Context(), outcomes, nil); err != nil {
+		if _, err := s.Record(b.Context(), storage.RecordRequest{Outcomes: outcomes}); err != nil {
 			b.Fatal(err)
 		}
 		appending, recording = appending+middle.Sub(start), recording+time.Since(middle)

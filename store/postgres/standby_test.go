@@ -67,15 +67,15 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 	if err := s.CreateEndpoint(t.Context(), e, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Append(t.Context(), 1, of("first", "")); err != nil { // later events are direct appends
+	if _, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: of("first", "")}); err != nil { // later events are direct appends
 		t.Fatal(err)
 	}
 	if err := pg.SetSettings(t.Context(), map[string]string{"synchronous_standby_names": "nobody"}); err != nil {
 		t.Fatal(err)
 	}
 	publish := func(owner string) ([]storage.Appended, error) {
-		return s.Append(t.Context(), 1, []storage.Append{{Event: &surehook.Event{ID: "e" + owner, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
-			Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}})
+		return s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: &surehook.Event{ID: "e" + owner, Owner: owner, Type: "a.b", Data: []byte(`{}`)},
+			Targets: []storage.Target{{EndpointKey: e.Key, Owned: true}}}}})
 	}
 	refused := map[string]func() error{
 		"an event":          func() error { _, err := publish(""); return err },
@@ -85,7 +85,7 @@ func TestACommitThatNoStandbyHasIsNone(t *testing.T) {
 		"a change":          func() error { return s.CreateKey(t.Context(), &storage.APIKey{ID: "key", Hash: []byte{1}}, nil) },
 		"outcomes": func() error {
 			a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: 1, EndpointKey: e.Key, Number: 1, Status: surehook.AttemptFailed, CreatedAt: time.Now()}
-			_, err := s.Record(t.Context(), []storage.Outcome{{Delivery: storage.Delivery{EventKey: 1, EndpointKey: e.Key}, Decision: surehook.DecisionRecordOnly, Attempt: a}}, nil)
+			_, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: storage.Delivery{EventKey: 1, EndpointKey: e.Key}, Decision: surehook.DecisionRecordOnly, Attempt: a}}})
 			return err
 		},
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -217,11 +218,11 @@ func (w *hotPath) run() {
 	w.deliver(w.ordered, storage.ClaimSelection{Class: storage.FirstAttempts})
 	w.deliver(w.ordered, storage.ClaimSelection{Class: storage.AnyClass, Followers: 3})
 	ctx := w.t.Context()
-	_, err := w.s.EndDeliveries(ctx, w.disabled.Key, surehook.EndpointDisabled, true, true, 5)
+	_, err := w.s.EndDeliveries(ctx, storage.EndRequest{Endpoint: w.disabled.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 5})
 	w.check(err)
 	_, err = w.s.DueEndpoints(ctx)
 	w.check(err)
-	_, _, err = w.s.ExpireDeliveries(ctx, w.plain.Key, storage.Window{Most: 24 * time.Hour}, storage.QueuePosition{}, 5)
+	_, _, err = w.s.ExpireDeliveries(ctx, storage.ExpireRequest{Endpoint: w.plain.Key, Window: storage.Window{Most: 24 * time.Hour}, Limit: 5})
 	w.check(err)
 	w.pull()
 	w.prune()
@@ -230,7 +231,7 @@ func (w *hotPath) run() {
 // pull adds an event to the inbox, and reads the inbox's first page and its end.
 func (w *hotPath) pull() {
 	ctx := w.t.Context()
-	_, err := w.s.Append(ctx, 0, []storage.Append{{Event: w.event("acme", ""), Targets: []storage.Target{{EndpointKey: w.inbox.Key}}, Check: storage.CheckNone}})
+	_, err := w.s.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: w.event("acme", ""), Targets: []storage.Target{{EndpointKey: w.inbox.Key}}, Check: storage.CheckNone}}})
 	w.check(err)
 	page, err := w.s.Pull(ctx, w.inbox.Key, 0, 5, 1<<20)
 	w.check(err)
@@ -254,7 +255,7 @@ func (w *hotPath) appendEvents() {
 		for _, e := range events {
 			items = append(items, storage.Append{Event: e, Targets: targets, Outbox: outbox, Check: storage.CheckNone})
 		}
-		_, err := w.s.Append(ctx, 0, items)
+		_, err := w.s.Append(ctx, storage.AppendRequest{Version: 0, Items: items})
 		w.check(err)
 	}
 	w.s.append.careful.Store(0)
@@ -269,7 +270,7 @@ func (w *hotPath) appendEvents() {
 			for _, e := range events {
 				items = append(items, storage.Append{Event: e, Targets: targets[1:]})
 			}
-			_, err := w.s.Append(ctx, w.s.append.config.Load(), items)
+			_, err := w.s.Append(ctx, storage.AppendRequest{Version: w.s.append.config.Load(), Items: items})
 			w.check(err)
 		}
 	}
@@ -286,7 +287,7 @@ func (w *hotPath) appendEvents() {
 		store(r.ID, r.Event)
 	}
 	// An outdated version makes the store read the recent changes.
-	_, err = w.s.Append(ctx, 1, []storage.Append{{Event: w.event("acme", ""), Check: storage.CheckScopes}})
+	_, err = w.s.Append(ctx, storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: w.event("acme", ""), Check: storage.CheckScopes}}})
 	if !errors.Is(err, storage.ErrConfigChanged) {
 		w.t.Fatalf("got %v, want ErrConfigChanged", err)
 	}
@@ -313,7 +314,7 @@ func (w *hotPath) deliver(e *surehook.Endpoint, selection storage.ClaimSelection
 		}
 		outcomes = append(outcomes, o)
 	}
-	_, err = w.s.Record(ctx, outcomes, nil)
+	_, err = w.s.Record(ctx, storage.RecordRequest{Outcomes: outcomes})
 	w.check(err)
 }
 
@@ -323,7 +324,7 @@ func (w *hotPath) step() {
 	exec(w.t, w.dsn, `UPDATE /* fixture */ surehook.endpoints SET consecutive_failures = 0, last_failure_at = 0, last_success_at = 1 WHERE key = `+itoa(w.ordered.Key))
 	owner := fmt.Sprint("stepping", w.events)
 	for range 3 {
-		_, err := w.s.Append(ctx, 0, []storage.Append{{Event: w.event("acme", owner), Targets: []storage.Target{{EndpointKey: w.ordered.Key, Ordered: true}}, Check: storage.CheckNone}})
+		_, err := w.s.Append(ctx, storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: w.event("acme", owner), Targets: []storage.Target{{EndpointKey: w.ordered.Key, Ordered: true}}, Check: storage.CheckNone}}})
 		w.check(err)
 	}
 	claims, err := w.s.Claim(ctx, storage.ClaimRequest{Endpoint: w.ordered.Key, Ordered: true, Crashes: storage.DefaultCrashPolicy,
@@ -341,12 +342,12 @@ func (w *hotPath) prune() {
 	ctx := w.t.Context()
 	before := at((w.oldDay + 1) * dayMs)
 	w.insertOld("brief", 2)
-	_, _, err := w.s.PruneTenant(ctx, "brief", before, 5)
+	_, _, err := storetest.PruneCounts(w.s.PruneTenant(ctx, "brief", storage.PruneRequest{Before: before, Limit: 5}))
 	w.check(err)
 	w.insertOld("", 2)
 	w.s.days.forget()
 	for more := true; more; {
-		_, more, err = w.s.Prune(ctx, before, 5)
+		_, more, err = storetest.PruneCounts(w.s.Prune(ctx, storage.PruneRequest{Before: before, Limit: 5}))
 		w.check(err)
 	}
 }

@@ -62,7 +62,7 @@ func (s *Store) Step(ctx context.Context, steps []storage.Step) ([]storage.StepR
 	if s.closed.Load() {
 		return nil, errClosed
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
+	ctx, cancel := context.WithTimeout(noWait(context.WithoutCancel(ctx)), writeLimit)
 	defer cancel()
 	t := &stepTx{s: s, steps: steps, results: make([]storage.StepResult, len(steps))}
 	if err := t.commit(ctx); err != nil {
@@ -113,7 +113,7 @@ func (t *stepTx) end(err error) {
 		t.s.doubt(t.epoch) // an error must mean that nothing is held
 	}
 	for _, i := range t.sent {
-		if err != nil {
+		if err != nil || !t.results[i].Recorded {
 			t.results[i] = storage.StepResult{}
 		}
 		mayBeStored := unknown || t.results[i].Recorded
@@ -172,10 +172,10 @@ func (t *stepTx) sendWithHealth(ctx context.Context, tx *terseTx, b *pgx.Batch, 
 			stored[a.Key] = t.results[i].Recorded
 		}
 	}
-	health := make(map[int64]*admin.Tally)
+	health := make(admin.Tallies)
 	var recorded storage.Recorded
 	tally(list, stored, health, &recorded)
-	return t.s.settleHealth(ctx, tx, health, nil, &recorded)
+	return t.s.settleHealth(ctx, tx, health, storage.RecordRequest{}, &recorded)
 }
 
 // selectSteps sets sent, and returns those outcomes. The deliveries of an earlier lease are left to Record.
@@ -194,8 +194,8 @@ func (t *stepTx) selectSteps(in *incarnation) []*outcome {
 	list := make([]*outcome, len(t.sent))
 	for n, i := range t.sent {
 		o := t.steps[i].Outcome
-		o.Arrived = o.Decision == surehook.DecisionComplete // unless queueFirstSuccesses finds an earlier success
-		list[n] = &outcome{Outcome: o}
+		t.results[i].Effect = row.EffectsOf(o, true).Effect // end clears it unless the statement finds the row
+		list[n] = &outcome{Outcome: o, Effect: &t.results[i].Effect, hit: true}
 	}
 	return list
 }
@@ -238,7 +238,5 @@ func (t *stepTx) scan(rows pgx.Rows, events claimedEvents) error {
 		if continues {
 			result.Waiting = result.Next == nil
 		}
-		o := t.steps[i].Outcome
-		o.Skipped = o.Decision == surehook.DecisionSkip
 	})
 }

@@ -53,7 +53,7 @@ func appendOrdered(t *testing.T, s *Store, endpoint int64, owner string, n int) 
 		items[i] = ownedEvent(fmt.Sprint(owner, i), owner)
 		items[i].Targets = []storage.Target{{EndpointKey: endpoint, Ordered: true, Owned: true}}
 	}
-	out, err := s.Append(t.Context(), 1, items)
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: items})
 	must(t, err)
 	return out[0].Deliveries[0]
 }
@@ -154,10 +154,10 @@ func TestParkingABacklogYieldsToTheEndOfOrdering(t *testing.T) {
 	request.Selections[0].Limit = 20
 	c, err := s.tryClaim(t.Context(), request, nil, (*claimTx).runDirect)
 	must(t, err)
-	_, err = s.UpdateEndpoint(t.Context(), "whk_1", func(e *surehook.Endpoint) error {
+	_, err = s.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: "whk_1", Change: func(e *surehook.Endpoint) error {
 		e.Ordered = false
 		return nil
-	}, nil)
+	}})
 	must(t, err)
 	c.parkBacklog(t.Context())
 	if got := s.countRows(t, `surehook.pending WHERE `+row.AwaitsTurn); got != 0 {

@@ -89,7 +89,7 @@ func (x *stress) drain() {
 	x.nodes[1].doubt(x.nodes[1].Lease().Epoch) // what it held it would send
 	s.doubt(s.Lease().Epoch)
 	for _, e := range x.endpoints {
-		if _, err := s.UpdateEndpoint(x.t.Context(), e.ID, func(e *surehook.Endpoint) error { e.Enabled = true; return nil }, nil); err != nil {
+		if _, err := s.UpdateEndpoint(x.t.Context(), storage.EndpointChange{ID: e.ID, Change: func(e *surehook.Endpoint) error { e.Enabled = true; return nil }}); err != nil {
 			x.t.Fatal(err)
 		}
 	}
@@ -112,7 +112,7 @@ func (x *stress) drain() {
 				batch = append(batch, storage.Outcome{Delivery: r.Delivery, Decision: surehook.DecisionComplete, Attempt: &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()),
 					EventKey: r.Delivery.EventKey, EndpointKey: e.Key, Number: r.Delivery.Attempt + 1, Status: surehook.AttemptSucceeded, CreatedAt: time.Now()}})
 			}
-			if _, err := s.Record(x.t.Context(), batch, nil); err != nil {
+			if _, err := s.Record(x.t.Context(), storage.RecordRequest{Outcomes: batch}); err != nil {
 				x.t.Fatal(err)
 			}
 		}
@@ -189,7 +189,7 @@ func (x *stress) append(s *Store) error {
 		}
 		items = append(items, item)
 	}
-	out, err := s.Append(context.Background(), version, items)
+	out, err := s.Append(context.Background(), storage.AppendRequest{Version: version, Items: items})
 	if err != nil {
 		return err
 	}
@@ -231,7 +231,7 @@ func (x *stress) claim(s *Store) error {
 		return nil
 	}
 	rand.Shuffle(len(batch), func(i, j int) { batch[i], batch[j] = batch[j], batch[i] })
-	_, err := s.Record(context.Background(), batch, rules)
+	_, err := s.Record(context.Background(), storage.RecordRequest{Outcomes: batch, Rules: rules})
 	x.recorded.Add(int64(len(batch)))
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -274,12 +274,12 @@ func (x *stress) late(s *Store) error {
 		batch = append(batch, o)
 	}
 	x.mu.Unlock()
-	_, err := s.Record(context.Background(), batch, nil)
+	_, err := s.Record(context.Background(), storage.RecordRequest{Outcomes: batch})
 	return err
 }
 
 func (x *stress) end(s *Store) error {
-	_, err := s.EndDeliveries(context.Background(), x.endpoint().Key, surehook.EndpointDisabled, rand.IntN(2) == 0, true, 1+rand.IntN(50))
+	_, err := s.EndDeliveries(context.Background(), storage.EndRequest{Endpoint: x.endpoint().Key, Code: surehook.EndpointDisabled, DueOnly: rand.IntN(2) == 0, Limit: 1 + rand.IntN(50)})
 	return err
 }
 
@@ -297,23 +297,25 @@ func (x *stress) replayJob(s *Store) error {
 	if err := s.CreateReplay(context.Background(), r, nil); err != nil {
 		return err
 	}
-	for range 3 {
-		if err := s.AdvanceReplay(context.Background(), r, x.some(5)); err != nil {
+	for cursor := range int64(3) {
+		step := storetest.FirstStep(s, r.ID, cursor+1, x.some(5)...)
+		step.From.Cursor = cursor
+		if _, err := s.AdvanceReplay(context.Background(), step); err != nil {
 			return err
 		}
 	}
-	return s.EndReplay(context.Background(), r.ID, surehook.ReplayDone, "", nil)
+	return s.EndReplay(context.Background(), storage.EndReplayRequest{ID: r.ID, State: surehook.ReplayDone})
 }
 
 // update turns an endpoint off and on, and its order too; rarely, since each
 // change turns appends away.
 func (x *stress) update(s *Store) error {
 	<-time.After(time.Duration(rand.IntN(30)) * time.Millisecond)
-	_, err := s.UpdateEndpoint(context.Background(), x.endpoint().ID, func(e *surehook.Endpoint) error {
+	_, err := s.UpdateEndpoint(context.Background(), storage.EndpointChange{ID: x.endpoint().ID, Change: func(e *surehook.Endpoint) error {
 		e.Enabled = !e.Enabled || rand.IntN(3) > 0
 		e.Ordered = rand.IntN(2) == 0
 		return nil
-	}, &surehook.AuditEntry{Action: "update"})
+	}, Audit: &surehook.AuditEntry{Action: "update"}})
 	return err
 }
 
@@ -339,7 +341,7 @@ func (x *stress) fanOut(s *Store) error {
 	for _, r := range rows {
 		items = append(items, storage.Append{Event: r.Event, Outbox: r.ID, Targets: []storage.Target{{EndpointKey: x.endpoint().Key, Ordered: true}}})
 	}
-	_, err = s.Append(context.Background(), version, items)
+	_, err = s.Append(context.Background(), storage.AppendRequest{Version: version, Items: items})
 	return err
 }
 
@@ -370,6 +372,6 @@ func (x *stress) reap(s *Store) error {
 
 func (x *stress) prune(s *Store) error {
 	<-time.After(time.Duration(rand.IntN(200)) * time.Millisecond)
-	_, _, err := s.Prune(context.Background(), time.Now().Add(-time.Hour), 100)
+	_, _, err := storetest.PruneCounts(s.Prune(context.Background(), storage.PruneRequest{Before: time.Now().Add(-time.Hour), Limit: 100}))
 	return err
 }

@@ -44,7 +44,7 @@ func TestANodeRunsOnWhileANewerOneMigrates(t *testing.T) {
 			t.Fatal(err)
 		}
 		ev := &surehook.Event{ID: id, Type: "a.b", Data: []byte(`1`), Owner: "o", OccurredAt: time.Now()}
-		out, err := s.Append(t.Context(), version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}})
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}})
 		if err != nil || out[0].Err != nil {
 			t.Fatal(err, out)
 		}
@@ -55,7 +55,7 @@ func TestANodeRunsOnWhileANewerOneMigrates(t *testing.T) {
 		for i, decision := range []surehook.Decision{surehook.DecisionRetry, surehook.DecisionFail} {
 			a := &surehook.Attempt{ID: newAttemptID(time.Now().UnixMilli()), EventKey: ev.Key, EndpointKey: ep.Key, Number: i + 1,
 				Status: surehook.AttemptFailed, Code: surehook.Status5xx, CreatedAt: time.Now()}
-			if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: got.Rows[0].Delivery, Decision: decision, Attempt: a, Version: 1}}, nil); err != nil {
+			if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: got.Rows[0].Delivery, Decision: decision, Attempt: a, Version: 1}}}); err != nil {
 				t.Fatal(err)
 			}
 			if decision == surehook.DecisionRetry {

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"context"
+
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
@@ -28,4 +30,9 @@ func addUsage(tx admin.Tx, rows []storage.UsageRow) error {
 		unnest($4::bigint[]), unnest($5::bigint[]), unnest($6::bigint[]), unnest($7::bigint[])`+admin.UsageConflict,
 		days, tenants, partners, events, bytes, deliveries, attempts)
 	return err
+}
+
+// AddUsage implements storage.Usage.
+func (s *Store) AddUsage(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
+	return s.sharedMethods.AddUsage(noWaitIf(ctx, batch.NoWait), batch)
 }

@@ -27,7 +27,8 @@ var pendingInsert = newBulkInsert(`pending (event_key, endpoint_key, id, owner, 
 	`(?,?,?,?,0,1,?,?,?)`)
 
 // Append implements storage.Appender.
-func (s *Store) Append(_ context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (s *Store) Append(_ context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
+	version, items := r.Version, r.Items
 	if err := s.space.check(); err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func through(b *testing.B, mode Sync) {
 					return
 				}
 				ev := &surehook.Event{ID: fmt.Sprintf("evt_%026d", i), Type: "order.paid", OccurredAt: time.Now(), Data: data}
-				out, err := s.Append(b.Context(), version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
+				out, err := s.Append(b.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}}})
 				if err != nil {
 					b.Error(err)
 					return
@@ -99,7 +99,7 @@ func recorder(b *testing.B, s *Store, outcomes <-chan storage.Outcome) error {
 				break gather
 			}
 		}
-		if _, err := s.Record(b.Context(), batch, nil); err != nil {
+		if _, err := s.Record(b.Context(), storage.RecordRequest{Outcomes: batch}); err != nil {
 			return err
 		}
 	}

@@ -219,29 +219,28 @@ func (s *Store) end(c *conn, rows []storage.Delivery, code surehook.Code, now ti
 }
 
 // EndDeliveries implements storage.Queue.
-func (s *Store) EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (s *Store) EndDeliveries(ctx context.Context, r storage.EndRequest) (storage.Ended, error) {
 	var ended []storage.Delivery
-	err := s.write(limit, func(c *conn) error {
+	err := s.write(r.Limit, func(c *conn) error {
 		ended = nil
 		// It may have been enabled again since the caller looked.
-		if live, err := c.int64(`SELECT count(*) FROM endpoints WHERE key = ? AND enabled = 1 AND deleted = 0`, endpoint); err != nil || live > 0 {
+		if live, err := c.int64(`SELECT count(*) FROM endpoints WHERE key = ? AND enabled = 1 AND deleted = 0`, r.Endpoint); err != nil || live > 0 {
 			return err
 		}
 		now, before := s.now(), int64(math.MaxInt64)
-		if dueOnly {
+		if r.DueOnly {
 			before = millis(now)
 		}
 		var err error
-		ended, err = admin.EndDue(s.adminTx(c), endpoint, before, limit, func(rows []storage.Delivery, more int) error {
-			return s.end(c, rows, code, now, letters, more)
+		ended, err = admin.EndDue(s.adminTx(c), r.Endpoint, before, r.Limit, func(rows []storage.Delivery, more int) error {
+			return s.end(c, rows, r.Code, now, !r.Discard, more)
 		})
 		return err
 	})
 	if err != nil {
-		return 0, err
+		return storage.Ended{}, err
 	}
-	admin.CountDeadTypes(ctx, adminDB{s}, ended)
-	return len(ended), nil
+	return admin.CountEnded(ctx, adminDB{s}, ended, r.CountTypes), nil
 }
 
 // heldSQL finds the endpoints that are paused, whose tenants or partners are suspended, or whose new

@@ -34,7 +34,7 @@ func noise(size int) []byte {
 func appendData(t *testing.T, s *Store, id string, data []byte, targets ...storage.Target) *surehook.Event {
 	t.Helper()
 	e := &surehook.Event{ID: id, Type: "a.b", Data: data}
-	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: e, Targets: targets}})
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: e, Targets: targets}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func mostlyFree(t *testing.T, path string) *Store {
 	for i := range 40 {
 		appendData(t, s, fmt.Sprint("e", i), noise(100_000))
 	}
-	if n, _, err := s.Prune(t.Context(), now.Add(time.Hour), 50); n != 40 {
+	if n, _, err := storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: now.Add(time.Hour), Limit: 50})); n != 40 {
 		t.Fatal(n, err)
 	}
 	appendData(t, s, "kept", order(rand.New(rand.NewPCG(1, 1)), 10_000))

@@ -27,7 +27,7 @@ func TestBackupFileBesideAWriter(t *testing.T) {
 	put := func(n int) {
 		t.Helper()
 		e := &surehook.Event{ID: fmt.Sprintf("e%d", n), Type: "a.b", Data: noise(64 << 10)}
-		if _, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: e}}); err != nil {
+		if _, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: e}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

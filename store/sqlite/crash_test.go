@@ -185,7 +185,7 @@ func TestOneBadEventIsRefusedAlone(t *testing.T) {
 	event := func(id, typ string) storage.Append {
 		return storage.Append{Event: &surehook.Event{ID: id, Type: typ, Data: []byte(`1`), OccurredAt: time.Now()}}
 	}
-	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{event("a", "x"), event("b", "bad"), event("c", "x")})
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{event("a", "x"), event("b", "bad"), event("c", "x")}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +196,7 @@ func TestOneBadEventIsRefusedAlone(t *testing.T) {
 	for i := range 32 {
 		go func() {
 			typ := []string{"x", "bad"}[i%2]
-			out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{event(fmt.Sprintf("n%d", i), typ)})
+			out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{event(fmt.Sprintf("n%d", i), typ)}})
 			if err == nil && (out[0].Err != nil) != (typ == "bad") {
 				err = fmt.Errorf("%s: %w", typ, out[0].Err)
 			}
@@ -233,9 +233,9 @@ func TestBackupUnderLoad(t *testing.T) {
 				default:
 				}
 				ev := &surehook.Event{ID: fmt.Sprintf("during-%d-%d", g, i), Type: "a.b", OccurredAt: time.Now(), Data: make([]byte, 2000)}
-				out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
+				out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}}})
 				if err == nil {
-					_, err = s.Record(t.Context(), []storage.Outcome{success(g<<32|i, out[0].Deliveries[0])}, nil)
+					_, err = s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{success(g<<32|i, out[0].Deliveries[0])}})
 				}
 				if err != nil {
 					failed <- err

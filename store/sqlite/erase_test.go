@@ -39,7 +39,7 @@ func TestErasedBytesAreInNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range rows {
-		out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: r.Event, Outbox: r.ID, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: r.Event, Outbox: r.ID, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +47,7 @@ func TestErasedBytesAreInNoFile(t *testing.T) {
 		keys = append(keys, d.EventKey)
 		a := &surehook.Attempt{ID: newAttemptID(time.Now()), EventKey: d.EventKey, EndpointKey: ep.Key, Number: 1, Status: surehook.AttemptFailed,
 			Code: surehook.Status5xx, Response: mark, CreatedAt: time.Now()}
-		if _, err := s.Record(t.Context(), []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRetry, Attempt: a, Wait: time.Hour, Version: 1}}, nil); err != nil {
+		if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: d, Decision: surehook.DecisionRetry, Attempt: a, Wait: time.Hour, Version: 1}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -28,7 +28,7 @@ func openGuarded(t *testing.T, path string) *Store {
 }
 
 func appendID(t *testing.T, s *Store, id string) error {
-	_, err := s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: make([]byte, 20<<10)}}})
+	_, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: &surehook.Event{ID: id, Type: "a", Data: make([]byte, 20<<10)}}}})
 	return err
 }
 

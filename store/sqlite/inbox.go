@@ -9,7 +9,6 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
@@ -198,19 +197,19 @@ func (s *Store) NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit
 }
 
 // TrimInbox implements storage.Inboxes.
-func (s *Store) TrimInbox(_ context.Context, inbox int64, b *storage.InboxBound, code surehook.Code, limit int) (ended int, more bool, err error) {
-	err = s.write(2*limit, func(c *conn) error {
+func (s *Store) TrimInbox(_ context.Context, r storage.TrimRequest) (ended int, more bool, err error) {
+	err = s.write(2*r.Limit, func(c *conn) error {
 		ended, more = 0, false
-		n, cut, err := s.number(c, inbox, limit)
+		n, cut, err := s.number(c, r.Inbox, r.Limit)
 		if err != nil {
 			return err
 		}
 		var rows []storage.Delivery
-		if rows, more, err = admin.InboxExcess(s.adminTx(c), inbox, b, cut || n == limit, limit); err != nil {
+		if rows, more, err = admin.InboxExcess(s.adminTx(c), r.Inbox, r.Bound, cut || n == r.Limit, r.Limit); err != nil {
 			return err
 		}
 		ended = len(rows)
-		return s.end(c, rows, code, s.now(), true, 1)
+		return s.end(c, rows, r.Code, s.now(), true, 1)
 	})
 	return ended, more, err
 }

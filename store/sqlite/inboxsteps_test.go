@@ -23,7 +23,7 @@ func TestInboxNumbersLargeEventsInBoundedSteps(t *testing.T) {
 			Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}},
 		})
 	}
-	if _, err := s.Append(t.Context(), s.config.Load(), items); err != nil {
+	if _, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: items}); err != nil {
 		t.Fatal(err)
 	}
 	var pages []string

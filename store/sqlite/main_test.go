@@ -59,7 +59,7 @@ func writeUntilKilled(path string, answered io.Writer) error {
 func writeEvents(ctx context.Context, s *Store, ep *surehook.Endpoint, version, g int64, answered io.Writer) error {
 	for i := int64(1); ; i++ {
 		ev := &surehook.Event{ID: fmt.Sprintf("e-%d-%d-%d", s.Lease().Epoch, g, i), Type: "a.b", OccurredAt: time.Now(), Data: make([]byte, 500)}
-		out, err := s.Append(ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}})
+		out, err := s.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}}}})
 		if err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func writeEvents(ctx context.Context, s *Store, ep *surehook.Endpoint, version, 
 		case 2:
 			o.Decision, o.Attempt.Status, o.Attempt.Code, o.Wait = surehook.DecisionRetry, surehook.AttemptFailed, surehook.Timeout, time.Minute
 		}
-		if _, err := s.Record(ctx, []storage.Outcome{o}, nil); err != nil {
+		if _, err := s.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{o}}); err != nil {
 			return err
 		}
 	}
@@ -160,10 +160,10 @@ func add(t *testing.T, s *Store, id string, size int, owned bool) (storage.Appen
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{
+	out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{
 		Event:   &surehook.Event{ID: id, Type: "a.b", OccurredAt: s.now(), Data: noise(size)},
 		Targets: []storage.Target{{EndpointKey: ep.Key, Owned: owned}},
-	}})
+	}}})
 	if err != nil {
 		return storage.Appended{}, err
 	}

@@ -146,10 +146,10 @@ func useEverything(t *testing.T, s *Store) {
 	use(s.DueEndpoints(ctx))
 	use(s.PendingCount(ctx))
 	use(s.Event(ctx, nil, "e1"))
-	use(s.Record(ctx, []storage.Outcome{success(1, d)}, nil))
+	use(s.Record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{success(1, d)}}))
 	use(s.Replay(ctx, d.EndpointKey, []int64{d.EventKey}, nil))
 	use(storetest.ClaimOldest(ctx, s, d.EndpointKey, 10, 10))
-	use(s.EndDeliveries(ctx, d.EndpointKey, surehook.EndpointDisabled, false, true, 10))
+	use(s.EndDeliveries(ctx, storage.EndRequest{Endpoint: d.EndpointKey, Code: surehook.EndpointDisabled, Limit: 10}))
 	for _, err := range errs {
 		if err != nil {
 			t.Fatal(err)

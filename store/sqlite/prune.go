@@ -48,10 +48,9 @@ func (p *prunePace) done(newest int64, more bool) {
 // Prune implements storage.Retention: the oldest events first, those of one
 // transaction. One that is being delivered right now stays until that is over.
 // What tenants keep for longer is looked at once, and then passed over.
-func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, bool, error) {
-	expiry := storage.ExpiryOf(ctx)
+func (s *Store) Prune(_ context.Context, r storage.PruneRequest) (storage.Pruned, error) {
 	expired := row.Expired{}
-	if s.postponed.expired(before) {
+	if s.postponed.expired(r.Before) {
 		s.pruneAnew()
 	}
 	var n, from, to, newest int64
@@ -59,22 +58,22 @@ func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, b
 	err := s.write(1, func(c *conn) error {
 		n, more, from = 0, false, s.pruned.Load()
 		clear(expired)
-		if expiry.Outdated() {
+		if r.Outdated() {
 			to = from
 			return nil
 		}
-		limit, key, err := s.pace.next(c, most)
+		limit, key, err := s.pace.next(c, r.Limit)
 		if err != nil {
 			return err
 		}
 		newest = key
-		old, seen, err := s.oldEvents(c, from, before, limit)
+		old, seen, err := s.oldEvents(c, from, r.Before, limit)
 		if err != nil {
 			return err
 		}
 		to = seen
 		for _, key := range old {
-			result, err := s.prune(c, key, before, expired)
+			result, err := s.prune(c, key, r.Before, expired)
 			if err != nil {
 				return err
 			}
@@ -88,22 +87,21 @@ func (s *Store) Prune(ctx context.Context, before time.Time, most int) (int64, b
 		if err := admin.CountExpired(s.adminTx(c), expired); err != nil {
 			return err
 		}
-		given, err := admin.DropRefused(s.adminTx(c), before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
+		given, err := admin.DropRefused(s.adminTx(c), r.Before, limit, `(tenant = '' OR tenant NOT IN (SELECT id FROM tenants WHERE events_days > 0))`)
 		if err != nil {
 			return err
 		}
 		n, more = n+given, seen > 0 && to > from || given == int64(limit)
-		return pruneOrphans(c, before, limit)
+		return pruneOrphans(c, r.Before, limit)
 	})
 	if err != nil {
-		return 0, false, err
+		return storage.Pruned{}, err
 	}
 	s.pace.done(newest, more)
 	if to > from {
 		s.pruned.CompareAndSwap(from, to)
 	}
-	expiry.Report(expired)
-	return n, more, nil
+	return storage.Pruned{Events: n, More: more, Expired: expired}, nil
 }
 
 // pruneAnew has retention look at all events again. It marks that by another number
@@ -144,8 +142,7 @@ func (s *Store) oldEvents(c *conn, from int64, before time.Time, limit int) (old
 func (s *Store) futureFrom() int64 { return millis(s.now().Add(clock.Tolerance)) }
 
 // PruneTenant implements storage.Retention.
-func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time, most int) (int64, bool, error) {
-	expiry := storage.ExpiryOf(ctx)
+func (s *Store) PruneTenant(_ context.Context, tenant string, r storage.PruneRequest) (storage.Pruned, error) {
 	expired := row.Expired{}
 	from := s.postponed.resume(tenant)
 	var n, to, newest int64
@@ -153,15 +150,15 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 	err := s.write(1, func(c *conn) error {
 		n, more = 0, false
 		clear(expired)
-		if expiry.Outdated() {
+		if r.Outdated() {
 			return nil
 		}
-		limit, key, err := s.tenantPace.next(c, most)
+		limit, key, err := s.tenantPace.next(c, r.Limit)
 		if err != nil {
 			return err
 		}
 		newest = key
-		keys, scheduled, err := s.oldEventsOf(c, tenant, from, before, limit)
+		keys, scheduled, err := s.oldEventsOf(c, tenant, from, r.Before, limit)
 		if err != nil {
 			return err
 		}
@@ -170,7 +167,7 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 			to = scheduled[len(scheduled)-1]
 		}
 		for _, key := range keys {
-			result, err := s.prune(c, key, before, expired)
+			result, err := s.prune(c, key, r.Before, expired)
 			if err != nil {
 				return err
 			}
@@ -186,23 +183,22 @@ func (s *Store) PruneTenant(ctx context.Context, tenant string, before time.Time
 		}
 		more = len(keys)+len(scheduled) == limit && (n > 0 || to > from)
 		if !more {
-			given, err := admin.DropRefused(s.adminTx(c), before, limit, `tenant = $3 AND tenant <> ''`, tenant)
+			given, err := admin.DropRefused(s.adminTx(c), r.Before, limit, `tenant = $3 AND tenant <> ''`, tenant)
 			if err != nil {
 				return err
 			}
 			n, more = n+given, given == int64(limit)
 		}
-		return pruneOrphans(c, before, limit)
+		return pruneOrphans(c, r.Before, limit)
 	})
 	if err != nil {
-		return 0, false, err
+		return storage.Pruned{}, err
 	}
 	s.tenantPace.done(newest, more)
 	if more {
 		s.postponed.pause(tenant, to)
 	}
-	expiry.Report(expired)
-	return n, more, nil
+	return storage.Pruned{Events: n, More: more, Expired: expired}, nil
 }
 
 // oldEventsOf reads a tenant's events after a key that were accepted before a time. It

@@ -10,6 +10,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // steps is how many steps of its machine the writer makes for what f does, and the
@@ -55,7 +56,7 @@ func grown(t *testing.T, n int) *Store {
 			items = append(items, storage.Append{Event: &surehook.Event{ID: fmt.Sprint("e", i+k), Type: "a.b", Data: []byte(`1`), OccurredAt: at},
 				Targets: []storage.Target{{EndpointKey: ep.Key, Owned: true}}})
 		}
-		out, err := s.Append(t.Context(), s.config.Load(), items)
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: items})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,7 +72,7 @@ func grown(t *testing.T, n int) *Store {
 			}
 			outcomes = append(outcomes, o)
 		}
-		if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
+		if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: outcomes}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -86,7 +87,7 @@ func TestRetentionCostsWhatItRemoves(t *testing.T) {
 	before := time.Now().Add(-24 * time.Hour)
 	prune := func(s *Store, want int64) int {
 		n, _ := steps(t, s, func() {
-			if n, _, err := s.Prune(t.Context(), before, 10*limit); err != nil || n != want {
+			if n, _, err := storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: before, Limit: 10 * limit})); err != nil || n != want {
 				t.Fatalf("%d events were removed, want %d, %v", n, want, err)
 			}
 		})
@@ -103,7 +104,7 @@ func TestRetentionCostsWhatItRemoves(t *testing.T) {
 	for _, s := range []*Store{small, large} {
 		for more := true; more; {
 			var err error
-			if _, more, err = s.Prune(t.Context(), before, limit); err != nil {
+			if _, more, err = storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: before, Limit: limit})); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -118,8 +119,12 @@ func TestRetentionKeepsPaceWithPublishing(t *testing.T) {
 	const limit, old = 200, 500
 	before := time.Now().Add(-24 * time.Hour)
 	for name, prune := range map[string]func(*Store) (int64, bool, error){
-		"all tenants": func(s *Store) (int64, bool, error) { return s.Prune(t.Context(), before, limit) },
-		"one tenant":  func(s *Store) (int64, bool, error) { return s.PruneTenant(t.Context(), "acme", before, limit) },
+		"all tenants": func(s *Store) (int64, bool, error) {
+			return storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: before, Limit: limit}))
+		},
+		"one tenant": func(s *Store) (int64, bool, error) {
+			return storetest.PruneCounts(s.PruneTenant(t.Context(), "acme", storage.PruneRequest{Before: before, Limit: limit}))
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			at := before.Add(-time.Hour)
@@ -129,7 +134,7 @@ func TestRetentionKeepsPaceWithPublishing(t *testing.T) {
 				for range n {
 					published++
 					event := &surehook.Event{ID: fmt.Sprint("e", published), Tenant: "acme", Type: "a.b", Data: []byte(`1`), OccurredAt: at}
-					if _, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: event}}); err != nil {
+					if _, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: event}}}); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -161,7 +166,7 @@ func TestNothingOldIsRemovedOnTheWay(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := s.Record(t.Context(), []storage.Outcome{success(int64(5_000+i), a.Deliveries[0])}, nil); err != nil {
+			if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{success(int64(5_000+i), a.Deliveries[0])}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -201,7 +206,7 @@ func TestAStepDoesntOutliveAChangeOfDays(t *testing.T) {
 			t.Errorf("what a step before change %d has seen, from %d on, is remembered", days, from)
 		}
 	}
-	if _, more, err := s.Prune(t.Context(), time.Now().Add(-24*time.Hour), 5); err != nil || !more || s.pruned.Load() <= 0 {
+	if _, more, err := storetest.PruneCounts(s.Prune(t.Context(), storage.PruneRequest{Before: time.Now().Add(-24 * time.Hour), Limit: 5})); err != nil || !more || s.pruned.Load() <= 0 {
 		t.Errorf("the next step isn't remembered: %d, %v, %v", s.pruned.Load(), more, err)
 	}
 }

@@ -39,7 +39,7 @@ func TestHotStatementsAreCompiledOnce(t *testing.T) {
 			e.ID = fmt.Sprint(e.ID, round)
 			e.Type = "a"
 			e.Data = []byte(`1`)
-			out, err := s.Append(t.Context(), 1, []storage.Append{{Event: &e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: e.Identity != ""}}}})
+			out, err := s.Append(t.Context(), storage.AppendRequest{Version: 1, Items: []storage.Append{{Event: &e, Targets: []storage.Target{{EndpointKey: ep.Key, Ordered: true, Owned: e.Identity != ""}}}}})
 			check(err)
 			check(out[0].Err)
 		}

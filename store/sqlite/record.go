@@ -25,80 +25,90 @@ var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, ke
 const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
 
 // Record implements storage.Queue.
-func (s *Store) Record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
+func (s *Store) Record(_ context.Context, req storage.RecordRequest) (storage.Recorded, error) {
 	repeat := false
 	// Keys are fixed before the first try, so that a repeat is seen as one.
-	for i := range outcomes {
-		if a := outcomes[i].Attempt; a != nil && a.Key == 0 {
+	for i := range req.Outcomes {
+		if a := req.Outcomes[i].Attempt; a != nil && a.Key == 0 {
 			a.Key = s.keys.take(1)
 		} else if a != nil {
 			repeat = true
 		}
 	}
 	var out storage.Recorded
-	err := s.write(2*len(outcomes), func(c *conn) error {
-		out = storage.Recorded{}
-		now := s.now()
-		for i := range outcomes {
-			outcomes[i].Arrived = false
-		}
-		health := make(map[int64]*admin.Tally)
+	err := s.write(2*len(req.Outcomes), func(c *conn) error {
+		r := s.newRecording(c, req.Outcomes)
 		if repeat {
-			for i := range outcomes {
-				if err := s.record(c, &outcomes[i], now, health, &out); err != nil {
+			for i := range req.Outcomes {
+				if err := r.record(i); err != nil {
 					return err
 				}
 			}
-		} else if err := s.recordNew(c, outcomes, s.sequences, now, health, &out); err != nil {
+		} else if err := r.recordNew(s.sequences); err != nil {
 			return err
 		}
-		return s.settleHealth(c, health, admin.NewJudge(ctx, rules, now), &out)
+		out = r.out
+		return s.settleHealth(c, r.health, admin.NewJudge(req, r.now), &out)
 	})
 	return out, err
+}
+
+// recording is one transaction's work on a batch of outcomes.
+type recording struct {
+	s        *Store
+	c        *conn
+	now      time.Time
+	outcomes []storage.Outcome
+	health   admin.Tallies
+	out      storage.Recorded
+}
+
+func (s *Store) newRecording(c *conn, outcomes []storage.Outcome) *recording {
+	return &recording{s: s, c: c, now: s.now(), outcomes: outcomes, health: make(admin.Tallies),
+		out: storage.Recorded{Effects: make([]storage.Effect, len(outcomes))}}
 }
 
 // recordNew records outcomes whose attempts cannot have been stored before. It
 // handles each run of plain successes in bulk, and the other outcomes in order. A success
 // unparks the next row of its sequence only at the endpoints in sequenced.
-func (s *Store) recordNew(c *conn, outcomes []storage.Outcome, sequenced map[int64]bool, now time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
+func (r *recording) recordNew(sequenced map[int64]bool) error {
 	start := 0
-	for i := range outcomes {
-		o := &outcomes[i]
+	for i := range r.outcomes {
+		o := &r.outcomes[i]
 		if o.Decision == surehook.DecisionComplete && o.Delivery.FirstAttempt == 1 && !sequenced[o.Delivery.EndpointKey] {
 			continue
 		}
-		if err := s.recordSuccesses(c, outcomes[start:i], health); err != nil {
+		if err := r.recordSuccesses(start, i); err != nil {
 			return err
 		}
-		if err := s.record(c, o, now, health, out); err != nil {
+		if err := r.record(i); err != nil {
 			return err
 		}
 		start = i + 1
 	}
-	return s.recordSuccesses(c, outcomes[start:], health)
+	return r.recordSuccesses(start, len(r.outcomes))
 }
 
-// recordSuccesses finishes deliveries that are not replayed, and unparks nothing.
-func (s *Store) recordSuccesses(c *conn, outcomes []storage.Outcome, health map[int64]*admin.Tally) error {
-	attempts := make([]*surehook.Attempt, len(outcomes))
-	for i := range outcomes {
-		o := &outcomes[i]
-		removed, err := s.finish(c, &o.Delivery)
-		if err == nil && removed == 0 {
-			err = s.settleCancellation(c, o)
-		}
+// recordSuccesses finishes the deliveries from start up to end, which are not replayed. It unparks nothing.
+func (r *recording) recordSuccesses(start, end int) error {
+	attempts := make([]*surehook.Attempt, 0, end-start)
+	for i := start; i < end; i++ {
+		o := &r.outcomes[i]
+		removed, err := finish(r.c, &o.Delivery)
 		if err != nil {
 			return err
 		}
-		o.Arrived, o.Attempt.Late, o.Attempt.NextDue = removed == 1, false, time.Time{}
-		attempts[i] = o.Attempt
-		tally(health, o)
+		if _, err := r.apply(i, removed == 1, time.Time{}); err != nil {
+			return err
+		}
+		attempts = append(attempts, o.Attempt)
+		r.health.Count(o, &r.out)
 	}
 	// Inserting in primary key order avoids most B-tree searches.
 	slices.SortFunc(attempts, func(a, b *surehook.Attempt) int {
 		return cmp.Or(cmp.Compare(a.EventKey, b.EventKey), cmp.Compare(a.EndpointKey, b.EndpointKey))
 	})
-	_, err := attemptInsert.run(c, len(attempts), func(h *hot, i int) { bindAttempt(h, attempts[i]) })
+	_, err := attemptInsert.run(r.c, len(attempts), func(h *hot, i int) { bindAttempt(h, attempts[i]) })
 	return err
 }
 
@@ -106,54 +116,83 @@ func newAttemptID(now time.Time) string {
 	return "dlv_" + ulid.MustNew(ulid.Timestamp(now), ulid.DefaultEntropy()).String()
 }
 
-// record moves one row and keeps its attempt.
-func (s *Store) record(c *conn, o *storage.Outcome, now time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
-	d, a := &o.Delivery, o.Attempt
-	order, err := s.orderOf(c, d.EventKey, d.EndpointKey)
+// record changes one outcome's row, and stores its attempt. Only a new attempt counts for health.
+func (r *recording) record(i int) error {
+	o := &r.outcomes[i]
+	order, err := r.s.orderOf(r.c, o.Delivery.EventKey, o.Delivery.EndpointKey)
 	if err != nil {
 		return err
 	}
-	var due time.Time
-	var hit int64 // rows that moved
+	changed, due, err := r.changeRow(o)
+	if err != nil {
+		return err
+	}
+	effects, err := r.apply(i, changed == 1, due)
+	if err == nil && changed == 1 && order != 0 {
+		err = unpark(r.c, row.Sequences{{Endpoint: o.Delivery.EndpointKey, Order: order}}, r.now, 1)
+	}
+	if err != nil || !effects.KeepAttempt {
+		return err
+	}
+	inserted, err := r.s.insertAttempt(r.c, o.Attempt)
+	if inserted == 1 {
+		r.health.Count(o, &r.out)
+	}
+	return err
+}
+
+// changeRow updates or deletes an outcome's pending row. due is the time of a retry.
+func (r *recording) changeRow(o *storage.Outcome) (changed int64, due time.Time, err error) {
+	c, d := r.c, &o.Delivery
 	switch o.Decision {
 	case surehook.DecisionRelease:
-		hit, err = c.exec(`UPDATE pending SET owner = NULL`+guard, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
+		changed, err = c.exec(`UPDATE pending SET owner = NULL`+guard, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
 	case surehook.DecisionComplete:
-		hit, err = s.finish(c, d)
-		if o.Arrived = hit == 1; err == nil && o.Arrived && d.FirstAttempt > 1 {
-			o.Arrived, err = neverSucceeded(c, d)
-		}
+		changed, err = finish(c, d)
 	case surehook.DecisionRetry:
-		due = now.Add(o.Wait)
-		hit, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, first_attempt = first_attempt + ?, lost = 0, due = ?`+guard,
+		due = r.now.Add(o.Wait)
+		changed, err = c.exec(`UPDATE pending SET owner = NULL, attempt = attempt + 1, first_attempt = first_attempt + ?, lost = 0, due = ?`+guard,
 			o.Extra, due, d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
 	case surehook.DecisionFail, surehook.DecisionSkip: // rows in an inbox have no owner
-		hit, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
+		changed, err = c.exec(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ? AND (owner = ? OR inbox IS NOT NULL) AND attempt = ?`,
 			d.EventKey, d.EndpointKey, d.ID, d.Epoch, d.Attempt)
-		o.Skipped = hit == 1 && o.Decision == surehook.DecisionSkip
-		if err == nil && hit == 1 && o.Decision == surehook.DecisionFail {
-			err = s.bury(c, d, a.Code, a.HTTPStatus, a.Number, now)
-		}
 	case surehook.DecisionRecordOnly:
 	default:
 		err = fmt.Errorf("unknown decision %d", o.Decision)
 	}
-	if err == nil && hit == 0 && o.Decision != surehook.DecisionRecordOnly {
-		err = s.settleCancellation(c, o)
-	}
-	if err == nil && hit == 1 && order != 0 {
-		err = unpark(c, row.Sequences{{Endpoint: d.EndpointKey, Order: order}}, now, 1)
-	}
-	if err != nil || o.Decision == surehook.DecisionRelease || o.Decision == surehook.DecisionSkip {
-		return err
-	}
-	late := hit == 0 && (o.Decision == surehook.DecisionRetry || o.Decision == surehook.DecisionFail)
-	return s.keep(c, o, late, due, health, out)
+	return changed, due, err
 }
 
-// finish removes the row by its id alone: a success counts whoever holds the
-// lease. A dead letter of the delivery goes too.
-func (s *Store) finish(c *conn, d *storage.Delivery) (int64, error) {
+// apply carries out an outcome's effects, except that it leaves the attempt for the caller to store.
+func (r *recording) apply(i int, found bool, due time.Time) (row.Effects, error) {
+	o := &r.outcomes[i]
+	d, a := &o.Delivery, o.Attempt
+	effects := row.EffectsOf(o, found)
+	var err error
+	switch {
+	case effects.AddDeadLetter:
+		err = r.s.bury(r.c, d, a.Code, a.HTTPStatus, a.Number, r.now)
+	case effects.DeleteDeadLetter:
+		_, err = r.c.exec(`DELETE FROM dead_letters WHERE event_key = ? AND endpoint_key = ? AND pending_id = ?`, d.EventKey, d.EndpointKey, d.ID)
+	}
+	if err == nil && effects.CheckEarlierSuccess {
+		effects.Arrived, err = neverSucceeded(r.c, d)
+	}
+	if err == nil && effects.Missed {
+		err = r.s.settleCancellation(r.c, o)
+	}
+	if effects.KeepAttempt {
+		a.Late, a.NextDue = effects.Late, due
+		if effects.Late {
+			a.NextDue = time.Time{}
+		}
+	}
+	r.out.Effects[i] = effects.Effect
+	return effects, err
+}
+
+// finish deletes a row by its ID alone, because a success counts whichever node has claimed the delivery.
+func finish(c *conn, d *storage.Delivery) (int64, error) {
 	h, err := c.hot(`DELETE FROM pending WHERE event_key = ? AND endpoint_key = ? AND id = ?`)
 	if err != nil {
 		return 0, err
@@ -161,12 +200,7 @@ func (s *Store) finish(c *conn, d *storage.Delivery) (int64, error) {
 	h.num(1, d.EventKey)
 	h.num(2, d.EndpointKey)
 	h.num(3, d.ID)
-	n, err := h.run()
-	if err != nil || (n == 1 && d.FirstAttempt == 1) {
-		return n, err
-	}
-	_, err = c.exec(`DELETE FROM dead_letters WHERE event_key = ? AND endpoint_key = ? AND pending_id = ?`, d.EventKey, d.EndpointKey, d.ID)
-	return n, err
+	return h.run()
 }
 
 // neverSucceeded tells whether a delivery that was replayed has no success yet.
@@ -180,38 +214,6 @@ func (s *Store) bury(c *conn, d *storage.Delivery, code surehook.Code, status, a
 		VALUES (?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
 		s.keys.take(1), d.EventKey, d.EndpointKey, d.ID, string(code), status, attempts, now)
 	return err
-}
-
-// keep stores the attempt. Only one that wasn't there yet counts for health.
-func (s *Store) keep(c *conn, o *storage.Outcome, late bool, due time.Time, health map[int64]*admin.Tally, out *storage.Recorded) error {
-	a := o.Attempt
-	a.Late, a.NextDue = late, due
-	if late {
-		a.NextDue = time.Time{}
-	}
-	n, err := s.insertAttempt(c, a)
-	if err != nil || n == 0 {
-		return err
-	}
-	if late {
-		out.Late++
-	}
-	tally(health, o)
-	return nil
-}
-
-// tally counts a newly stored attempt towards its endpoint's health.
-func tally(health map[int64]*admin.Tally, o *storage.Outcome) {
-	a := o.Attempt
-	if a.Test {
-		return
-	}
-	t := health[a.EndpointKey]
-	if t == nil {
-		t = &admin.Tally{}
-		health[a.EndpointKey] = t
-	}
-	t.Add(o)
 }
 
 func (s *Store) insertAttempt(c *conn, a *surehook.Attempt) (int64, error) {
@@ -256,7 +258,7 @@ func bindAttempt(h *hot, a *surehook.Attempt) {
 }
 
 // settleHealth updates each endpoint once, in key order, and only on change.
-func (s *Store) settleHealth(c *conn, health map[int64]*admin.Tally, judge admin.Judge, out *storage.Recorded) error {
+func (s *Store) settleHealth(c *conn, health admin.Tallies, judge admin.Judge, out *storage.Recorded) error {
 	keys := make([]int64, 0, len(health))
 	for k := range health {
 		keys = append(keys, k)

@@ -136,7 +136,7 @@ func TestReadOnlyFileIsUnavailable(t *testing.T) {
 	if _, err := add(t, s, "e2", 10, true); surehook.CodeOf(err) != surehook.Unavailable {
 		t.Errorf("append: %v", err)
 	}
-	if _, err := s.Record(t.Context(), []storage.Outcome{success(1, held.Deliveries[0])}, nil); surehook.CodeOf(err) != surehook.Unavailable {
+	if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{success(1, held.Deliveries[0])}}); surehook.CodeOf(err) != surehook.Unavailable {
 		t.Errorf("record: %v", err)
 	}
 	if ev, err := s.Event(t.Context(), nil, "e1"); err != nil || ev.ID != "e1" {
@@ -191,7 +191,7 @@ func TestFullDisk(t *testing.T) {
 		}
 	}
 	// What was delivered can still be written: its page is there.
-	if _, err := s.Record(t.Context(), []storage.Outcome{success(1, held.Deliveries[0])}, nil); err != nil {
+	if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{success(1, held.Deliveries[0])}}); err != nil {
 		t.Errorf("record: %v", err)
 	}
 	setWriter(t, s, "max_page_count = 1000000")
@@ -230,7 +230,7 @@ func TestFreeFloor(t *testing.T) {
 	if err := s.Health(t.Context()); surehook.CodeOf(err) != surehook.Unavailable {
 		t.Errorf("health: %v", err)
 	}
-	if _, err := s.Record(t.Context(), []storage.Outcome{success(1, held.Deliveries[0])}, nil); err != nil {
+	if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{success(1, held.Deliveries[0])}}); err != nil {
 		t.Errorf("record: %v", err)
 	}
 }
@@ -282,7 +282,7 @@ func TestClosedStore(t *testing.T) {
 	if err := errors.Join(s.Close(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Append(t.Context(), 0, []storage.Append{{Event: &surehook.Event{ID: "e"}}}); surehook.CodeOf(err) != surehook.Stopping {
+	if _, err := s.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: &surehook.Event{ID: "e"}}}}); surehook.CodeOf(err) != surehook.Stopping {
 		t.Errorf("append: %v", err)
 	}
 	if _, err := s.Event(t.Context(), nil, "e"); surehook.CodeOf(err) != surehook.Stopping {

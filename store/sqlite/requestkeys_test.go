@@ -22,7 +22,7 @@ func TestRequestKeysStayUniqueAcrossIndexingAndRestarts(t *testing.T) {
 		for i := 0; i < len(keys); i += stride {
 			batch = append(batch, storage.Append{Event: &surehook.Event{ID: rand.Text(), Tenant: "a", OccurredAt: time.Now(), Message: &surehook.Message{RequestKey: keys[i]}}})
 		}
-		out, err := s.Append(t.Context(), s.config.Load(), batch)
+		out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: batch})
 		if err != nil {
 			t.Fatal(err)
 		}

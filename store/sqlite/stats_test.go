@@ -36,7 +36,7 @@ func TestStatsCountAttemptsByTheirCode(t *testing.T) {
 		outcome.Attempt.Status = c.status
 		outcome.Attempt.Code = c.code
 		outcome.Attempt.Duration = c.duration
-		if _, err := s.Record(t.Context(), []storage.Outcome{outcome}, nil); err != nil {
+		if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{outcome}}); err != nil {
 			t.Fatal(err)
 		}
 		if c.counted {

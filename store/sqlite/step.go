@@ -21,7 +21,7 @@ var sequenceHead = `SELECT p.event_key, p.attempt > 0 OR p.replayed > 0, ` + row
 const claimedRow = `SELECT ` + claimedColumns + ` FROM pending p LEFT JOIN events e ON e.key = p.event_key WHERE p.event_key = ? AND p.endpoint_key = ?`
 
 // Step records every outcome.
-func (s *Store) Step(ctx context.Context, steps []storage.Step) ([]storage.StepResult, error) {
+func (s *Store) Step(_ context.Context, steps []storage.Step) ([]storage.StepResult, error) {
 	outcomes := make([]storage.Outcome, len(steps))
 	for i, step := range steps {
 		outcomes[i] = *step.Outcome
@@ -31,38 +31,35 @@ func (s *Store) Step(ctx context.Context, steps []storage.Step) ([]storage.StepR
 	}
 	results := make([]storage.StepResult, len(steps))
 	err := s.write(2*len(steps), func(c *conn) error {
-		now := s.now()
-		health := make(map[int64]*admin.Tally)
-		orders, err := s.recordSteps(c, outcomes, now, health)
+		r := s.newRecording(c, outcomes)
+		orders, err := r.recordSteps()
 		if err != nil {
 			return err
 		}
 		for i, order := range orders {
-			if results[i], err = s.advance(c, steps[i], order, now); err != nil {
+			if results[i], err = s.advance(c, steps[i], order, r.now); err != nil {
 				return err
 			}
+			results[i].Effect = r.out.Effects[i]
 		}
-		return s.settleHealth(c, health, admin.NewJudge(ctx, nil, now), &storage.Recorded{})
+		return s.settleHealth(c, r.health, admin.NewJudge(storage.RecordRequest{}, r.now), &r.out)
 	})
 	if err != nil {
 		return nil, err
-	}
-	for i, step := range steps {
-		*step.Outcome = outcomes[i]
 	}
 	return results, nil
 }
 
 // recordSteps records outcomes, and returns the order key of each one's row.
-func (s *Store) recordSteps(c *conn, outcomes []storage.Outcome, now time.Time, health map[int64]*admin.Tally) (orders []int64, err error) {
-	orders = make([]int64, len(outcomes))
-	for i := range outcomes {
-		d := &outcomes[i].Delivery
-		if orders[i], err = s.orderOf(c, d.EventKey, d.EndpointKey); err != nil {
+func (r *recording) recordSteps() (orders []int64, err error) {
+	orders = make([]int64, len(r.outcomes))
+	for i := range r.outcomes {
+		d := &r.outcomes[i].Delivery
+		if orders[i], err = r.s.orderOf(r.c, d.EventKey, d.EndpointKey); err != nil {
 			return nil, err
 		}
 	}
-	return orders, s.recordNew(c, outcomes, nil, now, health, &storage.Recorded{})
+	return orders, r.recordNew(nil)
 }
 
 // advance claims or unparks the first row of a sequence, after a step's row has left it.

@@ -370,7 +370,7 @@ func TestTxRepeats(t *testing.T) {
 	check("first", 1)
 	check("waiting", 1)
 	w := waiting(t, s)[0]
-	if out, err := s.Append(t.Context(), s.config.Load(), []storage.Append{{Event: w.Event, Outbox: w.ID}}); err != nil || out[0].Err != nil {
+	if out, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: []storage.Append{{Event: w.Event, Outbox: w.ID}}}); err != nil || out[0].Err != nil {
 		t.Fatal(out, err)
 	}
 	check("fanned out", 0)
@@ -393,7 +393,7 @@ func TestTxBesideAppends(t *testing.T) {
 				id := fmt.Sprintf("e-%d-%d", g, i)
 				if g%2 == 0 {
 					ev := &surehook.Event{ID: id, Type: "a.b", Owner: "o", Data: []byte(`1`), OccurredAt: time.Now()}
-					if out, err := st.Append(context.Background(), 0, []storage.Append{{Event: ev}}); err != nil || out[0].Err != nil {
+					if out, err := st.Append(context.Background(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: ev}}}); err != nil || out[0].Err != nil {
 						t.Error(out, err)
 					}
 					continue
@@ -420,7 +420,7 @@ func TestTxBesideAppends(t *testing.T) {
 			break
 		}
 		for _, r := range rows {
-			out, err := st.Append(t.Context(), 0, []storage.Append{{Event: r.Event, Outbox: r.ID}})
+			out, err := st.Append(t.Context(), storage.AppendRequest{Version: 0, Items: []storage.Append{{Event: r.Event, Outbox: r.ID}}})
 			if err != nil || out[0].Err != nil {
 				t.Fatal(out, err)
 			}

@@ -51,7 +51,7 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 		items[i].Event = &surehook.Event{ID: strconv.Itoa(i), Type: "a.b", OccurredAt: s.now()}
 		items[i].Targets = []storage.Target{{EndpointKey: int64(i), Owned: true}}
 	}
-	appended, err := s.Append(t.Context(), s.config.Load(), items)
+	appended, err := s.Append(t.Context(), storage.AppendRequest{Version: s.config.Load(), Items: items})
 	if err != nil || appended[bad].Err == nil {
 		t.Fatalf("want one refused event, got %+v, %v", appended, err)
 	}
@@ -61,14 +61,15 @@ func TestBulkInsertIsolatesBadRows(t *testing.T) {
 	}
 	id := outcomes[2*bad].Attempt.ID
 	outcomes[2*bad].Attempt.ID = "invalid"
-	if _, err := s.Record(t.Context(), outcomes, nil); err == nil {
+	if _, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: outcomes}); err == nil {
 		t.Fatal("an invalid attempt was accepted")
 	}
 	outcomes[2*bad].Attempt.ID = id
-	if _, err := s.Record(t.Context(), outcomes, nil); err != nil {
+	recorded, err := s.Record(t.Context(), storage.RecordRequest{Outcomes: outcomes})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if slices.ContainsFunc(outcomes, func(o storage.Outcome) bool { return !o.Arrived }) {
+	if slices.ContainsFunc(recorded.Effects, func(e storage.Effect) bool { return !e.Arrived }) {
 		t.Error("an accepted event had no pending row")
 	}
 	for table, want := range map[string]int64{"events": count - 1, "attempts": count - 1, "pending": 0} {

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -66,7 +67,7 @@ func (c *claims) claim(l *lane, request *storage.ClaimRequest) {
 	d := c.d
 	recalls := d.recalls.Load()
 	// An error must mean that nothing was claimed, so the claim cannot be canceled.
-	results, err := d.store.Claim(impatient, *request)
+	results, err := d.store.Claim(context.Background(), *request)
 	if err != nil {
 		d.log.Warn("cannot claim due deliveries; retrying", "endpoint", l.policy().ID, "error", err)
 		l.handle(schedule.ClaimFailed{})

@@ -89,7 +89,6 @@ type Dispatcher struct {
 
 	opt    Options
 	store  store
-	queue  storage.GuardedQueue // of store
 	sender *request.Sender
 	log    *slog.Logger
 	now    func() time.Time // for durations and timers; unlike Options.Now, it is always monotonic
@@ -131,7 +130,7 @@ type Dispatcher struct {
 
 // New makes a dispatcher. Start runs it.
 func New(opt Options) *Dispatcher {
-	d := &Dispatcher{opt: opt, store: opt.Store, queue: storage.GuardQueue(opt.Store), log: opt.Logger, now: time.Now, cut: make(chan struct{}), drained: make(chan struct{}),
+	d := &Dispatcher{opt: opt, store: opt.Store, log: opt.Logger, now: time.Now, cut: make(chan struct{}), drained: make(chan struct{}),
 		lanes: make(map[int64]*lane), rows: make(chan struct{}, 1),
 		scheduler: fairshare.New[*lane](opt.MaxInFlight, inFlightFactor*opt.MaxMemory),
 		createdAt: time.Now(), connections: schedule.ConnectionBudget(runtime.GOMAXPROCS(0))}
@@ -357,8 +356,8 @@ func (d *Dispatcher) Test(ctx context.Context, e *surehook.Endpoint, ev *surehoo
 		a.Status = surehook.AttemptSucceeded
 	}
 	d.observe(Try{Endpoint: e, Event: ev, Attempt: a, Decision: surehook.DecisionRecordOnly, Host: r.Host()})
-	_, err = d.record(ctx, []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: e.Version,
-		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}, nil)
+	_, err = d.record(ctx, storage.RecordRequest{Outcomes: []storage.Outcome{{Decision: surehook.DecisionRecordOnly, Attempt: a, Version: e.Version,
+		Delivery: storage.Delivery{EventKey: ev.Key, EndpointKey: e.Key}}}})
 	return a, err
 }
 

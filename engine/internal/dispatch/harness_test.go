@@ -119,17 +119,17 @@ func (m *model) newEpoch() {
 	}
 }
 
-func (m *model) Record(_ context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
-	if err := m.enter("record", outcomes); err != nil {
+func (m *model) Record(_ context.Context, req storage.RecordRequest) (storage.Recorded, error) {
+	if err := m.enter("record", req.Outcomes); err != nil {
 		return storage.Recorded{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var out storage.Recorded
-	for _, rule := range rules {
+	out := storage.Recorded{Effects: make([]storage.Effect, len(req.Outcomes))}
+	for _, rule := range req.Rules {
 		m.told = append(m.told, rule)
 	}
-	for _, o := range outcomes {
+	for _, o := range req.Outcomes {
 		r := m.rows[o.Delivery.ID]
 		held := r != nil && r.owner == o.Delivery.Epoch && r.Attempt == o.Delivery.Attempt
 		switch o.Decision {
@@ -282,42 +282,42 @@ func (m *model) DueEndpoints(context.Context) ([]storage.EndpointDue, error) {
 	return out, nil
 }
 
-func (m *model) EndDeliveries(_ context.Context, endpoint int64, _ surehook.Code, dueOnly, letters bool, limit int) (int, error) {
+func (m *model) EndDeliveries(_ context.Context, req storage.EndRequest) (storage.Ended, error) {
 	if err := m.enter("end", nil); err != nil {
-		return 0, err
+		return storage.Ended{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := 0
-	for _, r := range m.free(endpoint) {
-		if n == limit || (dueOnly && r.Due.After(time.Now())) {
+	for _, r := range m.free(req.Endpoint) {
+		if n == req.Limit || (req.DueOnly && r.Due.After(time.Now())) {
 			break
 		}
 		delete(m.rows, r.ID)
-		if letters {
+		if !req.Discard {
 			m.done[r.ID] = surehook.DecisionFail
 		}
 		n++
 	}
-	return n, nil
+	return storage.Ended{Total: n}, nil
 }
 
 // ExpireDeliveries buries what occurred too long ago, of the endpoint's free rows.
-func (m *model) ExpireDeliveries(_ context.Context, endpoint int64, w storage.Window, after storage.QueuePosition, limit int) (int, storage.QueuePosition, error) {
+func (m *model) ExpireDeliveries(_ context.Context, req storage.ExpireRequest) (storage.Ended, storage.QueuePosition, error) {
 	if err := m.enter("expire", nil); err != nil {
-		return 0, after, err
+		return storage.Ended{}, req.After, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := 0
-	for _, r := range m.free(endpoint) {
-		if n < limit && time.Since(r.event.OccurredAt) > w.Most {
+	for _, r := range m.free(req.Endpoint) {
+		if n < req.Limit && time.Since(r.event.OccurredAt) > req.Window.Most {
 			delete(m.rows, r.ID)
 			m.done[r.ID] = surehook.DecisionFail
 			n++
 		}
 	}
-	return n, storage.QueuePosition{}, nil
+	return storage.Ended{Total: n}, storage.QueuePosition{}, nil
 }
 
 // ErasedAmong tells what the test has erased.

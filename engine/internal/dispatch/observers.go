@@ -55,12 +55,9 @@ func (d *Dispatcher) ended(why surehook.Code, ended storage.Ended) {
 	}
 }
 
-// counting returns how to count an endpoint's deliveries that end without an attempt.
-func (d *Dispatcher) counting(e *surehook.Endpoint) storage.Counting {
-	if d.opt.Died != nil && request.Profile(e).CountUnsentAsDead {
-		return storage.CountByType
-	}
-	return storage.CountTotal
+// countsTypes reports whether Died must get an endpoint's deliveries that end without an attempt.
+func (d *Dispatcher) countsTypes(e *surehook.Endpoint) bool {
+	return d.opt.Died != nil && request.Profile(e).CountUnsentAsDead
 }
 
 // observe reports an attempt.

@@ -150,12 +150,12 @@ func (d *Dispatcher) handleRows(l *lane, e schedule.Event, rows []schedule.Paylo
 }
 
 // record stores outcomes.
-func (d *Dispatcher) record(ctx context.Context, outcomes []storage.Outcome, rules map[int64]storage.HealthRule) (storage.Recorded, error) {
-	if err := d.dropErasedResponses(ctx, outcomes); err != nil {
+func (d *Dispatcher) record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
+	if err := d.dropErasedResponses(ctx, r.Outcomes); err != nil {
 		return storage.Recorded{}, err
 	}
-	rules, limits := d.limitDisabling(outcomes, rules)
-	return d.queue.Record(ctx, outcomes, rules, limits)
+	r.Rules, r.FailureLimits = d.limitDisabling(r.Outcomes, r.Rules)
+	return d.store.Record(ctx, r)
 }
 
 // dropErasedResponses must precede the storing of outcomes. A response may echo its event, so

@@ -323,9 +323,6 @@ func (r *recorder) take(buffer []result, first result) commitGroup {
 	}
 }
 
-// impatient is the context of claims and records, whose workers all endpoints share.
-var impatient = storage.Impatient(context.Background())
-
 // record writes a batch, however long that takes: an outcome that isn't written
 // would be an attempt that is made again. It gives up only at the end of a
 // drain, when the rows come free with the process. It returns the outcomes that
@@ -339,7 +336,7 @@ func (r *recorder) record(batch []result) (locked []result) {
 		}
 	}
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		got, err := r.d.record(impatient, outcomes, rules)
+		got, err := r.d.record(context.Background(), storage.RecordRequest{Outcomes: outcomes, Rules: rules, NoWait: true})
 		switch {
 		case err == nil:
 			r.settle(batch, outcomes, got)
@@ -397,7 +394,8 @@ func (r *recorder) retry() {
 	var still []result
 	for _, o := range tried {
 		one := []storage.Outcome{o.Outcome}
-		got, err := r.d.record(impatient, one, map[int64]storage.HealthRule{o.Delivery.EndpointKey: o.rule})
+		rules := map[int64]storage.HealthRule{o.Delivery.EndpointKey: o.rule}
+		got, err := r.d.record(context.Background(), storage.RecordRequest{Outcomes: one, Rules: rules, NoWait: true})
 		if err != nil {
 			still = append(still, o)
 			continue
@@ -427,7 +425,7 @@ func (r *recorder) settle(batch []result, outcomes []storage.Outcome, got storag
 				expired[a.EndpointKey]++
 			}
 		}
-		if outcomes[i].Arrived {
+		if got.Effects[i].Arrived {
 			r.d.arrived(Arrival{Attempt: outcomes[i].Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
 		}
 		switch o.Decision {

@@ -41,7 +41,8 @@ func (d *Dispatcher) recordWithoutAttempt(l *lane, row storage.Delivery, decisio
 
 // endRows performs schedule.Actions.EndRows.
 func (d *Dispatcher) endRows(l *lane, e *schedule.Ending) {
-	ended, err := d.queue.End(d.ctx, l.key, e.Code, e.DueOnly, e.DeadLetters, endStep, d.counting(l.policy().Endpoint))
+	ended, err := d.store.EndDeliveries(d.ctx, storage.EndRequest{Endpoint: l.key, Code: e.Code, DueOnly: e.DueOnly, Discard: !e.DeadLetters,
+		Limit: endStep, CountTypes: d.countsTypes(l.policy().Endpoint)})
 	if e.DeadLetters {
 		d.ended(e.Code, ended)
 	}
@@ -112,7 +113,8 @@ func (d *Dispatcher) expire(l *lane, from storage.QueuePosition) (storage.QueueP
 	if !reliable {
 		return storage.QueuePosition{}, nil
 	}
-	ended, next, err := d.queue.Expire(d.open, l.key, window, from, expireStep, d.counting(policy.Endpoint))
+	ended, next, err := d.store.ExpireDeliveries(d.open, storage.ExpireRequest{Endpoint: l.key, Window: window, After: from,
+		Limit: expireStep, CountTypes: d.countsTypes(policy.Endpoint)})
 	if err != nil {
 		return from, err
 	}

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -101,7 +102,7 @@ func (s *steps) record(batch []queuedStep) {
 	}
 }
 
-// store makes the transaction, and fills in the batch's outcomes.
+// store makes the transaction.
 func (s *steps) store(batch []queuedStep) ([]storage.StepResult, error) {
 	now := s.d.now()
 	outcomes := make([]storage.Outcome, len(batch))
@@ -113,21 +114,21 @@ func (s *steps) store(batch []queuedStep) ([]storage.StepResult, error) {
 		list[i] = storage.Step{Outcome: &o.Outcome, MaxBytes: o.lane.state.StepBytes(now) / len(batch)}
 		o.lane.mu.Unlock()
 	}
-	if err := s.d.dropErasedResponses(impatient, outcomes); err != nil {
+	if err := s.d.dropErasedResponses(context.Background(), outcomes); err != nil {
 		return nil, err
 	}
-	return s.d.store.Step(impatient, list)
+	return s.d.store.Step(context.Background(), list)
 }
 
 // settle reports an arrival, and tells the lane about the owner's next delivery.
 func (s *steps) settle(o *result, got storage.StepResult, recalls int64) {
 	d := s.d
-	if o.Arrived {
+	if got.Arrived {
 		d.recorder.mu.Lock() // observers get one arrival at a time
 		d.arrived(Arrival{Attempt: o.Attempt, OccurredAt: o.occurred, DeliverAt: o.deliverAt})
 		d.recorder.mu.Unlock()
 	}
-	if got.Waiting || got.Next == nil && !o.Arrived && !o.Skipped { // the sequence of a canceled delivery has waited for this outcome
+	if got.Waiting || got.Next == nil && !got.Arrived && !got.Skipped { // the sequence of a canceled delivery has waited for this outcome
 		o.lane.freed()
 	}
 	if got.Next == nil {

@@ -45,7 +45,7 @@ func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoin
 	update := w.audited(f, &was, a, record)
 	var ep *surehook.Endpoint
 	err = w.Config.Write(func() (err error) {
-		ep, err = storage.Guard(w.Store).UpdateEndpoint(ctx, id, update, a, w.Limit)
+		ep, err = w.Store.UpdateEndpoint(ctx, storage.EndpointChange{ID: id, Change: update, Limit: w.Limit, Audit: a})
 		return err
 	})
 	if err != nil {

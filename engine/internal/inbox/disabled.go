@@ -53,7 +53,7 @@ func (t *Trimmer) BuryMissedArrivals(ctx context.Context, ep *surehook.Endpoint,
 func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time) (err error) {
 	// Record ends only rows that have a number. Without limits, Trim does nothing but assign them.
 	for more := true; more; {
-		if _, more, err = t.Store.TrimInbox(ctx, ep.Inbox, &storage.InboxBound{}, surehook.InboxFull, trimStep); err != nil {
+		if _, more, err = t.Store.TrimInbox(ctx, storage.TrimRequest{Inbox: ep.Inbox, Bound: &storage.InboxBound{}, Code: surehook.InboxFull, Limit: trimStep}); err != nil {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until
 		for i, d := range rows {
 			outcomes[i] = t.Removal(ep, storage.InboxItem{Delivery: d, Event: &surehook.Event{}}, DisabledPlan)
 		}
-		if err := storage.Guard(t.Store).RecordPulled(ctx, outcomes); err != nil {
+		if _, err := t.Store.Record(ctx, storage.RecordRequest{Outcomes: outcomes}); err != nil {
 			return err
 		}
 		t.Ended(surehook.EndpointDisabled, len(rows))

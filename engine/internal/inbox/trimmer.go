@@ -41,7 +41,7 @@ func (t *Trimmer) Dropped() int64 { return t.dropped.Load() }
 func (t *Trimmer) TrimChanged(ctx context.Context) (locked error) {
 	keys := t.Signals.takeChanged()
 	for i, key := range keys {
-		err := t.Trim(storage.Impatient(ctx), key, new(t.Bound()), surehook.InboxFull)
+		err := t.trim(ctx, storage.TrimRequest{Inbox: key, Bound: new(t.Bound()), Code: surehook.InboxFull, NoWait: true})
 		switch {
 		case storage.IsLocked(err):
 			t.Signals.Notify(key)
@@ -71,11 +71,16 @@ func (t *Trimmer) TrimAll(ctx context.Context) error {
 // Trim removes the oldest events beyond a bound, or all events if b is nil. It stops
 // early without an error when ctx ends.
 func (t *Trimmer) Trim(ctx context.Context, inbox int64, b *storage.InboxBound, why surehook.Code) error {
+	return t.trim(ctx, storage.TrimRequest{Inbox: inbox, Bound: b, Code: why})
+}
+
+func (t *Trimmer) trim(ctx context.Context, r storage.TrimRequest) error {
+	r.Limit = trimStep
 	total := 0
 	for more := true; more && ctx.Err() == nil; {
 		var n int
 		var err error
-		if n, more, err = t.Store.TrimInbox(ctx, inbox, b, why, trimStep); err != nil {
+		if n, more, err = t.Store.TrimInbox(ctx, r); err != nil {
 			if surehook.CodeOf(err) == surehook.NotFound {
 				return nil // deleted
 			}
@@ -83,14 +88,14 @@ func (t *Trimmer) Trim(ctx context.Context, inbox int64, b *storage.InboxBound, 
 		}
 		total += n
 		if t.dropped.Add(int64(n)); n > 0 {
-			t.Ended(why, n)
+			t.Ended(r.Code, n)
 		}
 	}
 	if total > 0 {
-		t.Log.Warn("unread inbox events became dead letters", "inbox", inbox, "events", total, "reason", string(why))
+		t.Log.Warn("unread inbox events became dead letters", "inbox", r.Inbox, "events", total, "reason", string(r.Code))
 	}
 	// Trim has numbered the rows that were due, which hides them from SweepDisabled.
-	if ep := t.Index.Endpoint(inbox); ep != nil {
+	if ep := t.Index.Endpoint(r.Inbox); ep != nil {
 		t.BuryMissedArrivals(ctx, ep, t.StoreNow().Add(clockSlack))
 	}
 	return nil

@@ -44,7 +44,7 @@ func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
 	for i := range 5 {
 		ev := &surehook.Event{ID: strconv.Itoa(i), Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
 		item := storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
-		if _, err := store.Append(ctx, version, []storage.Append{item}); err != nil {
+		if _, err := store.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{item}}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -85,15 +85,21 @@ func countRows(rows []storage.Delivery) int {
 	return n
 }
 
+// Mode has the exceptions that a caller of Append can ask for.
+type Mode struct {
+	NoQuota bool // count the events, but enforce no quota
+	NoWait  bool // see storage.Locked
+}
+
 // Append stores as many of the first events as fit in one transaction, and at least one.
 // They must have passed Rules.Accept and Rules.Address. After an error with the code Unavailable, it is
 // unknown whether they were stored.
-func (ap *Appender) Append(ctx context.Context, events []*surehook.Event) (Result, error) {
-	return ap.append(ctx, events, nil)
+func (ap *Appender) Append(ctx context.Context, events []*surehook.Event, mode Mode) (Result, error) {
+	return ap.append(ctx, events, mode, nil)
 }
 
 // append implements Append. outbox has each event's row if the events come from there.
-func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox *outboxRows) (Result, error) {
+func (ap *Appender) append(ctx context.Context, events []*surehook.Event, mode Mode, outbox *outboxRows) (Result, error) {
 	if err := ap.Rules.truncateTexts(ctx, events...); err != nil {
 		return Result{}, err
 	}
@@ -101,7 +107,7 @@ func (ap *Appender) append(ctx context.Context, events []*surehook.Event, outbox
 		if err := ctx.Err(); err != nil {
 			return Result{}, err
 		}
-		result, err := ap.tryAppend(ctx, events, outbox, try)
+		result, err := ap.tryAppend(ctx, events, mode, outbox, try)
 		switch {
 		case !errors.Is(err, storage.ErrConfigChanged):
 			return result, err
@@ -127,7 +133,7 @@ func versionCheck(try int) storage.VersionCheck {
 
 // tryAppend stores the events for the cached configuration. Late tries block this process's
 // changes of endpoints, because a stream of changes could otherwise refuse every try.
-func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, outbox *outboxRows, try int) (Result, error) {
+func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, mode Mode, outbox *outboxRows, try int) (Result, error) {
 	if try > calmAfter {
 		defer ap.Config.Freeze()()
 		if err := ap.Config.Reload(ctx); err != nil {
@@ -140,7 +146,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 	}
 	var single [1]routed // a single event needs no allocation
 	routes, version := ap.route(single[:0], events, outbox)
-	quota, err := ap.reserveQuota(ctx, routes, outbox != nil)
+	quota, err := ap.reserveQuota(ctx, routes, mode.NoQuota)
 	if err != nil {
 		return Result{}, err
 	}
@@ -168,7 +174,7 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 		items = append(items, item)
 	}
 	recalls := ap.Lanes.Recalls()
-	appended, err := ap.write(ctx, version, items, jobs)
+	appended, err := ap.write(ctx, storage.AppendRequest{Version: version, Items: items, NoWait: mode.NoWait}, jobs)
 	if err != nil {
 		ap.Meter.Settle(quota, nil)
 		ap.takeBack(items, err)
@@ -180,19 +186,19 @@ func (ap *Appender) tryAppend(ctx context.Context, events []*surehook.Event, out
 }
 
 // write stores the items, after the plans of their wide fan-outs.
-func (ap *Appender) write(ctx context.Context, version int64, items []storage.Append, jobs map[int]*wideJob) ([]storage.Appended, error) {
-	if len(items) == 0 {
+func (ap *Appender) write(ctx context.Context, r storage.AppendRequest, jobs map[int]*wideJob) ([]storage.Appended, error) {
+	if len(r.Items) == 0 {
 		return nil, nil // all were over their quotas
 	}
 	if err := ap.Wide.plan(ctx, jobs); err != nil {
 		return nil, err
 	}
-	appended, err := ap.Store.Append(ctx, version, items)
+	appended, err := ap.Store.Append(ctx, r)
 	if err != nil {
 		ap.Wide.appendFailed(jobs, errors.Is(err, storage.ErrConfigChanged))
 		return appended, err
 	}
-	ap.noteBackdating(ctx, items, appended)
+	ap.noteBackdating(ctx, r.Items, appended)
 	return appended, nil
 }
 
@@ -284,7 +290,7 @@ func (ap *Appender) AppendToInbox(ctx context.Context, ep *surehook.Endpoint, ev
 	item := []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}}
 	for try := 1; ; try++ {
 		item[0].Check = versionCheck(try)
-		out, err := ap.Store.Append(ctx, ap.Index.Version(), item)
+		out, err := ap.Store.Append(ctx, storage.AppendRequest{Version: ap.Index.Version(), Items: item})
 		if err == nil {
 			ap.NotifyInbox(ep.Inbox)
 			return out[0].Err

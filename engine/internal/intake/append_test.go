@@ -75,7 +75,7 @@ func TestAppendRoutesByTheStoredConfigurationAndSettlesEveryReservation(t *testi
 			t.Fatal(err)
 		}
 		l.delivered = 0
-		result, err := appender.Append(ctx, []*surehook.Event{{ID: step.event, Type: "a", Data: []byte("1"), OccurredAt: time.Now()}})
+		result, err := appender.Append(ctx, []*surehook.Event{{ID: step.event, Type: "a", Data: []byte("1"), OccurredAt: time.Now()}}, intake.Mode{})
 		if err != nil {
 			t.Fatal(err)
 		}

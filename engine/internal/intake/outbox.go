@@ -43,7 +43,8 @@ func (ap *Appender) Drain(ctx context.Context) (more bool, err error) {
 	}
 	done := 0
 	for done < len(events) {
-		result, err := ap.append(ctx, events[done:], &outboxRows{rows: rows[done:], generation: generation})
+		// These events have been accepted, so no quota applies.
+		result, err := ap.append(ctx, events[done:], Mode{NoQuota: true}, &outboxRows{rows: rows[done:], generation: generation})
 		if err == nil {
 			err = ap.putOff(ctx, rows[done:], result.Appended)
 		}

@@ -8,17 +8,9 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-type withoutQuotaKey struct{}
-
-// WithoutQuota returns a context with which Append counts events, but enforces no quota.
-func WithoutQuota(ctx context.Context) context.Context {
-	return context.WithValue(ctx, withoutQuotaKey{}, true)
-}
-
-// reserveQuota decides which events fit in their tenants' quotas. Events from the outbox
-// have been accepted already.
-func (ap *Appender) reserveQuota(ctx context.Context, routes []routed, fromOutbox bool) (meter.Reservation, error) {
-	if fromOutbox || ctx.Value(withoutQuotaKey{}) != nil {
+// reserveQuota decides which events fit in their tenants' quotas.
+func (ap *Appender) reserveQuota(ctx context.Context, routes []routed, exempt bool) (meter.Reservation, error) {
+	if exempt {
 		return ap.Meter.Exempt(len(routes)), nil
 	}
 	charges := make([]meter.Charge, 0, 1) // a single event needs no allocation

@@ -59,7 +59,7 @@ func (m *Meter) Close() error {
 		return err
 	}
 	free, refused := m.unsavedKeys()
-	return m.saveKeys(context.Background(), append(free, refused...)) // the last save waits for the lock
+	return m.saveKeys(append(free, refused...), false) // the last save waits for the lock
 }
 
 // refusedError is for a batch that was certainly not stored, perhaps because of one of its rows.
@@ -125,7 +125,7 @@ func (m *Meter) unsavedKeys() (free, refused []storage.TenantDay) {
 // saveGroups saves each group by itself, and finds the refused keys by bisection.
 func (m *Meter) saveGroups(found *[]refusedKey, groups ...[]storage.TenantDay) (refusal error) {
 	for _, keys := range groups {
-		err := m.saveKeys(storage.Impatient(context.Background()), keys)
+		err := m.saveKeys(keys, true)
 		switch {
 		case !errors.As(err, new(refusedError)):
 		case len(keys) > 1:
@@ -142,9 +142,9 @@ func (m *Meter) saveGroups(found *[]refusedKey, groups ...[]storage.TenantDay) (
 	return refusal
 }
 
-func (m *Meter) saveKeys(ctx context.Context, keys []storage.TenantDay) error {
+func (m *Meter) saveKeys(keys []storage.TenantDay, noWait bool) error {
 	for {
-		rest, done, err := m.saveBatch(ctx, keys)
+		rest, done, err := m.saveBatch(keys, noWait)
 		if err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func (m *Meter) saveKeys(ctx context.Context, keys []storage.TenantDay) error {
 }
 
 // saveBatch repeats the unconfirmed batch, or else stores a new one with some of the keys.
-func (m *Meter) saveBatch(ctx context.Context, keys []storage.TenantDay) (rest []storage.TenantDay, done bool, err error) {
+func (m *Meter) saveBatch(keys []storage.TenantDay, noWait bool) (rest []storage.TenantDay, done bool, err error) {
 	m.saving.Lock()
 	defer m.saving.Unlock()
 	repeated := m.batch != nil // an earlier try may have stored it
@@ -167,7 +167,8 @@ func (m *Meter) saveBatch(ctx context.Context, keys []storage.TenantDay) (rest [
 	for i := range batch.Notices {
 		batch.Notices[i].Partner = m.opt.Partner(batch.Notices[i].Tenant)
 	}
-	totals, err := m.opt.Store.AddUsage(ctx, batch) // the store limits the time of a write
+	batch.NoWait = noWait
+	totals, err := m.opt.Store.AddUsage(context.Background(), batch) // the store limits the time of a write
 	if isRefusal(err) && !repeated {
 		m.returnBatch()
 		return nil, false, refusedError{err}

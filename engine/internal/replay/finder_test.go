@@ -35,7 +35,7 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 		{"order.sent", `{"total":11}`, true},
 	} {
 		ev := &surehook.Event{ID: strconv.Itoa(i), Type: c.eventType, Data: []byte(c.data), OccurredAt: time.Now()}
-		if _, err := store.Append(ctx, version, []storage.Append{{Event: ev}}); err != nil {
+		if _, err := store.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev}}}); err != nil {
 			t.Fatal(err)
 		}
 		if c.selected {

@@ -165,7 +165,7 @@ func (j *Jobs) fail(ctx context.Context, r *surehook.Replay, cause error) {
 
 // Abort ends a job wherever its cursor is.
 func (j *Jobs) Abort(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, audit *surehook.AuditEntry) error {
-	if err := storage.Guard(j.Store).AbortReplay(ctx, r.ID, state, reason, audit); err != nil {
+	if err := j.Store.EndReplay(ctx, storage.EndReplayRequest{ID: r.ID, State: state, Reason: reason, Audit: audit}); err != nil {
 		return err
 	}
 	j.ended(r)
@@ -174,7 +174,7 @@ func (j *Jobs) Abort(ctx context.Context, r *surehook.Replay, state surehook.Rep
 
 // end ends a job as the result of a step, if the job is still at that step's origin.
 func (j *Jobs) end(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, from storage.StepOrigin) error {
-	if err := storage.Guard(j.Store).EndReplay(ctx, r.ID, state, reason, from); err != nil {
+	if err := j.Store.EndReplay(ctx, storage.EndReplayRequest{ID: r.ID, State: state, Reason: reason, From: &from}); err != nil {
 		return err
 	}
 	j.ended(r)

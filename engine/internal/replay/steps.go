@@ -45,13 +45,12 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	r.Cursor = step.cursor
-	r.Scanned += int64(step.scanned)
-	r.Queued += int64(len(step.events))
-	r.UpdatedAt = j.Now()
-	if err := storage.Guard(j.Store).AdvanceReplay(ctx, r, step.events, from); err != nil {
+	stored, err := j.Store.AdvanceReplay(ctx, storage.ReplayStep{ID: r.ID, From: from, Events: step.events, Cursor: step.cursor,
+		Scanned: r.Scanned + int64(step.scanned)})
+	if err != nil {
 		return false, err
 	}
+	*r = *stored
 	if len(step.events) > 0 {
 		j.Wake(r.EndpointKey)
 	}

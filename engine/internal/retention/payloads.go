@@ -13,34 +13,35 @@ import (
 func (p *Pruner) Payloads(ctx context.Context) error {
 	var after storage.ExpiredPayload
 	erased := 0
-	err := p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
-		found, err := p.opt.Payloads.ExpiredPayloads(ctx, now, after)
+	err := p.pass(ctx, "", func(req storage.PruneRequest, now time.Time) (storage.Pruned, error) {
+		found, err := p.opt.Store.ExpiredPayloads(ctx, now, after)
 		if err != nil || len(found) == 0 {
-			return 0, false, err
+			return storage.Pruned{}, err
 		}
 		after = found[len(found)-1]
-		n, err := p.erasePayloads(ctx, found, now, expiry)
+		n, ended, err := p.erasePayloads(ctx, found, now, req)
 		erased += n
-		return 0, true, err
+		return storage.Pruned{More: true, Expired: ended}, err
 	})
 	if erased == 0 {
 		return err
 	}
 	p.opt.Logger.Info("erased expired payloads", "events", erased)
-	if err := p.opt.Scrub(ctx); err != nil { // a backup is running, and the store's own checkpoint will follow it
+	if err := p.opt.Store.Scrub(ctx); err != nil { // a backup is running, and the store's own checkpoint will follow it
 		p.opt.Logger.Debug("cannot clear expired payloads from the write-ahead log yet", "error", err)
 	}
 	return err
 }
 
 // erasePayloads leaves out the payloads that only look old because the clock was behind.
-func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPayload, now time.Time, expiry storage.Expiry) (int, error) {
+// ended counts their pending deliveries by endpoint.
+func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPayload, now time.Time, req storage.PruneRequest) (erased int, ended map[int64]int, err error) {
 	misdated, err := p.opt.Checkpoints.backdated(ctx)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	var keys []int64
-	ended := map[int64]int{}
+	ended = map[int64]int{}
 	for _, payload := range found {
 		backdated := payload.OccurredAt.After(misdated.From) && payload.OccurredAt.Before(misdated.To)
 		if backdated && misdated.kept(now.Add(-payload.End.Sub(payload.OccurredAt))) {
@@ -51,13 +52,12 @@ func (p *Pruner) erasePayloads(ctx context.Context, found []storage.ExpiredPaylo
 			ended[endpoint]++
 		}
 	}
-	if len(keys) == 0 || expiry.Outdated() {
-		return 0, nil
+	if len(keys) == 0 || req.Outdated() {
+		return 0, nil, nil
 	}
 	slices.Sort(keys)
 	if err := p.opt.Erase(ctx, keys); err != nil {
-		return 0, err
+		return 0, nil, err
 	}
-	expiry.Report(ended)
-	return len(keys), nil
+	return len(keys), ended, nil
 }

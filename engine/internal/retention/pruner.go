@@ -26,13 +26,19 @@ const (
 	usageMonths = 13
 )
 
+// Store is the part of storage.Store that a Pruner uses.
+type Store interface {
+	storage.AuditLog
+	storage.ConfigFeed
+	storage.Eraser
+	storage.PayloadExpiry
+	storage.Retention
+	storage.Usage
+}
+
 // Options are the dependencies of a Pruner.
 type Options struct {
-	Store       storage.Guarded
-	Tenants     storage.ConfigFeed
-	Usage       storage.Usage
-	AuditLog    storage.AuditLog
-	Payloads    storage.PayloadExpiry
+	Store       Store
 	Limits      func() membership.Limits
 	Clock       *clock.Guard
 	Checkpoints *Checkpoints
@@ -43,7 +49,6 @@ type Options struct {
 	Wake func(endpoint int64)
 	// Erase erases the data of events, and Scrub is storage.Eraser.Scrub.
 	Erase func(ctx context.Context, events []int64) error
-	Scrub func(ctx context.Context) error
 }
 
 // Pruner applies the retention periods. Its jobs may run concurrently.
@@ -59,23 +64,23 @@ func New(opt Options) *Pruner { return &Pruner{opt: opt} }
 // Events deletes the events of all tenants that have no retention period of their own.
 func (p *Pruner) Events(ctx context.Context) error {
 	p.logLag()
-	return p.pass(ctx, "", func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
+	return p.pass(ctx, "", func(req storage.PruneRequest, now time.Time) (storage.Pruned, error) {
 		retain := p.opt.Limits().Retain // a node that joins during the pass can raise it
 		if retain == 0 {
-			return 0, false, nil
+			return storage.Pruned{}, nil
 		}
 		misdated, err := p.opt.Checkpoints.uncorrected(ctx)
 		if err != nil {
-			return 0, false, err
+			return storage.Pruned{}, err
 		}
-		cutoff := now.Add(-retain)
+		req.Before = now.Add(-retain)
 		if p.opt.Checkpoints.opt.Timestamps != nil { // SQLite cannot leave out a range
-			cutoff = misdated.before(cutoff)
-		} else if misdated.kept(cutoff) {
-			expiry.KeepFrom = misdated.From
-			expiry.KeepTo = misdated.To
+			req.Before = misdated.before(req.Before)
+		} else if misdated.kept(req.Before) {
+			req.KeepFrom = misdated.From
+			req.KeepTo = misdated.To
 		}
-		return p.opt.Store.Prune(ctx, cutoff, stepEvents, expiry)
+		return p.opt.Store.Prune(ctx, req)
 	})
 }
 
@@ -95,42 +100,42 @@ func (p *Pruner) logLag() {
 
 // TenantEvents deletes the events of the other tenants.
 func (p *Pruner) TenantEvents(ctx context.Context) error {
-	return p.opt.Tenants.VisitRetentions(ctx, func(tenant string, days int) error {
-		return p.pass(ctx, tenant, func(expiry storage.Expiry, now time.Time) (int64, bool, error) {
+	return p.opt.Store.VisitRetentions(ctx, func(tenant string, days int) error {
+		return p.pass(ctx, tenant, func(req storage.PruneRequest, now time.Time) (storage.Pruned, error) {
 			misdated, err := p.opt.Checkpoints.uncorrected(ctx)
 			if err != nil {
-				return 0, false, err
+				return storage.Pruned{}, err
 			}
-			cutoff := misdated.before(now.Add(-time.Duration(days) * 24 * time.Hour))
-			return p.opt.Store.PruneTenant(ctx, tenant, cutoff, stepEvents, expiry)
+			req.Before = misdated.before(now.Add(-time.Duration(days) * 24 * time.Hour))
+			return p.opt.Store.PruneTenant(ctx, tenant, req)
 		})
 	})
 }
 
 // Usage deletes old usage counts.
 func (p *Pruner) Usage(ctx context.Context) error {
-	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (int64, bool, error) {
+	return p.pass(ctx, "", func(_ storage.PruneRequest, now time.Time) (storage.Pruned, error) {
 		// AddDate moves February 31 to March 3, so three more days keep the full period.
-		more, err := p.opt.Usage.PruneUsage(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Limits().Retain)
-		return 0, more, err
+		more, err := p.opt.Store.PruneUsage(ctx, now.AddDate(0, -usageMonths, -3), p.opt.Limits().Retain)
+		return storage.Pruned{More: more}, err
 	})
 }
 
 // Audit deletes old audit entries.
 func (p *Pruner) Audit(ctx context.Context) error {
 	var after int64
-	return p.pass(ctx, "", func(_ storage.Expiry, now time.Time) (_ int64, more bool, err error) {
+	return p.pass(ctx, "", func(_ storage.PruneRequest, now time.Time) (_ storage.Pruned, err error) {
 		retain := p.opt.Limits().AuditRetain
 		if retain == 0 {
-			return 0, false, nil
+			return storage.Pruned{}, nil
 		}
-		after, err = p.opt.AuditLog.PruneAuditLog(ctx, now.Add(-retain), after, stepEvents)
-		return 0, after != 0, err
+		after, err = p.opt.Store.PruneAuditLog(ctx, now.Add(-retain), after, stepEvents)
+		return storage.Pruned{More: after != 0}, err
 	})
 }
 
 // pass repeats a step until nothing is left.
-func (p *Pruner) pass(ctx context.Context, tenant string, step func(storage.Expiry, time.Time) (events int64, more bool, err error)) error {
+func (p *Pruner) pass(ctx context.Context, tenant string, step func(storage.PruneRequest, time.Time) (storage.Pruned, error)) error {
 	var total int64
 	expired := map[int64]int{} // since the last log line, by endpoint
 	reported := time.Now()
@@ -141,22 +146,22 @@ func (p *Pruner) pass(ctx context.Context, tenant string, step func(storage.Expi
 		clear(expired)
 		reported = time.Now()
 	}
-	count := func(endpoint int64, deliveries int) {
-		expired[endpoint] += deliveries
-		p.opt.Wake(endpoint)
-	}
 	err := repeat(ctx, func() (bool, error) {
 		r := p.opt.Clock.Read()
 		if r.Paced.IsZero() {
 			return false, nil
 		}
 		stepped := func() bool { return p.opt.Clock.Read().Steps != r.Steps }
-		events, more, err := step(storage.Expiry{Expired: count, ClockStepped: stepped}, r.Paced)
-		total += events
+		pruned, err := step(storage.PruneRequest{Limit: stepEvents, ClockStepped: stepped}, r.Paced)
+		total += pruned.Events
+		for endpoint, deliveries := range pruned.Expired {
+			expired[endpoint] += deliveries
+			p.opt.Wake(endpoint)
+		}
 		if time.Since(reported) > Every {
 			report()
 		}
-		return more, err
+		return pruned.More, err
 	})
 	report()
 	if total > 0 {

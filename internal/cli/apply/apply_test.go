@@ -13,6 +13,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/engineparts"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/clitest"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
@@ -128,7 +129,7 @@ func TestARevocationWithoutARecordNeedsOneConfirmation(t *testing.T) {
 		f.Apply(file, "", 0)
 		ep := f.Endpoint("", "a")
 		entry := &surehook.AuditEntry{At: ep.CreatedAt, Actor: "system", Action: "webhook.rotate_secret", Target: ep.ID, Details: `{"overlap_hours":0}`}
-		_, err := engineparts.Of(f.Engine).Store.UpdateEndpoint(t.Context(), ep.ID, func(*surehook.Endpoint) error { return nil }, entry)
+		_, err := engineparts.Of(f.Engine).Store.UpdateEndpoint(t.Context(), storage.EndpointChange{ID: ep.ID, Change: func(*surehook.Endpoint) error { return nil }, Audit: entry})
 		f.Check(err)
 		f.Apply(file, "", 0, "no changes")
 		f.Secret = numberedSecret(2)

@@ -11,18 +11,25 @@ import (
 type Appender interface {
 	// Append stores events and their pending deliveries in one transaction, which concurrent
 	// callers share. An event that cannot be stored is refused alone. It returns
-	// ErrConfigChanged if endpoints have changed since version; see VersionCheck.
+	// ErrConfigChanged if endpoints have changed since r.Version; see VersionCheck.
 	//
 	// An event with an owner gets the next Sequence of its tenant and owner, in order of acceptance
 	// and without gaps. If other events of the owner are in the outbox, it joins them there. An event
 	// gets an Alias if another tenant's event has its ID; of concurrent such events, one gets none.
-	Append(ctx context.Context, version int64, items []Append) ([]Appended, error)
+	Append(ctx context.Context, r AppendRequest) ([]Appended, error)
 	// MaxTargets is the number of pending deliveries that one transaction should write at most.
 	MaxTargets() int
 }
 
 // ErrConfigChanged tells the caller of Append to match the endpoints again, and to repeat the call.
 var ErrConfigChanged = errors.New("surehook: endpoint configuration changed")
+
+// AppendRequest is a call of Appender.Append.
+type AppendRequest struct {
+	Version int64 // of the configuration by which the targets were chosen
+	Items   []Append
+	NoWait  bool // see Locked
+}
 
 // Append is an event to store, with its deliveries.
 type Append struct {

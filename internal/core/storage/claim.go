@@ -91,7 +91,7 @@ type Claimed struct {
 
 // Step ends a delivery at an ordered endpoint, and asks for the next one of its sequence.
 type Step struct {
-	// Outcome is a success or a skip that no store has seen. It is filled in as by Queue.Record.
+	// Outcome is a success or a skip that no store has seen. Its attempt is completed as by Queue.Record.
 	Outcome *Outcome
 	// MaxBytes is the size of event data from which the next delivery stays in the store.
 	MaxBytes int
@@ -101,6 +101,7 @@ type Step struct {
 type StepResult struct {
 	// Recorded is false if nothing has changed. The outcome must then go to Queue.Record.
 	Recorded bool
+	Effect
 	// Next is the delivery that was claimed, if any, and Class is its class.
 	Next  *Claimed
 	Class Class

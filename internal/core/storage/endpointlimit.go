@@ -12,9 +12,6 @@ const GoneKept = 100
 // EndpointLimit returns the limit of endpoints that applies to e in its scope. 0 is unlimited.
 type EndpointLimit func(e *surehook.Endpoint) int
 
-// NoEndpointLimit is the EndpointLimit of an update that changes neither state nor profile.
-func NoEndpointLimit(*surehook.Endpoint) int { return 0 }
-
 // UncountedSQL is the negation of CountsTowardLimit, for a row e of endpoints without a sentinel.
 // The cast keeps PostgreSQL from reading a scope through the index of all disabled and failing endpoints.
 const UncountedSQL = `(CAST(e.enabled AS integer) = 0 AND e.disabled_reason = '` + surehook.ReasonGone + `' AND e.profile <> 'pylota')`

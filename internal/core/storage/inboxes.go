@@ -21,9 +21,8 @@ type Inboxes interface {
 	// NumberedDeliveries lists up to limit pending deliveries with numbers up to upTo, lowest first.
 	// It fails with CursorExpired for a number that was never assigned.
 	NumberedDeliveries(ctx context.Context, inbox, upTo int64, limit int) ([]Delivery, error)
-	// TrimInbox numbers new deliveries, and turns about limit of the oldest that exceed the bound
-	// into dead letters with code. A nil bound empties the inbox.
-	TrimInbox(ctx context.Context, inbox int64, b *InboxBound, code surehook.Code, limit int) (ended int, more bool, err error)
+	// TrimInbox numbers new deliveries, and turns the oldest that exceed a bound into dead letters.
+	TrimInbox(ctx context.Context, r TrimRequest) (ended int, more bool, err error)
 	// InboxStates describes some inboxes, ordered by key, or all that have events if none is named.
 	// It may not count the newest deliveries yet.
 	InboxStates(ctx context.Context, inboxes ...int64) ([]surehook.InboxState, error)
@@ -42,6 +41,15 @@ type InboxPage struct {
 	More    bool  // further items follow
 	Last    int64 // the last number that was assigned
 	Dropped int64 // all events that have left the inbox without being acknowledged
+}
+
+// TrimRequest is a call of Inboxes.TrimInbox.
+type TrimRequest struct {
+	Inbox  int64
+	Bound  *InboxBound   // nil empties the inbox
+	Code   surehook.Code // of the dead letters
+	Limit  int           // about how many deliveries one call ends
+	NoWait bool          // see Locked
 }
 
 // InboxBound is the capacity of an inbox. Zero fields are unlimited.

@@ -12,6 +12,9 @@ func (e lockedError) Unwrap() error { return e.error }
 
 // Locked marks a store's error as caused by another session's lock. Nothing was written,
 // and a write of other rows may succeed. The error's text and code stay.
+//
+// A request with NoWait fails in this way after a short wait, instead of a long one.
+// It is for the workers that all tenants share.
 func Locked(err error) error { return lockedError{err} }
 
 // IsLocked reports whether Locked has marked an error.
@@ -19,17 +22,6 @@ func IsLocked(err error) bool {
 	_, locked := errors.AsType[lockedError](err)
 	return locked
 }
-
-type impatientKey struct{}
-
-// Impatient returns a context in which a write fails with Locked after a short
-// wait for a lock. It is for workers that all tenants share.
-func Impatient(ctx context.Context) context.Context {
-	return context.WithValue(ctx, impatientKey{}, true)
-}
-
-// IsImpatient reports whether ctx comes from Impatient.
-func IsImpatient(ctx context.Context) bool { return ctx.Value(impatientKey{}) != nil }
 
 type urgentKey struct{}
 

@@ -7,7 +7,8 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Queue claims pending deliveries, and records their outcomes.
+// Queue claims pending deliveries, and records their outcomes. All endpoints share the
+// workers that call Claim and Step, so both always wait only briefly for a lock; see Locked.
 type Queue interface {
 	// Claim takes due deliveries of an enabled endpoint, and returns one result per selection. After
 	// an error, nothing is claimed. A delivery that the CrashPolicy isolates is returned alone, and
@@ -19,7 +20,8 @@ type Queue interface {
 	// Record stores outcomes in one transaction. It always keeps their attempts, changes a delivery
 	// only if its owner and attempt count still match, and updates each endpoint's health once.
 	// Repeating a batch changes nothing. If it refuses one outcome, it stores none.
-	Record(ctx context.Context, outcomes []Outcome, rules map[int64]HealthRule) (Recorded, error)
+	// It completes each attempt with its Key, Late and NextDue. A repeated call needs that Key.
+	Record(ctx context.Context, r RecordRequest) (Recorded, error)
 	// Step records outcomes at ordered endpoints and claims the next deliveries in one transaction,
 	// with one result per step. It claims only a delivery that Claim would return without isolating
 	// it, and only while the endpoint has the outcome's version. After an error, nothing is
@@ -28,10 +30,10 @@ type Queue interface {
 	// DueEndpoints lists the endpoints that have unclaimed deliveries, with the earliest due time of each.
 	DueEndpoints(ctx context.Context) ([]EndpointDue, error)
 	// EndDeliveries ends unclaimed deliveries of a disabled or deleted endpoint. It changes nothing at an enabled one.
-	EndDeliveries(ctx context.Context, endpoint int64, code surehook.Code, dueOnly, letters bool, limit int) (int, error)
+	EndDeliveries(ctx context.Context, r EndRequest) (Ended, error)
 	// ExpireDeliveries examines unclaimed deliveries of a held endpoint. Those whose events have left
 	// their window become dead letters with surehook.EventUnavailable.
-	ExpireDeliveries(ctx context.Context, endpoint int64, w Window, after QueuePosition, limit int) (ended int, next QueuePosition, err error)
+	ExpireDeliveries(ctx context.Context, r ExpireRequest) (ended Ended, next QueuePosition, err error)
 	// Lease returns this node's current lease.
 	Lease() Lease
 }
@@ -58,8 +60,6 @@ type Outcome struct {
 	Attempt  *surehook.Attempt // nil for a release and a skip
 	Wait     time.Duration     // until the retry
 	Version  int64             // of the endpoint, as the attempt used it
-	Arrived  bool              // filled in: with this attempt, the delivery succeeded for the first time
-	Skipped  bool              // filled in: this skip removed the delivery
 
 	// Extra means that a retried attempt does not count in the retry schedule:
 	// the delivery's FirstAttempt increases by one.
@@ -70,10 +70,56 @@ type Outcome struct {
 	SameRequest bool
 }
 
+// RecordRequest is a call of Queue.Record.
+type RecordRequest struct {
+	Outcomes []Outcome
+	// Rules has the health rules by endpoint. An endpoint without one is never disabled.
+	Rules map[int64]HealthRule
+	// FailureLimits has the most time that the batch may add to the period for which an endpoint counts as
+	// failing. It needs an entry for each endpoint with a rule and a failed attempt, which otherwise has no limit.
+	FailureLimits map[int64]time.Duration
+	NoWait        bool // see Locked
+}
+
+// Effect is what recording an outcome did to its delivery.
+type Effect struct {
+	Arrived bool // the delivery succeeded for the first time
+	Skipped bool // the skip removed the delivery
+}
+
 // Recorded is the result of Queue.Record.
 type Recorded struct {
+	Effects  []Effect             // one per outcome, in order
 	Late     int                  // the outcomes whose deliveries had been ended or claimed again
 	Disabled []*surehook.Endpoint // the endpoints that the batch disabled
+}
+
+// EndRequest is a call of Queue.EndDeliveries.
+type EndRequest struct {
+	Endpoint int64
+	Code     surehook.Code // of the dead letters
+	// DueOnly selects only the deliveries that are due, and those behind them in their sequences.
+	DueOnly bool
+	// Discard deletes the deliveries without dead letters, as for a deleted endpoint.
+	Discard    bool
+	Limit      int
+	CountTypes bool // set Ended.ByType, which takes another query
+}
+
+// ExpireRequest is a call of Queue.ExpireDeliveries.
+type ExpireRequest struct {
+	Endpoint   int64
+	Window     Window
+	After      QueuePosition
+	Limit      int  // of the deliveries to examine
+	CountTypes bool // as in EndRequest
+}
+
+// Ended counts the deliveries that a call ended without an attempt.
+type Ended struct {
+	Total int
+	// ByType counts them by event type, if the request asks for it. An unknown type is empty.
+	ByType map[string]int
 }
 
 // EndpointDue is the earliest due time of an endpoint's unclaimed deliveries.

@@ -21,14 +21,41 @@ type Replays interface {
 
 	// CreateReplay stores a background job. A zero Until means the last event that has been accepted.
 	CreateReplay(ctx context.Context, r *surehook.Replay, a *surehook.AuditEntry) error
-	// AdvanceReplay queues events and moves the job's cursor in one transaction. It does nothing unless the job is running.
-	AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error
+	// AdvanceReplay queues events and moves a job's cursor forward in one transaction, and returns
+	// the stored job. It changes nothing unless the job is running, and still at the step's origin.
+	AdvanceReplay(ctx context.Context, step ReplayStep) (*surehook.Replay, error)
 	// EndReplay ends a running job. For a job that has ended, it changes nothing and writes no audit entry.
-	EndReplay(ctx context.Context, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error
+	EndReplay(ctx context.Context, r EndReplayRequest) error
 	GetReplay(ctx context.Context, id string) (*surehook.Replay, error)
 	// ListReplays lists an endpoint's jobs, or all that v may see if endpoint is 0, newest first.
 	ListReplays(ctx context.Context, endpoint int64, v surehook.Viewer, p surehook.Page) ([]*surehook.Replay, error)
 	RunningReplays(ctx context.Context) ([]*surehook.Replay, error)
+}
+
+// StepOrigin is the state from which a step of a background replay was computed.
+type StepOrigin struct {
+	Cursor     int64
+	Generation int64 // see Lease
+}
+
+// ReplayStep is a call of Replays.AdvanceReplay.
+type ReplayStep struct {
+	ID      string
+	From    StepOrigin
+	Events  []int64
+	Cursor  int64 // after the step
+	Scanned int64 // the job's total after the step
+}
+
+// EndReplayRequest is a call of Replays.EndReplay.
+type EndReplayRequest struct {
+	ID     string
+	State  surehook.ReplayState
+	Reason string // of a failure
+	// From is the origin of the step that ends the job: a job at any other is left alone.
+	// It is nil to end a job wherever its cursor is, as when a user cancels it.
+	From  *StepOrigin
+	Audit *surehook.AuditEntry
 }
 
 // ReplayResult is the effect of a replay on one delivery.

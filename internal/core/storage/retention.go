@@ -7,9 +7,9 @@ import (
 
 // Retention deletes old events.
 type Retention interface {
-	// Prune deletes some of the events that were accepted before a time, oldest first, with their IDs,
-	// attempts and dead letters. One call deletes about limit events, or a whole day if the store
-	// partitions by day. more reports whether another call would find work.
+	// Prune deletes some of the events that were accepted before the cutoff, oldest first, with their IDs,
+	// attempts and dead letters. One call deletes about Limit events, or a whole day if the store
+	// partitions by day.
 	//
 	// Pending deliveries of these events end with event_unavailable. An event with a delivery in flight
 	// stays until that attempt ends. A scheduled event counts as accepted at its DeliverAt.
@@ -17,18 +17,17 @@ type Retention interface {
 	// Events of a tenant with EventsDays are kept for that many days instead. A day that has such events
 	// is not dropped as a whole; its other events are deleted one by one.
 	//
-	// Prune also deletes an outbox row that the store has been refusing since before that time, and
+	// Prune also deletes an outbox row that the store has been refusing since before the cutoff, and
 	// records this in the audit log. Other outbox rows stay, because they are not events yet.
-	Prune(ctx context.Context, before time.Time, limit int) (events int64, more bool, err error)
-	// PruneTenant is Prune for one tenant. It deletes at most limit events.
-	PruneTenant(ctx context.Context, tenant string, before time.Time, limit int) (events int64, more bool, err error)
+	Prune(ctx context.Context, r PruneRequest) (Pruned, error)
+	// PruneTenant is Prune for one tenant. It deletes at most Limit events.
+	PruneTenant(ctx context.Context, tenant string, r PruneRequest) (Pruned, error)
 }
 
-// Expiry has the rules of a call of Prune or PruneTenant.
-// The zero Expiry keeps nothing and reports nothing.
-type Expiry struct {
-	// Expired receives the number of deliveries that a committed step ended at an endpoint.
-	Expired func(endpoint int64, deliveries int)
+// PruneRequest is a call of Retention.Prune or PruneTenant.
+type PruneRequest struct {
+	Before time.Time // the cutoff
+	Limit  int
 	// ClockStepped reports whether the clock has stepped since the cutoff was computed. A new
 	// event may then be dated before the cutoff. SQLite calls it inside the transaction. If
 	// it is set, PostgreSQL compares the cutoff with the database's clock instead.
@@ -38,18 +37,15 @@ type Expiry struct {
 }
 
 // Outdated is ClockStepped, or false if ClockStepped is nil.
-func (e Expiry) Outdated() bool {
-	return e.ClockStepped != nil && e.ClockStepped()
+func (r PruneRequest) Outdated() bool {
+	return r.ClockStepped != nil && r.ClockStepped()
 }
 
-// Report passes the counts of a committed step, by endpoint, to Expired.
-func (e Expiry) Report(counts map[int64]int) {
-	if e.Expired == nil {
-		return
-	}
-	for endpoint, deliveries := range counts {
-		e.Expired(endpoint, deliveries)
-	}
+// Pruned is the result of a PruneRequest. With an error, it has the work that was committed before it.
+type Pruned struct {
+	Events  int64
+	More    bool          // another call would find work
+	Expired map[int64]int // the number of pending deliveries that were ended, by endpoint
 }
 
 // TimeCorrection describes events that were really accepted within a period, whatever

@@ -74,12 +74,6 @@ func (e ReplayEnd) Until(job *surehook.Replay) time.Time {
 	return job.Until
 }
 
-// StepOrigin is the state from which a step of a background replay was computed.
-type StepOrigin struct {
-	Cursor     int64
-	Generation int64 // see Lease
-}
-
 // RecoveryScope selects the deliveries of one job.
 type RecoveryScope struct {
 	Endpoint int64

@@ -76,6 +76,7 @@ type UsageBatch struct {
 	Rows     []UsageRow // with different tenants, days or partners
 	Notices  []QuotaNotice
 	Watched  []TenantDay
+	NoWait   bool // see Locked
 }
 
 // QuotaNotice reports that a tenant has reached a percentage of a limit. The store emits

@@ -38,11 +38,11 @@ func (f *faulty) err() error {
 	return nil
 }
 
-func (f *faulty) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (f *faulty) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	if err := f.err(); err != nil {
 		return nil, err
 	}
-	return f.Store.Append(ctx, version, items)
+	return f.Store.Append(ctx, r)
 }
 
 func (f *faulty) EventTypes(ctx context.Context) ([]*surehook.EventType, error) {

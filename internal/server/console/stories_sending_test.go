@@ -89,15 +89,15 @@ type gated struct {
 	open  chan struct{}
 }
 
-func (g *gated) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+func (g *gated) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
 	if g.steps.Add(1) == 2 {
 		select {
 		case <-g.open:
 		case <-ctx.Done():
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
-	return g.Store.AdvanceReplay(ctx, r, events)
+	return g.Store.AdvanceReplay(ctx, step)
 }
 
 // A replay is cancelled while it runs: what it queued is delivered, and nothing else.

@@ -80,17 +80,17 @@ type watchedStore struct {
 	ids [][2]string // tenant and ID
 }
 
-func (s *watchedStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (s *watchedStore) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	if s.failing.Load() {
 		return nil, surehook.Errorf(surehook.Unavailable, "the disk is full")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	results, err := s.Store.Append(ctx, version, items)
+	results, err := s.Store.Append(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	for _, item := range items {
+	for _, item := range r.Items {
 		if id := [2]string{item.Event.Tenant, item.Event.ID}; !slices.Contains(s.ids, id) {
 			s.ids = append(s.ids, id)
 		}

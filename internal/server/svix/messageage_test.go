@@ -15,6 +15,7 @@ import (
 	"github.com/surehook/surehook/internal/service/access"
 	usecase "github.com/surehook/surehook/internal/service/svix"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
+	"github.com/surehook/surehook/internal/testkit/storetest"
 )
 
 // agingApp is an application behind a service with its own clock, which scans 3 rows a page.
@@ -58,7 +59,7 @@ func TestMessageKeysAndPayloadsExpire(t *testing.T) {
 				t.Errorf("after %d hours: repeat %v, %+v, %v", hours, repeat, got, err)
 			}
 		}
-		if _, _, err := a.store.PruneTenant(t.Context(), "a", time.Now().Add(time.Hour), 10); err != nil {
+		if _, _, err := storetest.PruneCounts(a.store.PruneTenant(t.Context(), "a", storage.PruneRequest{Before: time.Now().Add(time.Hour), Limit: 10})); err != nil {
 			t.Fatal(err)
 		}
 		log := a.store

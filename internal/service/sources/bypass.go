@@ -78,7 +78,7 @@ func (b *Bypass) Forget() {
 // Publish is Intake.PublishFromSource, but a result can have a Deferral.
 func (b *Bypass) Publish(ctx context.Context, messages []SourceMessage) ([]SourceResult, error) {
 	clear(b.spent)
-	return sourcePublisher{s: b.s, tenant: b.tenant, bypass: b}.publish(storage.Impatient(ctx), messages)
+	return sourcePublisher{s: b.s, tenant: b.tenant, bypass: b}.publish(ctx, messages)
 }
 
 // owners returns the owners of a message's events. A scheduled event has no place in its owner's order.

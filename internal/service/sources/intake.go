@@ -332,7 +332,10 @@ func (p sourcePublisher) store(ctx context.Context, events []*SourceEvent) ([]So
 	for i, ev := range events {
 		batch[i] = ev.Event
 	}
-	receipts, err := publish.Enqueue(engine.WithoutQuota(ctx), p.s.e, p.s.e.EnqueueValidated, events[0].CloudEvent, batch...)
+	enqueue := func(ctx context.Context, events ...surehook.Event) ([]engine.Receipt, error) {
+		return p.s.e.EnqueueFromSource(ctx, p.bypass != nil, events...)
+	}
+	receipts, err := publish.Enqueue(ctx, p.s.e, enqueue, events[0].CloudEvent, batch...)
 	if p.bypass != nil && storage.IsLocked(err) { // the store has left out only the locked events
 		receipts = slices.Repeat([]engine.Receipt{{Err: err}}, len(events))
 	} else if err != nil {

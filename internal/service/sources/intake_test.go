@@ -23,15 +23,15 @@ type unreliableStore struct {
 	random *rand.Rand
 }
 
-func (s *unreliableStore) Append(ctx context.Context, version int64, items []storage.Append) ([]storage.Appended, error) {
+func (s *unreliableStore) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
 	switch s.random.IntN(4) {
 	case 0:
 		return nil, surehook.Errorf(surehook.Internal, "refused")
 	case 1:
-		_, err := s.Store.Append(ctx, version, items)
+		_, err := s.Store.Append(ctx, r)
 		return nil, surehook.Errorf(surehook.Unavailable, "outcome unknown").WithCause(err)
 	}
-	return s.Store.Append(ctx, version, items)
+	return s.Store.Append(ctx, r)
 }
 
 func TestSourceEventsSurviveStoreFailuresInOrder(t *testing.T) {

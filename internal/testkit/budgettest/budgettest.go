@@ -49,17 +49,17 @@ func CheckReservedConnections(t *testing.T, s Store) {
 	check(err)
 	_, version, err := storage.ChangedEndpoints(t.Context(), s, 0)
 	check(err)
-	_, err = s.Append(t.Context(), version, []storage.Append{{
+	_, err = s.Append(t.Context(), storage.AppendRequest{Version: version, Items: []storage.Append{{
 		Event:   &surehook.Event{ID: "evt_1", Type: "a", OccurredAt: time.Now(), Data: []byte("1")},
 		Targets: []storage.Target{{EndpointKey: endpoint.Key}},
-	}})
+	}}})
 	check(err)
 	claim, err := storetest.ClaimOldest(t.Context(), s, endpoint.Key, 1, 1)
 	check(err)
 	if len(claim.Rows) != 1 {
 		t.Fatalf("claimed %d deliveries, want 1", len(claim.Rows))
 	}
-	_, err = s.Record(t.Context(), []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionSkip}}, nil)
+	_, err = s.Record(t.Context(), storage.RecordRequest{Outcomes: []storage.Outcome{{Delivery: claim.Rows[0].Delivery, Decision: surehook.DecisionSkip}}})
 	check(err)
 
 	if expensive.Load() != s.Expensive || cheap.Load() != s.Cheap {

@@ -114,10 +114,10 @@ func (f *ApplyFixture) Apply(file, flags string, code int, want ...string) (stde
 // Disable disables an endpoint in the store, as the server would for reason.
 func (f *ApplyFixture) Disable(id, reason string) {
 	f.T.Helper()
-	_, err := engineparts.Of(f.Engine).Store.UpdateEndpoint(f.T.Context(), id, func(ep *surehook.Endpoint) error {
+	_, err := engineparts.Of(f.Engine).Store.UpdateEndpoint(f.T.Context(), storage.EndpointChange{ID: id, Change: func(ep *surehook.Endpoint) error {
 		ep.Enabled = false
 		ep.DisabledReason = reason
 		return nil
-	}, nil)
+	}})
 	f.Check(err)
 }

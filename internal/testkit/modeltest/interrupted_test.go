@@ -191,27 +191,32 @@ func (s *unsteadyStore) blockSteps() (release func()) {
 	return func() { close(blocked) }
 }
 
-func (s *unsteadyStore) UpdateEndpoint(ctx context.Context, id string, change func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+func (s *unsteadyStore) UpdateEndpoint(ctx context.Context, c storage.EndpointChange) (*surehook.Endpoint, error) {
 	if before := s.beforeUpdate.Swap(nil); before != nil {
 		(*before)()
 	}
-	return s.Store.UpdateEndpoint(ctx, id, change, a)
+	return s.Store.UpdateEndpoint(ctx, c)
 }
 
-func (s *unsteadyStore) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
+func (s *unsteadyStore) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
 	if blocked := s.blocked.Load(); blocked != nil {
 		select {
 		case <-*blocked:
 		case <-ctx.Done():
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
 	if s.loseStep.Swap(false) {
-		s.lost.Store(new(*r))
-		return nil
+		job, err := s.Store.GetReplay(ctx, step.ID)
+		if err != nil {
+			return nil, err
+		}
+		job.Cursor, job.Scanned, job.Queued = step.Cursor, step.Scanned, job.Queued+int64(len(step.Events))
+		s.lost.Store(new(*job))
+		return job, nil
 	}
 	s.lost.Store(nil)
-	return s.Store.AdvanceReplay(ctx, r, events)
+	return s.Store.AdvanceReplay(ctx, step)
 }
 
 func (s *unsteadyStore) GetReplay(ctx context.Context, id string) (*surehook.Replay, error) {
@@ -221,7 +226,7 @@ func (s *unsteadyStore) GetReplay(ctx context.Context, id string) (*surehook.Rep
 	return s.Store.GetReplay(ctx, id)
 }
 
-func (s *unsteadyStore) EndReplay(ctx context.Context, id string, state surehook.ReplayState, reason string, a *surehook.AuditEntry) error {
+func (s *unsteadyStore) EndReplay(ctx context.Context, r storage.EndReplayRequest) error {
 	s.lost.Store(nil)
-	return s.Store.EndReplay(ctx, id, state, reason, a)
+	return s.Store.EndReplay(ctx, r)
 }

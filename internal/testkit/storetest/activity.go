@@ -40,11 +40,11 @@ func (e *env) attempt(ep *surehook.Endpoint, n int, decision surehook.Decision) 
 
 func (e *env) disableFor(ep *surehook.Endpoint, reason string) {
 	e.Helper()
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 		ep.Enabled = false
 		ep.DisabledReason = reason
 		return nil
-	}, nil)
+	}})
 	e.ok(err)
 }
 

@@ -137,7 +137,7 @@ func aliasAtOnce(e *env) {
 			item.Event.Data = []byte(`1`)
 			v := e.version()
 			wg.Go(func() {
-				if out, err := e.s.Append(e.ctx, v, []storage.Append{item}); err != nil || out[0].Err != nil || out[0].Duplicate {
+				if out, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: []storage.Append{item}}); err != nil || out[0].Err != nil || out[0].Duplicate {
 					e.Errorf("%+v, %v", out, err)
 				}
 			})

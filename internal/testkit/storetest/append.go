@@ -116,10 +116,10 @@ func appendTenants(e *env) {
 func appendVersion(e *env) {
 	ep := e.endpoint()
 	v := e.version()
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.URL = "https://example.com/new"; return nil }, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.URL = "https://example.com/new"; return nil }})
 	e.ok(err)
 	ev := e.event()
-	if _, err := e.s.Append(e.ctx, v, []storage.Append{{Event: ev}}); !errors.Is(err, storage.ErrConfigChanged) {
+	if _, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: []storage.Append{{Event: ev}}}); !errors.Is(err, storage.ErrConfigChanged) {
 		e.Fatalf("got %v, want ErrConfigChanged", err)
 	}
 	_, err = e.s.Event(e.ctx, nil, ev.ID)
@@ -127,7 +127,7 @@ func appendVersion(e *env) {
 	// A change that was refused isn't one.
 	v = e.version()
 	refusal := surehook.Invalid("url", "is bad")
-	if _, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(*surehook.Endpoint) error { return refusal }, nil); !errors.Is(err, refusal) {
+	if _, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(*surehook.Endpoint) error { return refusal }}); !errors.Is(err, refusal) {
 		e.Fatalf("got %v, want the refusal as it is", err)
 	}
 	e.same("version", e.version(), v)
@@ -143,7 +143,7 @@ func appendOneID(e *env) {
 	for i := range out {
 		ev := &surehook.Event{ID: "evt_one", Type: "a.b", Data: []byte(`1`), OccurredAt: e.clock.Now()}
 		wg.Go(func() {
-			got, err := e.s.Append(e.ctx, v, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}})
+			got, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}})
 			if errs[i] = err; err == nil {
 				out[i] = got[0]
 			}
@@ -172,7 +172,7 @@ func appendMany(e *env) {
 		wg.Go(func() {
 			for j := range each {
 				ev := &surehook.Event{ID: fmt.Sprintf("e-%d-%d", i, j), Type: "a.b", Data: []byte(`1`), OccurredAt: e.clock.Now()}
-				if _, err := e.s.Append(e.ctx, v, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
+				if _, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}}); err != nil {
 					e.Error(err)
 				}
 			}
@@ -227,7 +227,7 @@ func appendKeys(e *env) {
 	// A caller that tries again with the same value gets a new place.
 	ev := e.event()
 	e.endpoint()
-	if _, err := e.s.Append(e.ctx, -1, []storage.Append{{Event: ev}}); !errors.Is(err, storage.ErrConfigChanged) {
+	if _, err := e.s.Append(e.ctx, storage.AppendRequest{Version: -1, Items: []storage.Append{{Event: ev}}}); !errors.Is(err, storage.ErrConfigChanged) {
 		e.Fatal(err)
 	}
 	between := e.append(storage.Append{Event: e.event()})[0].EventKey

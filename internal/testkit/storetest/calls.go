@@ -26,3 +26,19 @@ func PutEventType(ctx context.Context, c storage.EventTypeCatalog, t *surehook.E
 func DeleteEventType(ctx context.Context, c storage.EventTypeCatalog, name string, a *surehook.AuditEntry) error {
 	return c.WriteEventTypes(ctx, []storage.EventTypeWrite{{Type: &surehook.EventType{Name: name}, Delete: true, Audit: a}})
 }
+
+// PruneCounts unpacks the result of Prune or PruneTenant.
+func PruneCounts(pruned storage.Pruned, err error) (events int64, more bool, _ error) {
+	return pruned.Events, pruned.More, err
+}
+
+func endedTotal(ended storage.Ended, err error) (int, error) { return ended.Total, err }
+
+func expiredTotal(ended storage.Ended, next storage.QueuePosition, err error) (int, storage.QueuePosition, error) {
+	return ended.Total, next, err
+}
+
+// FirstStep returns a step that takes a new replay job to a cursor.
+func FirstStep(q storage.Queue, job string, cursor int64, events ...int64) storage.ReplayStep {
+	return storage.ReplayStep{ID: job, From: storage.StepOrigin{Generation: q.Lease().Generation}, Cursor: cursor, Events: events}
+}

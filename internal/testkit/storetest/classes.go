@@ -124,8 +124,5 @@ func recordExtraAttempt(e *env, _ claimFunc) {
 		d = e.claimOne(ep)
 		e.same("attempt and start of the schedule", []int{d.Attempt, d.FirstAttempt}, []int{attempts, step.first})
 	}
-	outcomes := []storage.Outcome{e.outcome(d, surehook.DecisionComplete)}
-	_, err := e.s.Record(e.ctx, outcomes, nil)
-	e.ok(err)
-	e.same("first success", outcomes[0].Arrived, true)
+	e.same("first success", e.arrived(e.outcome(d, surehook.DecisionComplete)), []bool{true})
 }

@@ -41,7 +41,7 @@ func countFailing(e *env) {
 	e.clock.Advance(time.Second)
 	e.record(e.outcome(e.publish(true, eps[0])[0], surehook.DecisionComplete))
 	e.same("one is well again", counts().Failing, int64(2))
-	_, err := e.s.UpdateEndpoint(e.ctx, eps[1].ID, func(ep *surehook.Endpoint) error { ep.Enabled = false; return nil }, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: eps[1].ID, Change: func(ep *surehook.Endpoint) error { ep.Enabled = false; return nil }})
 	e.ok(err)
 	e.same("one is disabled", counts().Failing, int64(1))
 	e.ok(e.s.DeleteEndpoint(e.ctx, eps[2].ID, nil))
@@ -59,11 +59,11 @@ func thisNode(e *env) {
 // arrived records outcomes, and tells which of them were arrivals.
 func (e *env) arrived(outcomes ...storage.Outcome) []bool {
 	e.Helper()
-	_, err := e.s.Record(e.ctx, outcomes, nil)
+	recorded, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: outcomes})
 	e.ok(err)
 	out := make([]bool, len(outcomes))
-	for i, o := range outcomes {
-		out[i] = o.Arrived
+	for i, effect := range recorded.Effects {
+		out[i] = effect.Arrived
 	}
 	return out
 }
@@ -75,7 +75,6 @@ func arriveOnce(e *env) {
 	e.clock.Advance(time.Hour)
 	for _, r := range e.claim(ep, 10).Rows {
 		o := e.outcome(r.Delivery, surehook.DecisionComplete)
-		o.Arrived = true // what a caller left there counts for nothing
 		e.same("a success", e.arrived(o), []bool{true})
 		e.same("written twice", e.arrived(o), []bool{false})
 	}

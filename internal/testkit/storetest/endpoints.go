@@ -82,11 +82,11 @@ func endpointUpdate(e *env) {
 	ep := e.endpoint()
 	e.clock.Advance(time.Minute)
 	change := e.full()
-	got, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+	got, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 		*ep = *change // even what isn't the caller's to change
 		ep.Health.ConsecutiveFailures, ep.Version, ep.Deleted = 7, 99, true
 		return nil
-	}, &surehook.AuditEntry{Action: "webhook.update", Target: ep.ID})
+	}, Audit: &surehook.AuditEntry{Action: "webhook.update", Target: ep.ID}})
 	e.ok(err)
 	want := *change
 	want.Key, want.ID, want.Version, want.CreatedAt, want.UpdatedAt = ep.Key, ep.ID, 2, ep.CreatedAt, ms(e.clock.Now())
@@ -97,7 +97,7 @@ func endpointUpdate(e *env) {
 	audit, err := e.s.ListAudit(e.ctx, "", surehook.Page{Limit: 10})
 	e.ok(err)
 	e.same("told", audit[0].Action, "webhook.update")
-	_, err = e.s.UpdateEndpoint(e.ctx, "whk_none", func(*surehook.Endpoint) error { return nil }, nil)
+	_, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: "whk_none", Change: func(*surehook.Endpoint) error { return nil }})
 	e.code(err, surehook.NotFound)
 }
 
@@ -105,7 +105,7 @@ func endpointRefuse(e *env) {
 	ep := e.endpoint()
 	before, version := e.reload(ep), e.version()
 	refusal := errors.New("the caller's own")
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.URL = "x"; return refusal }, &surehook.AuditEntry{Action: "webhook.update"})
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.URL = "x"; return refusal }, Audit: &surehook.AuditEntry{Action: "webhook.update"}})
 	if !errors.Is(err, refusal) {
 		e.Fatalf("got %v", err)
 	}
@@ -118,7 +118,7 @@ func endpointRace(e *env) {
 	done := make(chan error)
 	for range 20 {
 		go func() {
-			_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.Limits.Attempts++; return nil }, nil)
+			_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.Limits.Attempts++; return nil }})
 			done <- err
 		}()
 	}
@@ -138,7 +138,7 @@ func endpointDelete(e *env) {
 	_, err := e.s.Endpoint(e.ctx, ep.ID)
 	e.code(err, surehook.NotFound)
 	e.code(e.s.DeleteEndpoint(e.ctx, ep.ID, nil), surehook.NotFound)
-	_, err = e.s.UpdateEndpoint(e.ctx, ep.ID, func(*surehook.Endpoint) error { return nil }, nil)
+	_, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(*surehook.Endpoint) error { return nil }})
 	e.code(err, surehook.NotFound)
 	list, err := e.s.ListEndpoints(e.ctx, surehook.EndpointFilter{}, surehook.Page{Limit: 10})
 	e.ok(err)
@@ -162,7 +162,7 @@ func endpointChanges(e *env) {
 	all, v1, err := storage.ChangedEndpoints(e.ctx, e.s, v0)
 	e.ok(err)
 	e.same("both", []string{all[0].ID, all[1].ID}, []string{a.ID, b.ID})
-	_, err = e.s.UpdateEndpoint(e.ctx, a.ID, func(ep *surehook.Endpoint) error { ep.Enabled = false; return nil }, nil)
+	_, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: a.ID, Change: func(ep *surehook.Endpoint) error { ep.Enabled = false; return nil }})
 	e.ok(err)
 	some, v2, err := storage.ChangedEndpoints(e.ctx, e.s, v1)
 	e.ok(err)
@@ -242,9 +242,9 @@ func endpointStats(e *env) {
 	put(ep, surehook.DecisionRetry, 0) // no request could be made
 	e.publish(false, ep)
 	for _, on := range []bool{false, true} {
-		_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.Enabled = on; return nil }, nil)
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.Enabled = on; return nil }})
 		e.ok(err)
-		n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, true, true, 10)
+		n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 10}))
 		e.ok(err)
 		e.same("ended while it waited", n == 1, !on)
 	}

@@ -141,7 +141,7 @@ func healthWinner(e *env) {
 	var wg sync.WaitGroup
 	for _, o := range outcomes {
 		wg.Go(func() {
-			r, err := e.s.Record(e.ctx, []storage.Outcome{o}, map[int64]storage.HealthRule{ep.Key: rule})
+			r, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: []storage.Outcome{o}, Rules: map[int64]storage.HealthRule{ep.Key: rule}})
 			mu.Lock()
 			defer mu.Unlock()
 			disabled += len(r.Disabled)
@@ -164,7 +164,7 @@ func healthVersion(e *env) {
 	ep := e.endpoint()
 	o := e.outcome(e.publish(true, ep)[0], surehook.DecisionFail)
 	o.Attempt.Code = surehook.Status410
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.URL = "https://example.org/"; return nil }, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.URL = "https://example.org/"; return nil }})
 	e.ok(err)
 	r := e.recordWith(storage.HealthRule{Gone: true, After: 1}, o)
 	e.same("disabled", len(r.Disabled), 0)

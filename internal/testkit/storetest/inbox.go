@@ -132,7 +132,7 @@ func inboxFinish(e *env) {
 	e.same("one attempt", len(e.attempts(p.Items[0].Delivery)), 1)
 	e.same("the others wait, for no time", []any{e.view(p.Items[4].Delivery).Status, e.view(p.Items[4].Delivery).NextAttemptAt}, []any{surehook.Pending, time.Time{}})
 	e.same("nothing was dropped", e.pull(ep.Key, 0, 10).Dropped, int64(0))
-	r, err := e.s.Record(e.ctx, []storage.Outcome{e.outcome(p.Items[0].Delivery, surehook.DecisionComplete)}, nil)
+	r, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: []storage.Outcome{e.outcome(p.Items[0].Delivery, surehook.DecisionComplete)}})
 	e.ok(err)
 	e.same("a second time", r, storage.Recorded{})
 }
@@ -173,7 +173,7 @@ func inboxDropped(e *env) {
 	e.same("dead", e.view(ds[1]).LastCode, surehook.EventUnavailable)
 	e.publish(false, ep, other)
 	e.clock.Advance(40 * days)
-	n, _, err := e.s.ExpireDeliveries(e.ctx, ep.Key, storage.Window{Most: 30 * days}, storage.QueuePosition{}, 100)
+	n, _, err := expiredTotal(e.s.ExpireDeliveries(e.ctx, storage.ExpireRequest{Endpoint: ep.Key, Window: storage.Window{Most: 30 * days}, Limit: 100}))
 	e.ok(err)
 	e.same("out of their window", n, 4)
 	e.same("told, whether it had its number or not", e.pull(ep.Key, 0, 10), storage.InboxPage{Dropped: 5, Last: 4})
@@ -187,7 +187,7 @@ func inboxTrim(e *env) {
 		ds = append(ds, e.publish(false, ep)[0]) // 7 bytes each
 	}
 	trim := func(b *storage.InboxBound, limit int) (int, bool) {
-		n, more, err := e.s.TrimInbox(e.ctx, ep.Key, b, surehook.InboxFull, limit)
+		n, more, err := e.s.TrimInbox(e.ctx, storage.TrimRequest{Inbox: ep.Key, Bound: b, Code: surehook.InboxFull, Limit: limit})
 		e.ok(err)
 		return n, more
 	}
@@ -221,14 +221,14 @@ func inboxForeign(e *env) {
 	_, err := e.s.Pull(e.ctx, plain.Key, 0, 10, 1)
 	e.code(err, surehook.NotFound)
 	e.same("the webhook's is due", len(e.claim(plain, 10).Rows), 1)
-	up, err := e.s.UpdateEndpoint(e.ctx, a.ID, func(ep *surehook.Endpoint) error { ep.Inbox = b.Key; return nil }, nil)
+	up, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: a.ID, Change: func(ep *surehook.Endpoint) error { ep.Inbox = b.Key; return nil }})
 	e.ok(err)
 	e.same("an inbox stays", up.Inbox, a.Key)
-	up, err = e.s.UpdateEndpoint(e.ctx, a.ID, func(ep *surehook.Endpoint) error { ep.Urgency = "steer"; return nil }, nil)
+	up, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: a.ID, Change: func(ep *surehook.Endpoint) error { ep.Urgency = "steer"; return nil }})
 	e.ok(err)
 	e.same("urgency", up.Urgency, "steer")
 	e.ok(e.s.DeleteEndpoint(e.ctx, b.ID, nil))
-	n, err := e.s.EndDeliveries(e.ctx, b.Key, surehook.EndpointDisabled, false, false, 10)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: b.Key, Code: surehook.EndpointDisabled, Discard: true, Limit: 10}))
 	e.ok(err)
 	e.same("what waits goes with its endpoint", n, 1)
 }
@@ -272,7 +272,7 @@ func inboxRace(e *env) {
 	for w := range writers {
 		wg.Go(func() {
 			for _, ev := range events[w*each : (w+1)*each] {
-				if _, err := e.s.Append(e.ctx, version, []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}); err != nil {
+				if _, err := e.s.Append(e.ctx, storage.AppendRequest{Version: version, Items: []storage.Append{{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key}}}}}); err != nil {
 					errs <- err
 					return
 				}

@@ -132,7 +132,7 @@ func (m *inboxModel) replay(rt *rapid.T) {
 
 func (m *inboxModel) trim(rt *rapid.T) {
 	most := rapid.Int64Range(1, 6).Draw(rt, "events")
-	n, _, err := m.env.s.TrimInbox(m.env.ctx, m.ep.Key, &storage.InboxBound{Events: most}, surehook.InboxFull, 100)
+	n, _, err := m.env.s.TrimInbox(m.env.ctx, storage.TrimRequest{Inbox: m.ep.Key, Bound: &storage.InboxBound{Events: most}, Code: surehook.InboxFull, Limit: 100})
 	m.env.ok(err)
 	m.env.same("ended", n, max(len(m.waits)-int(most), 0))
 	m.dropped += int64(n)

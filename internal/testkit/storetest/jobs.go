@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 var jobTests = map[string]func(*env){
@@ -52,16 +53,19 @@ func jobAdvance(e *env) {
 	f := e.fates(ep)
 	held := e.publish(true, ep)[0]
 	r := e.job(ep)
-	r.Cursor, r.Scanned = held.EventKey, 3
-	step := *r
-	e.ok(e.s.AdvanceReplay(e.ctx, r, []int64{f["dead"], f["succeeded"], held.EventKey, 1 << 40}))
+	step := FirstStep(e.s, r.ID, held.EventKey, f["dead"], f["succeeded"], held.EventKey, 1<<40)
+	step.Scanned = 3
+	advanced, err := e.s.AdvanceReplay(e.ctx, step)
+	e.ok(err)
 	got, err := e.s.GetReplay(e.ctx, r.ID)
 	e.ok(err)
+	e.same("the returned job", advanced, got)
 	e.same("cursor", []int64{got.Cursor, got.Scanned, got.Queued}, []int64{held.EventKey, 3, 2})
 	e.same("letters", len(e.letters()), 0)
 	e.same("rows", e.pending().Due, int64(3)) // and the one that was released
 	// A repeat after an unknown answer adds nothing.
-	e.ok(e.s.AdvanceReplay(e.ctx, &step, []int64{f["dead"], f["succeeded"]}))
+	_, err = e.s.AdvanceReplay(e.ctx, step)
+	e.ok(err)
 	got, err = e.s.GetReplay(e.ctx, r.ID)
 	e.ok(err)
 	e.same("queued", got.Queued, int64(2))
@@ -71,18 +75,18 @@ func jobEnded(e *env) {
 	ep := e.endpoint()
 	f := e.fates(ep)
 	r := e.job(ep)
-	e.ok(e.s.EndReplay(e.ctx, r.ID, surehook.ReplayCancelled, "", &surehook.AuditEntry{Action: "replay.cancel", Target: r.ID}))
-	r.Cursor = f["dead"]
-	e.ok(e.s.AdvanceReplay(e.ctx, r, []int64{f["dead"]}))
+	e.ok(e.s.EndReplay(e.ctx, storage.EndReplayRequest{ID: r.ID, State: surehook.ReplayCancelled, Audit: &surehook.AuditEntry{Action: "replay.cancel", Target: r.ID}}))
+	_, err := e.s.AdvanceReplay(e.ctx, FirstStep(e.s, r.ID, f["dead"], f["dead"]))
+	e.ok(err)
 	e.same("letters", len(e.letters()), 1)
-	e.ok(e.s.EndReplay(e.ctx, r.ID, surehook.ReplayFailed, "too late", &surehook.AuditEntry{Action: "replay.late"}))
+	e.ok(e.s.EndReplay(e.ctx, storage.EndReplayRequest{ID: r.ID, State: surehook.ReplayFailed, Reason: "too late", Audit: &surehook.AuditEntry{Action: "replay.late"}}))
 	got, err := e.s.GetReplay(e.ctx, r.ID)
 	e.ok(err)
 	e.same("as it ended", []any{got.State, got.Error, got.Cursor}, []any{surehook.ReplayCancelled, "", int64(0)})
 	running, err := e.s.RunningReplays(e.ctx)
 	e.ok(err)
 	e.same("running", len(running), 0)
-	e.code(e.s.EndReplay(e.ctx, "rpl_none", surehook.ReplayDone, "", &surehook.AuditEntry{Action: "replay.none"}), surehook.NotFound)
+	e.code(e.s.EndReplay(e.ctx, storage.EndReplayRequest{ID: "rpl_none", State: surehook.ReplayDone, Audit: &surehook.AuditEntry{Action: "replay.none"}}), surehook.NotFound)
 	audit, err := e.s.ListAudit(e.ctx, "", surehook.Page{Limit: 10})
 	e.ok(err)
 	e.same("told once", []string{audit[0].Action, audit[0].Target, audit[1].Action}, []string{"replay.cancel", r.ID, "webhook.replay"})

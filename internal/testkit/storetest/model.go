@@ -303,7 +303,7 @@ func (m *model) end(rt *rapid.T) {
 	dueOnly, letters := rapid.Bool().Draw(rt, "due only"), rapid.Bool().Draw(rt, "letters")
 	limit := rapid.IntRange(1, 3).Draw(rt, "limit")
 	m.env.enable(ep, false)
-	n, err := m.env.s.EndDeliveries(m.env.ctx, ep.Key, surehook.EndpointDisabled, dueOnly, letters, limit)
+	n, err := endedTotal(m.env.s.EndDeliveries(m.env.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: dueOnly, Discard: !letters, Limit: limit}))
 	m.env.enable(ep, true)
 	m.env.ok(err)
 	want, before := 0, int64(never)
@@ -442,7 +442,7 @@ func (m *model) clear() {
 	m.env.reopen()
 	for _, ep := range m.eps {
 		m.env.enable(ep, false)
-		_, err := m.env.s.EndDeliveries(m.env.ctx, ep.Key, "", false, false, 1<<20)
+		_, err := endedTotal(m.env.s.EndDeliveries(m.env.ctx, storage.EndRequest{Endpoint: ep.Key, Code: "", Discard: true, Limit: 1 << 20}))
 		m.env.enable(ep, true)
 		m.env.ok(err)
 		if ep.Ordered != (ep == m.eps[0]) {

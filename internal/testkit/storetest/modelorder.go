@@ -109,7 +109,7 @@ func (m *model) reorder(rt *rapid.T) {
 // order makes an endpoint ordered or not.
 func (e *env) order(ep *surehook.Endpoint, ordered bool) {
 	e.Helper()
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.Ordered = ordered; return nil }, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.Ordered = ordered; return nil }})
 	e.ok(err)
 	ep.Ordered = ordered
 }

@@ -244,7 +244,7 @@ func orderEnd(e *env) {
 	e.enable(ep, false)
 	total := 0
 	for range 20 {
-		n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, true, true, 7)
+		n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 7}))
 		e.ok(err)
 		if total += n; n < 7 {
 			break
@@ -253,7 +253,7 @@ func orderEnd(e *env) {
 	e.same("ended of those that are due, and what waited for them", total, 29)
 	e.same("left", e.pending(), storage.PendingCount{Owned: 1, Waiting: 9})
 	e.record(e.outcome(heads[2], surehook.DecisionFail))
-	n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, true, true, 100)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended behind the one that was out", n, len(c)-1)
 	e.enable(ep, true)
@@ -284,11 +284,11 @@ func orderDeleted(e *env) {
 	a := e.ordered("a", 10, ep)
 	d := e.head("the head", ep, a[0])
 	e.ok(e.s.DeleteEndpoint(e.ctx, ep.ID, nil))
-	n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, false, false, 100)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, Discard: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended", n, 9)
 	e.record(e.outcome(d, surehook.DecisionRelease))
-	n, err = e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, false, false, 100)
+	n, err = endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, Discard: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended", n, 1)
 	e.same("left", e.pending(), storage.PendingCount{})

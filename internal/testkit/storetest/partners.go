@@ -67,7 +67,7 @@ func (e *env) expireAll(ep *surehook.Endpoint, w storage.Window, step int) (ende
 	e.Helper()
 	var at storage.QueuePosition
 	for range 1000 {
-		n, next, err := e.s.ExpireDeliveries(e.ctx, ep.Key, w, at, step)
+		n, next, err := expiredTotal(e.s.ExpireDeliveries(e.ctx, storage.ExpireRequest{Endpoint: ep.Key, Window: w, After: at, Limit: step}))
 		e.ok(err)
 		ended += n
 		if at = next; at == (storage.QueuePosition{}) {
@@ -116,7 +116,7 @@ func expireSteps(e *env) {
 	e.publish(false, other)
 	held := e.claim(ep, 1).Rows[0].Delivery
 	e.clock.Advance(31 * days)
-	n, next, err := e.s.ExpireDeliveries(e.ctx, ep.Key, storage.Window{Most: 30 * days}, storage.QueuePosition{}, 3)
+	n, next, err := expiredTotal(e.s.ExpireDeliveries(e.ctx, storage.ExpireRequest{Endpoint: ep.Key, Window: storage.Window{Most: 30 * days}, Limit: 3}))
 	e.ok(err)
 	e.same("ended", n, 3)
 	if next == (storage.QueuePosition{}) {
@@ -158,10 +158,10 @@ func pausedHeld(e *env) {
 	e.publish(false, ep, other)
 	due := ms(e.clock.Now())
 	pause := func(on bool) {
-		_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 			ep.Limits.Paused = on
 			return nil
-		}, nil)
+		}})
 		e.ok(err)
 	}
 	pause(true)
@@ -169,10 +169,10 @@ func pausedHeld(e *env) {
 	pause(false)
 	e.same("resumed", e.pending(), storage.PendingCount{Due: 2, OldestDue: due})
 	for reason, want := range map[string]storage.PendingCount{surehook.ReasonURLChanged: {Due: 1, Held: 1, OldestDue: due}, surehook.ReasonManual: {Due: 2, OldestDue: due}} {
-		_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 			ep.Enabled, ep.DisabledReason = false, reason
 			return nil
-		}, nil)
+		}})
 		e.ok(err)
 		e.same("disabled: "+reason, e.pending(), want)
 	}

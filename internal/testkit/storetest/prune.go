@@ -24,7 +24,7 @@ func (e *env) prune(limit int) int64 {
 	e.Helper()
 	total := int64(0)
 	for range 1000 {
-		n, more, err := e.s.Prune(e.ctx, e.clock.Now().Add(-30*days), limit)
+		n, more, err := PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-30 * days), Limit: limit}))
 		e.ok(err)
 		if total += n; !more {
 			return total
@@ -135,10 +135,10 @@ func pruneRefused(e *env) {
 	e.same("of a tenant with fewer", e.pruneOf("short", 7*days, 10), int64(1))
 	e.same("left", left(), []string{byTenant[""], byTenant["acme"], byTenant["long"], waits.ID})
 	e.clock.Advance(23 * days)
-	n, more, err := e.s.Prune(e.ctx, e.clock.Now().Add(-30*days), 1)
+	n, more, err := PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-30 * days), Limit: 1}))
 	for err == nil && more {
 		var m int64
-		m, more, err = e.s.Prune(e.ctx, e.clock.Now().Add(-30*days), 1)
+		m, more, err = PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-30 * days), Limit: 1}))
 		n += m
 	}
 	e.ok(err)
@@ -158,7 +158,7 @@ func pruneSteps(e *env) {
 	ep := e.endpoint()
 	e.free(ep, 25)
 	e.clock.Advance(40 * days)
-	n, more, err := e.s.Prune(e.ctx, e.clock.Now().Add(-30*days), 10)
+	n, more, err := PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-30 * days), Limit: 10}))
 	e.ok(err)
 	if n > 10 || !more {
 		e.Fatalf("one step removed %d, more: %v", n, more)
@@ -172,7 +172,7 @@ func (e *env) pruneOf(tenant string, old time.Duration, limit int) int64 {
 	e.Helper()
 	total := int64(0)
 	for range 1000 {
-		n, more, err := e.s.PruneTenant(e.ctx, tenant, e.clock.Now().Add(-old), limit)
+		n, more, err := PruneCounts(e.s.PruneTenant(e.ctx, tenant, storage.PruneRequest{Before: e.clock.Now().Add(-old), Limit: limit}))
 		e.ok(err)
 		if n > int64(limit) {
 			e.Fatalf("one step removed %d", n)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 func (e *env) pullSession(tenant, id string) *surehook.PullSession {
@@ -83,7 +84,7 @@ func pullInbox(e *env) {
 	left, err := e.s.EndedPullSessions(e.ctx, 10)
 	e.ok(err)
 	e.same("holds something", []any{len(left), left[0].Key}, []any{1, s.Key})
-	n, more, err := e.s.TrimInbox(e.ctx, s.Key, nil, surehook.SessionEnded, 10)
+	n, more, err := e.s.TrimInbox(e.ctx, storage.TrimRequest{Inbox: s.Key, Code: surehook.SessionEnded, Limit: 10})
 	e.ok(err)
 	e.same("ended with it", []any{n, more}, []any{4, false})
 	left, err = e.s.EndedPullSessions(e.ctx, 10)
@@ -159,7 +160,7 @@ func pullForget(e *env) {
 		return n
 	}
 	e.same("holds something", forget(), 0)
-	_, _, err := e.s.TrimInbox(e.ctx, s.Key, nil, surehook.SessionEnded, 10)
+	_, _, err := e.s.TrimInbox(e.ctx, storage.TrimRequest{Inbox: s.Key, Code: surehook.SessionEnded, Limit: 10})
 	e.ok(err)
 	e.same("is fed", forget(), 0)
 	e.ok(e.s.DeleteEndpoint(e.ctx, ep.ID, nil))

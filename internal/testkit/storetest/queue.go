@@ -84,10 +84,10 @@ func claimDisabled(e *env) {
 	e.free(ep, 1)
 	off := func(ep *surehook.Endpoint) error { ep.Enabled = false; return nil }
 	on := func(ep *surehook.Endpoint) error { ep.Enabled = true; return nil }
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, off, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: off})
 	e.ok(err)
 	e.same("disabled", e.claim(ep, 10), storage.Claim{})
-	_, err = e.s.UpdateEndpoint(e.ctx, ep.ID, on, nil)
+	_, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: on})
 	e.ok(err)
 	again := e.claim(ep, 10)
 	e.same("enabled again", len(again.Rows), 1)
@@ -310,7 +310,7 @@ func dueScan(e *env) {
 // enable turns an endpoint on or off.
 func (e *env) enable(ep *surehook.Endpoint, on bool) {
 	e.Helper()
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.Enabled = on; return nil }, nil)
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.Enabled = on; return nil }})
 	e.ok(err)
 }
 
@@ -320,11 +320,11 @@ func endDue(e *env) {
 	o := e.outcome(e.publish(true, ep)[0], surehook.DecisionRetry)
 	o.Wait = time.Hour
 	e.record(o)
-	n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, true, true, 100)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended of an enabled endpoint", n, 0) // F-12: it may have been enabled again meanwhile
 	e.enable(ep, false)
-	n, err = e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, true, true, 100)
+	n, err = endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended", n, 2)
 	ls := e.letters()
@@ -334,7 +334,7 @@ func endDue(e *env) {
 	a := e.attempts(due[0])[0]
 	e.same("attempt", []any{a.Status, a.Code, a.Number}, []any{surehook.AttemptDead, surehook.EndpointDisabled, 1})
 	e.same("waiting", e.pending().Waiting, int64(1))
-	n, err = e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, false, true, 100)
+	n, err = endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, Limit: 100}))
 	e.ok(err)
 	e.same("ended", n, 1)
 	e.same("attempts before it", e.letters()[0].Attempts, 2)
@@ -347,7 +347,7 @@ func endAll(e *env) {
 	o.Wait = 1000 * time.Hour
 	e.record(o)
 	e.enable(ep, false)
-	n, err := e.s.EndDeliveries(e.ctx, ep.Key, "", false, false, 100)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: "", Discard: true, Limit: 100}))
 	e.ok(err)
 	e.same("ended", n, 3)
 	e.same("letters", len(e.letters()), 0)
@@ -362,7 +362,7 @@ func endLimit(e *env) {
 	held := e.publish(true, ep)[0]
 	e.enable(ep, false)
 	for _, want := range []int{2, 2, 1, 0} {
-		n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.EndpointDisabled, false, true, 2)
+		n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, Limit: 2}))
 		e.ok(err)
 		e.same("ended", n, want)
 	}

@@ -239,7 +239,7 @@ func recordRefused(e *env) {
 	id := bad.Attempt.ID
 	bad.Attempt.ID = "no id at all"
 	for _, batch := range [][]storage.Outcome{{good, bad}, {bad}} {
-		if _, err := e.s.Record(e.ctx, batch, nil); err == nil || surehook.CodeOf(err) == surehook.Unavailable {
+		if _, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: batch}); err == nil || surehook.CodeOf(err) == surehook.Unavailable {
 			e.Fatalf("recording %d outcomes returned %v, want a refusal", len(batch), err)
 		}
 	}
@@ -259,7 +259,7 @@ func recordConcurrent(e *env) {
 	for range 64 {
 		o := e.outcome(e.publish(true, ep)[0], surehook.DecisionComplete)
 		wg.Go(func() {
-			if _, err := e.s.Record(e.ctx, []storage.Outcome{o}, nil); err != nil {
+			if _, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: []storage.Outcome{o}}); err != nil {
 				e.Error(err)
 			}
 		})

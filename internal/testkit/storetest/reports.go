@@ -67,7 +67,7 @@ func reportOrphans(e *env) {
 		ep      *surehook.Endpoint
 		letters bool
 	}{{deleted, false}, {disabled, true}} {
-		n, err := e.s.EndDeliveries(e.ctx, c.ep.Key, surehook.EndpointDisabled, true, c.letters, 100)
+		n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: c.ep.Key, Code: surehook.EndpointDisabled, DueOnly: true, Discard: !c.letters, Limit: 100}))
 		e.ok(err)
 		e.same("ended", n, 50)
 	}

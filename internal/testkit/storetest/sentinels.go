@@ -164,7 +164,7 @@ func sentinelCountRace(e *env) {
 	for i := range 50 {
 		ev := e.event()
 		wg.Go(func() {
-			out, err := e.s.Append(e.ctx, v, []storage.Append{{Event: ev, Targets: sighted(match, ep)}})
+			out, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: []storage.Append{{Event: ev, Targets: sighted(match, ep)}}})
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -211,7 +211,7 @@ func sentinelAt(e *env) {
 	changed, _, err := storage.ChangedEndpoints(e.ctx, e.s, v)
 	e.ok(err)
 	e.same("others get to know", len(changed), 1)
-	_, err = e.s.EndDeliveries(e.ctx, ep.Key, surehook.ExpiredSentinel, true, true, 10)
+	_, err = endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.ExpiredSentinel, DueOnly: true, Limit: 10}))
 	e.ok(err)
 	e.same("what waited", string(e.letters()[0].Code), "sentinel_expired")
 	e.same("its delivery", string(e.view(d).Status), "dead")
@@ -223,10 +223,10 @@ func sentinelAt(e *env) {
 func sentinelPaused(e *env) {
 	ep, off := e.sentinel(forever), e.sentinel(forever)
 	set := func(ep *surehook.Endpoint, status surehook.SentinelStatus, enabled bool) {
-		_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 			ep.Sentinel.Status, ep.Enabled = status, enabled
 			return nil
-		}, nil)
+		}})
 		e.ok(err)
 	}
 	set(ep, surehook.SentinelPaused, true)
@@ -251,7 +251,7 @@ func sentinelOnce(e *env) {
 	e.clock.Advance(72 * time.Hour)
 	for more := true; more; {
 		var err error
-		_, more, err = e.s.Prune(e.ctx, e.clock.Now().Add(-time.Hour), 100)
+		_, more, err = PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-time.Hour), Limit: 100}))
 		e.ok(err)
 	}
 	if _, err := e.s.Event(e.ctx, nil, ev.ID); surehook.CodeOf(err) != surehook.NotFound {
@@ -284,7 +284,7 @@ func sentinelKnown(e *env) {
 	e.clock.Advance(72 * time.Hour)
 	for more := true; more; {
 		var err error
-		_, more, err = e.s.Prune(e.ctx, e.clock.Now().Add(-time.Hour), 1000)
+		_, more, err = PruneCounts(e.s.Prune(e.ctx, storage.PruneRequest{Before: e.clock.Now().Add(-time.Hour), Limit: 1000}))
 		e.ok(err)
 	}
 	known := func(ev *surehook.Event) bool {
@@ -370,7 +370,7 @@ func sentinelLetters(e *env) {
 	e.sight(match, ep)
 	e.sight(match, ep)
 	e.ok(e.s.DeleteEndpoint(e.ctx, ep.ID, nil))
-	n, err := e.s.EndDeliveries(e.ctx, ep.Key, surehook.RemovedSentinel, false, true, 10)
+	n, err := endedTotal(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.RemovedSentinel, Limit: 10}))
 	e.ok(err)
 	e.same("ended", n, 2)
 	for _, l := range e.letters() {
@@ -381,14 +381,14 @@ func sentinelLetters(e *env) {
 func sentinelUpdate(e *env) {
 	ep := e.sentinel(forever)
 	e.sight(match, ep)
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 		ep.Sentinel.Events, ep.Sentinel.Label, ep.Sentinel.Watch, ep.Sentinel.LastError = 99, "new", "w", "x"
 		return nil
-	}, nil)
+	}})
 	e.ok(err)
 	got := e.reload(ep).Sentinel
 	e.same("changed", []any{got.Events, got.Label, got.Watch, got.LastError}, []any{int64(1), "new", "w", "x"})
-	_, err = e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error { ep.Sentinel = nil; return nil }, nil)
+	_, err = e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error { ep.Sentinel = nil; return nil }})
 	e.ok(err)
 	e.same("it can't be taken away", e.reload(ep).Sentinel, got)
 }

@@ -151,7 +151,7 @@ func sequenceMany(e *env) {
 				if i%4 == 0 {
 					items[1].Event.ID = "e-same" // of all owners: one gets it
 				}
-				out, err := e.s.Append(e.ctx, v, items)
+				out, err := e.s.Append(e.ctx, storage.AppendRequest{Version: v, Items: items})
 				if err != nil {
 					e.Error(err)
 					return

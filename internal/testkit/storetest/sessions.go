@@ -117,7 +117,7 @@ func standing(e *env) {
 	eps := e.world() // one deleted endpoint of t1's among them
 	e.ok(e.s.DeleteEndpoint(e.ctx, eps["deleted"].ID, nil))
 	change := func(name string, f func(*surehook.Endpoint)) {
-		_, err := e.s.UpdateEndpoint(e.ctx, eps[name].ID, func(ep *surehook.Endpoint) error { f(ep); return nil }, nil)
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: eps[name].ID, Change: func(ep *surehook.Endpoint) error { f(ep); return nil }})
 		e.ok(err)
 	}
 	d := e.publish(true, eps["t1"], eps["t2"], eps["platform"], eps["p"])

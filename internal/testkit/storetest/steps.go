@@ -52,7 +52,7 @@ func (e *env) step(o *storage.Outcome, maxBytes int) storage.StepResult {
 }
 
 // stepTo expects a step to claim a certain delivery.
-func (e *env) stepTo(o *storage.Outcome, want storage.Delivery, class storage.Class) *storage.Claimed {
+func (e *env) stepTo(o *storage.Outcome, want storage.Delivery, class storage.Class) storage.StepResult {
 	e.Helper()
 	result := e.step(o, roomyStep)
 	if result.Next == nil {
@@ -60,7 +60,7 @@ func (e *env) stepTo(o *storage.Outcome, want storage.Delivery, class storage.Cl
 	}
 	e.same("the next event", result.Next.Delivery.EventKey, want.EventKey)
 	e.same("its class", result.Class, class)
-	return result.Next
+	return result
 }
 
 func (e *env) success(d storage.Delivery) *storage.Outcome {
@@ -69,9 +69,9 @@ func (e *env) success(d storage.Delivery) *storage.Outcome {
 
 func stepClaimsNext(e *env, ep *surehook.Endpoint) {
 	rows := e.ordered("a", 3, ep)
-	first := e.success(e.head("the first", ep, rows[0]))
-	next := e.stepTo(first, rows[1], storage.FirstAttempts)
-	e.same("arrived", first.Arrived, true)
+	first := e.stepTo(e.success(e.head("the first", ep, rows[0])), rows[1], storage.FirstAttempts)
+	next := first.Next
+	e.same("the effect of a success", first.Effect, storage.Effect{Arrived: true})
 	e.same("the first delivery", e.view(rows[0]).Status, surehook.Succeeded)
 	stored, err := e.s.EventByKey(e.ctx, rows[1].EventKey)
 	e.ok(err)
@@ -79,9 +79,10 @@ func stepClaimsNext(e *env, ep *surehook.Endpoint) {
 	e.noHead("while the second is claimed", ep)
 
 	skip := &storage.Outcome{Delivery: next.Delivery, Decision: surehook.DecisionSkip, Version: 1}
-	last := e.success(e.stepTo(skip, rows[2], storage.FirstAttempts).Delivery)
-	e.same("skipped", skip.Skipped, true)
-	e.same("the end of the sequence", e.step(last, roomyStep), storage.StepResult{Recorded: true})
+	skipped := e.stepTo(skip, rows[2], storage.FirstAttempts)
+	last := e.success(skipped.Next.Delivery)
+	e.same("the effect of a skip", skipped.Effect, storage.Effect{Skipped: true})
+	e.same("the end of the sequence", e.step(last, roomyStep), storage.StepResult{Recorded: true, Arrived: true})
 	e.same("pending", e.pending(), storage.PendingCount{})
 
 	e.record(*last) // as after a commit whose result is unknown
@@ -92,14 +93,13 @@ func stepTakesReplayFirst(e *env, ep *surehook.Endpoint) {
 	rows := e.ordered("a", 3, ep)
 	second := e.stepTo(e.success(e.head("the first", ep, rows[0])), rows[1], storage.FirstAttempts)
 	e.replay(ep, rows[0].EventKey)
-	again := e.success(e.stepTo(e.success(second.Delivery), rows[0], storage.Retries).Delivery)
-	e.stepTo(again, rows[2], storage.FirstAttempts)
-	e.same("a second success is an arrival", again.Arrived, false)
+	again := e.success(e.stepTo(e.success(second.Next.Delivery), rows[0], storage.Retries).Next.Delivery)
+	e.same("a second success is an arrival", e.stepTo(again, rows[2], storage.FirstAttempts).Arrived, false)
 }
 
 func stepLeavesToClaim(e *env, ep *surehook.Endpoint) {
 	rows := e.ordered("a", 3, ep)
-	left := storage.StepResult{Recorded: true, Waiting: true}
+	left := storage.StepResult{Recorded: true, Arrived: true, Waiting: true}
 	e.same("with too little room", e.step(e.success(e.head("the first", ep, rows[0])), 1), left)
 	second := e.success(e.head("the second", ep, rows[1]))
 	e.order(ep, true)
@@ -184,10 +184,10 @@ func longBacklog(e *env, ep *surehook.Endpoint) {
 	e.same("pending", e.pending(), storage.PendingCount{Owned: 2, Waiting: calls*perCall - 1})
 	e.stepTo(e.success(claimed[0]), rows[1], storage.FirstAttempts)
 
-	_, err := e.s.UpdateEndpoint(e.ctx, ep.ID, func(ep *surehook.Endpoint) error {
+	_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
 		ep.Limits.Paused = true
 		return nil
-	}, nil)
+	}})
 	e.ok(err)
 	e.same("pending during a pause", e.pending(), storage.PendingCount{Owned: 2, Held: calls*perCall - 2})
 }

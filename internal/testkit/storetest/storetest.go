@@ -64,7 +64,7 @@ func Run(t *testing.T, open Factory) {
 	for _, group := range []map[string]func(*env){
 		appendTests, aliasTests, scopeTests, viewerTests, sequenceTests, recordTests, healthTests, queueTests, classTests, replayTests, jobTests, endpointTests, historyTests, listingTests,
 		adminTests, timeTests, pruneTests, orderTests, reportTests, countTests, partnerTests, eraseTests, pollTests, sessionTests, inboxTests, sentinelTests, reapingTests,
-		headerTests, stepTests, activityTests,
+		headerTests, stepTests, activityTests, ruleTests,
 	} {
 		names := make([]string, 0, len(group))
 		for name := range group {
@@ -212,7 +212,7 @@ func (e *env) version() int64 {
 
 func (e *env) append(items ...storage.Append) []storage.Appended {
 	e.Helper()
-	out, err := e.s.Append(e.ctx, e.version(), items)
+	out, err := e.s.Append(e.ctx, storage.AppendRequest{Version: e.version(), Items: items})
 	e.ok(err)
 	e.same("number of answers", len(out), len(items))
 	return out
@@ -273,7 +273,7 @@ func (e *env) recordWith(rule storage.HealthRule, outcomes ...storage.Outcome) s
 	for _, o := range outcomes {
 		rules[o.Delivery.EndpointKey] = rule
 	}
-	r, err := e.s.Record(e.ctx, outcomes, rules)
+	r, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: outcomes, Rules: rules})
 	e.ok(err)
 	return r
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// CountDeadTypes fills in storage.DeadTypes for one endpoint's deliveries that a committed
-// transaction has ended. A failed read counts none, and does not fail the operation.
-func CountDeadTypes(ctx context.Context, db DB, ended []storage.Delivery) {
-	byType := storage.DeadTypes(ctx)
-	if byType == nil || len(ended) == 0 {
-		return
+// CountEnded describes one endpoint's deliveries that a committed transaction has ended.
+// If it cannot read their types, it counts them as unknown, so that the operation does not fail.
+func CountEnded(ctx context.Context, db DB, ended []storage.Delivery, countTypes bool) storage.Ended {
+	out := storage.Ended{Total: len(ended)}
+	if !countTypes || len(ended) == 0 {
+		return out
 	}
 	events := keysOf(ended, func(d storage.Delivery) int64 { return d.EventKey })
 	lookup := Lookup{Table: "events", Events: topKeys(len(events), events, nil), Columns: "e.type"}
@@ -21,9 +21,14 @@ func CountDeadTypes(ctx context.Context, db DB, ended []storage.Delivery) {
 		return types, err
 	})
 	if err != nil {
-		return
+		types = nil
 	}
+	out.ByType = make(map[string]int)
 	for _, eventType := range types {
-		byType[eventType]++
+		out.ByType[eventType]++
 	}
+	if unknown := len(ended) - len(types); unknown > 0 {
+		out.ByType[""] = unknown
+	}
+	return out
 }

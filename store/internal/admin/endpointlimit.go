@@ -65,7 +65,7 @@ func checkEndpointLimit(tx Tx, e *surehook.Endpoint, limit int) error {
 
 // limitOfUpdate returns the limit that an update must respect, or 0 if it needs no room.
 func limitOfUpdate(before, after *surehook.Endpoint, limit storage.EndpointLimit) int {
-	if !storage.CountsAgain(before, after) {
+	if limit == nil || !storage.CountsAgain(before, after) {
 		return 0
 	}
 	return limit(after)

@@ -93,21 +93,20 @@ func attachInbox(tx Tx, e *surehook.Endpoint) error {
 	return err
 }
 
-// UpdateEndpoint applies change to a locked endpoint and returns what was stored.
-// change must be quick, and may run more than once.
-func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
+// UpdateEndpoint implements storage.Endpoints.
+func (s Store) UpdateEndpoint(ctx context.Context, c storage.EndpointChange) (*surehook.Endpoint, error) {
 	var e *surehook.Endpoint
-	var refused error // from change; returned without wrapping
+	var refused error // from Change; returned without wrapping
 	err := s.db.Write(ctx, func(tx Tx) (err error) {
 		refused = nil
-		if e, err = lockForUpdate(tx, id); err != nil {
+		if e, err = lockForUpdate(tx, c.ID); err != nil {
 			return err
 		}
 		old := *e
-		if refused = change(e); refused != nil {
+		if refused = c.Change(e); refused != nil {
 			return refused
 		}
-		if err := checkEndpointLimit(tx, e, limitOfUpdate(&old, e, storage.EndpointLimitOf(ctx))); err != nil {
+		if err := checkEndpointLimit(tx, e, limitOfUpdate(&old, e, c.Limit)); err != nil {
 			return err
 		}
 		if err := completeUpdate(tx, &old, e); err != nil {
@@ -119,10 +118,10 @@ func (s Store) UpdateEndpoint(ctx context.Context, id string, change func(*sureh
 		if e, err = EndpointByKey(tx, e.Key); err != nil {
 			return err
 		}
-		if err := emitUpdate(tx, &old, e, a); err != nil {
+		if err := emitUpdate(tx, &old, e, c.Audit); err != nil {
 			return err
 		}
-		return recordEndpointChange(tx, e.Key, a)
+		return recordEndpointChange(tx, e.Key, c.Audit)
 	})
 	if refused != nil {
 		return nil, refused

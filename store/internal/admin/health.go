@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -66,13 +65,13 @@ func (v *Verdict) Apply(tx Tx, out *storage.Recorded) error {
 // Judge applies the health rules to one call of Record.
 type Judge struct {
 	rules  map[int64]storage.HealthRule
-	limits map[int64]time.Duration // see storage.GuardedQueue.Record
+	limits map[int64]time.Duration // see storage.RecordRequest
 	now    time.Time
 }
 
-// NewJudge takes the arguments of Record, and the time by the store's clock.
-func NewJudge(ctx context.Context, rules map[int64]storage.HealthRule, now time.Time) Judge {
-	return Judge{rules: rules, limits: storage.FailureLimits(ctx), now: now.Round(0)}
+// NewJudge takes the time by the store's clock.
+func NewJudge(r storage.RecordRequest, now time.Time) Judge {
+	return Judge{rules: r.Rules, limits: r.FailureLimits, now: now.Round(0)}
 }
 
 // Decide returns the verdict on an endpoint. See Tally.Failing for the duties of the caller.

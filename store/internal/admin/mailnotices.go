@@ -36,7 +36,7 @@ func failureNotice(state storage.HealthState, cause *surehook.Attempt, since tim
 
 // addHealthNotices stores the notices of a batch. It runs no statement if there are none.
 // A request that was in flight when its endpoint was disabled causes none.
-func addHealthNotices(tx Tx, tallies map[int64]*Tally) error {
+func addHealthNotices(tx Tx, tallies Tallies) error {
 	var resumed []int64
 	var latest time.Time
 	for key, t := range tallies {

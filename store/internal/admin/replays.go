@@ -71,35 +71,33 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.Au
 	})
 }
 
-// AdvanceReplay queues events and moves a running job's cursor forward to r.Cursor.
-// It sets r to the stored job.
-func (s Store) AdvanceReplay(ctx context.Context, r *surehook.Replay, events []int64) error {
-	return save(ctx, s.db, r, func(tx Tx, job *surehook.Replay) error {
-		stored, err := replays.one(tx, lockReplay, r.ID)
+// AdvanceReplay implements storage.Replays.
+func (s Store) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*surehook.Replay, error) {
+	return writeValue(ctx, s.db, func(tx Tx) (*surehook.Replay, error) {
+		job, err := replays.one(tx, lockReplay, step.ID)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		*job = *stored
-		if job.State != surehook.ReplayRunning || r.Cursor <= job.Cursor || !s.atOrigin(ctx, job) {
-			return nil
+		if job.State != surehook.ReplayRunning || step.Cursor <= job.Cursor || step.From != s.originOf(job) {
+			return job, nil
 		}
-		queued, err := requeueFor(tx, job, events)
+		queued, err := requeueFor(tx, job, step.Events)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		job.Cursor, job.Scanned, job.Queued = r.Cursor, r.Scanned, job.Queued+queued
+		job.Cursor, job.Scanned, job.Queued = step.Cursor, step.Scanned, job.Queued+queued
 		if job.UpdatedAt, err = tx.Now(); err != nil {
-			return err
+			return nil, err
 		}
 		_, err = tx.Exec(`UPDATE surehook.replays SET cursor = $2, scanned = $3, queued = $4, updated_at = $5 WHERE key = $1`,
 			job.Key, job.Cursor, job.Scanned, job.Queued, job.UpdatedAt)
-		return err
+		return job, err
 	})
 }
 
-// atOrigin reports whether a locked job is in the state from which the caller's step started.
-func (s Store) atOrigin(ctx context.Context, job *surehook.Replay) bool {
-	return storage.AtOrigin(ctx, storage.StepOrigin{Cursor: job.Cursor, Generation: s.db.Generation()})
+// originOf returns the origin that the next step of a locked job must have.
+func (s Store) originOf(job *surehook.Replay) storage.StepOrigin {
+	return storage.StepOrigin{Cursor: job.Cursor, Generation: s.db.Generation()}
 }
 
 func requeueFor(tx Tx, job *surehook.Replay, events []int64) (int64, error) {
@@ -141,14 +139,14 @@ func (s Store) RunningReplays(ctx context.Context) ([]*surehook.Replay, error) {
 }
 
 // EndReplay sets a job's final state, unless it has already ended, and ends its hold.
-func (s Store) EndReplay(ctx context.Context, id string, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
+func (s Store) EndReplay(ctx context.Context, r storage.EndReplayRequest) error {
 	return s.db.Write(ctx, func(tx Tx) error {
-		job, err := replays.one(tx, lockReplay, id)
-		if err != nil || !s.atOrigin(ctx, job) {
+		job, err := replays.one(tx, lockReplay, r.ID)
+		if err != nil || r.From != nil && *r.From != s.originOf(job) {
 			return err
 		}
 		if job.State == surehook.ReplayRunning {
-			if err := endReplay(tx, job, state, errText, a); err != nil {
+			if err := endReplay(tx, job, r.State, r.Reason, r.Audit); err != nil {
 				return err
 			}
 		}

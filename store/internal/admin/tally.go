@@ -129,7 +129,7 @@ func attemptNotice(eventType string, a *surehook.Attempt) notice {
 // EmitOutcomes writes the notices for email and the operational events of a batch. For the
 // events, it runs no statement if there are none, and one if nothing subscribes. It locks rate
 // limit windows, which come after endpoints and before the configuration version.
-func EmitOutcomes(tx Tx, tallies map[int64]*Tally) error {
+func EmitOutcomes(tx Tx, tallies Tallies) error {
 	if err := addHealthNotices(tx, tallies); err != nil {
 		return err
 	}
@@ -158,4 +158,22 @@ func EmitOutcomes(tx Tx, tallies map[int64]*Tally) error {
 		}
 	}
 	return nil
+}
+
+// Tallies has a batch's Tally for each endpoint.
+type Tallies map[int64]*Tally
+
+// Count adds an outcome whose attempt was stored for the first time to its endpoint's health and to out.
+func (t Tallies) Count(o *storage.Outcome, out *storage.Recorded) {
+	a := o.Attempt
+	if a.Late {
+		out.Late++
+	}
+	if a.Test {
+		return
+	}
+	if t[a.EndpointKey] == nil {
+		t[a.EndpointKey] = &Tally{}
+	}
+	t[a.EndpointKey].Add(o)
 }
