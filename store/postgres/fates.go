@@ -6,6 +6,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // CountDeliveries implements storage.History. Each count stops at its bound.
@@ -60,8 +61,8 @@ func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, 
 	err := t.byAttemptDays(events, visible, func(from string, q admin.Query) error {
 		q.Add(`x.event_key = k.key AND ` + admin.Settled)
 		sql := `SELECT k.key, x.* FROM ` + from + ` CROSS JOIN LATERAL (
-			SELECT DISTINCT ON (x.endpoint_key) x.endpoint_key, x.flags & 1 <> 0, x.status = 1, x.key FROM surehook.attempts x` + q.Where() + `
-			ORDER BY x.endpoint_key, x.flags & 1, x.key DESC LIMIT ` + q.Arg(most) + `) x`
+			SELECT DISTINCT ON (x.endpoint_key) x.endpoint_key, x.` + row.LateFlag + ` <> 0, x.` + row.IsSucceeded + `, x.key FROM surehook.attempts x` + q.Where() + `
+			ORDER BY x.endpoint_key, x.` + row.LateFlag + `, x.key DESC LIMIT ` + q.Arg(most) + `) x`
 		return t.Query(sql, q.Args, []any{&delivery[0], &delivery[1], &r.late, &r.succeeded, &r.key}, func() {
 			old, seen := last[delivery]
 			if !seen || old.late && !r.late || old.late == r.late && old.key < r.key {

@@ -265,7 +265,7 @@ func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
 	}
 	b.Queue(s.q(`SELECT x.n FROM unnest($1::int[], $2::bigint[], $3::bigint[]) x(n, event_key, endpoint_key)
 		WHERE EXISTS (SELECT 1 FROM surehook.attempts a WHERE a.event_key = ANY(ARRAY[x.event_key]) AND a.endpoint_key = x.endpoint_key
-			AND a.key >= x.event_key - `+keyHour+` AND a.status = 1 AND a.flags & 2 = 0 ORDER BY a.event_key OFFSET 0)`), n, events, endpoints).Query(func(rows pgx.Rows) error {
+			AND a.key >= x.event_key - `+keyHour+` AND a.`+row.IsSucceeded+` AND a.`+row.NotTest+` ORDER BY a.event_key OFFSET 0)`), n, events, endpoints).Query(func(rows pgx.Rows) error {
 		var i int32
 		_, err := pgx.ForEachRow(rows, []any{&i}, func() error { list[i].Arrived = false; return nil })
 		return err

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -258,21 +257,19 @@ const replayChunk = 20_000
 // limit (8) and row.WindowTime (9). Each walks one table in the order of its events.
 var replayableBy = map[string]string{
 	"":       replayable(fromEvents, `e.key`, `$3::bigint IS NOT NULL`),
-	"missed": replayable(fromEvents, `e.key`, missed),
+	"missed": replayable(fromEvents, `e.key`, facts.Missed()),
 	// Dead letters, and those that are on their way again.
-	"dead": `(` + replayable(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`, `d.endpoint_key = $3 AND `+died) + `) UNION ALL (` +
-		replayable(` FROM surehook.pending p`+eventOf(`p`), `p.event_key`, `p.endpoint_key = $3 AND p.first_attempt > 1 AND `+died) + `) ORDER BY 1 LIMIT $8`,
+	"dead": `(` + replayable(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`, `d.endpoint_key = $3 AND `+facts.Dead()) + `) UNION ALL (` +
+		replayable(` FROM surehook.pending p`+eventOf(`p`), `p.event_key`, `p.endpoint_key = $3 AND p.first_attempt > 1 AND `+facts.Dead()) + `) ORDER BY 1 LIMIT $8`,
 	"failed": replayable(` FROM surehook.pending p`+eventOf(`p`), `p.event_key`,
-		`p.endpoint_key = $3 AND p.attempt > 0 AND `+latestStatus+` = 2`),
+		`p.endpoint_key = $3 AND p.attempt > 0 AND `+facts.Retrying()),
 	"succeeded": replayable(` FROM (SELECT DISTINCT event_key FROM surehook.attempts WHERE endpoint_key = $3 AND event_key > $4 AND event_key <= $5
-		AND key > $4 - `+keyHour+` AND status = 1 AND flags = 0) x`+eventOf(`x`), `x.event_key`, `true`),
+		AND key > $4 - `+keyHour+` AND `+row.IsSucceeded+` AND `+row.Decisive+`) x`+eventOf(`x`), `x.event_key`, `true`),
 
 	storage.StatusPending:    replayable(` FROM surehook.pending p`+eventOf(`p`), `p.event_key`, `p.endpoint_key = $3 AND p.first_attempt >= 0`), // as the index has it
-	storage.StatusDeadLetter: replayable(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`, `d.endpoint_key = $3 AND NOT `+hasAttempt(1)),
-	storage.StatusUnsent:     replayable(fromEvents, `e.key`, unsent),
+	storage.StatusDeadLetter: replayable(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`, `d.endpoint_key = $3 AND `+facts.NeverSucceeded()),
+	storage.StatusUnsent:     replayable(fromEvents, `e.key`, facts.Unsent()),
 }
-
-var died = hasAttempt(3) + ` AND NOT ` + hasAttempt(1)
 
 const fromEvents = ` FROM surehook.events e`
 
@@ -280,10 +277,10 @@ const fromEvents = ` FROM surehook.events e`
 // occurred long before or after they were accepted.
 var oddBy = map[string]string{
 	"":          replayable(fromEvents, `e.key`, `$3::bigint IS NOT NULL`+odd),
-	"missed":    replayable(fromEvents, `e.key`, missed+odd),
-	"succeeded": replayable(fromEvents, `e.key`, hasAttempt(1)+odd),
+	"missed":    replayable(fromEvents, `e.key`, facts.Missed()+odd),
+	"succeeded": replayable(fromEvents, `e.key`, facts.Succeeded()+odd),
 
-	storage.StatusUnsent: replayable(fromEvents, `e.key`, unsent+odd),
+	storage.StatusUnsent: replayable(fromEvents, `e.key`, facts.Unsent()+odd),
 }
 
 const (
@@ -300,25 +297,19 @@ func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
 		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= least(surehook.clock(), $9::bigint) - ` + windowLength + `
 		AND NOT EXISTS (SELECT 1 FROM surehook.cancellations c WHERE c.event_key = e.key AND c.endpoint_key = $3 OFFSET 0)
-		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
+		AND ` + row.ReplayableSQL + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
 }
 
-// hasAttempt asks for an attempt of a status that counted.
-func hasAttempt(status int) string {
-	return fmt.Sprintf(`EXISTS (SELECT 1 FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.status = %d AND x.flags = 0
-		AND x.key >= e.key - %[2]s AND x.key > $4 - %[2]s OFFSET 0)`, status, keyHour)
+// facts describes the event e at the endpoint $3.
+var facts = row.DeliveryFacts{
+	HasAttempt: func(condition string) string {
+		return `EXISTS (SELECT 1 FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.` + condition + ` AND x.` + row.Decisive + `
+		AND x.key >= e.key - ` + keyHour + ` AND x.key > $4 - ` + keyHour + ` OFFSET 0)`
+	},
+	LatestStatus: `(SELECT x.status FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.` + row.Decisive + `
+	AND x.key >= e.key - ` + keyHour + ` ORDER BY x.key DESC LIMIT 1)`,
+	Pending: `EXISTS (SELECT 1 FROM surehook.pending y WHERE y.event_key = e.key AND y.endpoint_key = $3 OFFSET 0)`,
 }
-
-// missed asks for what neither succeeded nor waits: it died, or was never queued, since the
-// endpoint was disabled or wasn't there.
-var missed = `NOT ` + hasAttempt(1) + ` AND NOT EXISTS (SELECT 1 FROM surehook.pending y WHERE y.event_key = e.key AND y.endpoint_key = $3 OFFSET 0)`
-
-// unsent is missed without the deliveries that failed permanently, even if their dead letters were discarded.
-var unsent = missed + ` AND NOT ` + hasAttempt(3)
-
-// latestStatus is that of the last attempt that counted.
-const latestStatus = `(SELECT x.status FROM surehook.attempts x WHERE x.event_key = e.key AND x.endpoint_key = $3 AND x.flags = 0
-	AND x.key >= e.key - ` + keyHour + ` ORDER BY x.key DESC LIMIT 1)`
 
 // Replayable implements storage.Replays.
 func (s *Store) Replayable(ctx context.Context, endpoint int64, f storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {

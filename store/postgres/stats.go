@@ -17,8 +17,8 @@ import (
 // ms and the ns beyond them, the step in ns. The quantiles are by the nearest
 // rank, of the attempts that made a request. A test isn't counted, nor a delivery that
 // ended while it waited. What selects endpoints follows.
-var statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*), count(*) FILTER (WHERE status = 1), count(*) FILTER (WHERE status = 2),
-	count(*) FILTER (WHERE status = 3), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
+var statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*), count(*) FILTER (WHERE ` + row.IsSucceeded + `), count(*) FILTER (WHERE ` + row.IsFailed + `),
+	count(*) FILTER (WHERE ` + row.IsDead + `), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
 	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL(`code`)
 
 // AttemptStats implements storage.Endpoints. Every step of the window has its bucket. A long

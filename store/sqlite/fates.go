@@ -8,11 +8,12 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // ended tells what the attempts at an endpoint came to that has neither a pending row nor a
 // dead letter of the event: late ones count where there are no others.
-const ended = `(SELECT y.status FROM attempts y WHERE y.event_key = d.event_key AND y.endpoint_key = d.endpoint_key AND y.flags & 2 = 0 ORDER BY +y.flags & 1, y.key DESC LIMIT 1)`
+const ended = `(SELECT y.status FROM attempts y WHERE y.event_key = d.event_key AND y.endpoint_key = d.endpoint_key AND y.` + row.NotTest + ` ORDER BY +y.` + row.LateFlag + `, y.key DESC LIMIT 1)`
 
 // CountDeliveries implements storage.History. Each part stops at its bound. Attempts bring two
 // numbers at once: those that succeeded count as one each, and the others as 2³².
@@ -24,7 +25,7 @@ func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook
 		return `(SELECT ` + what + ` FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM ` + table + ` x` + q.Where() + ` LIMIT ` + q.Arg(most) + `) d)`
 	}
 	sql := `SELECT k.value, ` + part(`count(*)`, `pending`, ``) + `, ` + part(`count(*)`, `dead_letters`, ``) + `, ` + part(`count(*)`, `cancellations`, ``) + `, ` +
-		part(`ifnull(sum(CASE `+ended+` WHEN 1 THEN 1 ELSE 1 << 32 END), 0)`, `attempts`, ` AND x.flags & 2 = 0
+		part(`ifnull(sum(CASE `+ended+` WHEN `+row.SucceededSQL+` THEN 1 ELSE 1 << 32 END), 0)`, `attempts`, ` AND x.`+row.NotTest+`
 		AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)
 		AND NOT EXISTS (SELECT 1 FROM dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key)`) + ` FROM json_each(` + q.Arg(events) + `) k`

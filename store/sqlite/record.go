@@ -205,7 +205,7 @@ func finish(c *conn, d *storage.Delivery) (int64, error) {
 
 // neverSucceeded tells whether a delivery that was replayed has no success yet.
 func neverSucceeded(c *conn, d *storage.Delivery) (bool, error) {
-	n, err := c.int64(`SELECT EXISTS (SELECT 1 FROM attempts WHERE event_key = ? AND endpoint_key = ? AND status = 1 AND flags & 2 = 0)`, d.EventKey, d.EndpointKey)
+	n, err := c.int64(`SELECT EXISTS (SELECT 1 FROM attempts WHERE event_key = ? AND endpoint_key = ? AND `+row.IsSucceeded+` AND `+row.NotTest+`)`, d.EventKey, d.EndpointKey)
 	return n == 0, err
 }
 

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"strings"
 	"time"
@@ -153,17 +152,17 @@ func chunkFor(status string) int64 {
 // limit (9). Each walks one table in the order of its events.
 var replayableBy = map[string]string{
 	"":       replayable(fromEvents, `e.key`, `?4 = ?4`),
-	"missed": replayable(fromEvents, `e.key`, missed),
+	"missed": replayable(fromEvents, `e.key`, facts.Missed()),
 	"dead": died(` FROM dead_letters d INDEXED BY dead_letters_delivery CROSS JOIN events e ON e.key = d.event_key`, `d`, ``) +
 		` UNION ALL ` + died(` FROM pending p CROSS JOIN events e ON e.key = p.event_key`, `p`, ` AND p.first_attempt > 1`) + ` ORDER BY 1 LIMIT ?9`,
-	"failed":    replayable(` FROM pending p CROSS JOIN events e ON e.key = p.event_key`, `p.event_key`, `p.endpoint_key = ?4 AND `+latestStatus+` = 2`),
-	"succeeded": replayable(fromEvents, `e.key`, hasAttempt(1)),
+	"failed":    replayable(` FROM pending p CROSS JOIN events e ON e.key = p.event_key`, `p.event_key`, `p.endpoint_key = ?4 AND `+facts.Retrying()),
+	"succeeded": replayable(fromEvents, `e.key`, facts.Succeeded()),
 
 	storage.StatusPending: replayable(` FROM pending p INDEXED BY pending_endpoint CROSS JOIN events e ON e.key = p.event_key`, `p.event_key`,
 		`p.endpoint_key = ?4 AND p.first_attempt >= 0`),
 	storage.StatusDeadLetter: replayable(` FROM dead_letters d INDEXED BY dead_letters_delivery CROSS JOIN events e ON e.key = d.event_key`, `d.event_key`,
-		`d.endpoint_key = ?4 AND NOT `+hasAttempt(1)),
-	storage.StatusUnsent: replayable(fromEvents, `e.key`, unsent),
+		`d.endpoint_key = ?4 AND `+facts.NeverSucceeded()),
+	storage.StatusUnsent: replayable(fromEvents, `e.key`, facts.Unsent()),
 }
 
 const fromEvents = ` FROM events e`
@@ -172,10 +171,10 @@ const fromEvents = ` FROM events e`
 // occurred long before or after they were accepted.
 var oddBy = map[string]string{
 	"":          replayable(fromOdd, `e.key`, `?4 = ?4`+odd),
-	"missed":    replayable(fromOdd, `e.key`, missed+odd),
-	"succeeded": replayable(fromOdd, `e.key`, hasAttempt(1)+odd),
+	"missed":    replayable(fromOdd, `e.key`, facts.Missed()+odd),
+	"succeeded": replayable(fromOdd, `e.key`, facts.Succeeded()+odd),
 
-	storage.StatusUnsent: replayable(fromOdd, `e.key`, unsent+odd),
+	storage.StatusUnsent: replayable(fromOdd, `e.key`, facts.Unsent()+odd),
 }
 
 const (
@@ -192,30 +191,24 @@ func replayableIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
 		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
 		AND NOT EXISTS (SELECT 1 FROM cancellations c WHERE c.event_key = e.key AND c.endpoint_key = ?4)
-		AND e.data IS NOT NULL AND e.canceled_at = 0 AND e.type <> 'webhook.test'` + row.EventScope
+		AND ` + row.ReplayableSQL + row.EventScope
 }
 
 // died finds deliveries that died and never succeeded, by way of the rows of a
 // table: dead letters, and those that are on their way again.
 func died(from, row, cond string) string {
 	return `SELECT ` + strings.Replace(eventColumns, `e.key`, row+`.event_key`, 1) +
-		replayableIn(from, row+`.event_key`, row+`.endpoint_key = ?4 AND `+hasAttempt(3)+` AND NOT `+hasAttempt(1)+cond)
+		replayableIn(from, row+`.event_key`, row+`.endpoint_key = ?4 AND `+facts.Dead()+cond)
 }
 
-// hasAttempt asks for an attempt of a status that counted.
-func hasAttempt(status int) string {
-	return fmt.Sprintf(`EXISTS (SELECT 1 FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.status = %d AND x.flags = 0)`, status)
+// facts describes the event e at the endpoint ?4.
+var facts = row.DeliveryFacts{
+	HasAttempt: func(condition string) string {
+		return `EXISTS (SELECT 1 FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.` + condition + ` AND x.` + row.Decisive + `)`
+	},
+	LatestStatus: `(SELECT x.status FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.` + row.Decisive + ` ORDER BY +x.key DESC LIMIT 1)`,
+	Pending:      `EXISTS (SELECT 1 FROM pending y WHERE y.event_key = e.key AND y.endpoint_key = ?4)`,
 }
-
-// missed asks for what neither succeeded nor waits: it died, or was never queued, since the
-// endpoint was disabled or wasn't there.
-var missed = `NOT ` + hasAttempt(1) + ` AND NOT EXISTS (SELECT 1 FROM pending y WHERE y.event_key = e.key AND y.endpoint_key = ?4)`
-
-// unsent is missed without the deliveries that failed permanently, even if their dead letters were discarded.
-var unsent = missed + ` AND NOT ` + hasAttempt(3)
-
-// latestStatus is that of the last attempt that counted.
-const latestStatus = `(SELECT x.status FROM attempts x WHERE x.event_key = e.key AND x.endpoint_key = ?4 AND x.flags = 0 ORDER BY +x.key DESC LIMIT 1)`
 
 // Replayable implements storage.Replays.
 func (s *Store) Replayable(ctx context.Context, endpoint int64, f storage.ReplayFilter, after int64, limit int) ([]*surehook.Event, error) {

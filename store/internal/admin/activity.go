@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // activity implements storage.Activity.
@@ -115,7 +116,7 @@ func recentAttempts(tx HistoryTx, endpoints []int64) (map[int64]storage.Endpoint
 		var q Query
 		from := tx.NewestAttempts(&q, endpoints, part, storage.RecentAttempts)
 		q.Add(`a.created_at >= ?`, since)
-		return true, tx.Query(`SELECT a.endpoint_key, count(*), count(*) FILTER (WHERE a.status = 1), max(a.created_at) FILTER (WHERE a.status = 1)
+		return true, tx.Query(`SELECT a.endpoint_key, count(*), count(*) FILTER (WHERE a.`+row.IsSucceeded+`), max(a.created_at) FILTER (WHERE a.`+row.IsSucceeded+`)
 			FROM `+from+q.Where()+` GROUP BY a.endpoint_key`,
 			q.Args, []any{&key, &sum.Attempts, &sum.Succeeded, &sum.LastSuccess}, func() { out[key] = sum })
 	})
@@ -145,7 +146,7 @@ func earlierSuccesses(tx HistoryTx, endpoints []int64) (map[int64]time.Time, err
 		return nil, err
 	}
 	// Only the latest attempt of an idle endpoint is read: a search for a success would have no bound.
-	found, err := latestAttempts(tx, idle, Query{Conds: `a.flags & 2 = 0`})
+	found, err := latestAttempts(tx, idle, Query{Conds: `a.` + row.NotTest})
 	if err != nil {
 		return nil, err
 	}
@@ -172,6 +173,6 @@ func successBefore(tx HistoryTx, endpoint int64, firstFailure time.Time) ([]*sur
 		return nil, err
 	}
 	var q Query
-	q.Add(`a.status = 1 AND a.flags & 2 = 0 AND a.key < ?`, keys.High)
+	q.Add(`a.`+row.IsSucceeded+` AND a.`+row.NotTest+` AND a.key < ?`, keys.High)
 	return latestAttempts(tx, []int64{endpoint}, q)
 }

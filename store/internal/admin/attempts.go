@@ -156,9 +156,9 @@ func (q *Query) matchAttempt(f attemptlog.Filter) {
 		q.Add(`a.status = ?`, slices.Index(row.Statuses, f.Status))
 	}
 	if f.Outcome == surehook.AttemptSucceeded {
-		q.Add(`a.status = 1`)
+		q.Add(`a.` + row.IsSucceeded)
 	} else if f.Outcome != "" {
-		q.Add(`a.status <> 1`)
+		q.Add(`a.` + row.NotSucceeded)
 	}
 	if f.HTTPStatus != 0 {
 		q.Add(`a.http_status = ?`, f.HTTPStatus)

@@ -105,7 +105,7 @@ func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[i
 		if err != nil {
 			return nil, err
 		}
-		latest, err := latestAttempts(tx, active, Query{Conds: `a.flags & 2 = 0`})
+		latest, err := latestAttempts(tx, active, Query{Conds: `a.` + row.NotTest})
 		for _, a := range latest {
 			d := out[a.EndpointKey]
 			d.Last = a

@@ -3,11 +3,12 @@ package admin
 import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 const (
 	// notATest matches an attempt x that belongs to a delivery.
-	notATest = `x.flags & 2 = 0`
+	notATest = `x.` + row.NotTest
 
 	// Settled matches an attempt x whose delivery has no pending row, dead letter or cancellation.
 	Settled = notATest + `
@@ -15,7 +16,7 @@ const (
 		AND (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL
 		AND (SELECT 1 FROM surehook.cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL`
 
-	succeeded = `x.status = 1 AND ` + Settled
+	succeeded = `x.` + row.IsSucceeded + ` AND ` + Settled
 )
 
 // deliveryIndexes lists where the deliveries in each status are found, apart from attempts.

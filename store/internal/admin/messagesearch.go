@@ -198,7 +198,7 @@ func (attemptList) first(tx HistoryTx, part timeline) (*messagelog.Attempt, erro
 func (l attemptList) matches(tx HistoryTx, part timeline, n int) ([]*messagelog.Attempt, error) {
 	rows, err := attemptSource().along(tx, part.where(func(q *Query) {
 		if l.Status != nil {
-			q.Add(`CASE WHEN a.status = 1 THEN 0 ELSE 2 END = ?`, *l.Status)
+			q.Add(`CASE WHEN a.`+row.IsSucceeded+` THEN 0 ELSE 2 END = ?`, *l.Status)
 		}
 		if l.StatusClass != nil {
 			q.Add(`a.http_status / 100 * 100 = ?`, *l.StatusClass)

@@ -7,6 +7,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Tally collects one endpoint's newly stored attempts in a batch, for its health
@@ -107,7 +108,7 @@ func (t *Tally) failingCause(tx Tx, h surehook.Health) (*surehook.Attempt, error
 			continue
 		}
 		earlier, err := scalar[int](tx, "attempts", `SELECT count(*) FROM surehook.attempts
-			WHERE event_key = $1 AND `+unindexed+`endpoint_key = $2 AND number < $3 AND status <> 1 AND created_at >= $4`,
+			WHERE event_key = $1 AND `+unindexed+`endpoint_key = $2 AND number < $3 AND `+row.NotSucceeded+` AND created_at >= $4`,
 			a.EventKey, a.EndpointKey, a.Number, h.FirstFailureAt)
 		if err != nil {
 			return nil, err

@@ -39,7 +39,7 @@ func requeueUndelivered(tx Tx, endpoint int64, events []int64) (int64, error) {
 	}
 	delivered := make(map[int64]bool)
 	err = tx.Query(`SELECT event_key FROM surehook.attempts WHERE `+unindexed+`endpoint_key = $1 AND event_key = ANY($2::bigint[])
-		AND `+unindexed+`key >= $3 AND status = 1 AND flags = 0`,
+		AND `+unindexed+`key >= $3 AND `+row.IsSucceeded+` AND `+row.Decisive,
 		[]any{endpoint, events, tx.EarliestAttempt(events[0])}, []any{&event}, func() { delivered[event] = true })
 	if err != nil {
 		return 0, err
@@ -101,7 +101,7 @@ func countFinished(tx HistoryTx, scope storage.RecoveryScope, p *storage.Recover
 	unread := maxProgressRows
 	err = tx.Walk(keys, true, func(part KeyRange) (bool, error) {
 		var read, sent int
-		err := tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $4 AND status = 1 AND flags = 0)
+		err := tx.Query(`SELECT count(*), count(*) FILTER (WHERE event_key <= $4 AND `+row.IsSucceeded+` AND `+row.Decisive+`)
 			FROM (SELECT event_key, status, flags FROM surehook.attempts
 				WHERE endpoint_key = $1 AND key >= $2 AND key < $3 ORDER BY key LIMIT $5) counted`,
 			[]any{scope.Endpoint, part.Low, part.High, scope.Last, unread}, []any{&read, &sent}, func() {})

@@ -14,23 +14,6 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Statuses are stored as their place in this list.
-var Statuses = []surehook.AttemptStatus{1: surehook.AttemptSucceeded, 2: surehook.AttemptFailed, 3: surehook.AttemptDead}
-
-// Status decodes an attempt's status. A damaged one counts as a failure.
-func Status(stored int) surehook.AttemptStatus {
-	if stored < 1 || stored >= len(Statuses) {
-		return surehook.AttemptFailed
-	}
-	return Statuses[stored]
-}
-
-// The flags of an attempt, added up.
-const (
-	Late = 1
-	Test = 2
-)
-
 // List is how lists of text are stored.
 func List(v []string) string {
 	if len(v) == 0 {

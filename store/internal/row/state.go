@@ -7,6 +7,6 @@ const StateSQL = `CASE WHEN NOT e.enabled THEN 'disabled' WHEN e.limits LIKE '%"
 // that ended while they waited, but not those that the endpoint's expressions failed.
 // code is an expression for the attempt's code, which only failed attempts need.
 func CountedSQL(code string) string {
-	return `flags & 2 = 0 AND (status <> 2 OR ` + code + ` <> 'interrupted')
-		AND (status <> 3 OR duration_us > 0 OR ` + code + ` IN ('filter_failed', 'transform_failed'))`
+	return NotTest + ` AND (status <> ` + FailedSQL + ` OR ` + code + ` <> 'interrupted')
+		AND (status <> ` + DeadSQL + ` OR duration_us > 0 OR ` + code + ` IN ('filter_failed', 'transform_failed'))`
 }
