@@ -25,9 +25,8 @@
 //     retried. Their [Code] says why a request failed. List them with a [Page].
 //   - [Error] is an error that you can act on. [CodeOf] returns its [ErrorCode].
 //
-// Most other types configure one optional feature, or belong to [Store], the contract between
-// the engine and a database. You need that contract only to read history, or to wrap or implement
-// a store. Packages client and receiver have their own types.
+// Most other types configure one optional feature, or select what to read from a [Store].
+// Packages client and receiver have their own types.
 //
 // # The delivery guarantee
 //

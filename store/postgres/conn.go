@@ -60,7 +60,7 @@ func (s *Store) change(ctx context.Context, f func(ctx context.Context, tx pgx.T
 	}))
 }
 
-// again is withShare, and repeats f after a lockWaitError, unless the caller is impatient or has no time
+// again is withShare, and repeats f after a lockWaitError, unless the request has NoWait or has no time
 // left. Between tries it holds no connection and no lock, so that calls for other rows get their turn.
 func (s *Store) again(ctx context.Context, f func() error) error {
 	began := time.Now()

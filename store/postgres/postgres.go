@@ -25,6 +25,7 @@ import (
 
 	"github.com/gofrs/flock"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -64,6 +65,10 @@ type Options struct {
 	// Reserve sets 96 MiB of the database's disk aside. When the disk fills up, the store
 	// releases it for deliveries and erasure, and refuses new events until it fits again.
 	Reserve bool
+	// Tracer receives the store's statements, and whichever of pgx's other tracing interfaces it
+	// implements. Most writes are batches, so it should be a pgx.BatchTracer too. The arguments
+	// include event data.
+	Tracer pgx.QueryTracer
 
 	dial        pgconn.DialFunc // of tests
 	listenCheck time.Duration   // tests have less time for it
@@ -183,6 +188,9 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 	}
 	cfg.ConnConfig.OnNotice = noticed
 	cfg.ConnConfig.Tracer = idleMarker{}
+	if opt.Tracer != nil {
+		cfg.ConnConfig.Tracer = multitracer.New(idleMarker{}, opt.Tracer)
+	}
 	s.base = cfg.ConnConfig
 	s.sockets.Store(newSocketGroup())
 	first, err := s.hosts.connect(ctx, s.base, s.sockets.Load())

@@ -22,7 +22,7 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 	return s.event(ctx, `e.key IN (`+eventKeyByID+`)`, id, *tenant)
 }
 
-// EventTenants implements storage.Store.EventTenants.
+// EventTenants implements storage.History.
 func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	var tenants []string
 	err := s.read(ctx, func(c *conn) error {

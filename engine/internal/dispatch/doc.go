@@ -15,8 +15,8 @@
 //     node's capacity.
 //   - A parcel is an event in memory, which its deliveries share. A recall marks the parcels of
 //     erased events and canceled deliveries.
-//   - An outcome says what must happen to a row: Finish (success), Again (retry), Bury (dead
-//     letter), Skip (filtered out), Release (return it unsent) or Note (only store the attempt).
+//   - An outcome says what must happen to a row: it is completed, retried, failed, skipped
+//     (filtered out) or released unsent, or only its attempt is recorded.
 //   - A step is a transaction that records an ordered delivery and claims the next one of its
 //     sequence. It is unrelated to the method Lane.Step.
 //
@@ -48,10 +48,10 @@
 //
 // For a single delivery, worker.conclude chooses between the first two of three writers.
 //
-//  1. steps (steps.go) gets a Finish or Skip at an ordered endpoint. steps.record calls the store's
-//     Stepper.Step once, and passes every outcome that is still unrecorded to the recorder.
-//     steps.offer declines if the store has no Stepper (a wrapped or custom store), if its queue is
-//     full, or if the endpoint has outcomes in lockedOutcomes. See docs/adr/0049.
+//  1. steps (steps.go) gets a success or a skip at an ordered endpoint. steps.record calls the store's
+//     Queue.Step once, and passes every outcome that is still unrecorded to the recorder.
+//     steps.offer declines if its queue is full, or if the endpoint has outcomes in lockedOutcomes.
+//     See docs/adr/0049.
 //  2. The recorder (recorder.go) gets all other outcomes, including the failures at ordered
 //     endpoints, and the outcomes of batch requests. recorder.record writes them in batches with
 //     Queue.Record, and retries while the store is unavailable. A successful first attempt at an

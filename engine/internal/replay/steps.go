@@ -94,7 +94,7 @@ func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, ep *surehook.En
 	return j.stepRange(ctx, r, end, ep)
 }
 
-// replayEnd returns where a job ends. A job in a custom store ends at its Until.
+// replayEnd returns where a job ends.
 func (j *Jobs) replayEnd(ctx context.Context, r *surehook.Replay) (storage.ReplayEnd, error) {
 	end, err := j.Store.ReplayEnd(ctx, r.ID)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// RecentDelays implements storage.Store.RecentDelays.
+// RecentDelays implements storage.Activity.
 func (s Store) RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]storage.Delay, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) ([]storage.Delay, error) {
 		t, err := recentAttemptTimeline(tx, v, n)

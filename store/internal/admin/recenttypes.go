@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// RecentTypes implements storage.Store.RecentTypes.
+// RecentTypes implements storage.Activity.
 func (s Store) RecentTypes(ctx context.Context, v surehook.Viewer, n int) (map[string]storage.TypeUse, error) {
 	return readHistory(ctx, s.db, func(tx HistoryTx) (map[string]storage.TypeUse, error) {
 		t, err := eventTimeline(tx, surehook.EventFilter{Tenant: v.Tenant, Partner: v.Partner}, 0)
