@@ -21,7 +21,7 @@ import (
 
 // editor creates, changes and deletes endpoints. Its exported methods are documented on Engine.
 type editor struct {
-	store        storage.Store
+	store        storage.Endpoints
 	writer       *endpoint.Writer
 	secrets      *endpoint.Secrets
 	credentials  *endpoint.Credentials

@@ -15,11 +15,16 @@ import (
 // rotator reads and replaces the signing secrets of stored endpoints. Its exported methods
 // are documented on Engine.
 type rotator struct {
-	store   storage.Store
+	store   rotatorStore
 	writer  *endpoint.Writer
 	secrets *endpoint.Secrets
 	audit   auditFunc
 	now     func() time.Time
+}
+
+type rotatorStore interface {
+	storage.Applications
+	storage.Endpoints
 }
 
 func (rt *rotator) RotateSecretTo(ctx context.Context, id, secret string, overlap time.Duration, by Actor) (*surehook.Endpoint, string, error) {

@@ -33,7 +33,7 @@ type testSender interface {
 // tester sends test events, and renders requests without sending them. Its exported methods
 // are documented on Engine.
 type tester struct {
-	store       storage.Store
+	store       testerStore
 	types       storage.EventTypeCatalog
 	index       *fanout.Index
 	writer      *endpoint.Writer
@@ -48,6 +48,11 @@ type tester struct {
 	audit       auditFunc
 	now         func() time.Time
 	maySend     func() error
+}
+
+type testerStore interface {
+	storage.Endpoints
+	storage.Queue
 }
 
 func (ts *tester) SendTest(ctx context.Context, id string, test TestEvent, by Actor) (*surehook.Attempt, error) {

@@ -22,7 +22,7 @@ const (
 
 // eraser removes the data of events on request. Its exported method is documented on Engine.
 type eraser struct {
-	store storage.Store
+	store eraserStore
 	lanes interface {
 		Flush(context.Context)
 		Recall()
@@ -30,6 +30,13 @@ type eraser struct {
 	gate       *lifecycle.Gate
 	audit      auditFunc
 	wakeOutbox func()
+}
+
+type eraserStore interface {
+	storage.Deletion
+	storage.Eraser
+	storage.History
+	storage.Sources
 }
 
 func (er *eraser) Erase(ctx context.Context, req EraseRequest, by Actor) (EraseReceipt, error) {

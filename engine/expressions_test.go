@@ -113,7 +113,7 @@ func TestReplayingDeadLettersLeavesThoseThatTheFilterRejects(t *testing.T) {
 		x.update(engine.Patch{Filter: new(`int(event.data) > 100`)})
 		letters, err := x.store.ListDeadLetters(x.Context(), surehook.DeadLetterFilter{}, surehook.Page{Limit: 2})
 		x.check(err)
-		got, err := x.engine.ReplayEvents(x.Context(), x.endpoint.ID, []int64{letters[0].EventKey, letters[1].EventKey}, strconv.Itoa, engine.Actor{})
+		got, err := x.engine.ReplayEvents(x.Context(), engine.EventReplay{Endpoint: x.endpoint.ID, Keys: []int64{letters[0].EventKey, letters[1].EventKey}, Path: strconv.Itoa}, engine.Actor{})
 		if x.check(err); got != (engine.ReplayReceipt{Queued: 1, Filtered: 1}) {
 			x.Errorf("got %+v", got)
 		}

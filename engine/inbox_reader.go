@@ -35,7 +35,7 @@ const minArrivalWait = 100 * time.Millisecond
 
 // inboxReader reads and acknowledges inboxes. Its exported methods are documented on Engine.
 type inboxReader struct {
-	store        storage.Store
+	store        inboxReaderStore
 	index        *fanout.Index
 	suspensions  *configcache.Suspensions
 	sessions     *sessions
@@ -51,6 +51,14 @@ type inboxReader struct {
 
 	acks        inbox.Locks
 	gave, acked atomic.Int64
+}
+
+type inboxReaderStore interface {
+	storage.Endpoints
+	storage.Inboxes
+	storage.PullSessions
+	storage.Queue
+	storage.Schedule
 }
 
 // openInbox is the inbox of an endpoint or a session, as one reader sees it.

@@ -29,7 +29,7 @@ var errNotAlive = surehook.Errorf(surehook.NotAlive,
 
 // sessions opens and ends pull sessions. Its exported methods are documented on Engine.
 type sessions struct {
-	store               storage.Store
+	store               storage.PullSessions
 	config              configcache.Writer
 	signals             *inbox.Signals
 	trimmer             *inbox.Trimmer

@@ -18,13 +18,18 @@ import (
 // publisher accepts and cancels events for the library's callers. Its exported methods are
 // documented on Engine.
 type publisher struct {
-	store         storage.Store
+	store         publisherStore
 	index         *fanout.Index
 	rules         *intake.Rules
 	appender      *intake.Appender
 	gate          *lifecycle.Gate
 	audit         auditFunc
 	storeNow, now func() time.Time
+}
+
+type publisherStore interface {
+	storage.History
+	storage.Schedule
 }
 
 // validation says how a call applies the schemas of its events' types.

@@ -245,7 +245,7 @@ func TestPullBound(t *testing.T) {
 		if err != nil || len(letters) != 4 || letters[0].Code != surehook.InboxFull {
 			t.Fatal(letters, err)
 		}
-		if _, err := b.ReplayEvents(t.Context(), ep.ID, []int64{letters[3].EventKey}, func(int) string { return "" }, engine.Actor{}); err != nil {
+		if _, err := b.ReplayEvents(t.Context(), engine.EventReplay{Endpoint: ep.ID, Keys: []int64{letters[3].EventKey}, Path: func(int) string { return "" }}, engine.Actor{}); err != nil {
 			t.Fatal(err)
 		}
 	})

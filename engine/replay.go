@@ -80,15 +80,24 @@ func (e *Engine) Replay(ctx context.Context, id string, req ReplayRequest, by Ac
 	return e.replayer.Replay(ctx, id, req, by)
 }
 
-// ReplayEvents queues up to MaxReplayEvents events for an endpoint again, by their keys. All
-// that match the endpoint's filter are queued, or none. path names the i-th event in an error.
-func (e *Engine) ReplayEvents(ctx context.Context, id string, keys []int64, path func(i int) string, by Actor) (ReplayReceipt, error) {
-	return e.replayer.ReplayEvents(ctx, id, keys, path, by)
+// EventReplay names the events of a call of ReplayEvents. It is only for the server.
+type EventReplay struct {
+	Endpoint string
+	Keys     []int64            // at most MaxReplayEvents
+	Path     func(i int) string // names the i-th event in an error
+	// Failed means that all of the deliveries have failed. No other node can then be
+	// delaying a success of theirs, so the call does not wait for other nodes.
+	Failed bool
+}
+
+// ReplayEvents queues events for an endpoint again. All that match the endpoint's filter are queued, or none.
+func (e *Engine) ReplayEvents(ctx context.Context, r EventReplay, by Actor) (ReplayReceipt, error) {
+	return e.replayer.ReplayEvents(ctx, r, by)
 }
 
 // CheckReplay returns the endpoint if ReplayEvents would accept these events, and queues nothing.
-func (e *Engine) CheckReplay(ctx context.Context, id string, keys []int64, path func(i int) string) (*surehook.Endpoint, error) {
-	return e.replayer.CheckReplay(ctx, id, keys, path)
+func (e *Engine) CheckReplay(ctx context.Context, r EventReplay) (*surehook.Endpoint, error) {
+	return e.replayer.CheckReplay(ctx, r)
 }
 
 // SkippedLetters counts an endpoint's dead letters that a replay left in place for one reason.

@@ -27,24 +27,35 @@ type webhookUpdater interface {
 // replayer queues stored events again, and starts background replays. Its exported methods
 // are documented on Engine.
 type replayer struct {
-	store         storage.Store
-	index         *fanout.Index
-	finder        *replay.Finder
-	replays       *replay.Jobs
-	editor        webhookUpdater
-	retrier       *retrier
-	gate          *lifecycle.Gate
-	audit         auditFunc
-	eraseAudit    func(EraseRequest, Actor) *surehook.AuditEntry
-	newID         func(prefix string) string
-	flush         func(context.Context) // records the successes that the dispatcher has delayed
-	wake          func(endpoint int64)
-	queued        func(endpoint, event int64) bool // in this node's lane
-	storeNow, now func() time.Time
+	store      replayerStore
+	index      *fanout.Index
+	finder     *replay.Finder
+	replays    *replay.Jobs
+	editor     webhookUpdater
+	retrier    *retrier
+	gate       *lifecycle.Gate
+	audit      auditFunc
+	eraseAudit func(EraseRequest, Actor) *surehook.AuditEntry
+	newID      func(prefix string) string
+	// Both record delayed successes, so that a replay neither misses them nor leaves them alone as in progress.
+	flush, flushOwn func(context.Context)
+	wake            func(endpoint int64)
+	queued          func(endpoint, event int64) bool // in this node's lane
+	storeNow, now   func() time.Time
+}
+
+type replayerStore interface {
+	storage.Endpoints
+	storage.History
+	storage.MessageLog
+	storage.Recovery
+	storage.Replays
+	storage.Tenants
 }
 
 func (rp *replayer) Replay(ctx context.Context, id string, req ReplayRequest, by Actor) (ReplayReceipt, error) {
-	ep, err := rp.flushedEndpoint(ctx, id)
+	rp.flush(ctx)
+	ep, err := rp.store.Endpoint(ctx, id)
 	if err != nil {
 		return ReplayReceipt{}, err
 	}
@@ -68,39 +79,44 @@ func (rp *replayer) Replay(ctx context.Context, id string, req ReplayRequest, by
 	return receipt, err
 }
 
-func (rp *replayer) ReplayEvents(ctx context.Context, id string, keys []int64, path func(i int) string, by Actor) (ReplayReceipt, error) {
-	ep, err := rp.CheckReplay(ctx, id, keys, path)
-	if err != nil || len(keys) == 0 {
+func (rp *replayer) ReplayEvents(ctx context.Context, r EventReplay, by Actor) (ReplayReceipt, error) {
+	ep, err := rp.CheckReplay(ctx, r)
+	if err != nil || len(r.Keys) == 0 {
 		return ReplayReceipt{}, err
 	}
 	var receipt ReplayReceipt
-	wanted, err := rp.finder.WantedKeys(ctx, ep, keys)
+	wanted, err := rp.finder.WantedKeys(ctx, ep, r.Keys)
 	if len(wanted) > 0 {
 		receipt, err = rp.queueFor(ctx, by, ep, wanted, true)
 	}
 	if err == nil {
-		receipt.Filtered = len(keys) - len(wanted)
+		receipt.Filtered = len(r.Keys) - len(wanted)
 	}
 	return receipt, err
 }
 
-func (rp *replayer) CheckReplay(ctx context.Context, id string, keys []int64, path func(i int) string) (*surehook.Endpoint, error) {
-	ep, err := rp.replayTarget(ctx, id)
+func (rp *replayer) CheckReplay(ctx context.Context, r EventReplay) (*surehook.Endpoint, error) {
+	flush := rp.flush
+	if r.Failed {
+		flush = rp.flushOwn
+	}
+	flush(ctx)
+	ep, err := rp.replayTarget(ctx, r.Endpoint)
 	if err != nil {
 		return nil, err
 	}
-	if len(keys) > MaxReplayEvents {
-		return nil, surehook.Invalid(path(MaxReplayEvents), fmt.Sprintf("a request can have at most %d events", MaxReplayEvents))
+	if len(r.Keys) > MaxReplayEvents {
+		return nil, surehook.Invalid(r.Path(MaxReplayEvents), fmt.Sprintf("a request can have at most %d events", MaxReplayEvents))
 	}
-	for i, key := range keys {
+	for i, key := range r.Keys {
 		ev, err := storage.AllowDamaged(rp.store.EventByKey(ctx, key))
 		switch {
 		case surehook.CodeOf(err) == surehook.NotFound:
-			return nil, surehook.Invalid(path(i), "is event_unavailable: the event is past its retention period")
+			return nil, surehook.Invalid(r.Path(i), "is event_unavailable: the event is past its retention period")
 		case err != nil:
 			return nil, err
 		}
-		if err := rp.replayable(ctx, ep, ev, path(i)); err != nil {
+		if err := rp.replayable(ctx, ep, ev, r.Path(i)); err != nil {
 			return nil, err
 		}
 	}
@@ -228,18 +244,11 @@ func (rp *replayer) queue(ctx context.Context, ep *surehook.Endpoint, events []i
 
 // replayTarget returns the endpoint of a replay, which must be enabled.
 func (rp *replayer) replayTarget(ctx context.Context, id string) (*surehook.Endpoint, error) {
-	ep, err := rp.flushedEndpoint(ctx, id)
+	ep, err := rp.store.Endpoint(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	return ep, checkReplays(ep)
-}
-
-// flushedEndpoint returns an endpoint. It records delayed successes first, so that
-// a replay neither misses them nor leaves them alone as in progress.
-func (rp *replayer) flushedEndpoint(ctx context.Context, id string) (*surehook.Endpoint, error) {
-	rp.flush(ctx)
-	return rp.store.Endpoint(ctx, id)
 }
 
 func checkReplays(ep *surehook.Endpoint) error {
@@ -261,6 +270,7 @@ func (rp *replayer) StartReplay(ctx context.Context, id string, req ReplayReques
 	if err := checkWindow(req); err != nil {
 		return nil, err
 	}
+	rp.flush(ctx)
 	ep, err := rp.replayTarget(ctx, id)
 	if err != nil {
 		return nil, err

@@ -105,7 +105,7 @@ func (x *town) wanted(t *testing.T, what, id string, names ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = x.CheckReplay(t.Context(), ep.ID, []int64{ev.Key}, func(int) string { return "ids[0]" })
+		_, err = x.CheckReplay(t.Context(), engine.EventReplay{Endpoint: ep.ID, Keys: []int64{ev.Key}, Path: func(int) string { return "ids[0]" }})
 		if (err == nil) != slices.Contains(names, name) {
 			t.Errorf("%s: replay to %s: %v", what, name, err)
 		}

@@ -36,7 +36,7 @@ var errNoSentinel = surehook.Errorf(surehook.NotFound, "no such sentinel")
 // sentinels creates, changes and ends sentinels, each of which has an endpoint of its own.
 // Its exported methods are documented on Engine.
 type sentinels struct {
-	store      storage.Store
+	store      sentinelsStore
 	index      *fanout.Index
 	config     configcache.Writer
 	writer     *endpoint.Writer
@@ -60,6 +60,12 @@ type sentinels struct {
 	maxSentinels int
 	limits       func() membership.Limits
 	ended        func(surehook.Code, int)
+}
+
+type sentinelsStore interface {
+	storage.Endpoints
+	storage.Queue
+	storage.Sentinels
 }
 
 func (sn *sentinels) CreateSentinel(ctx context.Context, s Sentinel, by Actor) (*surehook.Endpoint, error) {

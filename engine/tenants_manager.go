@@ -17,7 +17,7 @@ import (
 
 // tenants changes tenants, applications and partners. Its exported methods are documented on Engine.
 type tenants struct {
-	store         storage.Store
+	store         tenantsStore
 	config        *configcache.Cache
 	names         *configcache.Names
 	audit         auditFunc
@@ -27,6 +27,13 @@ type tenants struct {
 	deleteHistory func(ctx context.Context, tenant string) error
 	wakeRetention func()
 	prepareEnd    func(tenant string) (announce func()) // of its MCP subscriptions
+}
+
+type tenantsStore interface {
+	storage.Applications
+	storage.Partners
+	storage.TenantAccess
+	storage.Tenants
 }
 
 func (tn *tenants) PutTenant(ctx context.Context, t *surehook.Tenant, action string, by Actor) error {

@@ -241,7 +241,7 @@ func (e *Engine) wireReplay() {
 		waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
 	e.replayer = &replayer{store: e.store, index: e.index,
 		finder: finder, replays: e.replays, editor: e.editor, retrier: e.retrier, gate: e.gate, audit: e.audit, eraseAudit: e.eraser.auditEntry,
-		newID: e.ids.newID, flush: e.disp.Flush, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}
+		newID: e.ids.newID, flush: e.disp.Flush, flushOwn: e.disp.FlushOwn, wake: e.wake, queued: e.disp.Queued, storeNow: e.storeNow, now: e.now}
 	e.canceler = &canceler{store: e.store, endpoint: e.store.Endpoint, loadEndpoint: e.config.Endpoint, finder: finder, lanes: e.disp,
 		cluster: e.store.Cluster(), gate: e.gate, audit: e.audit}
 }

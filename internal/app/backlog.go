@@ -58,7 +58,7 @@ var (
 // backlog samples the queue at a scrape. The store is asked once in a few
 // seconds, whoever scrapes however often: counting a million rows isn't free.
 type backlog struct {
-	store     storage.Store
+	store     backlogStore
 	unsent    storage.Backlog
 	jobs      func() []background.Progress
 	stats     func() engine.Stats
@@ -70,6 +70,12 @@ type backlog struct {
 	at    time.Time
 	seen  sample
 	known bool
+}
+
+type backlogStore interface {
+	storage.Backlog
+	storage.Inboxes
+	storage.Runtime
 }
 
 // sample is one look at the store.

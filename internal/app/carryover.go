@@ -92,7 +92,7 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 		return out, fmt.Errorf("the replaced store: %w", err)
 	}
 	defer func() { _ = source.Close() }() // it was only read
-	target, keys, err := openWithKeys(ctx, cfg)
+	target, keys, err := openWithKeys(ctx, cfg, openOptions{})
 	if err != nil {
 		return out, fmt.Errorf("the restored store: %w", err)
 	}
@@ -124,7 +124,7 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 }
 
 // requireStopped fails if a store has a node other than this process. One on the replaced store would go on accepting events.
-func requireStopped(ctx context.Context, name string, store storage.Store, own int64) error {
+func requireStopped(ctx context.Context, name string, store storage.Runtime, own int64) error {
 	nodes, err := store.Nodes(ctx)
 	if err != nil || !slices.ContainsFunc(nodes, func(n storage.Node) bool { return n.Epoch != own && !n.Lost }) {
 		return err
@@ -252,7 +252,7 @@ func (c *carryOver) covers(ctx context.Context, a *surehook.AuditEntry) (bool, e
 	return slices.ContainsFunc(history, func(earlier surehook.AuditEntry) bool { return earlier.Actor == carryActor && earlier.At.After(a.At) }), err
 }
 
-func lacksAdminKey(ctx context.Context, store storage.Store) (bool, error) {
+func lacksAdminKey(ctx context.Context, store storage.Keys) (bool, error) {
 	for page := (surehook.Page{Limit: rotatePage}); ; {
 		keys, err := store.ListKeys(ctx, page)
 		if err != nil {

@@ -16,7 +16,7 @@ import (
 
 // sealCredentials encrypts the credentials that an older release stored in clear
 // text. It leaves the work to the servers if the keys are not the store's.
-func sealCredentials(ctx context.Context, store storage.Store, credentials *credential.Store, keys *seal.Keyring) error {
+func sealCredentials(ctx context.Context, store storage.Settings, credentials *credential.Store, keys *seal.Keyring) error {
 	err := keys.Check(ctx, store, false)
 	if err == nil {
 		credentials.SetKeys(keys)

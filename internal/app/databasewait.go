@@ -37,7 +37,7 @@ func databaseNotReady(err error) bool {
 func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (storage.Store, error) {
 	deadline := time.Now().Add(cfg.DatabaseWait)
 	stopProbes := a.serveNotReadyAfter(slowOpen)
-	store, err := openStore(ctx, cfg, a.log, m.batch)
+	store, err := openStore(ctx, cfg, a.log, openOptions{onBatch: m.batch})
 	stopProbes()
 	if cfg.Database == "" || cfg.DatabaseWait == 0 || !databaseNotReady(err) {
 		return store, err
@@ -54,7 +54,7 @@ func (a *App) awaitStore(ctx context.Context, cfg config.Config, m *metrics) (st
 			return nil, ctx.Err()
 		case <-time.After(min(delay, left)):
 		}
-		store, err = openStore(ctx, cfg, a.log, m.batch)
+		store, err = openStore(ctx, cfg, a.log, openOptions{onBatch: m.batch})
 	}
 	return store, err
 }

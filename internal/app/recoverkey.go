@@ -18,7 +18,7 @@ import (
 // RecoverAdminKey adds an admin key to an existing store. A server on SQLite must
 // be stopped; nodes on PostgreSQL may keep running.
 func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, err error) {
-	store, err := openExisting(ctx, cfg)
+	store, err := openExisting(ctx, cfg, openOptions{})
 	if err != nil {
 		return "", "", err
 	}
@@ -27,14 +27,14 @@ func RecoverAdminKey(ctx context.Context, cfg config.Config) (id, token string, 
 }
 
 // openExisting opens a store for a command, and never creates one.
-func openExisting(ctx context.Context, cfg config.Config) (storage.Store, error) {
+func openExisting(ctx context.Context, cfg config.Config, opt openOptions) (storage.Store, error) {
 	if err := requireStore(ctx, cfg); err != nil {
 		return nil, err
 	}
 	if cfg.Database != "" {
 		cfg.Deliver, cfg.Data = false, "" // take neither endpoints nor a node's directory
 	}
-	return openStore(ctx, cfg, slog.New(slog.DiscardHandler), nil)
+	return openStore(ctx, cfg, slog.New(slog.DiscardHandler), opt)
 }
 
 // requireStore fails where opening the store would create it.

@@ -20,7 +20,7 @@ func TestRestartDoesNotReplaceADeletedStoreWithAnEmptyOne(t *testing.T) {
 	_ = store.Close() // reports the loss
 
 	recovery := newestRecoveryFile(cfg.Data)
-	if _, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), nil); err == nil || !strings.Contains(err.Error(), recovery) || !missing(path) {
+	if _, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), openOptions{}); err == nil || !strings.Contains(err.Error(), recovery) || !missing(path) {
 		t.Fatalf("starting again: %v", err)
 	}
 	_, err = sqlite.RestoreFile(t.Context(), recovery, path, true, nil)

@@ -58,7 +58,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, surehook.Errorf(surehook.NotFound, "there is no store in %s", cfg.Data)
 	}
 	cfg.Deliver = false // this process is no node that others should share endpoints with
-	store, err := openStore(ctx, cfg, slog.New(slog.DiscardHandler), nil)
+	store, err := openStore(ctx, cfg, slog.New(slog.DiscardHandler), openOptions{})
 	if err != nil {
 		return out, err
 	}
@@ -155,7 +155,7 @@ func currentKeys(cfg config.Config, path string) ([][]byte, error) {
 
 // rotation is one run.
 type rotation struct {
-	store    storage.Store
+	store    rotationStore
 	ring     *seal.Keyring
 	progress func(done, total int)
 
@@ -166,6 +166,11 @@ type rotation struct {
 
 	mu   sync.Mutex
 	done int
+}
+
+type rotationStore interface {
+	storage.Endpoints
+	storage.Settings
 }
 
 // load looks at what every secret is sealed under.

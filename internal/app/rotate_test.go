@@ -28,7 +28,7 @@ func TestMain(m *testing.M) { os.Exit(pgserver.Main(m)) }
 
 func mustOpen(t *testing.T, cfg config.Config) storage.Store {
 	t.Helper()
-	store, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), nil)
+	store, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), openOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestADataFolderThatCantBeWritten(t *testing.T) {
 	}
 	cfg := config.Default()
 	cfg.Data = "/sys/surehook"
-	store, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), nil)
+	store, err := openStore(t.Context(), cfg, slog.New(slog.DiscardHandler), openOptions{})
 	if err == nil {
 		_ = store.Close()
 	}

@@ -20,9 +20,16 @@ import (
 	"github.com/surehook/surehook/store/sqlite"
 )
 
+// openOptions has the options of openStore that are not settings.
+type openOptions struct {
+	onBatch     func(jobs int, took time.Duration, err error) // may be nil
+	noMigration bool
+}
+
 // openStore opens what the configuration names: a PostgreSQL database, or else
 // the file in the data directory. batch hears of each transaction; nil: nobody.
-func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch func(jobs int, took time.Duration, err error)) (storage.Store, error) {
+func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, opt openOptions) (storage.Store, error) {
+	batch := opt.onBatch
 	if batch == nil {
 		batch = func(int, time.Duration, error) {}
 	}
@@ -37,14 +44,14 @@ func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, batch f
 	if cfg.Database != "" {
 		return postgres.Open(ctx, cfg.Database, postgres.Options{Schema: cfg.DatabaseSchema, MaxConns: cfg.DatabaseConns, ListenDSN: cfg.DatabaseListen,
 			Lease: cfg.DatabaseLease, Dir: cfg.Data, APIOnly: !cfg.Deliver, Reserve: cfg.DatabaseReserve, Logger: log,
-			OnBatch: func(b postgres.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
+			NoMigration: opt.noMigration, OnBatch: func(b postgres.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
 	}
 	sync := sqlite.Full
 	if cfg.Sync == "normal" {
 		sync = sqlite.Normal
 	}
 	store, err := sqlite.Open(ctx, filepath.Join(cfg.Data, StoreFile), sqlite.Options{Sync: sync, Logger: log,
-		OnBatch: func(b sqlite.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
+		NoMigration: opt.noMigration, OnBatch: func(b sqlite.BatchStats) { batch(b.Jobs, b.Duration, b.Err) }})
 	switch {
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
 		return nil, fmt.Errorf("the data directory %s is not writable; check the owner and permissions of the directory and its files, or choose another with --data: %w", cfg.Data, err)

@@ -32,12 +32,12 @@ func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (Ten
 	c := tenantCopier{tenant: tenant, actor: "tenants copy", result: TenantCopy{Copied: []string{}, Existing: []string{}, Skipped: []string{}}}
 	var sourceKeys, targetKeys [][]byte
 	var err error
-	ctx = storage.WithoutMigration(ctx) // a migration would keep a store's older nodes from restarting
-	if c.source, sourceKeys, err = openWithKeys(ctx, from); err != nil {
+	opt := openOptions{noMigration: true} // a migration would keep a store's older nodes from restarting
+	if c.source, sourceKeys, err = openWithKeys(ctx, from, opt); err != nil {
 		return c.result, fmt.Errorf("the source: %w", err)
 	}
 	defer func() { _ = c.source.Close() }() // it was only read
-	if c.target, targetKeys, err = openWithKeys(ctx, to); err != nil {
+	if c.target, targetKeys, err = openWithKeys(ctx, to, opt); err != nil {
 		return c.result, fmt.Errorf("the target: %w", err)
 	}
 	keys := targetKeys // the first one encrypts
@@ -53,8 +53,8 @@ func CopyTenant(ctx context.Context, from, to config.Config, tenant string) (Ten
 }
 
 // openWithKeys opens an existing store, and reads the master keys that it uses.
-func openWithKeys(ctx context.Context, cfg config.Config) (storage.Store, [][]byte, error) {
-	store, err := openExisting(ctx, cfg)
+func openWithKeys(ctx context.Context, cfg config.Config, opt openOptions) (storage.Store, [][]byte, error) {
+	store, err := openExisting(ctx, cfg, opt)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -125,7 +125,7 @@ func subscriberGauges(desc *prometheus.Desc, counts map[string]int64) []promethe
 }
 
 // listEndpoints returns the endpoints of all subscribers, including removed ones.
-func listEndpoints(ctx context.Context, store storage.Store) ([]*surehook.Endpoint, error) {
+func listEndpoints(ctx context.Context, store storage.Endpoints) ([]*surehook.Endpoint, error) {
 	var all []*surehook.Endpoint
 	for page := (surehook.Page{Limit: 500}); ; {
 		endpoints, err := store.ListEndpoints(ctx, surehook.EndpointFilter{Tenant: Tenant}, page)

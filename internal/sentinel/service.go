@@ -31,7 +31,7 @@ type Options struct {
 // Service is what REST, CLI and MCP do with sentinels.
 type Service struct {
 	e         *engine.Engine
-	store     storage.Store
+	store     serviceStore
 	opt       Options
 	log       *slog.Logger
 	providers *Registry
@@ -39,6 +39,11 @@ type Service struct {
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 	over   chan struct{} // rung when watches are to be cancelled
+}
+
+type serviceStore interface {
+	storage.Endpoints
+	storage.Sentinels
 }
 
 // New makes a service.

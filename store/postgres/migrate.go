@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"strings"
 	"testing/fstest"
 	"time"
@@ -33,17 +32,17 @@ const (
 
 // migrate brings the schema up to date. While another session, such as a backup, has
 // locked a table, it waits without holding or requesting any lock.
-func migrate(ctx context.Context, connConfig func() *pgx.ConnConfig, schema string, log *slog.Logger) error {
+func migrate(ctx context.Context, connConfig func() *pgx.ConnConfig, opt Options) error {
 	for {
 		cfg := namedSession(connConfig(), "surehook migration")
 		var blockers []blocker
 		stop := watchBlockers(ctx, cfg, func(found []blocker) { blockers = found })
-		err := tryMigrate(ctx, cfg, schema, log)
+		err := tryMigrate(ctx, cfg, opt)
 		stop()
 		if !errors.Is(err, errTableInUse) {
 			return err
 		}
-		log.Warn("the schema migration is waiting for a table that another session has locked; running nodes continue, with a short pause at each try",
+		opt.Logger.Warn("the schema migration is waiting for a table that another session has locked; running nodes continue, with a short pause at each try",
 			"blocked_by", describeBlockers(blockers))
 		awaitBlockers(ctx, cfg, blockers, migrationRetry)
 		if !sleep(ctx, migrationPause) {
@@ -56,7 +55,8 @@ var errTableInUse = unavailable("another session has locked a table that the mig
 
 // tryMigrate applies the missing migrations. A transaction of its own holds migrateLock,
 // which works behind a pooler too.
-func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *slog.Logger) error {
+func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, opt Options) error {
+	schema, log := opt.Schema, opt.Logger
 	conn, err := openConnection(ctx, cfg)
 	if err != nil {
 		return wrap(err)
@@ -77,8 +77,8 @@ func tryMigrate(ctx context.Context, cfg *pgx.ConnConfig, schema string, log *sl
 			if current > target {
 				return fmt.Errorf("the database has schema version %d, but this binary supports only %d; use a newer surehook", current, target)
 			}
-			if refusal := storage.CheckMigration(ctx, current, target); err == nil && refusal != nil {
-				return refusal
+			if err == nil && current < target && opt.NoMigration {
+				return storage.NeedsMigration(current, target)
 			}
 			// This also explains why another login's schema_versions cannot be read.
 			transferErr := transferObjects(ctx, cfg, schema, log)

@@ -69,6 +69,8 @@ type Options struct {
 	// implements. Most writes are batches, so it should be a pgx.BatchTracer too. The arguments
 	// include event data.
 	Tracer pgx.QueryTracer
+	// NoMigration makes Open fail with surehook.Conflict if the schema needs a migration.
+	NoMigration bool
 
 	dial        pgconn.DialFunc // of tests
 	listenCheck time.Duration   // tests have less time for it
@@ -209,7 +211,7 @@ func dial(ctx context.Context, dsn string, opt Options) (*Store, error) {
 		return nil, fmt.Errorf("postgres: %w", err)
 	}
 	if !opt.migrated {
-		if err := migrate(ctx, s.connConfig, opt.Schema, s.log); err != nil {
+		if err := migrate(ctx, s.connConfig, opt); err != nil {
 			return nil, fmt.Errorf("postgres: %w", err)
 		}
 	}

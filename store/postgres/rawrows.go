@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 )
 
@@ -16,7 +15,8 @@ type Replaced struct{ *Store }
 // OpenReplaced connects without joining the store or migrating it. Its schema may have been
 // renamed, after which its functions and triggers would write to the restored one.
 func OpenReplaced(ctx context.Context, dsn string, opt Options) (Replaced, error) {
-	s, err := dial(storage.WithoutMigration(ctx), dsn, opt)
+	opt.NoMigration = true
+	s, err := dial(ctx, dsn, opt)
 	return Replaced{s}, err
 }
 

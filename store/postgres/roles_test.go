@@ -150,7 +150,7 @@ func TestReplacedPasswordFileIsReadAgain(t *testing.T) {
 	testkit.WaitFor(t, time.Minute, "the heartbeat and the listener", func() bool {
 		return countOf(t, admin, `pg_stat_activity WHERE application_name = 'surehook heartbeat' OR query LIKE 'LISTEN %'`) == 2
 	})
-	must(t, migrate(t.Context(), func() *pgx.ConnConfig { return task }, defaultSchema, s.log))
+	must(t, migrate(t.Context(), func() *pgx.ConnConfig { return task }, s.opt))
 	if log.count("token-") > 0 {
 		t.Error("the log has a password")
 	}

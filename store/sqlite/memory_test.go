@@ -86,7 +86,7 @@ func TestFileThatExhaustsMemoryIsRefused(t *testing.T) {
 		if _, err := Open(t.Context(), path, Options{FreeFloor: -1}); !errors.Is(err, errOutOfMemory) {
 			t.Errorf("%s: opening got %v, want an error about memory", name, err)
 		}
-		if err := migrate(t.Context(), path); name == "in a migration" && !errors.Is(err, errOutOfMemory) {
+		if err := migrate(t.Context(), path, Options{}); name == "in a migration" && !errors.Is(err, errOutOfMemory) {
 			t.Errorf("migrating got %v, want an error about memory", err)
 		}
 	}

@@ -19,9 +19,9 @@ var migrations embed.FS
 
 // migrate brings the schema up to date. A schema that a newer version made is
 // refused: this version can't know what its rows mean.
-func migrate(ctx context.Context, path string) error {
+func migrate(ctx context.Context, path string, opt Options) error {
 	return migrating(path, func(p *goose.Provider) error {
-		if err := checkSchema(ctx, p); err != nil {
+		if err := checkSchema(ctx, p, opt); err != nil {
 			return err
 		}
 		if _, err := p.Up(ctx); err != nil {
@@ -49,7 +49,7 @@ func migrating(path string, use func(p *goose.Provider) error) (err error) {
 	return catchOutOfMemory(func() error { return use(p) })
 }
 
-func checkSchema(ctx context.Context, p *goose.Provider) error {
+func checkSchema(ctx context.Context, p *goose.Provider, opt Options) error {
 	current, target, err := p.GetVersions(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the schema's version: %w", err)
@@ -58,5 +58,8 @@ func checkSchema(ctx context.Context, p *goose.Provider) error {
 		return fmt.Errorf("the file has schema version %d, but this binary supports only %d; use a newer surehook, or restore a backup",
 			current, target)
 	}
-	return storage.CheckMigration(ctx, current, target)
+	if current < target && opt.NoMigration {
+		return storage.NeedsMigration(current, target)
+	}
+	return nil
 }

@@ -53,7 +53,7 @@ func TestOpeningWithoutMigrationLeavesAnOlderFileUnchanged(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(storage.WithoutMigration(t.Context()), path, Options{}); surehook.CodeOf(err) != surehook.Conflict {
+	if _, err := Open(t.Context(), path, Options{NoMigration: true}); surehook.CodeOf(err) != surehook.Conflict {
 		t.Errorf("got %v, want a conflict", err)
 	}
 	if err := migrating(path, func(p *goose.Provider) error {

@@ -161,7 +161,7 @@ func checkCopy(ctx context.Context, path string) error {
 	if err = errors.Join(err, c.close()); err != nil {
 		return refuse(err)
 	}
-	if err := migrating(path, func(p *goose.Provider) error { return checkSchema(ctx, p) }); err != nil {
+	if err := migrating(path, func(p *goose.Provider) error { return checkSchema(ctx, p, Options{}) }); err != nil {
 		return refuse(err)
 	}
 	if n := fileSize(path + "-wal"); n > 0 {

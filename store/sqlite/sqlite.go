@@ -57,6 +57,8 @@ type Options struct {
 	TxLimit   time.Duration    // how long a Tx of the application's may keep the others waiting; 5 s
 	FreeFloor int64            // bytes free on the disk below which new events are refused; 0: 64 MiB, negative: off
 	OnBatch   func(BatchStats) // called after each transaction of the writer
+	// NoMigration makes Open fail with surehook.Conflict if the schema needs a migration.
+	NoMigration bool
 
 	source bool // it is opened to be moved
 }
@@ -191,7 +193,7 @@ func (s *Store) prepare(ctx context.Context, c *conn) error {
 	if err := quickCheck(c); err != nil {
 		return fmt.Errorf("%w; restore a backup, or salvage it with sqlite3's .recover", err)
 	}
-	if err := migrate(ctx, s.path); err != nil {
+	if err := migrate(ctx, s.path, s.opt); err != nil {
 		return err
 	}
 	if !s.opt.source {

@@ -11,7 +11,7 @@ import (
 
 // Trust keeps a node that doubts its clock from leading.
 type Trust struct {
-	Store   storage.Store
+	Store   storage.Queue
 	Cluster storage.Cluster // nil unless nodes share the store
 	Clock   *clock.Guard
 	Log     *slog.Logger

@@ -28,7 +28,7 @@ type Lanes interface {
 // Cache applies the store's configuration to Index, Suspensions and the lanes. Set the
 // exported fields and call Init before any other method.
 type Cache struct {
-	Store       storage.Store
+	Store       cacheStore
 	Shared      bool // the store lists the changes of tenants, because other nodes need them too
 	Index       *fanout.Index
 	Names       *Names
@@ -50,6 +50,13 @@ type Cache struct {
 	loaded         bool          // the whole configuration has been read
 	base           *int64        // the version before the first attempt to read it
 	changedTenants []string      // tenants whose quotas have to be read again
+}
+
+type cacheStore interface {
+	storage.ConfigFeed
+	storage.Endpoints
+	storage.Eraser
+	storage.Queue
 }
 
 // Init connects the lanes, which are created later because they call the cache too.

@@ -13,7 +13,7 @@ import (
 
 // Suspensions holds the suspended partners and tenants, and the installation's pause, as of the Cache's last reload.
 type Suspensions struct {
-	Store storage.Store
+	Store suspensionsStore
 	Index *fanout.Index
 	Names *Names
 	Log   *slog.Logger
@@ -25,6 +25,11 @@ type Suspensions struct {
 	// waits has the tenant of each context from UntilSuspended, by its cancel function.
 	waits   map[*context.CancelFunc]string
 	changed chan struct{} // see WatchPause; nil if nobody watches
+}
+
+type suspensionsStore interface {
+	storage.Partners
+	storage.TenantAccess
 }
 
 // Held reports whether a suspension or the installation's pause holds an endpoint's deliveries.

@@ -160,13 +160,16 @@ func (r *recorder) mayWait() bool { return r.urgent.Load() == 0 && len(r.in) < r
 // returns no error because such work must tolerate deliveries in flight anyway.
 func (d *Dispatcher) Flush(ctx context.Context) {
 	d.recorder.flush(ctx)
-	if d.opt.Flusher == nil || storage.IsLocal(ctx) {
+	if d.opt.Flusher == nil {
 		return
 	}
 	if err := d.opt.Flusher.FlushOthers(ctx); err != nil && ctx.Err() == nil {
 		d.log.Warn("cannot confirm that other nodes have recorded their deliveries; unrecorded ones count as in flight", "error", err)
 	}
 }
+
+// FlushOwn is Flush for this node alone.
+func (d *Dispatcher) FlushOwn(ctx context.Context) { d.recorder.flush(ctx) }
 
 // flush records the successes that this node is delaying. It waits at most recordLate.
 func (r *recorder) flush(ctx context.Context) {

@@ -181,7 +181,7 @@ func (ds *Destinations) CheckDeclared(ctx context.Context, was, want *surehook.E
 
 // HasSucceeded returns a function that reports whether a delivery or a recent test has succeeded
 // at an endpoint. It reports false if the store fails.
-func HasSucceeded(store storage.Store) func(context.Context, *surehook.Endpoint) bool {
+func HasSucceeded(store successStore) func(context.Context, *surehook.Endpoint) bool {
 	return func(ctx context.Context, ep *surehook.Endpoint) bool {
 		if !ep.Health.LastSuccessAt.IsZero() {
 			return true
@@ -231,4 +231,9 @@ func checkDestination(ep *surehook.Endpoint) error {
 		return err
 	}
 	return destination.CheckHeaders(d.Type, ep.Headers)
+}
+
+type successStore interface {
+	storage.Endpoints
+	storage.History
 }

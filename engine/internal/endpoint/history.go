@@ -32,7 +32,7 @@ const historyPage = 1000
 // StoreKey loads the store's random key on first use, because endpoints can be managed before
 // the engine starts. The key outlasts changes of the master key.
 type StoreKey struct {
-	Store   storage.Store
+	Store   storage.Settings
 	Keys    *seal.Keyring
 	KeyLost bool // see engine.Options
 
@@ -54,9 +54,14 @@ func (k *StoreKey) Get(ctx context.Context) ([]byte, error) {
 // History recognizes the signing secrets that an endpoint once had. The audit entry of the
 // change that replaces a secret keeps a keyed hash of it, from which it cannot be recovered.
 type History struct {
-	Store storage.Store
+	Store historyStore
 	Keys  *seal.Keyring
 	Key   *StoreKey
+}
+
+type historyStore interface {
+	storage.AuditLog
+	storage.Endpoints
 }
 
 // recorder completes the audit entry of a change.

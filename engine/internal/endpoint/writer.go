@@ -14,7 +14,7 @@ import (
 // Writer stores changes of endpoints. When one of its methods succeeds, this node's routing
 // and lanes have the change, or get it as soon as the store can be read again.
 type Writer struct {
-	Store   storage.Store
+	Store   writerStore
 	Config  configcache.Writer
 	History *History
 	Limit   storage.EndpointLimit
@@ -22,6 +22,11 @@ type Writer struct {
 	Now     func() time.Time
 	// Changed is called after an update, with the endpoint's previous state.
 	Changed func(ctx context.Context, was *surehook.Endpoint, at time.Time)
+}
+
+type writerStore interface {
+	storage.Endpoints
+	storage.Recovery
 }
 
 // Create stores a validated endpoint, unless its scope already has limit of them. 0 is no limit.

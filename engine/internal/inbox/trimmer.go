@@ -20,7 +20,7 @@ const (
 
 // Trimmer turns the events that may not stay in an inbox into dead letters.
 type Trimmer struct {
-	Store    storage.Store
+	Store    trimmerStore
 	Index    *fanout.Index
 	Signals  *Signals
 	Bound    func() storage.InboxBound
@@ -32,6 +32,12 @@ type Trimmer struct {
 	Ended func(surehook.Code, int)
 
 	dropped atomic.Int64
+}
+
+type trimmerStore interface {
+	storage.Inboxes
+	storage.Queue
+	storage.Schedule
 }
 
 // Dropped returns the number of events that Trim has removed.

@@ -40,7 +40,7 @@ type Config interface {
 
 // Appender routes events, charges their quotas, stores them, and passes their deliveries to the lanes.
 type Appender struct {
-	Store       storage.Store
+	Store       appenderStore
 	Index       *fanout.Index
 	Config      Config
 	Lanes       Lanes
@@ -57,6 +57,12 @@ type Appender struct {
 	Ended       func(surehook.Code, int) // if set, counts deliveries that became dead letters without an attempt
 	// NoteAccepted, if set, receives the time that the store gave to new events.
 	NoteAccepted func(context.Context, time.Time) error
+}
+
+type appenderStore interface {
+	storage.Appender
+	storage.Outbox
+	storage.Queue
 }
 
 // Result describes the events that one call of Append has processed.

@@ -19,7 +19,7 @@ import (
 
 // Rules validates new events and gives them their stored form.
 type Rules struct {
-	Store         storage.Store
+	Store         rulesStore
 	Index         *fanout.Index
 	Types         *typecheck.Cache
 	Bounds        accept.Bounds
@@ -30,6 +30,11 @@ type Rules struct {
 	Now, StoreNow func() time.Time
 	Log           *slog.Logger
 	NewULID       func(time.Time) string
+}
+
+type rulesStore interface {
+	storage.Addressing
+	storage.Tenants
 }
 
 type sharedCheck struct {

@@ -25,7 +25,7 @@ const (
 // should hold. The remainder is saved before the event is, so a crash loses no delivery;
 // see docs/adr/0006.
 type Wide struct {
-	Store   storage.Store
+	Store   wideStore
 	Index   *fanout.Index
 	Gate    *lifecycle.Gate
 	Handoff *Handoff
@@ -35,6 +35,13 @@ type Wide struct {
 
 	mu   sync.Mutex
 	jobs []*wideJob
+}
+
+type wideStore interface {
+	storage.History
+	storage.Replays
+	storage.Sentinels
+	storage.Settings
 }
 
 // wideJob is the part of an event's fan-out that is still to be written.

@@ -47,12 +47,19 @@ func (r Range) Allow(eventType string) error {
 
 // Finder searches the store for the events that can be sent to an endpoint again. It changes nothing.
 type Finder struct {
-	Store         storage.Store
+	Store         finderStore
 	Expressions   *expr.Evaluator
 	Clock         *clock.Guard
 	Checkpoints   *retention.Checkpoints
 	Window        func() storage.Window
 	Now, StoreNow func() time.Time
+}
+
+type finderStore interface {
+	storage.DeadLetters
+	storage.History
+	storage.Recovery
+	storage.Replays
 }
 
 // Select returns the keys of the events that a replay of a range queues. It fails with an

@@ -13,10 +13,6 @@ import (
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
-// maxClockLead is how far in the future a missed event may occur and still be replayed in the
-// background from a custom store.
-const maxClockLead = 24 * time.Hour
-
 // NewQueue returns the queue of the jobs' steps. Two run at once. An account can start any
 // number of jobs, but runs one step at a time.
 func NewQueue() *budget.Queue {
@@ -25,7 +21,7 @@ func NewQueue() *budget.Queue {
 
 // Jobs runs background replays. A job's progress is in the store, so any node can continue it.
 type Jobs struct {
-	Store    storage.Store
+	Store    jobsStore
 	Index    *fanout.Index
 	Finder   *Finder
 	Gate     *lifecycle.Gate
@@ -43,6 +39,14 @@ type Jobs struct {
 	mu         sync.Mutex
 	sightings  map[string]sighting // by job ID
 	generation int64               // the store's, when the sightings were made
+}
+
+type jobsStore interface {
+	storage.Endpoints
+	storage.MessageLog
+	storage.Queue
+	storage.Recovery
+	storage.Replays
 }
 
 // sighting is a job's cursor, and the monotonic time at which this node first saw it there.

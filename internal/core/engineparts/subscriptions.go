@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
-// Subscriptions manages the sentinels of MCP Events, on a built-in store. It checks no
+// Subscriptions manages the sentinels of MCP Events. It checks no
 // permissions. An error that the MCP client caused is an *mcpevents.Error.
 type Subscriptions interface {
 	// CanonicalURL validates a callback's URL without resolving its host.

@@ -54,14 +54,6 @@ type Flusher interface {
 	WatchFlush(f func(context.Context))
 }
 
-type localKey struct{}
-
-// Local marks work that no delayed success can affect, so that it waits for no other node.
-func Local(ctx context.Context) context.Context { return context.WithValue(ctx, localKey{}, true) }
-
-// IsLocal reports whether ctx comes from Local.
-func IsLocal(ctx context.Context) bool { return ctx.Value(localKey{}) != nil }
-
 // Announcer is a store that several nodes share.
 type Announcer interface {
 	// Announce tells the other nodes that an endpoint has due deliveries. It does not block.

@@ -26,7 +26,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service"
 	"github.com/surehook/surehook/internal/source"
@@ -126,8 +125,7 @@ func openSources(t *testing.T, file string) *site {
 		return map[string]string{"CURRENT": current, "PREVIOUS": previous, "PUBLIC_KEY": publicKey, "TOKEN": verifyToken, "DIGITS": digits}[name], true
 	})
 	check(t, err)
-	// The statuses get a store of their own, because a wrapped store has no capabilities.
-	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: engineparts.Of(enginetest.New(t, engine.Options{})).Store})
+	s.tracker = source.NewTracker(source.TrackerOptions{Sources: sources, Store: s.store})
 	public, err := url.Parse(publicURL)
 	check(t, err)
 	s.engine = enginetest.Start(t, engine.Options{Store: s.store, MaxEventBytes: maxBytes})

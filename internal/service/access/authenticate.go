@@ -29,12 +29,18 @@ type Credentials struct {
 // Authenticator turns a token or a session into a Principal. It caches API keys.
 type Authenticator struct {
 	e        *engine.Engine
-	store    storage.Store
+	store    authenticatorStore
 	now      func() time.Time
 	opt      Credentials
 	svixKey  *storage.APIKey // nil without a JWT secret
 	keys     *keyCache
 	scrapers scrapers
+}
+
+type authenticatorStore interface {
+	storage.Sessions
+	storage.Settings
+	storage.Tenants
 }
 
 // NewAuthenticator returns an Authenticator, which must be closed.

@@ -18,9 +18,17 @@ import (
 // for use cases that have admitted their caller.
 type Issuer struct {
 	e      *engine.Engine
-	store  storage.Store
+	store  issuerStore
 	now    func() time.Time
 	portal string
+}
+
+type issuerStore interface {
+	storage.Applications
+	storage.Keys
+	storage.Sessions
+	storage.Settings
+	storage.TenantAccess
 }
 
 // NewIssuer returns an Issuer whose app tokens open the portal at a URL.

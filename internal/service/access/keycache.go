@@ -23,7 +23,7 @@ const (
 
 // keyCache keeps looked-up keys for a few seconds.
 type keyCache struct {
-	store storage.Store
+	store keyCacheStore
 	now   func() time.Time
 	age   time.Duration
 	once  singleflight.Group
@@ -34,13 +34,18 @@ type keyCache struct {
 	round   int // goes up with each forgetting, so that no older look-up comes back
 }
 
+type keyCacheStore interface {
+	storage.Keys
+	storage.Queue
+}
+
 type cachedKey struct {
 	key        *storage.APIKey
 	at         time.Time
 	generation int64 // see storage.Lease
 }
 
-func newKeyCache(store storage.Store, now func() time.Time, log *slog.Logger) *keyCache {
+func newKeyCache(store keyCacheStore, now func() time.Time, log *slog.Logger) *keyCache {
 	return &keyCache{store: store, now: now, age: maxKeyAge, entries: make(map[[32]byte]cachedKey),
 		uses: keyUses{store: store, log: log, every: keyUseEvery}}
 }

@@ -16,10 +16,19 @@ import (
 // have admitted their caller. Its lookups report an object that the caller may not see as missing.
 type Policy struct {
 	e     *engine.Engine
-	store storage.Store
+	store policyStore
 	parts *engineparts.Common
 	types *catalog.Catalog
 	now   func() time.Time
+}
+
+type policyStore interface {
+	storage.DeadLetters
+	storage.Endpoints
+	storage.History
+	storage.Optional
+	storage.Replays
+	storage.Subscriptions
 }
 
 // NewPolicy returns a Policy.

@@ -16,7 +16,7 @@ import (
 // Service has the use cases of sentinels and MCP Events.
 type Service struct {
 	e         *engine.Engine
-	store     storage.Store
+	store     serviceStore
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -25,6 +25,12 @@ type Service struct {
 	log       *slog.Logger
 	sentinels *sentinel.Service
 	limits    access.RequestLimits
+}
+
+type serviceStore interface {
+	storage.History
+	storage.Settings
+	storage.Subscriptions
 }
 
 // New returns a Service, and gives the engine its periodic check of the subscriptions' access.

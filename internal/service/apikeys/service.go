@@ -12,7 +12,7 @@ import (
 
 // Service has the use cases of API keys.
 type Service struct {
-	store         storage.Store
+	store         storage.Keys
 	gate          *access.Gate
 	policy        *access.Policy
 	auth          *access.Authenticator

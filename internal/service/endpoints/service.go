@@ -16,7 +16,7 @@ import (
 // Service has the use cases of endpoints.
 type Service struct {
 	e          *engine.Engine
-	store      storage.Store
+	store      serviceStore
 	gate       *access.Gate
 	policy     *access.Policy
 	saved      *idempotency.Results
@@ -24,6 +24,14 @@ type Service struct {
 	eventTypes *eventtypes.Service
 	profiles   *customprofiles.Service
 	log        *slog.Logger
+}
+
+type serviceStore interface {
+	storage.AuditLog
+	storage.Endpoints
+	storage.History
+	storage.Inboxes
+	storage.PullSessions
 }
 
 // New returns a Service.

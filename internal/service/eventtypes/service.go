@@ -12,7 +12,7 @@ import (
 
 // Service has the use cases of event types.
 type Service struct {
-	store  storage.Store
+	store  storage.Activity
 	parts  *engineparts.Common
 	gate   *access.Gate
 	policy *access.Policy

@@ -9,7 +9,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -207,16 +206,15 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in
 				return nil, err
 			}
 		}
-		ctx := storage.Local(ctx) // only first attempts are delayed, and each endpoint would wait again
 		batches := byHook(letters)
 		for _, b := range batches { // check every endpoint before anything is queued
-			if _, err := s.e.CheckReplay(ctx, b.hook, b.keys, b.path); err != nil {
+			if _, err := s.e.CheckReplay(ctx, engine.EventReplay{Endpoint: b.hook, Keys: b.keys, Path: b.path, Failed: true}); err != nil {
 				return nil, err
 			}
 		}
 		var sum engine.ReplayReceipt
 		for _, b := range batches {
-			r, err := s.e.ReplayEvents(ctx, b.hook, b.keys, b.path, c.Actor())
+			r, err := s.e.ReplayEvents(ctx, engine.EventReplay{Endpoint: b.hook, Keys: b.keys, Path: b.path, Failed: true}, c.Actor())
 			if err != nil {
 				return nil, err
 			}

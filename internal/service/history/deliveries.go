@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/idempotency"
@@ -166,7 +167,7 @@ func (s *Service) ReplayDelivery(ctx context.Context, c *access.Principal, in Re
 		return nil, err
 	}
 	replay := func() (*Queued, error) {
-		r, err := s.e.ReplayEvents(ctx, ep.ID, []int64{ev.Key}, func(int) string { return "event_id" }, c.Actor())
+		r, err := s.e.ReplayEvents(ctx, engine.EventReplay{Endpoint: ep.ID, Keys: []int64{ev.Key}, Path: func(int) string { return "event_id" }}, c.Actor())
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ import (
 // Service has the use cases of history and replay.
 type Service struct {
 	e         *engine.Engine
-	store     storage.Store
+	store     serviceStore
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -22,6 +22,16 @@ type Service struct {
 	now       func() time.Time
 	log       *slog.Logger
 	scanLimit int // the rows that one page of a search may examine
+}
+
+type serviceStore interface {
+	storage.Activity
+	storage.AuditLog
+	storage.DeadLetters
+	storage.History
+	storage.MessageLog
+	storage.Replays
+	storage.Routing
 }
 
 // New returns a Service.

@@ -21,7 +21,7 @@ import (
 // Results saves the results of requests in the store.
 type Results struct {
 	e       *engine.Engine
-	store   storage.Store
+	store   storage.SavedResponses
 	log     *slog.Logger
 	flights flights
 }

@@ -17,7 +17,7 @@ import (
 // Service has the use cases of apply, import, export and comparison.
 type Service struct {
 	e          *engine.Engine
-	store      storage.Store
+	store      serviceStore
 	parts      *engineparts.Common
 	gate       *access.Gate
 	policy     *access.Policy
@@ -29,6 +29,12 @@ type Service struct {
 	// Each admits one call at a time on this node.
 	applying  *semaphore.Weighted
 	importing *semaphore.Weighted
+}
+
+type serviceStore interface {
+	storage.EndpointBatches
+	storage.Endpoints
+	storage.Profiles
 }
 
 // New returns a Service.

@@ -181,7 +181,7 @@ func viewInbox(st surehook.InboxState) InboxView {
 }
 
 // Inboxes returns the sizes of inboxes, by their keys.
-func Inboxes(ctx context.Context, store storage.Store, keys []int64) (map[int64]InboxView, error) {
+func Inboxes(ctx context.Context, store storage.Inboxes, keys []int64) (map[int64]InboxView, error) {
 	out := make(map[int64]InboxView, len(keys))
 	if len(keys) == 0 {
 		return out, nil // without keys, the store would return every inbox

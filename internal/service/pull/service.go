@@ -12,13 +12,18 @@ import (
 // Service has the use cases of inboxes.
 type Service struct {
 	e      *engine.Engine
-	store  storage.Store
+	store  serviceStore
 	gate   *access.Gate
 	policy *access.Policy
 	auth   *access.Authenticator
 
 	closing context.Context // ends when waiting requests must return
 	close   context.CancelFunc
+}
+
+type serviceStore interface {
+	storage.Inboxes
+	storage.PullSessions
 }
 
 // New returns a Service.

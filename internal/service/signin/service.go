@@ -12,7 +12,7 @@ import (
 // Service has the use cases of portal links.
 type Service struct {
 	e      *engine.Engine
-	store  storage.Store
+	store  storage.Sessions
 	gate   *access.Gate
 	policy *access.Policy
 	now    func() time.Time

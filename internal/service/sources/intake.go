@@ -23,8 +23,14 @@ import (
 // declares each source in the server's settings.
 type Intake struct {
 	e     *engine.Engine
-	store storage.Store
+	store intakeStore
 	types *catalog.Catalog
+}
+
+type intakeStore interface {
+	storage.Optional
+	storage.Settings
+	storage.Sources
 }
 
 // NewIntake returns an Intake.

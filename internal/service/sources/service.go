@@ -23,7 +23,7 @@ type Options struct {
 // Service has the use cases of sources.
 type Service struct {
 	e      *engine.Engine
-	store  storage.Store
+	store  storage.Applications
 	gate   *access.Gate
 	now    func() time.Time
 	intake *Intake

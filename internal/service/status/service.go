@@ -25,7 +25,7 @@ type Options struct {
 // Service has the use cases of status and statistics.
 type Service struct {
 	e         *engine.Engine
-	store     storage.Store
+	store     serviceStore
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -36,6 +36,20 @@ type Service struct {
 	sums      *sums
 	standings *standings
 	expiry    *expiryCache
+}
+
+type serviceStore interface {
+	storage.Activity
+	storage.Backlog
+	storage.Endpoints
+	storage.History
+	storage.MailQueue
+	storage.Optional
+	storage.PullSessions
+	storage.Queue
+	storage.Runtime
+	storage.Schedule
+	storage.Settings
 }
 
 // New returns a Service.

@@ -16,7 +16,7 @@ import (
 // Service has the use cases of the Svix API.
 type Service struct {
 	e         *engine.Engine
-	store     storage.Store
+	store     serviceStore
 	parts     *engineparts.Common
 	gate      *access.Gate
 	policy    *access.Policy
@@ -27,6 +27,15 @@ type Service struct {
 	now       func() time.Time
 	scanLimit int                 // the rows that one page of a search may examine
 	reading   *semaphore.Weighted // admits one OpenAPI document at a time
+}
+
+type serviceStore interface {
+	storage.Activity
+	storage.Applications
+	storage.Eraser
+	storage.History
+	storage.MessageLog
+	storage.Replays
 }
 
 // New returns a Service.

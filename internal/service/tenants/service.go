@@ -12,12 +12,19 @@ import (
 // Service has the use cases of tenants and partners.
 type Service struct {
 	e             *engine.Engine
-	store         storage.Store
+	store         serviceStore
 	gate          *access.Gate
 	auth          *access.Authenticator
 	issuer        *access.Issuer
 	now           func() time.Time
 	accessChanged access.Changed
+}
+
+type serviceStore interface {
+	storage.Partners
+	storage.Settings
+	storage.Tenants
+	storage.Usage
 }
 
 // New returns a Service.

@@ -18,12 +18,19 @@ type CarryOver struct {
 	DB DB
 	// Identity is a query for a text that the store shares only with its backups.
 	Identity      string
-	Store         storage.Store
+	Store         carryOverStore
 	Cancellations storage.Cancellations
 	Deletion      storage.Deletion
 	// EnqueueAgain moves all outbox rows but some to the end, as if they were enqueued now. It is nil
 	// on SQLite, where no application enqueues while the store is closed.
 	EnqueueAgain func(ctx context.Context, except []int64) error
+}
+
+type carryOverStore interface {
+	storage.AuditLog
+	storage.Eraser
+	storage.History
+	storage.Settings
 }
 
 // carrier implements storage.Carrier. A row that both stores have has the same key in both.

@@ -83,7 +83,7 @@ func followsChanges(ep *surehook.Endpoint, ev *surehook.Event) bool {
 }
 
 // follows reports whether an event was accepted after a change. The change's time decides
-// only if its key is 0, as in a custom store or in data from 1.0.0.
+// only if its key is 0, as in data from 1.0.0.
 func follows(ev *surehook.Event, key int64, at time.Time) bool {
 	if key != 0 {
 		return ev.Key > key

@@ -52,7 +52,7 @@ func (v *Vault) Migrate(stored *surehook.Endpoint) (*surehook.Endpoint, error) {
 	return sealed, nil
 }
 
-// Store is the part of a built-in store that handles credentials.
+// Store is the part of a store that handles credentials.
 type Store struct {
 	*Vault
 
