@@ -64,7 +64,7 @@ func unreadable(head []byte, src config.Source) string {
 	if bytes.HasPrefix(head, []byte("\x1f\x8b")) {
 		return "the sample is compressed with gzip; run gzip -dc FILE | surehook relay --check -"
 	}
-	if encoding := usertext.DetectEncoding(head); encoding.Wide() && src.Type == config.LogTail {
+	if encoding := usertext.EncodingOf(head); encoding.Wide() && src.Type == config.LogTail {
 		return fmt.Sprintf("the sample is in %s, and a log_tail source reads only UTF-8", encoding)
 	}
 	if bytes.IndexByte(head, '\n') < 0 && bytes.Count(head, []byte("\r")) > 1 {

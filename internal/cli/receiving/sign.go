@@ -176,7 +176,7 @@ func sign(c *kit.CLI, list []string, id, at string) error {
 // bodyEncodingNote names an encoding that an editor may have given a body. A body is
 // never decoded, because its signature covers the exact bytes.
 func bodyEncodingNote(body []byte) string {
-	if enc := usertext.DetectEncoding(body); enc != usertext.UTF8 {
+	if enc := usertext.EncodingOf(body); enc != usertext.UTF8 {
 		return fmt.Sprintf("the body is in %s and is used byte for byte; if it is sent as plain UTF-8, save it that way", enc)
 	}
 	return ""

@@ -50,7 +50,7 @@ var requestLine = regexp.MustCompile(`^(POST|PUT|PATCH|DELETE) `)
 // is shorter, what an editor added at its end is left out.
 func parseCaptured(raw []byte) (*captured, error) {
 	// The file starts with headers, so its encoding is the editor's and not the sender's.
-	enc := usertext.DetectEncoding(raw)
+	enc := usertext.EncodingOf(raw)
 	raw, err := usertext.Decode(raw)
 	if err != nil {
 		return nil, err

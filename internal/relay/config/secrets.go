@@ -18,7 +18,7 @@ func (r *reader) signingSecret(parent value, get func(string) value) Secret {
 		key = bytes.TrimRight(key, yamlfile.TrailingSpace)
 	}
 	const effect = "these bytes are part of the signing key, so signatures do not match the visible text"
-	if enc := usertext.DetectEncoding(key); enc != usertext.UTF8 {
+	if enc := usertext.EncodingOf(key); enc != usertext.UTF8 {
 		r.warn(from, "contains a secret in %s: %s; save it as plain UTF-8 unless the subscriber uses the same bytes", enc, effect)
 	} else if utf8.Valid(key) && parse.Trim(string(key)) != string(key) {
 		r.warn(from, "contains a secret with whitespace or invisible characters around it: %s", effect)

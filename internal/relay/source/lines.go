@@ -99,7 +99,7 @@ func (c *collector) line(line []byte, offset int64, candidate bool) {
 	r := &c.record
 	r.unwrap(line)
 	if c.batch.Lines++; c.batch.Lines == 1 {
-		c.wide = usertext.DetectEncoding(line).Wide()
+		c.wide = usertext.EncodingOf(line).Wide()
 		r.unwrap(bytes.TrimPrefix(line, bom))
 	}
 	text := r.text

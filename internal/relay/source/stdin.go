@@ -1,6 +1,7 @@
 package source
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -45,11 +46,32 @@ func (s *stdin) ID() string { return s.id }
 // read runs beside Next, because nothing else ends a wait for input. It reads only
 // when it is asked to, so that what nobody will take stays where it is.
 func (s *stdin) read() {
-	in := usertext.NewReader(s.o.Stdin)
+	var in io.Reader
 	for b := range s.ask {
-		n, err := in.Read(b)
+		var n int
+		var err error
+		if in == nil {
+			in, err = logText(s.o.Stdin, len(b))
+		}
+		if err == nil {
+			n, err = in.Read(b)
+		}
 		s.got <- readDone{n, err}
 	}
+}
+
+// logText returns a log as UTF-8, for reads of size bytes. UTF-8 bypasses the decoder, which
+// reads ahead and returns 4 KiB at a time, so that each commit would hold only a few lines.
+func logText(r io.Reader, size int) (io.Reader, error) {
+	raw := bufio.NewReaderSize(r, size)
+	head, err := raw.Peek(4)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if usertext.EncodingOf(head).Wide() {
+		return usertext.NewReader(raw), nil
+	}
+	return raw, nil
 }
 
 // Next gives, also after ctx has ended, what was read already.

@@ -128,7 +128,7 @@ func Text(body []byte) ([]byte, error) {
 	if len(body) > 1 && body[0] == '{' && body[1] != 0 {
 		return body, nil
 	}
-	if encoding := usertext.DetectEncoding(body); encoding.Wide() {
+	if encoding := usertext.EncodingOf(body); encoding.Wide() {
 		return nil, surehook.Invalid("body", fmt.Sprintf("is encoded as %s; send UTF-8", encoding))
 	}
 	return bytes.TrimPrefix(body, []byte(usertext.BOM)), nil

@@ -40,7 +40,7 @@ func withoutFrame(value []byte) []byte {
 // returns "". Only the registry knows a schema's type, so Avro and Protobuf are told
 // apart by their structure.
 func foreignFormat(body []byte, headers map[string]string) string {
-	if encoding := usertext.DetectEncoding(body); encoding.Wide() {
+	if encoding := usertext.EncodingOf(body); encoding.Wide() {
 		return fmt.Sprintf("text in %s", encoding)
 	}
 	switch header := headers[schemaHeader]; {

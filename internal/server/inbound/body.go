@@ -116,12 +116,11 @@ func xmlCharset(mediaType string, body []byte) string {
 	if !strings.HasSuffix(mediaType, "/xml") && !strings.HasSuffix(mediaType, "+xml") {
 		return ""
 	}
-	detected := usertext.DetectEncoding(body)
-	if detected == usertext.UTF16LE {
+	if encoding := usertext.EncodingOf(body); encoding == usertext.UTF16 || encoding == usertext.UTF16Unmarked {
+		if body[0] == 0 || body[0] == 0xfe {
+			return "utf-16be"
+		}
 		return "utf-16le"
-	}
-	if detected == usertext.UTF16BE {
-		return "utf-16be"
 	}
 	match := xmlDeclaration.FindSubmatch(body)
 	if match == nil || utf8.Valid(body) {

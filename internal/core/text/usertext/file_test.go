@@ -14,10 +14,7 @@ var encoded = []string{
 	"aé😀\r\n",
 	BOM + "aé😀\r\n",
 	"\xff\xfea\x00\xe9\x00\x3d\xd8\x00\xde\r\x00\n\x00",
-	"a\x00\xe9\x00\x3d\xd8\x00\xde\r\x00\n\x00",
 	"\xfe\xff\x00a\x00\xe9\xd8\x3d\xde\x00\x00\r\x00\n",
-	"\x00a\x00\xe9\xd8\x3d\xde\x00\x00\r\x00\n",
-	"\xff\xfe\x00\x00a\x00\x00\x00\xe9\x00\x00\x00\x00\xf6\x01\x00\r\x00\x00\x00\n\x00\x00\x00",
 }
 
 func save(t *testing.T, raw string) string {
@@ -46,6 +43,24 @@ func TestErrorsNameTheFileAndTheCause(t *testing.T) {
 		path := save(t, raw)
 		if _, err := ReadFile(path, 1024); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("got %v, want the path and %q", err, want)
+		}
+	}
+}
+
+func TestTextThatCannotBeDecodedIsRefusedByName(t *testing.T) {
+	for raw, want := range map[string]string{
+		"a\x00\xe9\x00":                    "UTF-16 without a byte order mark",
+		"\x00a\x00\xe9":                    "UTF-16 without a byte order mark",
+		"\xff\xfe\x00\x00\xe9\x00\x00\x00": "UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a":    "UTF-32",
+		"\xff\xfea\x00\n\x00bc\n":          "mixes encodings",
+	} {
+		_, whole := Decode([]byte(raw))
+		_, streamed := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(raw))))
+		for _, err := range []error{whole, streamed} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q: got %v, want %q", raw, err, want)
+			}
 		}
 	}
 }

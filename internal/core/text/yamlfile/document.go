@@ -99,7 +99,7 @@ func decode(text []byte, limits Limits, parse func([]byte) (*yaml.Node, *Problem
 	if err != nil {
 		return nil, &Problem{Message: err.Error()}
 	}
-	if usertext.DetectEncoding(text).Wide() { // the library would decode text that was not measured
+	if usertext.EncodingOf(text).Wide() { // the library would decode text that was not measured
 		return nil, &Problem{Message: "mixes encodings; save it as UTF-8"}
 	}
 	root, bad := parse(text)
