@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
 )
 
 const (
-	maxBytes       = 256 << 20 // indentation makes an export about three times as large as its schemas
+	maxBytes       = 128 << 20 // indentation makes an export about three times as large as its schemas
 	maxSecretBytes = 64 << 10
 )
 

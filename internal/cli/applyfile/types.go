@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"

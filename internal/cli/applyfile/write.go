@@ -7,10 +7,11 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/text/yamlfile"
@@ -102,13 +103,11 @@ func WriteYAML(w io.Writer, v any) error {
 		return err
 	}
 	setStyles(root.Node)
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	if err := cmp.Or(encoder.Encode(root.Node), encoder.Close()); err != nil {
+	out, err := yaml.Dump(root.Node, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1)) // so that exports do not change
+	if err != nil {
 		return err
 	}
-	_, err = out.WriteTo(w)
+	_, err = w.Write(out)
 	return err
 }
 
@@ -118,10 +117,15 @@ var (
 	keywords  = []string{"y", "n", "yes", "no", "on", "off"}
 )
 
-// setStyles quotes every string that the encoder or another YAML parser could misread.
+// setStyles quotes or tags every value that the encoder or another YAML parser could misread.
 func setStyles(n *yaml.Node) {
 	for _, child := range n.Content {
 		setStyles(child)
+	}
+	if n.Tag == "!!float" {
+		if _, err := strconv.ParseFloat(n.Value, 64); err != nil { // without its tag, 1e400 would be read as a string
+			n.Style = yaml.TaggedStyle
+		}
 	}
 	if n.Tag != "!!str" {
 		return

@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-const yamlLibrary = "go.yaml.in/yaml/v3"
+const yamlLibrary = "go.yaml.in/yaml/v4"
 
-// Other packages may use the library's nodes and its encoder, but its decoder has no limits.
+// Other packages may use the library's nodes and its encoder, but its loader does not bound memory or aliases.
 func TestOnlyYAMLFileDecodesYAML(t *testing.T) {
 	root, paths := files(t)
 	reader := filepath.Join(root, "internal", "core", "text", "yamlfile")
@@ -48,7 +48,7 @@ func yamlDecoding(f *ast.File) (use string) {
 			continue
 		}
 		from, ok := selector.X.(*ast.Ident)
-		if ok && from.Name == "yaml" && slices.Contains([]string{"NewDecoder", "Unmarshal"}, selector.Sel.Name) {
+		if ok && from.Name == "yaml" && slices.Contains([]string{"Load", "NewLoader", "NewDecoder", "Unmarshal"}, selector.Sel.Name) {
 			return "yaml." + selector.Sel.Name
 		}
 	}

@@ -1,6 +1,6 @@
-// Package yamlfile is the only reader of YAML, and refuses input past its limits before it
-// builds it. For configuration files in YAML or JSON, it collects every problem with its
-// line, and its messages quote no values.
+// Package yamlfile is the only reader of YAML, and refuses input past its limits.
+// For configuration files in YAML or JSON, it collects every problem with its line,
+// and its messages quote no values.
 package yamlfile
 
 import (
@@ -11,12 +11,12 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v4/plugin/loaderlimits"
 
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
@@ -77,56 +77,69 @@ func ParseWithin(path string, text []byte, limits Limits) (Value, error) {
 // DecodeYAML returns the root of a text's only document that has content, or nil. It is for
 // callers that give the nodes their own meaning, and may follow aliases without a limit.
 func DecodeYAML(text []byte, limits Limits) (*yaml.Node, *Problem) {
-	return decode(text, limits, parseYAML)
+	text, bad := decodeText(text)
+	if bad != nil {
+		return nil, bad
+	}
+	return parseYAML(text, limits)
 }
 
 // parseDocument reads a document into nodes that know their lines. JSON has its own
 // reader: YAML's trips over tabs.
 func parseDocument(path string, text []byte, limits Limits) (*yaml.Node, *Problem) {
-	return decode(text, limits, func(text []byte) (*yaml.Node, *Problem) {
-		if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
-			return parseJSON(text)
-		}
-		return parseYAML(text)
-	})
-}
-
-func decode(text []byte, limits Limits, parse func([]byte) (*yaml.Node, *Problem)) (*yaml.Node, *Problem) {
-	if bad := measure(bytes.NewReader(text), limits); bad != nil {
+	text, bad := decodeText(text)
+	if bad != nil {
 		return nil, bad
 	}
-	text, err := usertext.Decode(text)
+	if strings.EqualFold(filepath.Ext(path), ".json") || json.Valid(text) {
+		return parseJSON(text, limits)
+	}
+	return parseYAML(text, limits)
+}
+
+// decodeText returns valid UTF-8. Otherwise the JSON reader would replace bytes, and
+// the YAML library could decode text that checkText has not seen.
+func decodeText(raw []byte) ([]byte, *Problem) {
+	text, err := usertext.Decode(raw)
 	if err != nil {
 		return nil, &Problem{Message: err.Error()}
 	}
-	if usertext.EncodingOf(text).Wide() { // the library would decode text that was not measured
-		return nil, &Problem{Message: "mixes encodings; save it as UTF-8"}
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		if !utf8.Valid(line) {
+			return nil, &Problem{Line: number, Message: "is not UTF-8, or mixes encodings; save it as UTF-8"}
+		}
 	}
-	root, bad := parse(text)
-	if root == nil {
-		return nil, bad
-	}
-	if n := below(root, limits.Depth); n != nil {
-		return nil, &Problem{Line: n.Line, Message: limits.tooDeep()}
-	}
-	return root, nil
+	return text, nil
 }
 
-func parseYAML(text []byte) (root *yaml.Node, bad *Problem) {
-	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
+func parseYAML(text []byte, limits Limits) (root *yaml.Node, bad *Problem) {
+	if bad := limits.checkText(text); bad != nil {
+		return nil, bad
+	}
+	in := &guardedText{text: bytes.NewReader(text), limits: limits}
+	loader, err := yaml.NewLoader(in, yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthFunc(in.checkDepth))))
+	for err == nil {
 		var doc yaml.Node
-		switch err := d.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return root, nil
-		case err != nil:
-			return nil, syntax(err)
-		case len(doc.Content) == 0, doc.Content[0].Tag == "!!null":
+		switch err = loader.Load(&doc); {
+		case err != nil, len(doc.Content) == 0, doc.Content[0].Tag == "!!null":
 		case root != nil:
-			return nil, &Problem{Line: doc.Line, Message: secondDocument}
+			return nil, &Problem{Line: doc.Line, Message: "a second YAML document starts here; remove the --- line, or use one file for each"}
 		default:
 			root = doc.Content[0]
 		}
 	}
+	if !errors.Is(err, io.EOF) {
+		return nil, in.explain(err)
+	}
+	if root == nil {
+		return nil, nil
+	}
+	if bad := limits.checkTree(root); bad != nil {
+		return nil, bad
+	}
+	return root, nil
 }
 
 // CommentedValues warns about fields whose value looks cut short by an unquoted #.
@@ -144,39 +157,18 @@ func CommentedValues(n *yaml.Node) (warnings []Problem) {
 	return warnings
 }
 
-// below returns a node inside more than depth collections, or nil. It finds the levels that
-// the meter does not count, such as the mapping in [a: b].
-func below(n *yaml.Node, depth int) *yaml.Node {
-	if depth < 0 {
-		return n
-	}
-	for _, child := range cmp.Or(n.Alias, n).Content {
-		if deep := below(child, depth-1); deep != nil {
-			return deep
-		}
-	}
-	return nil
-}
-
 const maxSyntaxError = 200 // bytes
 
-var errorLine = regexp.MustCompile(`^yaml: line (\d+): `)
-
 // syntax keeps the library's words, which name no values but anchors and tags.
-func syntax(err error) *Problem {
-	text := err.Error()
-	text = strings.ToValidUTF8(text[:min(len(text), maxSyntaxError)], "")
-	line := 0
-	if m := errorLine.FindStringSubmatch(text); m != nil {
-		line, _ = strconv.Atoi(m[1])
-		text = text[len(m[0]):]
+func syntax(e *yaml.LoadError) *Problem {
+	text := strings.ToValidUTF8(e.Message[:min(len(e.Message), maxSyntaxError)], "")
+	if start := e.ContextMark.Line; start > 0 && start != e.Mark.Line {
+		text += fmt.Sprintf(" %s that starts at line %d", e.ContextMsg, start)
 	}
-	text = strings.TrimPrefix(text, "yaml: ")
-	if advice := syntaxAdvice(text); advice != "" {
+	if advice := syntaxAdvice(e.Message); advice != "" {
 		text += "; " + advice
-		line = max(line, 1) // the library omits the number of the first line
 	}
-	return &Problem{Line: line, Message: "is not valid YAML: " + text}
+	return &Problem{Line: e.Mark.Line, Message: "is not valid YAML: " + text}
 }
 
 // syntaxAdvice returns the usual causes of the library's least helpful messages.
@@ -188,70 +180,4 @@ func syntaxAdvice(message string) string {
 		return `check the indentation, put a plain space after each field's colon, and quote a value that contains ": "`
 	}
 	return ""
-}
-
-// parseJSON makes the same nodes of a JSON document.
-func parseJSON(text []byte) (*yaml.Node, *Problem) {
-	counted, lines := 0, 1
-	line := func(offset int64) int { // offsets only grow
-		end := max(counted, min(int(offset), len(text)))
-		lines += bytes.Count(text[counted:end], []byte("\n"))
-		counted = end
-		return lines
-	}
-	var whole json.RawMessage
-	if err := json.Unmarshal(text, &whole); err != nil {
-		at := int64(len(text))
-		if e, ok := errors.AsType[*json.SyntaxError](err); ok {
-			at = e.Offset
-		}
-		return nil, &Problem{Line: line(at), Message: "is not valid JSON: " + err.Error()}
-	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	token := func() (json.Token, int, error) {
-		t, err := d.Token()
-		return t, line(d.InputOffset()), err
-	}
-	n, err := jsonNode(token, d.More)
-	if err != nil {
-		return nil, &Problem{Line: line(d.InputOffset()), Message: "is not a valid document: " + err.Error()}
-	}
-	return n, nil
-}
-
-func jsonNode(token func() (json.Token, int, error), more func() bool) (*yaml.Node, error) {
-	t, line, err := token()
-	if err != nil {
-		return nil, err
-	}
-	n := &yaml.Node{Kind: yaml.ScalarNode, Line: line}
-	switch v := t.(type) {
-	case json.Delim:
-		n.Kind, n.Tag = yaml.SequenceNode, "!!seq"
-		if v == '{' {
-			n.Kind, n.Tag = yaml.MappingNode, "!!map"
-		}
-		for more() {
-			c, err := jsonNode(token, more)
-			if err != nil {
-				return nil, err
-			}
-			n.Content = append(n.Content, c)
-		}
-		_, _, err = token()
-		return n, err
-	case string:
-		n.Tag, n.Value = "!!str", v
-	case json.Number:
-		n.Tag, n.Value = "!!float", v.String()
-		if _, err := v.Int64(); err == nil {
-			n.Tag = "!!int"
-		}
-	case bool:
-		n.Tag, n.Value = "!!bool", strconv.FormatBool(v)
-	default:
-		n.Tag = "!!null"
-	}
-	return n, nil
 }

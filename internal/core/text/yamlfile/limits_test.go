@@ -1,16 +1,14 @@
 package yamlfile
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/iotest"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // pieces combine into YAML of every style, and into many mistakes.
@@ -18,25 +16,15 @@ var pieces = []string{"a", "b c", "k: ", "k: ", "k:", "k:\n", "k:\n  ", "\n", "\
 	"[", "]", "{", "}", ", ", ",", "[a, b]", "{a: b, c}", "[a: b]", "&x ", "&y ", "&x\n", "*x ", "*y", "\nk: *x", "\n- *y", "!t ", "!!str ", "|\n", "|\n  ", ">-\n ", "|2\n   ", "|+1\n",
 	`"`, "'", `"a: [b"`, `'it''s, - '`, `\`, `\"`, " # [c", "#", "\r\n", "\r", "\u0085", "\u2028", "é", "\u00a0", "—", "\t", " ", "-", "?", "---\n", "\n...\n", "<<: ", "%"}
 
-// expanded returns the size of a node, or -1 nodes if it contains itself.
-func expanded(n *yaml.Node, depth int) size {
-	if depth > 40 {
-		return size{nodes: -1}
-	}
-	n = cmp.Or(n.Alias, n)
-	total := size{nodes: 1, bytes: len(n.Value)}
+func countNodes(n *yaml.Node) int {
+	nodes := 1
 	for _, child := range n.Content {
-		part := expanded(child, depth+1)
-		if part.nodes < 0 {
-			return part
-		}
-		total.nodes += part.nodes
-		total.bytes += part.bytes
+		nodes += countNodes(child)
 	}
-	return total
+	return nodes
 }
 
-func TestTheMeterAgreesWithTheLibrary(t *testing.T) {
+func TestPunctuationBoundsTheNodes(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	valid := 0
 	for range 40_000 {
@@ -44,37 +32,17 @@ func TestTheMeterAgreesWithTheLibrary(t *testing.T) {
 		for range 1 + r.IntN(10) {
 			text += pieces[r.IntN(len(pieces))]
 		}
-		root, _ := parseYAML([]byte(text))
+		root, _ := parseYAML([]byte(text), Large)
 		if root == nil {
 			continue
 		}
 		valid++
-		want := expanded(root, 0)
-		m := newMeter(strings.NewReader(text), Large)
-		bad := m.run()
-		switch {
-		case (bad != nil) != (want.nodes < 0):
-			t.Fatalf("%q: the problem is %v, and there are %d nodes", text, bad, want.nodes)
-		case bad != nil:
-		case m.total.bytes < want.bytes/2: // an escape such as \L is shorter than its character
-			t.Fatalf("%q: measured %d bytes of %d", text, m.total.bytes, want.bytes)
-		case m.deepest > 0 && below(root, m.deepest-2) == nil, !strings.Contains(text, "[") && below(root, m.deepest+1) != nil:
-			t.Fatalf("%q: measured %d levels", text, m.deepest)
-		case m.total.nodes < want.nodes, m.total.nodes > want.nodes && !strings.Contains(text, "?"):
-			t.Fatalf("%q: measured %d nodes of %d", text, m.total.nodes, want.nodes)
+		if nodes, estimate := countNodes(root), estimateNodes([]byte(text)); nodes > 1+estimate*3/2 {
+			t.Fatalf("%q has %d nodes, but the estimate is %d", text, nodes, estimate)
 		}
 	}
 	if valid < 3000 {
 		t.Errorf("only %d documents were valid", valid)
-	}
-}
-
-func TestTheMeterReadsAcrossItsWindow(t *testing.T) {
-	const entry = "- k: \"a\\\"\"\r\n  t: |\r\n    [a, —]\r\n  é: [a, 'b'] # c\r\n"
-	const entries = windowBytes // an odd length puts each byte of the entry at a window's end
-	m := newMeter(iotest.HalfReader(strings.NewReader(strings.Repeat(entry, entries))), Large)
-	if bad := m.run(); bad != nil || m.total.nodes != 1+9*entries || m.line != 1+4*entries {
-		t.Errorf("%v: %d nodes in %d lines", bad, m.total.nodes, m.line)
 	}
 }
 
@@ -92,7 +60,7 @@ func TestInputPastTheLimitsIsRefused(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"aliases of a long string": {"a: &a " + long + "\nb: [" + strings.Repeat("*a,", 20_000) + "]", "line 2: repeats more than 32 MiB"},
 		"aliases of a long key":    {"a: &a\n  ? " + long + "\nb: [" + strings.Repeat("*a,", 20_000) + "]", "repeats more than 32 MiB"},
-		"a long tag prefix":        {"%TAG !a! " + long + "\n---\n" + strings.Repeat("- !a!b c\n", 1000), "repeats more than 32 MiB"},
+		"a long tag prefix":        {"%TAG !a! " + long + "\n---\n" + strings.Repeat("- !a!b c\n", 1000), "%TAG directive"},
 		"nested aliases":           {chain(40, "[*, *, *]"), "more than 500000 keys"},
 		"merge keys":               {chain(40, "{<<: [*, *]}"), "more than 500000 keys"},
 		"a recursive alias":        {"a: &a\n- *a", "line 2: has an alias that contains itself"},
@@ -101,9 +69,11 @@ func TestInputPastTheLimitsIsRefused(t *testing.T) {
 		"deep pairs in lists":      {strings.Repeat("[a: ", 40) + strings.Repeat("]", 40), "64 levels"},
 		"deep JSON":                {strings.Repeat("[", 65) + strings.Repeat("]", 65), "64 levels"},
 		"many values":              {"[" + strings.Repeat("1,", 500_000) + "1]", "more than 500000 keys"},
-		"many comments":            {strings.Repeat("#\n", 500_000), "more than 500000 keys"},
-		"many anchors":             {strings.Repeat("&a ", maxAnchors+1), "100000 anchors"},
-		"many empty documents":     {strings.Repeat("---\n", 2000), "1000 document markers"},
+		"many YAML values":         {strings.Repeat("- a\n", 500_001), "more than 500000 keys"},
+		"many empty documents":     {strings.Repeat("---\n", 500_001), "more than 500000 keys"},
+		"a long flow list":         {"- [" + strings.Repeat("&a ", maxPunctuation), "250000 punctuation characters"},
+		"a line of strings":        {"a: 1\n" + strings.Repeat(`""`, maxPunctuation), "250000 punctuation characters"},
+		"many comments":            {strings.Repeat("#\n", 500_001), "more than 500000 keys"},
 		"two documents":            {"a: 1\n---\nb: 2", "line 2: a second YAML document"},
 		"two scalar documents":     {"a\n---\nb", "line 2: a second YAML document"},
 		"two encodings":            {"\ufeff\xff\xfea\x00", "mixes encodings"},
@@ -116,11 +86,37 @@ func TestInputPastTheLimitsIsRefused(t *testing.T) {
 	}
 }
 
-func TestTextInsideScalarsIsNotCounted(t *testing.T) {
-	inner := strings.Repeat("[a, *b, ", 1000)
-	text := fmt.Sprintf("---\n---\na: |\n  %[1]s\nb: '%[1]s'\nc: x%[1]s # %[1]s\n---\n", inner)
-	if _, err := ParseWithin("file", []byte(text), Limits{Nodes: 8, Depth: 2}); err != nil {
+func TestInputAtTheLimitsIsRead(t *testing.T) {
+	for _, text := range []string{
+		"---\n---\na:\n- https://a.test/b-c?d\n- 10:30\n---\n",
+		"a: &a\n- b\nc: *a\n",
+		`{"a": ["b, [c, [d, [e", 1, 2, 3, 4]}`,
+	} {
+		if _, err := ParseWithin("file", []byte(text), Limits{Nodes: 8, Depth: 2}); err != nil {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestPunctuationIsLimitedInEachBlock(t *testing.T) {
+	entry := "- a: '" + strings.Repeat("*", maxPunctuation/2) + "'\n"
+	if _, err := Parse("file", []byte(strings.Repeat(entry, 4))); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestSyntaxErrorsHaveTheirLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"a: b: c":                "line 1: is not valid YAML: mapping values are not allowed in this context; check the indentation",
+		"a:\n  b: 1\n c: 2\n":    "line 3: is not valid YAML",
+		"a: 1\nb: 'c\nd: 2\n":    "that starts at line 2",
+		"a: 1\nb: *c\n":          "line 2: is not valid YAML: unknown anchor 'c'",
+		"a: 1\nb: M\xfcller\n":   "line 2: is not UTF-8",
+		"{\"a\": \"M\xfcller\"}": "line 1: is not UTF-8",
+	} {
+		if _, err := Parse("file", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
 	}
 }
 

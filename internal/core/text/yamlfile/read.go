@@ -10,9 +10,6 @@ import (
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
-// maxUnmeasured is the most text that is held in memory before it is known to be within the limits.
-const maxUnmeasured = 128 << 20
-
 // ReadFile reads a file of at most limit bytes. Its errors read as a predicate and omit
 // the path, which may be a secret that was pasted in the wrong field.
 func ReadFile(path string, limit int64) ([]byte, error) {
@@ -29,19 +26,12 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 		return ReadAll(f, limit)
 	case info.Size() > limit:
 		return nil, tooLarge(limit)
-	case info.Size() > maxUnmeasured:
-		if bad := measure(io.NewSectionReader(f, 0, limit), Large); bad != nil {
-			return nil, fmt.Errorf("is invalid: %w", *bad)
-		}
 	}
 	return read(f, info.Size(), limit)
 }
 
-// ReadAll is ReadFile for a pipe, which cannot be read twice and so has at most 128 MiB.
-func ReadAll(r io.Reader, limit int64) ([]byte, error) {
-	limit = min(limit, maxUnmeasured)
-	return read(r, limit, limit)
-}
+// ReadAll is ReadFile for a pipe.
+func ReadAll(r io.Reader, limit int64) ([]byte, error) { return read(r, limit, limit) }
 
 // read allocates once, because growing would double the memory. Unused pages take none.
 func read(r io.Reader, expected, limit int64) ([]byte, error) {
