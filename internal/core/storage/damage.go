@@ -1,9 +1,7 @@
 package storage
 
 import (
-	"encoding/json"
 	"errors"
-	"math"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
@@ -26,10 +24,7 @@ func DamageReason(e *surehook.Event) string {
 // CheckJSON marks an event as damaged if its data is not JSON. Small data has no checksum, and
 // must not spoil a document that holds other events too. The caller must own the event.
 func CheckJSON(e *surehook.Event) {
-	if len(e.Data) == 0 || rawjson.Valid(e.Data, math.MaxInt) {
-		return
-	}
-	if json.Valid(e.Data) { // the outbox can hold text that the API would refuse, such as another encoding
+	if len(e.Data) == 0 || rawjson.ValidAtAnyDepth(e.Data) {
 		return
 	}
 	e.Data = nil

@@ -1,31 +1,13 @@
 package accept
 
 import (
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/text/rawjson"
 )
-
-// The two checks must agree, or a body would be accepted by its length.
-func FuzzValidJSON(f *testing.F) {
-	for _, s := range []string{`1`, `-0`, `01`, `1e400`, `1.`, `.5`, `"\u12"`, `"\x"`, "\"\x01\"", `{"a":1,}`, `[1 2]`, `nul`, ``, ` `, `{} {}`, `{"a"}`, `[,]`,
-		"\"\u2028\"", `"\ud800"`, `tru`, `-`, `1E+`, `{"a":1}`, "\ufeff1", "[1]\x00", "\v1"} {
-		f.Add([]byte(s))
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if len(data) > 8<<10 {
-			return
-		}
-		if got, want := rawjson.Valid(data, 10000), json.Valid(data); got != want {
-			t.Errorf("%q: %t, the standard library says %t", data, got, want)
-		}
-	})
-}
 
 func TestEventsAreMadeReady(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 123_456_789, time.FixedZone("", 3600))

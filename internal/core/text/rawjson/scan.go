@@ -1,6 +1,10 @@
 package rawjson
 
-import "iter"
+import (
+	"encoding/binary"
+	"iter"
+	"math/bits"
+)
 
 // The functions in this file find boundaries and do not validate. They accept any input.
 
@@ -93,4 +97,23 @@ func CountValues(b []byte) int {
 		}
 	}
 	return count
+}
+
+// skipText advances from i to the next quote, backslash or control character in
+// b, or to its end. It tests eight bytes at a time.
+func skipText(b []byte, i int) int {
+	const ones, highBits = 0x0101010101010101, 0x8080808080808080
+	for ; i+8 <= len(b); i += 8 {
+		// A subtraction sets the high bit of each ASCII byte that matches. Its
+		// borrow can mark only later bytes, so the first mark is exact.
+		w := binary.LittleEndian.Uint64(b[i : i+8])
+		marks := ((w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) &^ w & highBits
+		if marks != 0 {
+			return i + bits.TrailingZeros64(marks)/8
+		}
+	}
+	for i < len(b) && b[i] >= ' ' && b[i] != '"' && b[i] != '\\' {
+		i++
+	}
+	return i
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 )
 
+const everyToken = ` {"a" : [1, -0.5e+10, 20E3, true, false, null, {}, [ ]], "longer than a word é": {"":"\u00aF\n\\\"/"}} `
+
 // bytewiseValueEnd is a reference for StringEnd, ContainerEnd and ValueEnd.
 func bytewiseValueEnd(b []byte, i int) (end int, closed bool) {
 	for depth := 0; i < len(b); i++ {
@@ -107,7 +109,7 @@ func compareScanners(t *testing.T, b []byte) {
 	if err := json.Unmarshal(b, &value); err != nil {
 		t.Fatal(err)
 	}
-	start := skipSpace(b, 0)
+	start := len(b) - len(bytes.TrimLeft(b, " \t\r\n"))
 	if got := b[start:ValueEnd(b, start)]; !bytes.Equal(got, value) {
 		t.Fatalf("the value of %q is %q, but encoding/json reads %q", b, got, value)
 	}
@@ -144,4 +146,17 @@ func BenchmarkValueEnd(b *testing.B) {
 			bytewiseValueEnd(doc, 0)
 		}
 	})
+}
+
+func TestSkipTextMatchesABytewiseSearch(t *testing.T) {
+	for pair := range 1 << 16 {
+		for at := range 10 {
+			b := []byte("abcdefghij.\"")
+			b[at], b[at+1] = byte(pair), byte(pair>>8)
+			want := slices.IndexFunc(b, func(c byte) bool { return c < ' ' || c == '"' || c == '\\' })
+			if got := skipText(b, 0); got != want {
+				t.Fatalf("skipText(%q) = %d, want %d", b, got, want)
+			}
+		}
+	}
 }

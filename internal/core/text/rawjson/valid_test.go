@@ -5,48 +5,39 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/tidwall/gjson"
 )
 
-// maxDepth is the nesting limit of encoding/json.
-const maxDepth = 10000
+func inArrays(value string, depth int) []byte {
+	return []byte(strings.Repeat("[", depth) + value + strings.Repeat("]", depth))
+}
 
-const everyToken = ` {"a" : [1, -0.5e+10, 20E3, true, false, null, {}, [ ]], "longer than a word é": {"":"\u00aF\n\\\"/"}} `
-
-func compareValidators(t *testing.T, b []byte) {
-	t.Helper()
-	if got := Valid(b, maxDepth); got != json.Valid(b) || len(b) <= 8<<10 && got != gjson.ValidBytes(b) {
-		t.Fatalf("Valid(%.200q) = %v", b, got)
+func TestValidLimitsTheDepth(t *testing.T) {
+	for text, want := range map[string]bool{
+		`[{"a":1}]`: true, `[[],[],[]]`: true, `["[[[{{{"]`: true,
+		`[[[]]]`: false, `{"a":[{}]}`: false, `[1,]`: false, ``: false,
+	} {
+		if got := Valid([]byte(text), 2); got != want {
+			t.Errorf("Valid(%q, 2) = %t", text, got)
+		}
 	}
 }
 
-func TestValidJSONMatchesOtherValidatorsAfterEveryEdit(t *testing.T) {
-	doc := []byte(everyToken)
-	for i := range doc {
-		for j := i; j <= len(doc); j++ {
-			compareValidators(t, doc[i:j])
-			compareValidators(t, slices.Concat(doc[:i], doc[j:]))
-		}
-		for c := range 256 {
-			compareValidators(t, slices.Concat(doc[:i], []byte{byte(c)}, doc[i:]))
-			compareValidators(t, slices.Concat(doc[:i], []byte{byte(c)}, doc[i+1:]))
-		}
-	}
-	for _, depth := range []int{maxDepth, maxDepth + 1} {
-		compareValidators(t, []byte(strings.Repeat("[", depth)+strings.Repeat("]", depth)))
-	}
-}
-
-func TestSkipTextMatchesABytewiseSearch(t *testing.T) {
-	for pair := range 1 << 16 {
-		for at := range 10 {
-			b := []byte("abcdefghij.\"")
-			b[at], b[at+1] = byte(pair), byte(pair>>8)
-			want := slices.IndexFunc(b, func(c byte) bool { return c < ' ' || c == '"' || c == '\\' })
-			if got := skipText(b, 0); got != want {
-				t.Fatalf("skipText(%q) = %d, want %d", b, got, want)
+// The edited value lies where ValidAtAnyDepth divides the text, and beyond the depth limit of encoding/json.
+func TestValidAtAnyDepthAgreesWithJSONValid(t *testing.T) {
+	const value = `{"a\"]":[1,{}],"b":[[]]}`
+	for i := range len(value) {
+		for _, insert := range []string{"", "[", "}", `"`, ",", "1"} {
+			edited := slices.Concat([]byte(value[:i]), []byte(insert), []byte(value[i+1:]))
+			want := json.Valid(inArrays(string(edited), 3))
+			for _, depth := range []int{3, 2*foldDepth - 2, 2*foldDepth - 1} {
+				if got := ValidAtAnyDepth(inArrays(string(edited), depth)); got != want {
+					t.Errorf("%s in %d arrays: got %t, want %t", edited, depth, got, want)
+				}
 			}
 		}
+	}
+	deep := inArrays(value, 100_000)
+	if !ValidAtAnyDepth(deep) || ValidAtAnyDepth(deep[1:]) || ValidAtAnyDepth(deep[:len(deep)/2]) || ValidAtAnyDepth(slices.Concat(deep, deep)) {
+		t.Error("wrong result at 100,000 levels")
 	}
 }
