@@ -3,6 +3,7 @@ package apidoc
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"path"
@@ -138,15 +139,13 @@ func (p *parser) parseJSON(data []byte) (*node, error) {
 	if err := checkJSON(data); err != nil {
 		return nil, err
 	}
-	if !p.unlimited && p.values+countJSON(data) > maxValues { // before the values take memory
-		return nil, errTooMany
-	}
-	s := jsonScanner{parser: p, data: data, text: string(data), line: 1}
+	r := jsonReader{parser: p, data: data, line: 1, tokens: jsontext.NewDecoder(bytes.NewBuffer(data),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))} // a lone surrogate becomes U+FFFD
 	values := &node{kind: kindArray, line: 1}
-	for s.skip(); s.at < len(data); s.skip() {
-		value, err := s.value()
+	for r.tokens.PeekKind() != 0 {
+		value, err := r.value()
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", position(data, s.at), err)
+			return nil, fmt.Errorf("%s: %w", position(data, r.offset), err)
 		}
 		p.attach(values, "", value)
 	}
@@ -156,24 +155,6 @@ func (p *parser) parseJSON(data []byte) (*node, error) {
 	root := values.members[0].value
 	root.parent = nil
 	return root, nil
-}
-
-// countJSON returns the number of members and items in valid JSON.
-func countJSON(data []byte) (n int) {
-	for i := 0; i < len(data); i++ {
-		switch data[i] {
-		case '"':
-			end, _ := rawjson.StringEnd(data, i)
-			i = end - 1
-		case ',':
-			n++
-		case '[', '{':
-			if next := bytes.TrimLeft(data[i+1:], " \t\r\n")[0]; next != ']' && next != '}' {
-				n++
-			}
-		}
-	}
-	return n
 }
 
 // checkJSON accepts one value, or a sequence of objects.
@@ -203,93 +184,60 @@ func checkJSON(data []byte) error {
 	return fmt.Errorf("%s: invalid JSON: %w", position(data, offset), err)
 }
 
-// jsonScanner reads valid JSON. Unlike the tokens of encoding/json, its strings share the
-// memory of the input, and it knows the line.
-type jsonScanner struct {
+// jsonReader makes nodes of valid JSON.
+type jsonReader struct {
 	*parser
-	data []byte
-	text string // equal to data
-	at   int
-	line int32
+	data   []byte
+	tokens *jsontext.Decoder
+	offset int   // of the end of the last value's first token
+	line   int32 // at offset
 }
 
-// skip advances to the next value or closing bracket.
-func (s *jsonScanner) skip() {
-	for ; s.at < len(s.data); s.at++ {
-		switch s.data[s.at] {
-		case '\n':
-			s.line++
-		case ' ', '\t', '\r', ',', ':':
-		default:
-			return
-		}
-	}
-}
-
-func (s *jsonScanner) value() (*node, error) {
-	if err := s.count(0); err != nil {
+func (r *jsonReader) value() (*node, error) {
+	if err := r.count(0); err != nil {
 		return nil, err
 	}
-	n := &node{line: s.line}
-	var err error
-	switch s.data[s.at] {
+	token, err := r.tokens.ReadToken()
+	if err != nil {
+		return nil, err
+	}
+	end := int(r.tokens.InputOffset())
+	r.line += int32(bytes.Count(r.data[r.offset:end], []byte("\n")))
+	r.offset = end
+	n := &node{line: r.line}
+	switch token.Kind() {
 	case '{':
 		n.kind = kindObject
-		err = s.members(n)
+		err = r.members(n)
 	case '[':
 		n.kind = kindArray
-		err = s.members(n)
+		err = r.members(n)
 	case '"':
-		n.kind = kindString
-		n.text, err = s.string()
+		n.kind, n.text = kindString, token.String()
 	case 't', 'f':
-		n.kind = kindBool
-		n.text = s.word()
-	case 'n':
-		s.word()
-	default:
-		n.kind = kindNumber
-		n.text = s.word()
+		n.kind, n.text = kindBool, token.String()
+	case '0':
+		n.kind, n.text = kindNumber, token.String()
 	}
 	return n, err
 }
 
-func (s *jsonScanner) members(n *node) (err error) {
-	s.at++
-	for s.skip(); s.data[s.at] != '}' && s.data[s.at] != ']'; s.skip() {
+func (r *jsonReader) members(n *node) error {
+	for next := r.tokens.PeekKind(); next != '}' && next != ']'; next = r.tokens.PeekKind() {
 		key := ""
 		if n.kind == kindObject {
-			if key, err = s.string(); err != nil {
+			token, err := r.tokens.ReadToken()
+			if err != nil {
 				return err
 			}
-			s.skip()
+			key = token.String()
 		}
-		child, err := s.value()
+		child, err := r.value()
 		if err != nil {
 			return err
 		}
-		s.attach(n, key, child)
+		r.attach(n, key, child)
 	}
-	s.at++
-	return nil
-}
-
-func (s *jsonScanner) string() (string, error) {
-	start := s.at
-	s.at, _ = rawjson.StringEnd(s.data, start)
-	if content := s.text[start+1 : s.at-1]; !strings.Contains(content, `\`) {
-		return content, nil
-	}
-	var content string
-	err := json.Unmarshal(s.data[start:s.at], &content)
-	return content, err
-}
-
-func (s *jsonScanner) word() string {
-	word := s.text[s.at:]
-	if end := strings.IndexAny(word, ",]} \t\r\n"); end >= 0 {
-		word = word[:end]
-	}
-	s.at += len(word)
-	return word
+	_, err := r.tokens.ReadToken()
+	return err
 }
