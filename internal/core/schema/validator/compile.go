@@ -118,7 +118,7 @@ func (s *Schema) newEvaluator() (*evaluator, error) {
 
 var errFormat = errors.New("does not have the format")
 
-// registerFormats replaces the library's checks. It applies them only in drafts 4, 6 and 7; later drafts make format an annotation.
+// registerFormats replaces the library's faulty checks. The library applies formats only in drafts 4, 6 and 7; later drafts make format an annotation.
 func registerFormats(c *jsonschema.Compiler) {
 	for name, check := range format.Checks {
 		c.RegisterFormat(&jsonschema.Format{Name: name, Validate: func(v any) error {

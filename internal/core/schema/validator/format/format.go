@@ -1,19 +1,15 @@
-// Package format checks strings against the formats of JSON Schema. It replaces the checks
-// of the jsonschema library that refuse valid strings or accept invalid ones.
+// Package format checks strings against the formats of JSON Schema. It has only the formats
+// for which the jsonschema library fails cases of the JSON Schema Test Suite, or has no check.
 package format
 
 import (
 	"net/netip"
 	"regexp"
-	"strconv"
 	"strings"
-	"time"
 )
 
 // Checks has a function for each format name. Each takes linear time.
 var Checks = map[string]func(string) bool{
-	"date-time":     isDateTime,
-	"time":          isTime,
 	"ipv4":          isIPv4,
 	"hostname":      isHostname,
 	"idn-hostname":  isIDNHostname,
@@ -24,39 +20,6 @@ var Checks = map[string]func(string) bool{
 	"iri":           func(s string) bool { return hasScheme(s) && iri.isReference(s) },
 	"iri-reference": iri.isReference,
 	"uri-template":  isURITemplate,
-}
-
-// isDateTime checks RFC 3339, section 5.6.
-func isDateTime(s string) bool {
-	i := strings.IndexAny(s, "Tt")
-	if i < 0 {
-		return false
-	}
-	if _, err := time.Parse(time.DateOnly, s[:i]); err != nil {
-		return false
-	}
-	return isTime(s[i+1:])
-}
-
-var timeSyntax = regexp.MustCompile(`^([01]\d|2[0-3]):([0-5]\d):([0-5]\d|60)(?:\.\d+)?(?:[Zz]|([+-])([01]\d|2[0-3]):([0-5]\d))$`)
-
-// isTime checks full-time of RFC 3339. A leap second must be the last of a day in UTC.
-func isTime(s string) bool {
-	if !timeSyntax.MatchString(s) {
-		return false
-	}
-	if s[len("hh:mm:"):len("hh:mm:ss")] != "60" {
-		return true
-	}
-	const minutesPerDay = 24 * 60
-	match := timeSyntax.FindStringSubmatch(s)
-	minutes := func(sign, hour, minute string) int {
-		h, _ := strconv.Atoi(sign + hour) // 0 for the offset Z
-		m, _ := strconv.Atoi(sign + minute)
-		return 60*h + m
-	}
-	utc := minutes("", match[1], match[2]) - minutes(match[4], match[5], match[6])
-	return (utc+1)%minutesPerDay == 0
 }
 
 // isIPv4 checks the dotted quad of RFC 2673, without leading zeros.

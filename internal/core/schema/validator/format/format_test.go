@@ -8,11 +8,6 @@ import (
 func TestChecks(t *testing.T) {
 	type list = []string
 	cases := map[string]struct{ valid, invalid list }{
-		"date-time": {
-			list{"2024-02-29t10:00:00.123456789012z", "2016-12-31T18:59:60-05:00"},
-			list{"2023-02-29T10:00:00Z", "2024-01-01 10:00:00Z", "2024-01-01T10:00:00", "2024-01-01T+1:00:00Z", "2024-01-01T10:00:00Z\n"},
-		},
-		"time": {list{"00:59:60+01:00", "10:00:00-00:00"}, list{"23:59:60+01:00", "10:00:00++1:00", "24:00:00Z", "10:00:00.Z"}},
 		"ipv4": {list{"192.0.2.1"}, list{"+1.2.3.4", "1.2.3.04", "1.2.3", "::ffff:192.0.2.1"}},
 		"hostname": {
 			list{"A.example", "r3---sn.example", "XN--bcher-kva.example"},
