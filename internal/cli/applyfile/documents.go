@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/text/markdown"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/server/typepage"
 )
@@ -57,6 +58,7 @@ func (d *Documents) expect(stored []client.NamedProfile) {
 func (d *Documents) Read(path string, options apidoc.Options) (*apidoc.Result, error) {
 	var profile *client.DefaultProfile
 	var server *apidoc.Server
+	options.FromHTML = markdown.FromHTML
 	options.Server = func() (_ *apidoc.Server, err error) {
 		if d.serverDefault != nil {
 			profile, err = d.serverDefault()

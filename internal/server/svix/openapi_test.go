@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 )
 
-const webhooksSpec = `{"openapi":"3.0.3","x-webhooks":{"pet.new":{"post":{"description":"A new pet","x-svix-group-name":"Pets","requestBody":{"content":{"application/json":
+const webhooksSpec = `{"openapi":"3.0.3","x-webhooks":{"pet.new":{"post":{"description":"<p>A new pet</p>","x-svix-group-name":"Pets","requestBody":{"content":{"application/json":
 	{"schema":{"$ref":"#/components/schemas/Pet"},"example":{"name":"Rex"}}}}}}},"components":{"schemas":{"Pet":{"type":"object","properties":{"name":{"type":"string"}}}}}}`
 
 func TestImportOpenAPI(t *testing.T) {

@@ -1,9 +1,6 @@
 package typepage
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
 	"fmt"
 	"html"
 	"html/template"
@@ -19,16 +16,11 @@ import (
 	"github.com/yuin/goldmark/text"
 	"github.com/yuin/goldmark/util"
 
+	md "github.com/surehook/surehook/internal/core/text/markdown"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 )
 
 const (
-	// Reference links and table rows can multiply a text's size. Markdown that outgrows
-	// these limits is shown as plain text.
-	maxGrowth     = 6       // bytes of HTML for each byte of Markdown
-	growthReserve = 2 << 10 // bytes, for short texts
-	maxTableCells = 50_000
-
 	summarySource = 1000 // characters that are parsed for a summary
 	summaryLength = 160  // characters
 )
@@ -56,19 +48,15 @@ var converter = goldmark.New(
 		extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))), // the CSP forbids style attributes
 	goldmark.WithRendererOptions(renderer.WithNodeRenderers(util.Prioritized(linkRenderer{}, 100))))
 
-// markdown renders a description whose headings start at the given level.
+// markdown renders a description whose headings start at the given level. Markdown that would
+// grow too much is shown as plain text.
 func markdown(description string, headingLevel int) template.HTML {
 	source := []byte(strings.TrimSpace(strings.ReplaceAll(description, "\r\n", "\n")))
-	if tableCells(source) > maxTableCells {
+	rendered, ok := md.Render(converter, source, func(doc ast.Node) { renumberHeadings(doc, headingLevel) })
+	if !ok {
 		return plainText(source)
 	}
-	doc := converter.Parser().Parse(text.NewReader(source))
-	renumberHeadings(doc, headingLevel)
-	out := limitedWriter{limit: maxGrowth*len(source) + growthReserve}
-	if converter.Renderer().Render(bufio.NewWriter(&out), source, doc) != nil {
-		return plainText(source)
-	}
-	return trusted(strings.TrimSpace(out.text.String()))
+	return trusted(rendered)
 }
 
 func plainText(source []byte) template.HTML {
@@ -80,36 +68,11 @@ func trusted(markup string) template.HTML {
 	return template.HTML(usertext.Reveal(markup)) //nolint:gosec // the callers escape all text
 }
 
-// tableCells is an upper bound, because the parser pads each row to the header's width.
-func tableCells(source []byte) int {
-	lines := 0
-	widest := 0
-	for line := range bytes.Lines(source) {
-		lines++
-		widest = max(widest, bytes.Count(line, []byte("|")))
-	}
-	return lines * widest
-}
-
-var errTooLong = errors.New("the rendered text is too long")
-
-type limitedWriter struct {
-	text  strings.Builder
-	limit int
-}
-
-func (w *limitedWriter) Write(p []byte) (int, error) {
-	if w.text.Len()+len(p) > w.limit {
-		return 0, errTooLong
-	}
-	return w.text.Write(p)
-}
-
 // renumberHeadings fits headings into the page's outline without skipping a level.
 func renumberHeadings(doc ast.Node, top int) {
 	const lowest = 6
 	var open []int // the levels of the enclosing headings, as written
-	walk(doc, func(n ast.Node) {
+	md.Walk(doc, func(n ast.Node) {
 		heading, ok := n.(*ast.Heading)
 		if !ok {
 			return
@@ -119,15 +82,6 @@ func renumberHeadings(doc ast.Node, top int) {
 		}
 		open = append(open, heading.Level)
 		heading.Level = min(top+len(open)-1, lowest)
-	})
-}
-
-func walk(root ast.Node, visit func(ast.Node)) {
-	_ = ast.Walk(root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // the function never fails
-		if entering {
-			visit(n)
-		}
-		return ast.WalkContinue, nil
 	})
 }
 
@@ -194,7 +148,7 @@ func Summary(description string) string {
 		block = block.NextSibling()
 	}
 	var words []byte
-	walk(block, func(n ast.Node) {
+	md.Walk(block, func(n ast.Node) {
 		switch n := n.(type) {
 		case *ast.Text:
 			words = append(words, util.UnescapePunctuations(n.Value(source))...)

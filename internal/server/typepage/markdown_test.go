@@ -3,6 +3,8 @@ package typepage
 import (
 	"strings"
 	"testing"
+
+	md "github.com/surehook/surehook/internal/core/text/markdown"
 )
 
 func TestMarkdown(t *testing.T) {
@@ -36,6 +38,19 @@ func TestMarkdownThatMultipliesIsPlainText(t *testing.T) {
 	} {
 		if got := markdown(source, 2); got != plainText([]byte(source)) {
 			t.Errorf("%d bytes became %d", len(source), len(got))
+		}
+	}
+}
+
+func TestImportedHTMLKeepsItsStructureAndStaysInert(t *testing.T) {
+	for source, want := range map[string]string{
+		"<ul><li>a < b<ul><li>c</li></ul></li></ul>": "<ul><li><p>a &lt; b</p><ul><li>c</li></ul></li></ul>",
+		"<ul><li>a</li></ul><table><tr><th>b</th><th>c</th></tr><tr><td><code>d|e</code></td><td>f</td></tr></table>": "<ul><li>a</li></ul>" +
+			"<table><thead><tr><th>b</th><th>c</th></tr></thead><tbody><tr><td><code>d|e</code></td><td>f</td></tr></tbody></table>",
+		`<p onclick="a()"><a href="javascript:b()">c</a><script>d()</script> &lt;img src=x&gt; <svg onload=e()></p>`: "<p>c &lt;img src=x&gt; &lt;svg onload=e()&gt;</p>",
+	} {
+		if got := strings.ReplaceAll(string(markdown(md.FromHTML(source), 2)), "\n", ""); got != want {
+			t.Errorf("%q\n got %s\nwant %s", source, got, want)
 		}
 	}
 }

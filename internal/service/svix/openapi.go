@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/apidoc"
+	"github.com/surehook/surehook/internal/core/text/markdown"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/catalog"
@@ -57,7 +58,7 @@ func (s *Service) ImportOpenAPI(ctx context.Context, c *access.Principal, in Ope
 		return nil, err
 	}
 	defer s.reading.Release(1)
-	document, err := apidoc.Read(text, apidoc.Options{NameFrom: "key"})
+	document, err := apidoc.Read(text, apidoc.Options{NameFrom: "key", FromHTML: markdown.FromHTML})
 	if err != nil {
 		return nil, surehook.Invalid(field, err.Error())
 	}

@@ -72,6 +72,9 @@ type Options struct {
 	Include []string
 	// Received also reads the AsyncAPI messages that the application only receives.
 	Received bool
+	// FromHTML converts the HTML in descriptions, unless it is nil. Callers pass markdown.FromHTML,
+	// whose libraries would otherwise become dependencies of the engine.
+	FromHTML func(description string) string
 	// Server is called once the documents have been read, unless it is nil. It may return nil.
 	Server func() (*Server, error)
 }

@@ -122,7 +122,7 @@ type reader struct {
 	internalTags map[*node]map[string]bool // by document
 	privateNames map[string]bool           // of the internal and the flagged types
 
-	converted map[string]string // descriptions by their text with HTML
+	converted map[string]string // descriptions by their original text
 
 	withData    int // types whose body has the part that DataPath selects
 	withoutData int
