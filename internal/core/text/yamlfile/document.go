@@ -131,7 +131,9 @@ func parseYAML(text []byte, limits Limits) (root *yaml.Node, bad *Problem) {
 		}
 	}
 	if !errors.Is(err, io.EOF) {
-		return nil, in.explain(err)
+		bad = in.explain(err)
+		bad.Line = min(bad.Line, lastLine(text)) // the library puts the end of the text on a further line
+		return nil, bad
 	}
 	if root == nil {
 		return nil, nil
@@ -140,6 +142,11 @@ func parseYAML(text []byte, limits Limits) (root *yaml.Node, bad *Problem) {
 		return nil, bad
 	}
 	return root, nil
+}
+
+func lastLine(text []byte) int {
+	text = bytes.TrimRight(text, "\r\n")
+	return 1 + max(bytes.Count(text, []byte("\n")), bytes.Count(text, []byte("\r")))
 }
 
 // CommentedValues warns about fields whose value looks cut short by an unquoted #.
@@ -162,7 +169,7 @@ const maxSyntaxError = 200 // bytes
 // syntax keeps the library's words, which name no values but anchors and tags.
 func syntax(e *yaml.LoadError) *Problem {
 	text := strings.ToValidUTF8(e.Message[:min(len(e.Message), maxSyntaxError)], "")
-	if start := e.ContextMark.Line; start > 0 && start != e.Mark.Line {
+	if start := e.ContextMark.Line; start > 0 && start < e.Mark.Line {
 		text += fmt.Sprintf(" %s that starts at line %d", e.ContextMsg, start)
 	}
 	if advice := syntaxAdvice(e.Message); advice != "" {
