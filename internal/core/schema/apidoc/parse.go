@@ -139,6 +139,9 @@ func (p *parser) parseJSON(data []byte) (*node, error) {
 	if err := checkJSON(data); err != nil {
 		return nil, err
 	}
+	if !p.unlimited && p.values+rawjson.CountCommas(data) > maxValues { // before the values take memory
+		return nil, errTooMany
+	}
 	r := jsonReader{parser: p, data: data, line: 1, tokens: jsontext.NewDecoder(bytes.NewBuffer(data),
 		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))} // a lone surrogate becomes U+FFFD
 	values := &node{kind: kindArray, line: 1}
