@@ -29,3 +29,17 @@ func TestTail_ReportsUTF16Once(t *testing.T) {
 		}
 	})
 }
+
+func TestStdin_ReadsUTF8InLargePartsAndDecodesUTF16(t *testing.T) {
+	long := strings.Repeat("a\n", 32<<10)
+	for raw, want := range map[string]string{long: long, "\xff\xfea\x00\n\x00": "a\n"} {
+		part := make([]byte, len(long))
+		in, err := logText(strings.NewReader(raw), len(part))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n, _ := in.Read(part); string(part[:n]) != want {
+			t.Errorf("one read returned %d bytes, want %d", n, len(want))
+		}
+	}
+}

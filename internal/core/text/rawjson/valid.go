@@ -34,8 +34,8 @@ func ValidAtAnyDepth(data []byte) bool {
 			part, copied = nil, i
 		case json.Valid(append(part, data[copied:i+1]...)):
 			last := len(outer) - 1
-			part, copied = append(outer[last], "[]"...), i+1
-			outer = outer[:last]
+			outer, part = outer[:last], outer[last]
+			part, copied = append(part, "[]"...), i+1
 		default:
 			return false
 		}
