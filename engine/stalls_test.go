@@ -102,12 +102,25 @@ func (s blindStore) Claim(ctx context.Context, r storage.ClaimRequest) ([]storag
 	return s.Store.Claim(ctx, r)
 }
 
+// Append leaves the endpoint's deliveries to a claim, as it does behind others of their sequence.
+func (s blindStore) Append(ctx context.Context, r storage.AppendRequest) ([]storage.Appended, error) {
+	r.Items = slices.Clone(r.Items)
+	for i := range r.Items {
+		targets := slices.Clone(r.Items[i].Targets)
+		for j := range targets {
+			targets[j].Owned = targets[j].Owned && targets[j].EndpointKey != s.endpoint.Load()
+		}
+		r.Items[i].Targets = targets
+	}
+	return s.Store.Append(ctx, r)
+}
+
 func TestSilentStallOfOneEndpointIsReported(t *testing.T) {
 	var blind atomic.Int64
 	b := prepare(t)
 	b.wrap = func(s storage.Store) storage.Store { return blindStore{s, &blind} }
 	b.open()
-	ordered := func(w *engine.Webhook) { w.Ordered = true } // so that every delivery needs a claim
+	ordered := func(w *engine.Webhook) { w.Ordered = true } // so that an append need not claim its deliveries
 	stalledReceiver := receivertest.New(t, nil)
 	stalled, _ := b.hook(stalledReceiver, onlyType("stalled"), ordered)
 	blind.Store(stalled.Key)

@@ -97,7 +97,7 @@ func (e *Engine) wire() error {
 		config: e.config, names: e.names, audit: e.audit, now: e.now, closeSessions: e.sessions.closeAll, wakeRetention: e.jobs.wakeTenantRetention,
 		prepareEnd: e.sentinels.subscriptions.prepareTenantEnd, hasData: e.eraser.hasData, deleteHistory: e.eraser.deleteHistory}
 	e.pauser = &pauser{store: e.store, config: e.config, index: e.index, holdWindow: e.disp.HoldWindow, audit: e.audit}
-	e.stalls = &progress.Watcher{Store: e.store, Backlog: e.store, Endpoint: e.sendingEndpoint, Lanes: e.disp,
+	e.stalls = &progress.Watcher{Store: e.store, Endpoint: e.sendingEndpoint, Lanes: e.disp,
 		Decisions: e.decisions, DecidedElsewhere: e.member.DecidedElsewhere, Reason: e.EndpointWaitingReason, StoreNow: e.storeNow, Monotonic: opt.monotonic}
 	e.addJobs()
 	e.wireServerParts()

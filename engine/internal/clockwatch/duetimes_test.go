@@ -11,6 +11,11 @@ import (
 	"github.com/surehook/surehook/internal/testkit"
 )
 
+// rightDueTimes is a store whose due times need no correction.
+type rightDueTimes struct{}
+
+func (rightDueTimes) ClampDueTimes(context.Context, func() error) (int64, error) { return 0, nil }
+
 func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var node, store time.Duration
@@ -18,7 +23,7 @@ func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
 			return func() time.Time { return time.Now().Add(*offset) }
 		}
 		wakes := 0
-		watcher := clockwatch.NewDueWatcher(nil, clock(&node), clock(&store), func() { wakes++ }, slog.New(slog.DiscardHandler))
+		watcher := clockwatch.NewDueWatcher(rightDueTimes{}, clock(&node), clock(&store), func() { wakes++ }, slog.New(slog.DiscardHandler))
 		for i, step := range []struct {
 			node, store time.Duration
 			wakes       int

@@ -55,7 +55,7 @@ type Appender struct {
 	WakeOutbox  func()
 	Retire      func(endpoints []int64)  // called with the sentinels that an event has ended
 	Ended       func(surehook.Code, int) // if set, counts deliveries that became dead letters without an attempt
-	// NoteAccepted, if set, receives the time that the store gave to new events.
+	// NoteAccepted receives the time that the store gave to new events.
 	NoteAccepted func(context.Context, time.Time) error
 }
 

@@ -57,11 +57,12 @@ func TestAppendRoutesByTheStoredConfigurationAndSettlesEveryReservation(t *testi
 	store := enginetest.SQLite(t)
 	index := fanout.New()
 	log := slog.New(slog.DiscardHandler)
-	usage := meter.New(meter.Options{Writer: "test", Partner: index.Partner, Noticed: func() {}, Now: time.Now, Logger: log})
+	usage := meter.New(meter.Options{Store: store, Writer: "test", Partner: index.Partner, Noticed: func() {}, Now: time.Now, Logger: log})
 	t.Cleanup(func() { _ = usage.Close() })
 	l := &lanes{}
 	appender := &intake.Appender{Store: store, Index: index, Config: config{store: store, index: index}, Lanes: l,
-		Rules: &intake.Rules{Index: index}, Wide: &intake.Wide{}, Meter: usage, Expressions: expr.NewEvaluator(), Log: log, Retire: func([]int64) {}}
+		Rules: &intake.Rules{Index: index}, Wide: &intake.Wide{}, Meter: usage, Expressions: expr.NewEvaluator(), Log: log, Retire: func([]int64) {},
+		NoteAccepted: func(context.Context, time.Time) error { return nil }}
 	for i, step := range []struct {
 		newEndpoint, event string
 		deliveries         int

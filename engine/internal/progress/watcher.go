@@ -33,15 +33,15 @@ type store interface {
 	DueEndpoints(ctx context.Context) ([]storage.EndpointDue, error)
 	Endpoint(ctx context.Context, id string) (*surehook.Endpoint, error)
 	LatestAttempts(ctx context.Context, endpoints []int64) (map[int64]surehook.Attempt, error)
+	RepairCounters(ctx context.Context, endpoint int64, due time.Time) (repaired bool, err error)
 }
 
 // Watcher reports an endpoint as stalled if it has had due deliveries for stalledAfter, and no
 // node has made an attempt or another decision about them. A failing receiver may get no attempt
 // for a long time, so an endpoint whose latest attempt failed is never stalled.
 type Watcher struct {
-	Store   store
-	Backlog storage.Backlog
-	Lanes   interface {
+	Store store
+	Lanes interface {
 		Lanes(limit int) []dispatch.LaneStats
 		Look()
 	}
@@ -94,7 +94,7 @@ func (w *Watcher) Check(ctx context.Context) error {
 // repair looks at every suspect, because an endpoint's other deliveries may hide that one is stalled.
 func (w *Watcher) repair(ctx context.Context, suspects []*waiting) error {
 	for _, s := range suspects {
-		repaired, err := w.Backlog.RepairCounters(ctx, s.endpoint.Key, s.due)
+		repaired, err := w.Store.RepairCounters(ctx, s.endpoint.Key, s.due)
 		if err != nil {
 			return err
 		}

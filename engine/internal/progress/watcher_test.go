@@ -22,6 +22,8 @@ func (idleNode) LatestAttempts(context.Context, []int64) (map[int64]surehook.Att
 	return nil, nil
 }
 
+func (idleNode) RepairCounters(context.Context, int64, time.Time) (bool, error) { return false, nil }
+
 func (n idleNode) Lanes(int) []dispatch.LaneStats {
 	return []dispatch.LaneStats{{Endpoint: n.endpoint, Queued: 1}}
 }
