@@ -21,12 +21,6 @@ type idleEngine struct {
 	store storage.Store
 }
 
-func withIdleEngine(t *testing.T, test func(t *testing.T, e *idleEngine)) {
-	enginetest.EachStore(t, func(t *testing.T, dsn string) {
-		test(t, startIdleEngine(t, enginetest.Open(t, dsn)))
-	})
-}
-
 func startIdleEngine(t *testing.T, store storage.Store) *idleEngine {
 	e := enginetest.Start(t, engine.Options{Store: store, AllowNetworks: enginetest.Loopback(), APIOnly: true})
 	return &idleEngine{Engine: e, t: t, store: store}
@@ -67,7 +61,8 @@ func (e *idleEngine) auditActions(target string) (actions []string) {
 }
 
 func TestAClaimStopsAtItsLimits(t *testing.T) {
-	withIdleEngine(t, func(t *testing.T, e *idleEngine) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := startIdleEngine(t, enginetest.Open(t, dsn))
 		e.addEndpoint("other")
 		ep := e.addEndpoint("acme")
 		for _, id := range []string{"1", "2", "3", "4", "5"} {
@@ -101,7 +96,8 @@ func TestAClaimStopsAtItsLimits(t *testing.T) {
 }
 
 func TestTheFeedReportsEndpointChanges(t *testing.T) {
-	withIdleEngine(t, func(t *testing.T, e *idleEngine) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := startIdleEngine(t, enginetest.Open(t, dsn))
 		feed := e.store
 		tenants := map[string]string{} // by endpoint ID
 		apply := func(page []*surehook.Endpoint) {
@@ -175,7 +171,8 @@ func TestTheFeedReportsPartnersAndRetentions(t *testing.T) {
 }
 
 func TestATenantUpdateKeepsTheOtherFields(t *testing.T) {
-	withIdleEngine(t, func(t *testing.T, e *idleEngine) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := startIdleEngine(t, enginetest.Open(t, dsn))
 		update := func(id string, patch engine.TenantPatch) *surehook.Tenant {
 			tenant, err := e.UpdateTenant(t.Context(), id, patch, engine.Actor{})
 			e.check(err)
@@ -208,7 +205,8 @@ func TestATenantUpdateKeepsTheOtherFields(t *testing.T) {
 }
 
 func TestPayloadsAreReadUpToALimit(t *testing.T) {
-	withIdleEngine(t, func(t *testing.T, e *idleEngine) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := startIdleEngine(t, enginetest.Open(t, dsn))
 		other := e.addEvent("other", "1", `"other"`) // the same ID
 		first := e.addEvent("acme", "1", `"one"`)
 		second := e.addEvent("acme", "2", `"two"`)
@@ -243,7 +241,8 @@ func TestPayloadsAreReadUpToALimit(t *testing.T) {
 }
 
 func TestEventTypesAreWrittenTogether(t *testing.T) {
-	withIdleEngine(t, func(t *testing.T, e *idleEngine) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		e := startIdleEngine(t, enginetest.Open(t, dsn))
 		catalog := e.store
 		save := func(name, description string) storage.EventTypeWrite {
 			return storage.EventTypeWrite{Type: &surehook.EventType{Name: name, Description: description}, Audit: &surehook.AuditEntry{Action: "save", Target: name}}

@@ -167,7 +167,8 @@ func (e *Engine) wireIntake(texts accept.Texts) {
 	if len(e.opt.TextFields) > 0 {
 		rules.Texts = &texts
 	}
-	rules.Types = typecheck.NewCache(typecheck.Options{Load: e.store.EventTypes, Lease: e.store.Lease, Now: e.now, Logger: e.log})
+	rules.Types = typecheck.NewCache(typecheck.Options{Load: e.store.EventTypes, Now: e.now, Logger: e.log,
+		Generation: func() int64 { return e.store.Lease().Generation }})
 	e.handoff = intake.NewHandoff(e.opt.Handoff, e.log)
 	e.wide = &intake.Wide{Store: e.store, Index: e.index, Gate: e.gate, Handoff: e.handoff, Log: e.log, Wake: e.wake, Retire: e.retire}
 	e.appender = &intake.Appender{Store: e.watched, Index: e.index, Config: e.config, Lanes: e.disp, Rules: rules, Wide: e.wide, Handoff: e.handoff,

@@ -41,7 +41,8 @@ func newOptions(t *testing.T) Options {
 
 // newNode returns a Catalog with a cache of its own.
 func newNode(opt Options, now func() time.Time) *Catalog {
-	opt.Cache = typecheck.NewCache(typecheck.Options{Load: opt.Types.EventTypes, Lease: opt.Store.(storage.Store).Lease, Now: now, Logger: slog.New(slog.DiscardHandler)})
+	opt.Cache = typecheck.NewCache(typecheck.Options{Load: opt.Types.EventTypes, Generation: func() int64 { return opt.Store.(storage.Store).Lease().Generation },
+		Now: now, Logger: slog.New(slog.DiscardHandler)})
 	return New(opt)
 }
 

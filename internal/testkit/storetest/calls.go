@@ -42,3 +42,8 @@ func expiredTotal(ended storage.Ended, next storage.QueuePosition, err error) (i
 func FirstStep(q storage.Queue, job string, cursor int64, events ...int64) storage.ReplayStep {
 	return storage.ReplayStep{ID: job, From: storage.StepOrigin{Generation: q.Lease().Generation}, Cursor: cursor, Events: events}
 }
+
+// noEffects is the result of recording outcomes that change nothing.
+func noEffects(outcomes int) storage.Recorded {
+	return storage.Recorded{Effects: make([]storage.Effect, outcomes)}
+}

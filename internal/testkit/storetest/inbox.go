@@ -134,7 +134,7 @@ func inboxFinish(e *env) {
 	e.same("nothing was dropped", e.pull(ep.Key, 0, 10).Dropped, int64(0))
 	r, err := e.s.Record(e.ctx, storage.RecordRequest{Outcomes: []storage.Outcome{e.outcome(p.Items[0].Delivery, surehook.DecisionComplete)}})
 	e.ok(err)
-	e.same("a second time", r, storage.Recorded{})
+	e.same("a second time", r, noEffects(1))
 }
 
 func inboxReplay(e *env) {

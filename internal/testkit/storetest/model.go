@@ -216,7 +216,7 @@ func (m *model) record(rt *rapid.T) {
 	}
 	m.env.same("late", m.env.record(batch...).Late, late)
 	if rapid.Bool().Draw(rt, "repeat") && !slices.ContainsFunc(batch, func(o storage.Outcome) bool { return o.Decision == surehook.DecisionRelease }) {
-		m.env.same("a repeat", m.env.record(batch...), storage.Recorded{})
+		m.env.same("a repeat", m.env.record(batch...), noEffects(len(batch)))
 	}
 	if len(m.held) > 20 {
 		m.held = m.held[10:] // what is forgotten comes back by a crash

@@ -24,13 +24,13 @@ var recordTests = map[string]func(*env){
 	"Record/a repeated batch changes nothing":          recordRepeat,
 	"Record/a refused batch changes nothing":           recordRefused,
 	"Record/many at once":                              recordConcurrent,
-	"Record/nothing is nothing":                        func(e *env) { e.same("recorded", e.record(), storage.Recorded{}) },
+	"Record/nothing is nothing":                        func(e *env) { e.same("recorded", e.record(), noEffects(0)) },
 	"Record/an ended delivery doesn't come back to us": recordGone,
 }
 
 func recordFinish(e *env) {
 	d := e.publish(true, e.endpoint())[0]
-	e.same("recorded", e.record(e.outcome(d, surehook.DecisionComplete)), storage.Recorded{})
+	e.same("recorded", e.record(e.outcome(d, surehook.DecisionComplete)), storage.Recorded{Effects: []storage.Effect{{Arrived: true}}})
 	e.same("rows", e.pending(), storage.PendingCount{})
 	v := e.view(d)
 	e.same("status", v.Status, surehook.Succeeded)
@@ -216,7 +216,7 @@ func recordRepeat(e *env) {
 	e.recordWith(rule, batch...)
 	health, count, letters := e.reload(ep).Health, e.pending(), e.letters()
 	for range 2 {
-		e.same("recorded again", e.recordWith(rule, batch...), storage.Recorded{})
+		e.same("recorded again", e.recordWith(rule, batch...), noEffects(len(batch)))
 	}
 	after := e.reload(ep)
 	e.same("health", after.Health, health)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/validator"
-	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
@@ -22,10 +21,10 @@ const MaxAge = 5 * time.Second
 
 // Options configures a Cache. All fields are required.
 type Options struct {
-	Load   func(context.Context) ([]*surehook.EventType, error) // returns the types, sorted by name
-	Lease  func() storage.Lease
-	Now    func() time.Time
-	Logger *slog.Logger
+	Load       func(context.Context) ([]*surehook.EventType, error) // returns the types, sorted by name
+	Generation func() int64                                         // returns storage.Lease.Generation
+	Now        func() time.Time
+	Logger     *slog.Logger
 }
 
 // Cache holds the event types and their compiled schemas. It is safe for concurrent use.
@@ -92,7 +91,7 @@ func (c *Cache) Invalidate() {
 // previous snapshot during that reload, and all do if it fails.
 func (c *Cache) Current(ctx context.Context) (*Snapshot, error) {
 	s := c.cached.Load()
-	generation := c.opt.Lease().Generation
+	generation := c.opt.Generation()
 	if s != nil && s.generation != generation {
 		c.cached.CompareAndSwap(s, nil) // the store may have lost these types
 		s = nil
