@@ -31,7 +31,7 @@ type Sentinel struct {
 
 	// OpenClauses has bit i set until the subject of Match[i] has ended. A terminal event
 	// ends the sentinel if it leaves no bit set, so zero means the first such event. A store
-	// saves the value whenever See changes it.
+	// saves the value whenever an event changes it.
 	OpenClauses int64
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Counts implements storage.Store. The index endpoints_failing has no others.
+// Counts implements storage.Runtime. The index endpoints_failing has no others.
 func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	var out storage.Counts
 	var oldest int64
@@ -23,7 +23,7 @@ func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	return out, err
 }
 
-// Nodes implements storage.Store.
+// Nodes implements storage.Runtime.
 func (s *Store) Nodes(ctx context.Context) ([]storage.Node, error) {
 	return list(ctx, s, func(r pgx.CollectableRow) (n storage.Node, err error) {
 		return n, r.Scan(&n.Epoch, &n.Name, &n.Delivers, intoTime{&n.StartedAt}, &n.Lost)

@@ -70,7 +70,7 @@ const heldSQL = `SELECT e.key FROM surehook.partners p JOIN surehook.endpoints e
 	UNION ALL SELECT e.key FROM surehook.endpoints e WHERE NOT e.enabled AND e.disabled_reason = 'url_changed' AND NOT e.deleted
 	UNION ALL SELECT e.key FROM surehook.settings s CROSS JOIN surehook.endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
-// PendingCount implements storage.Queue.
+// PendingCount implements storage.Backlog.
 func (s *Store) PendingCount(ctx context.Context) (storage.PendingCount, error) {
 	var n storage.PendingCount
 	var oldest int64

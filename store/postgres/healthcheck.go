@@ -4,7 +4,7 @@ import (
 	"context"
 )
 
-// Health implements storage.Store by writing: a database that can be read but
+// Health implements storage.Runtime by writing: a database that can be read but
 // not written takes no events. A lock on its own row says nothing about that.
 func (s *Store) Health(ctx context.Context) error {
 	if s.closed.Load() {

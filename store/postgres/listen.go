@@ -47,7 +47,7 @@ func (w *watchers) wakeOutboxAt(t time.Time) {
 	w.timer = time.AfterFunc(time.Until(t), func() { w.tell(storage.Change{Outbox: true}) })
 }
 
-// Watch implements storage.Store.
+// Watch implements storage.Runtime.
 func (s *Store) Watch(f func(storage.Change)) {
 	s.watch.mu.Lock()
 	defer s.watch.mu.Unlock()

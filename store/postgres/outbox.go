@@ -31,7 +31,7 @@ func outboxSQL(limit int, filter string) string {
 	WHERE b.before < %d ORDER BY b.id`, outboxTenant, filter, limit, row.OutboxBytes)
 }
 
-// ReadOutbox implements storage.Appender. It also arranges the next read; see outboxPacer.
+// ReadOutbox implements storage.Outbox. It also arranges the next read; see outboxPacer.
 func (s *Store) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	s.windows.Sweep(ctx, adminDB{s}, s.log)
 	read, err := s.readOutbox(ctx, limit)
@@ -106,7 +106,7 @@ func restoreHash(e *surehook.Event, stored []byte) {
 	}
 }
 
-// DeferOutbox implements storage.Appender.
+// DeferOutbox implements storage.Outbox.
 func (s *Store) DeferOutbox(ctx context.Context, events []storage.Deferral) error {
 	ids, refused, waits := make([]int64, len(events)), make([]int32, len(events)), make([]int64, len(events))
 	for i, p := range events {

@@ -359,11 +359,11 @@ func (s *Store) q(sql string) string {
 
 func inSchema(sql, schema string) string { return strings.ReplaceAll(sql, "surehook.", schema+".") }
 
-// MaxTargets implements storage.Store: a long transaction keeps nobody waiting
+// MaxTargets implements storage.Appender: a long transaction keeps nobody waiting
 // here.
 func (s *Store) MaxTargets() int { return 1 << 20 }
 
-// Backup implements storage.Store by refusing: the server's own tools do that,
+// Backup implements storage.Runtime by refusing: the server's own tools do that,
 // while it runs.
 func (s *Store) Backup(context.Context, string, func(done, total int)) error {
 	return surehook.Errorf(surehook.Conflict, "back up a PostgreSQL store with pg_dump or pg_basebackup")

@@ -20,7 +20,7 @@ func (s *Store) Replay(ctx context.Context, endpoint int64, events []int64, a *s
 	return s.replay(ctx, endpoint, events, replayNamed, a)
 }
 
-// ReplayInBulk implements storage.BulkReplay.
+// ReplayInBulk implements storage.Replays.
 func (s *Store) ReplayInBulk(ctx context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(ctx, endpoint, events, replayBulk, a)
 }

@@ -21,7 +21,7 @@ var statsSQL = `SELECT ((created_at - $5) * 1000000 - $6) / $7 AS step, count(*)
 	count(*) FILTER (WHERE ` + row.IsDead + `), coalesce(percentile_disc(ARRAY[0.5, 0.95, 0.99]) WITHIN GROUP (ORDER BY duration_us) FILTER (WHERE duration_us > 0), '{0,0,0}')
 	FROM surehook.attempts WHERE key >= $1 AND key < $2 AND created_at >= $3 AND created_at < $4 AND ` + row.CountedSQL(`code`)
 
-// AttemptStats implements storage.Endpoints. Every step of the window has its bucket. A long
+// AttemptStats implements storage.Activity. Every step of the window has its bucket. A long
 // window is read in parts, so that no transaction locks many partitions.
 func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	out, err := row.Buckets(since, until, step)

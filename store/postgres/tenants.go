@@ -24,7 +24,7 @@ func (s *Store) partnerChanged(ctx context.Context, tx pgx.Tx, tenant string) er
 const partnerChangesSQL = `SELECT p.changed, p.tenant, coalesce((SELECT t.partner FROM surehook.tenants t WHERE t.id = p.tenant), '')
 	FROM (SELECT changed, tenant FROM surehook.partner_changes WHERE changed > $1 ORDER BY changed FETCH FIRST ($2::int) ROWS WITH TIES) p`
 
-// PartnerChanges implements storage.Tenants.
+// PartnerChanges implements storage.ConfigFeed.
 func (s *Store) PartnerChanges(ctx context.Context, version int64) (map[string]string, error) {
 	type change struct {
 		Version         int64

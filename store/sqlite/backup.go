@@ -15,7 +15,7 @@ import (
 
 const backupStep = 100 // pages; a few milliseconds
 
-// Backup implements storage.Store. It steps on the writer's connection between
+// Backup implements storage.Runtime. It steps on the writer's connection between
 // transactions: what is written meanwhile reaches the copy too, so it never
 // starts over, and it is as of its last step. The target appears whole or not
 // at all. A file with much free space is instead rebuilt from a snapshot, as of the call.

@@ -253,7 +253,7 @@ const heldSQL = `SELECT e.key FROM partners p CROSS JOIN endpoints e ON e.tenant
 	UNION ALL SELECT e.key FROM endpoints e WHERE e.enabled = 0 AND e.disabled_reason = 'url_changed' AND e.deleted = 0
 	UNION ALL SELECT e.key FROM settings s CROSS JOIN endpoints e WHERE s.name = '` + admin.PauseSetting + `'`
 
-// PendingCount implements storage.Queue.
+// PendingCount implements storage.Backlog.
 func (s *Store) PendingCount(ctx context.Context) (storage.PendingCount, error) {
 	const ready = `owner IS NULL AND due <= ?1`
 	var n storage.PendingCount

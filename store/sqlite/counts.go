@@ -9,7 +9,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Counts implements storage.Store. The index endpoints_failing has no others.
+// Counts implements storage.Runtime. The index endpoints_failing has no others.
 func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	out := storage.Counts{Leases: 1}
 	err := s.read(ctx, func(c *conn) error {
@@ -26,7 +26,7 @@ func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	return out, err
 }
 
-// Nodes implements storage.Store: a file is one process's.
+// Nodes implements storage.Runtime: a file is one process's.
 func (s *Store) Nodes(context.Context) ([]storage.Node, error) {
 	name, _ := os.Hostname() // "" is a name too
 	return []storage.Node{{Epoch: s.epoch.Load(), Name: name, Delivers: true, StartedAt: s.opened}}, nil

@@ -4,7 +4,7 @@ import (
 	"context"
 )
 
-// Health implements storage.Store by writing: a file that can be read but not
+// Health implements storage.Runtime by writing: a file that can be read but not
 // written takes no events.
 func (s *Store) Health(ctx context.Context) error {
 	if err := s.space.check(); err != nil {

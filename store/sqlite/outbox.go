@@ -30,7 +30,7 @@ func scanOutbox(st *sqlite3.Stmt) storage.OutboxEvent {
 	return storage.OutboxEvent{ID: st.ColumnInt64(0), Event: e, Refused: st.ColumnInt(12), Unchecked: st.ColumnBool(18)}
 }
 
-// ReadOutbox implements storage.Appender. One writer gives out all keys, so that an
+// ReadOutbox implements storage.Outbox. One writer gives out all keys, so that an
 // endpoint with a higher one than the row is younger than the row's commit.
 func (s *Store) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEvent, error) {
 	s.windows.Sweep(ctx, adminDB{s}, s.log)
@@ -61,7 +61,7 @@ func (s *Store) ReadOutbox(ctx context.Context, limit int) ([]storage.OutboxEven
 	return out, err
 }
 
-// DeferOutbox implements storage.Appender.
+// DeferOutbox implements storage.Outbox.
 func (s *Store) DeferOutbox(_ context.Context, events []storage.Deferral) error {
 	return s.write(len(events), func(c *conn) error {
 		now := s.now()

@@ -19,7 +19,7 @@ func (s *Store) Replay(_ context.Context, endpoint int64, events []int64, a *sur
 	return s.replay(endpoint, events, true, a)
 }
 
-// ReplayInBulk implements storage.BulkReplay.
+// ReplayInBulk implements storage.Replays.
 func (s *Store) ReplayInBulk(_ context.Context, endpoint int64, events []int64, a *surehook.AuditEntry) ([]storage.ReplayResult, error) {
 	return s.replay(endpoint, events, false, a)
 }

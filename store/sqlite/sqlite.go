@@ -263,7 +263,7 @@ func (s *Store) Lease() storage.Lease {
 	return storage.Lease{Epoch: s.epoch.Load(), Until: time.Now().Add(time.Hour)}
 }
 
-// Watch implements storage.Store. Nobody else changes the file, but Tx adds
+// Watch implements storage.Runtime. Nobody else changes the file, but Tx adds
 // events past the engine.
 func (s *Store) Watch(f func(storage.Change)) {
 	if f == nil {
@@ -278,7 +278,7 @@ func (s *Store) tell(c storage.Change) {
 	}
 }
 
-// MaxTargets implements storage.Store: everybody waits for the one writer, so
+// MaxTargets implements storage.Appender: everybody waits for the one writer, so
 // no transaction should be long.
 func (s *Store) MaxTargets() int { return 2000 }
 
@@ -379,5 +379,5 @@ func notFound(what string) error {
 // wal is the write-ahead log's file.
 func (s *Store) wal() string { return strings.TrimPrefix(s.path, "file:") + "-wal" }
 
-// PartnerChanges implements storage.Tenants: nobody else changes the file.
+// PartnerChanges implements storage.ConfigFeed: nobody else changes the file.
 func (s *Store) PartnerChanges(context.Context, int64) (map[string]string, error) { return nil, nil }

@@ -23,7 +23,7 @@ const keySlack = time.Hour
 // and naming it directly would make SQLite look up every attempt in the table.
 const attemptCode = `(SELECT x.code FROM attempts x WHERE (x.event_key, x.endpoint_key, x.number, x.key) = (a.event_key, a.endpoint_key, a.number, a.key))`
 
-// AttemptStats implements storage.Endpoints. Tests aren't counted, nor deliveries that ended
+// AttemptStats implements storage.Activity. Tests aren't counted, nor deliveries that ended
 // while they waited. Every step of the window has its bucket.
 func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, until time.Time, step time.Duration) ([]storage.StatsBucket, error) {
 	out, err := row.Buckets(since, until, step)

@@ -43,7 +43,7 @@ type Carrier interface {
 	Events(ctx context.Context, all bool) (CarriedEvents, error)
 	// Changes returns the source's audit entries that this store lacks, oldest first.
 	Changes(ctx context.Context) ([]surehook.AuditEntry, error)
-	// Audit records the carry-over. After a complete one, From refuses the same source in any later pause.
+	// Audit records the carry-over. After a complete one, CarryFrom refuses the same source in any later pause.
 	Audit(ctx context.Context, a *surehook.AuditEntry, complete bool) error
 }
 

@@ -9,7 +9,7 @@ import (
 // ErasedByIdentity is the details of an erasure's audit entry whose target is an identity.
 const ErasedByIdentity = `{"by":"identity"}`
 
-// Deletion is a store that can remove events without a trace.
+// Deletion removes events without a trace.
 type Deletion interface {
 	// DeleteEvents is one step of Eraser.Erase for a whole tenant. It also removes the
 	// events' rows, deliveries, attempts and dead letters, and the tenant's events in the outbox.

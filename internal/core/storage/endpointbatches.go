@@ -11,7 +11,7 @@ import (
 type EndpointBatches interface {
 	// FindEndpoints returns the endpoint that has each name, or nil.
 	FindEndpoints(ctx context.Context, names []EndpointName) ([]*surehook.Endpoint, error)
-	// CheckEndpoints applies the rules for uids and limits as Create and then Update would, and stores
+	// CheckEndpoints applies the rules for uids and limits as CreateEndpoints and then UpdateEndpoints would, and stores
 	// nothing. It sets Err and Capacity. Each update must have its expected Result.
 	CheckEndpoints(ctx context.Context, creates []*NewEndpoint, updates []*EndpointUpdate) error
 	// CreateEndpoints stores endpoints in one transaction, except those whose Err it sets. Each needs a
@@ -43,7 +43,7 @@ type EndpointUpdate struct {
 	Limit    EndpointLimit
 	Audit    *surehook.AuditEntry
 
-	Capacity int                // as in NewEndpoint; set only by Check, for an endpoint that CountsAgain
+	Capacity int                // as in NewEndpoint; set only by CheckEndpoints, for an endpoint that CountsAgain
 	Result   *surehook.Endpoint // the endpoint after the change
 	Err      error              // why the change was refused
 }

@@ -12,7 +12,7 @@ type Profiles interface {
 	// fails with a conflict if the wire format would change while endpoints use the profile.
 	// If nothing changes, it writes no audit entry.
 	PutProfile(ctx context.Context, name string, d *surehook.ProfileDefinition, makeDefault *bool, a *surehook.AuditEntry) (*surehook.CustomProfile, error)
-	// CheckProfile fails as Put would, and stores nothing.
+	// CheckProfile fails as PutProfile would, and stores nothing.
 	CheckProfile(ctx context.Context, name string, d *surehook.ProfileDefinition) error
 	// DeleteProfile fails with a conflict while endpoints use the profile.
 	DeleteProfile(ctx context.Context, name string, a *surehook.AuditEntry) error

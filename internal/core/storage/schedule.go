@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// Schedule is a store that honors surehook.Event.DeliverAt.
+// Schedule manages the events that have a surehook.Event.DeliverAt.
 type Schedule interface {
 	// CancelEvent marks an event as canceled, removes its deliveries, and returns its CanceledAt.
 	// Repeating it changes nothing. It fails with Conflict if the event's time has come.

@@ -35,9 +35,9 @@ type Sources interface {
 	// DiscardRefusals is RemoveRefusals with an audit entry. It returns how many it deleted.
 	DiscardRefusals(ctx context.Context, source string, digests []string, a *surehook.AuditEntry) (int64, error)
 	// EraseRefusals deletes the refusals that are known to be a tenant's, under its ID or its uid.
-	// Any other could be the tenant's too, so it records the erasure for Erasures.
+	// Any other could be the tenant's too, so it records the erasure for SourceErasures.
 	EraseRefusals(ctx context.Context, tenant string) error
-	// NoteErasedIdentity records the erasure of one identity of a tenant, or of none, for Erasures.
+	// NoteErasedIdentity records the erasure of one identity of a tenant, or of none, for SourceErasures.
 	NoteErasedIdentity(ctx context.Context, tenant, identity string) error
 	// SourceErasures returns the erasures that came after a source's refusals.
 	SourceErasures(ctx context.Context, source string) (Erasures, error)
@@ -105,8 +105,8 @@ type SourceNode struct {
 	Warning string
 	Lag     int64           // negative if unknown
 	Outbox  OutboxTableRows // zero unless the process reads an outbox table
-	Counts  SourceCounts    // since the process started, without those that Refuse counted
-	Silent  bool            // set by List: the last report is older than nodeTimeout
+	Counts  SourceCounts    // since the process started, without those that AddRefusals counted
+	Silent  bool            // set by ListSources: the last report is older than nodeTimeout
 }
 
 // OutboxTableRows describes the rows of an application's outbox table.
@@ -157,7 +157,7 @@ type RefusalLimits struct {
 	StopWhenFull bool
 }
 
-// Refused is the result of Sources.Refuse.
+// Refused is the result of Sources.AddRefusals.
 type Refused struct {
 	Added    int64 // entries that were not listed before
 	NotWhole int64 // messages with an envelope that did not fit within the limits

@@ -39,7 +39,7 @@ type Recovery interface {
 	SealPeriods(ctx context.Context, endpoints ...int64) error
 	// ReplayEnd returns where a job ends.
 	ReplayEnd(ctx context.Context, id string) (ReplayEnd, error)
-	// FixReplayEnd is End for a job that sends everything undelivered, which is stored before its
+	// FixReplayEnd is ReplayEnd for a job that sends everything undelivered, which is stored before its
 	// endpoint is enabled. The first call seals the endpoint's periods and sets Last.
 	FixReplayEnd(ctx context.Context, job *surehook.Replay) (ReplayEnd, error)
 	// RecoveryProgress counts the deliveries of a job that sends everything undelivered.

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Cancellations implements storage.Cancellations.
+// Cancellations implements storage.Carrier.
 type Cancellations struct {
 	DB DB // for reads
 	// Write is DB.Write.

@@ -115,7 +115,7 @@ func (s Store) SentinelDeliveries(ctx context.Context, endpoints []int64) (map[i
 	})
 }
 
-// WaitingDeliveries implements storage.Endpoints. Counting in due order keeps PostgreSQL on the
+// WaitingDeliveries implements storage.Backlog. Counting in due order keeps PostgreSQL on the
 // endpoint's index; otherwise it may scan the pending deliveries of all endpoints.
 func (s Store) WaitingDeliveries(ctx context.Context, endpoint int64, most int) (storage.Waiting, error) {
 	var waiting storage.Waiting

@@ -36,7 +36,7 @@ func EndDue(tx Tx, endpoint, dueBy int64, limit int, end func(rows []storage.Del
 	return ended, nil
 }
 
-// ExpiredPage runs a store's query for one step of storage.Queue.Expire. Its columns are the event's
+// ExpiredPage runs a store's query for one step of storage.Queue.ExpireDeliveries. Its columns are the event's
 // key, the row's id, attempt, first_attempt and due, and whether the row has expired. ExpiredPage
 // returns the expired rows, and where the next step starts, which is zero after fewer than limit rows.
 func ExpiredPage(tx Tx, endpoint int64, limit int, sql string, args []any) (rows []storage.Delivery, next storage.QueuePosition, err error) {

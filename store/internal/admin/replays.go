@@ -56,7 +56,7 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.Au
 		if end.UntilImplied {
 			r.Until = r.CreatedAt
 		}
-		if !storage.SendsUndelivered(r.Status) { // see FixEnd
+		if !storage.SendsUndelivered(r.Status) { // see FixReplayEnd
 			if end.Last, err = tx.LastEventKey(); err != nil {
 				return err
 			}
