@@ -33,9 +33,14 @@ func newBodyReader(limit, budget int) bodyReader {
 	return bodyReader{limit: limit, budget: newUploadBudget(int64(max(budget, 4*limit)))}
 }
 
-// ReadBody lets another API read a body of up to limit bytes within the budget for events.
+// ReadBody lets another API read a body of up to limit bytes, within the budget for events if
+// such a body fits in a caller's share of it, and otherwise within the budget for batches.
 func (h *Handler) ReadBody(w http.ResponseWriter, r *http.Request, c *access.Principal, limit int) (body []byte, done func(), err error) {
-	return bodyReader{limit: limit, budget: h.eventBodies.budget}.read(w, r, c, true)
+	shared := h.eventBodies.budget
+	if int64(limit) > shared.size/4 {
+		shared = h.batchBodies.budget
+	}
+	return bodyReader{limit: limit, budget: shared}.read(w, r, c, true)
 }
 
 // read returns the request's body when the caller may process it. done returns its memory to the budget.

@@ -166,3 +166,17 @@ func TestLargeBodiesPassTheGateBeforeReadingAndDecoding(t *testing.T) {
 		})
 	}
 }
+
+func TestAnotherAPIsLargestBodyFitsItsBudget(t *testing.T) {
+	h := &Handler{server: &server{eventBodies: newBodyReader(uploadSize, 4*uploadSize), batchBodies: newBodyReader(4*uploadSize, 0)}}
+	caller := &access.Principal{Key: &storage.APIKey{ID: "a1", Tenant: "a"}}
+	for _, length := range []int64{4 * uploadSize, -1} {
+		r := httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(make([]byte, 4*uploadSize)))
+		r.ContentLength = length
+		_, done, err := h.ReadBody(httptest.NewRecorder(), r, caller, 4*uploadSize)
+		if err != nil {
+			t.Fatalf("a body with the declared length %d was refused: %v", length, err)
+		}
+		done()
+	}
+}
