@@ -12,6 +12,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -220,7 +221,7 @@ func (l *lockedKeys) beginRefresh() bool {
 }
 
 // notLockedInOutbox is true for the outbox rows b whose lockKey is not in the lists $1 to $3.
-var notLockedInOutbox = ` AND (` + outboxTenant + `, CASE WHEN deliver_at > 0 THEN '' ELSE coalesce(nullif(owner, ''), identity) END,
+var notLockedInOutbox = ` AND (` + admin.OutboxTenantSQL + `, CASE WHEN deliver_at > 0 THEN '' ELSE coalesce(nullif(owner, ''), identity) END,
 	CASE WHEN deliver_at > 0 OR owner || identity = '' THEN event_id ELSE '' END) NOT IN (SELECT * FROM unnest($1::text[], $2::text[], $3::text[]))`
 
 // outboxFilter returns a condition that leaves the waiting events in the outbox, where they

@@ -14,10 +14,6 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// outboxTenant is the ID of the tenant that the outbox row b names by ID or uid. Surehook's
-// own events about an endpoint always have the ID.
-var outboxTenant = `CASE WHEN b.about = '' THEN ` + admin.TenantIDSQL(`b.tenant`) + ` ELSE b.tenant END`
-
 // outboxSQL reads the oldest events, each with the endpoints that were created after its
 // commit, and with the registered node that polls quickly. It has no parameters besides
 // those of filter, which is usually empty, so that PostgreSQL plans it only once.
@@ -28,7 +24,7 @@ func outboxSQL(limit int, filter string) string {
 	coalesce((SELECT n.epoch FROM surehook.nodes n WHERE n.epoch = (SELECT -value FROM surehook.counters WHERE name = 'asleep')), 0)
 	FROM (SELECT *, sum(length(data) + octet_length(headers)) OVER (ORDER BY id) - length(data) - octet_length(headers) AS before
 		FROM (SELECT * FROM surehook.outbox b WHERE retry_at <= (SELECT surehook.clock())%s ORDER BY id LIMIT %d) x) b
-	WHERE b.before < %d ORDER BY b.id`, outboxTenant, filter, limit, row.OutboxBytes)
+	WHERE b.before < %d ORDER BY b.id`, admin.OutboxTenantSQL, filter, limit, row.OutboxBytes)
 }
 
 // ReadOutbox implements storage.Outbox. It also arranges the next read; see outboxPacer.

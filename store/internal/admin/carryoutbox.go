@@ -18,7 +18,7 @@ type enqueuedEvent struct {
 
 func listEnqueued(tx Tx) (all []enqueuedEvent, err error) {
 	var e enqueuedEvent
-	err = tx.Query(`SELECT b.id, `+TenantIDSQL(`b.tenant`)+`, b.event_id, b.identity, b.occurred_at FROM surehook.outbox b ORDER BY b.id`, nil,
+	err = tx.Query(`SELECT b.id, `+OutboxTenantSQL+`, b.event_id, b.identity, b.occurred_at FROM surehook.outbox b ORDER BY b.id`, nil,
 		[]any{&e.row, &e.tenant, &e.id, &e.identity, &e.occurredAt}, func() { all = append(all, e) })
 	return all, err
 }

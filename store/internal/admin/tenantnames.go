@@ -20,3 +20,7 @@ func TenantIDSQL(name string) string {
 func TenantNamesSQL(id string) string {
 	return id + `, (SELECT app.uid` + reachedByUID + ` AND app.id = ` + id + `)`
 }
+
+// OutboxTenantSQL is the ID of the tenant that the outbox row b names by ID or uid. Surehook's
+// own events about an endpoint always have the ID.
+var OutboxTenantSQL = `CASE WHEN b.about = '' THEN ` + TenantIDSQL(`b.tenant`) + ` ELSE b.tenant END`
