@@ -43,7 +43,7 @@ func (s *Store) Event(ctx context.Context, tenant *string, id string) (*surehook
 // EventTenants implements storage.History.
 func (s *Store) EventTenants(ctx context.Context, id string, limit int) ([]string, error) {
 	return list(ctx, s, pgx.RowTo[string], `SELECT tenant FROM surehook.event_keys WHERE id = $1
-		UNION ALL (SELECT tenant FROM surehook.event_keys WHERE id >= $2 AND id < $3 ORDER BY id LIMIT $4)`, id, id+" ", id+"!", limit)
+		UNION ALL (SELECT tenant FROM surehook.event_keys WHERE id >= $2 AND id < $3 ORDER BY id LIMIT $4) LIMIT $4`, id, id+" ", id+"!", limit)
 }
 
 // eventByAlias looks among the events that have the id behind other tenants.

@@ -13,8 +13,8 @@ const PeriodsSetting = "retention_periods"
 // CarryOver brings a restored store up to date from the store that it replaces. See docs/adr/0054-pause-and-restore.md.
 type CarryOver interface {
 	// CarryFrom fails unless this store is paused, and both are the same store at different times.
-	// No node may run on this store until the work is done. source is the other store's CarryOver, and is only read.
-	CarryFrom(ctx context.Context, source any, opt CarryOptions) (Carrier, error)
+	// No node may run on this store until the work is done. It only reads source.
+	CarryFrom(ctx context.Context, source CarryOver, opt CarryOptions) (Carrier, error)
 }
 
 // CarryOptions configures a Carrier.

@@ -4,5 +4,5 @@
 //
 // The database's clock decides what is due and when a lease ends. If a store cannot write because
 // it is full, read-only or unreachable, it returns an error with the code surehook.Unavailable.
-// A method that takes an audit entry writes it in the same transaction; the entry may be nil.
+// A method that takes an audit entry writes it in the same transaction. Most accept nil.
 package storage

@@ -27,8 +27,8 @@ type EndpointName struct{ Tenant, Partner, UID string }
 // NewEndpoint is a validated endpoint to create.
 type NewEndpoint struct {
 	Endpoint *surehook.Endpoint
-	Limit    int // of endpoints in its scope; 0 is unlimited
-	Audit    *surehook.AuditEntry
+	Limit    int                  // of endpoints in its scope; 0 is unlimited
+	Audit    *surehook.AuditEntry // required
 
 	Capacity int   // with a Limit, how many more endpoints the scope could have before the batch
 	Err      error // why the endpoint was refused
@@ -41,7 +41,7 @@ type EndpointUpdate struct {
 	Change   func(*surehook.Endpoint) error
 	Reorders bool // Change may set Ordered
 	Limit    EndpointLimit
-	Audit    *surehook.AuditEntry
+	Audit    *surehook.AuditEntry // required
 
 	Capacity int                // as in NewEndpoint; set only by CheckEndpoints, for an endpoint that CountsAgain
 	Result   *surehook.Endpoint // the endpoint after the change

@@ -24,11 +24,11 @@ type troubled struct {
 	hold atomic.Pointer[chan struct{}]
 }
 
-func (s *troubled) PutTenant(ctx context.Context, t *surehook.Tenant, a *surehook.AuditEntry) error {
+func (s *troubled) UpdateTenant(ctx context.Context, id string, change func(*surehook.Tenant), a *surehook.AuditEntry) (*surehook.Tenant, error) {
 	if s.full.Load() {
-		return surehook.Errorf(surehook.Unavailable, "the disk is full")
+		return nil, surehook.Errorf(surehook.Unavailable, "the disk is full")
 	}
-	return s.Store.PutTenant(ctx, t, a)
+	return s.Store.UpdateTenant(ctx, id, change, a)
 }
 
 func (s *troubled) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {

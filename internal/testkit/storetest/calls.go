@@ -47,3 +47,46 @@ func FirstStep(q storage.Queue, job string, cursor int64, events ...int64) stora
 func noEffects(outcomes int) storage.Recorded {
 	return storage.Recorded{Effects: make([]storage.Effect, outcomes)}
 }
+
+// result is the value and the error of a call.
+type result[T any] struct {
+	value T
+	err   error
+}
+
+// of captures a call's results, so that one expression can check and use them: of(call()).in(e).
+func of[T any](value T, err error) result[T] { return result[T]{value, err} }
+
+// in fails the test if the call has failed, and returns its value.
+func (r result[T]) in(e *env) T {
+	e.Helper()
+	e.ok(r.err)
+	return r.value
+}
+
+func each[T, V any](items []T, f func(T) V) (values []V) {
+	for _, item := range items {
+		values = append(values, f(item))
+	}
+	return values
+}
+
+func endpointIDs(eps []*surehook.Endpoint) []string {
+	return each(eps, func(ep *surehook.Endpoint) string { return ep.ID })
+}
+
+func tenantIDs(tenants []*surehook.Tenant) []string {
+	return each(tenants, func(t *surehook.Tenant) string { return t.ID })
+}
+
+// endpointOf creates a tenant's endpoint. uid may be empty.
+func (e *env) endpointOf(tenant, uid string) *surehook.Endpoint {
+	e.Helper()
+	return e.endpoint(func(ep *surehook.Endpoint) { ep.Tenant, ep.UID = tenant, uid })
+}
+
+// actions returns the audit log's actions at a target, newest first.
+func (e *env) actions(target string) []string {
+	e.Helper()
+	return each(of(e.s.AuditOf(e.ctx, target, surehook.Page{Limit: 100})).in(e), func(a surehook.AuditEntry) string { return a.Action })
+}

@@ -65,6 +65,17 @@ func Run(t *testing.T, open Factory) {
 		appendTests, aliasTests, scopeTests, viewerTests, sequenceTests, recordTests, healthTests, queueTests, classTests, replayTests, jobTests, endpointTests, historyTests, listingTests,
 		adminTests, timeTests, pruneTests, orderTests, reportTests, countTests, partnerTests, eraseTests, pollTests, sessionTests, inboxTests, sentinelTests, reapingTests,
 		headerTests, stepTests, activityTests, ruleTests,
+		runtimeTests,
+		sourceTests,
+		mailTests,
+		usageTests,
+		messageLogTests,
+		deletionTests,
+		recoveryTests,
+		scheduleTests,
+		configurationTests,
+		accessTests,
+		applicationTests,
 	} {
 		names := make([]string, 0, len(group))
 		for name := range group {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,8 +14,12 @@ import (
 // deletes the replaced store after a success.
 
 // CarryFrom implements storage.CarryOver.
-func (c CarryOver) CarryFrom(ctx context.Context, source any, opt storage.CarryOptions) (storage.Carrier, error) {
-	from, _ := source.(CarryOver)
+func (c CarryOver) CarryFrom(ctx context.Context, source storage.CarryOver, opt storage.CarryOptions) (storage.Carrier, error) {
+	other, ok := source.(interface{ carryOver() CarryOver })
+	if !ok {
+		return nil, fmt.Errorf("cannot carry over from a store of the type %T", source)
+	}
+	from := other.carryOver()
 	var identities [2]string
 	for i, side := range []CarryOver{c, from} {
 		var err error
@@ -119,3 +124,6 @@ func (c *carrier) findNewer(ctx context.Context, lastOfSource int64) error {
 		return nil
 	})
 }
+
+// carryOver lets CarryFrom find this part in the store that embeds it.
+func (c CarryOver) carryOver() CarryOver { return c }
