@@ -23,7 +23,6 @@ import (
 	"github.com/surehook/surehook/internal/relay/source"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
-	"github.com/surehook/surehook/store/sqlite"
 )
 
 func TestWaits(t *testing.T) {
@@ -95,7 +94,7 @@ func (l *lines) SetPrefix(*audit.Prefix) {}
 // failing is a store whose appends fail while it is told so: before they did
 // anything, or after.
 type failing struct {
-	*sqlite.Store
+	storage.Store
 	before, after atomic.Int32
 }
 

@@ -16,7 +16,7 @@ type rightDueTimes struct{}
 
 func (rightDueTimes) ClampDueTimes(context.Context, func() error) (int64, error) { return 0, nil }
 
-func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
+func TestAStepOfEitherClockWakesWaitingWork(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		var node, store time.Duration
 		clock := func(offset *time.Duration) func() time.Time {
@@ -31,7 +31,8 @@ func TestAStepOfEitherClockWakesWaitingWorkOnce(t *testing.T) {
 			{0, 0, 0},
 			{time.Hour, 0, 1},
 			{0, 0, 0},
-			{0, -time.Hour, 1},
+			{0, -time.Hour, 2}, // at once, and after the first pass over the due times
+			{0, 0, 1},          // after the second pass
 			{500 * time.Millisecond, 0, 0},
 		} {
 			node += step.node
