@@ -25,6 +25,9 @@ func (w *sender) run(stop <-chan struct{}) {
 		request := orderedClaim(w.key)
 		request.Ordered = rand.IntN(2) == 0
 		claims, err := w.s.Claim(w.t.Context(), request)
+		if storage.IsLocked(err) { // a claim waits only briefly
+			continue
+		}
 		if err != nil {
 			w.t.Error(err)
 			return
@@ -74,6 +77,9 @@ func (w *sender) send(r storage.Claimed) {
 // step reports whether a step has recorded a success. It also sends the step's next delivery.
 func (w *sender) step(o *storage.Outcome) bool {
 	results, err := w.s.Step(w.t.Context(), []storage.Step{{Outcome: o, MaxBytes: rand.IntN(4) << 10}})
+	if storage.IsLocked(err) {
+		return false
+	}
 	if err != nil {
 		w.t.Error(err)
 		return false

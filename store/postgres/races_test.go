@@ -248,6 +248,9 @@ func sendAll(t *testing.T, s *Store, endpoint int64, stop <-chan struct{}) {
 		default:
 		}
 		c, err := storetest.ClaimOldest(context.Background(), s, endpoint, 10, 1<<20)
+		if storage.IsLocked(err) { // a claim waits only briefly
+			continue
+		}
 		if err != nil {
 			t.Error(err)
 			return

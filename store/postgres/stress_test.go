@@ -219,6 +219,9 @@ func (x *stress) claim(s *Store) error {
 	for range 3 {
 		e := x.endpoint()
 		c, err := storetest.ClaimOldest(context.Background(), s, e.Key, 1+rand.IntN(20), 1<<20)
+		if storage.IsLocked(err) { // a claim waits only briefly, but longer than deadlock_timeout
+			continue
+		}
 		if err != nil {
 			return err
 		}

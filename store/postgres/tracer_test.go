@@ -46,7 +46,7 @@ func TestATracerSeesReadsAndWrites(t *testing.T) {
 	check(t, err)
 	_, err = e.Store().ListAudit(t.Context(), "acme", surehook.Page{Limit: 1})
 	check(t, err)
-	for _, want := range []string{`INSERT INTO "surehook".events`, `FROM "surehook".audit`} {
+	for _, want := range []string{`INSERT INTO surehook.events`, `FROM surehook.audit`} {
 		if !log.has(want) {
 			t.Errorf("the tracer saw no statement with %s", want)
 		}
