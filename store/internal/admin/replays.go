@@ -142,8 +142,11 @@ func (s Store) RunningReplays(ctx context.Context) ([]*surehook.Replay, error) {
 func (s Store) EndReplay(ctx context.Context, r storage.EndReplayRequest) error {
 	return s.db.Write(ctx, func(tx Tx) error {
 		job, err := replays.one(tx, lockReplay, r.ID)
-		if err != nil || r.From != nil && *r.From != s.originOf(job) {
+		if err != nil {
 			return err
+		}
+		if r.From != nil && *r.From != s.originOf(job) {
+			return nil // the step is outdated
 		}
 		if job.State == surehook.ReplayRunning {
 			if err := endReplay(tx, job, r.State, r.Reason, r.Audit); err != nil {
