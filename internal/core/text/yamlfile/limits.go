@@ -53,14 +53,14 @@ func (l Limits) checkText(text []byte) *Problem {
 }
 
 // estimateNodes counts the punctuation that can start an entry or a comment, even inside strings.
-// A text has at most one and a half times as many nodes, as in ["a":1,"b":2], besides its root.
+// A text has at most as many nodes, besides its root.
 func estimateNodes(text []byte) (nodes int) {
 	for i, c := range text {
 		endsWord := func() bool { return i+1 == len(text) || text[i+1] <= ' ' || text[i+1] > '~' }
 		switch {
 		case c == ',', c == '[', c == '{', (c == ':' || c == '?') && endsWord():
 			nodes += 2
-		case c == '#', c == '-' && endsWord():
+		case c == ':', c == '?', c == '#', c == '-' && endsWord():
 			nodes++
 		}
 	}

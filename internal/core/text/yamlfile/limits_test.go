@@ -14,7 +14,8 @@ import (
 // pieces combine into YAML of every style, and into many mistakes.
 var pieces = []string{"a", "b c", "k: ", "k: ", "k:", "k:\n", "k:\n  ", "\n", "\n", "\n ", "\n  ", "\n    ", "\nk: ", "\n  k: ", "\n- ", "\n  - ", "- ", "? ", "\n: ", ": ", ":",
 	"[", "]", "{", "}", ", ", ",", "[a, b]", "{a: b, c}", "[a: b]", "&x ", "&y ", "&x\n", "*x ", "*y", "\nk: *x", "\n- *y", "!t ", "!!str ", "|\n", "|\n  ", ">-\n ", "|2\n   ", "|+1\n",
-	`"`, "'", `"a: [b"`, `'it''s, - '`, `\`, `\"`, " # [c", "#", "\r\n", "\r", "\u0085", "\u2028", "é", "\u00a0", "—", "\t", " ", "-", "?", "---\n", "\n...\n", "<<: ", "%"}
+	`"`, "'", `"a: [b"`, `'it''s, - '`, `\`, `\"`, " # [c", "#", "\r\n", "\r", "\u0085", "\u2028", "é", "\u00a0", "—", "\t", " ", "-", "?", "---\n", "\n...\n", "<<: ", "%",
+	`["a":1,"b":2]`, "[?a,?b]"}
 
 func countNodes(n *yaml.Node) int {
 	nodes := 1
@@ -37,7 +38,7 @@ func TestPunctuationBoundsTheNodes(t *testing.T) {
 			continue
 		}
 		valid++
-		if nodes, estimate := countNodes(root), estimateNodes([]byte(text)); nodes > 1+estimate*3/2 {
+		if nodes, estimate := countNodes(root), estimateNodes([]byte(text)); nodes > 1+estimate {
 			t.Fatalf("%q has %d nodes, but the estimate is %d", text, nodes, estimate)
 		}
 	}
@@ -88,7 +89,7 @@ func TestInputPastTheLimitsIsRefused(t *testing.T) {
 
 func TestInputAtTheLimitsIsRead(t *testing.T) {
 	for _, text := range []string{
-		"---\n---\na:\n- https://a.test/b-c?d\n- 10:30\n---\n",
+		"---\n---\na:\n- https://a.test/b-c\n- -1\n---\n",
 		"a: &a\n- b\nc: *a\n",
 		`{"a": ["b, [c, [d, [e", 1, 2, 3, 4]}`,
 	} {
