@@ -42,18 +42,24 @@ func (t *Trimmer) SweepDisabled(ctx context.Context) error {
 // BuryMissedArrivals applies MissedArrival to the events that were due until a time. After
 // a failure they stay in the inbox.
 func (t *Trimmer) BuryMissedArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time) {
+	t.buryMissed(ctx, ep, until, false)
+}
+
+// buryMissed passes noWait to each of its writes; see storage.Locked.
+func (t *Trimmer) buryMissed(ctx context.Context, ep *surehook.Endpoint, until time.Time, noWait bool) {
 	if !refusesArrivals(ep) {
 		return
 	}
-	if err := t.buryArrivals(ctx, ep, until); err != nil {
+	if err := t.buryArrivals(ctx, ep, until, noWait); err != nil {
 		t.Log.Warn("cannot move a disabled endpoint's scheduled events to the dead letters", "webhook_id", ep.ID, "error", err)
 	}
 }
 
-func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time) (err error) {
+func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until time.Time, noWait bool) (err error) {
 	// Record ends only rows that have a number. Without limits, Trim does nothing but assign them.
+	numbering := storage.TrimRequest{Inbox: ep.Inbox, Bound: &storage.InboxBound{}, Code: surehook.InboxFull, Limit: trimStep, NoWait: noWait}
 	for more := true; more; {
-		if _, more, err = t.Store.TrimInbox(ctx, storage.TrimRequest{Inbox: ep.Inbox, Bound: &storage.InboxBound{}, Code: surehook.InboxFull, Limit: trimStep}); err != nil {
+		if _, more, err = t.Store.TrimInbox(ctx, numbering); err != nil {
 			return err
 		}
 	}
@@ -69,7 +75,7 @@ func (t *Trimmer) buryArrivals(ctx context.Context, ep *surehook.Endpoint, until
 		for i, d := range rows {
 			outcomes[i] = t.Removal(ep, storage.InboxItem{Delivery: d, Event: &surehook.Event{}}, DisabledPlan)
 		}
-		if _, err := t.Store.Record(ctx, storage.RecordRequest{Outcomes: outcomes}); err != nil {
+		if _, err := t.Store.Record(ctx, storage.RecordRequest{Outcomes: outcomes, NoWait: noWait}); err != nil {
 			return err
 		}
 		t.Ended(surehook.EndpointDisabled, len(rows))

@@ -102,7 +102,7 @@ func (t *Trimmer) trim(ctx context.Context, r storage.TrimRequest) error {
 	}
 	// Trim has numbered the rows that were due, which hides them from SweepDisabled.
 	if ep := t.Index.Endpoint(r.Inbox); ep != nil {
-		t.BuryMissedArrivals(ctx, ep, t.StoreNow().Add(clockSlack))
+		t.buryMissed(ctx, ep, t.StoreNow().Add(clockSlack), r.NoWait)
 	}
 	return nil
 }

@@ -1,7 +1,9 @@
 package inbox_test
 
 import (
+	"context"
 	"log/slog"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -59,5 +61,55 @@ func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
 			t.Errorf("ended %v and dropped %d, want %d", ended, trimmer.Dropped(), want)
 		}
 		trimmer.Signals.Notify(ep.Inbox)
+	}
+}
+
+// noWaitLog is a store that notes the NoWait of each trim and record.
+type noWaitLog struct {
+	storage.Store
+	trims, records []bool
+}
+
+func (s *noWaitLog) TrimInbox(ctx context.Context, r storage.TrimRequest) (int, bool, error) {
+	s.trims = append(s.trims, r.NoWait)
+	return s.Store.TrimInbox(ctx, r)
+}
+
+func (s *noWaitLog) Record(ctx context.Context, r storage.RecordRequest) (storage.Recorded, error) {
+	s.records = append(s.records, r.NoWait)
+	return s.Store.Record(ctx, r)
+}
+
+func TestTrimChangedWaitsForNoLockOfADisabledInbox(t *testing.T) {
+	ctx := t.Context()
+	store := &noWaitLog{Store: enginetest.SQLite(t)}
+	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
+	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	_, version, err := storage.ChangedEndpoints(ctx, store, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	due := time.Now().Add(-time.Minute)
+	ev := &surehook.Event{ID: "1", Type: "a", Data: []byte("1"), OccurredAt: due, DeliverAt: due}
+	item := storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
+	if _, err := store.Append(ctx, storage.AppendRequest{Version: version, Items: []storage.Append{item}}); err != nil {
+		t.Fatal(err)
+	}
+	ep.Enabled, ep.DisabledReason, ep.UpdatedAt = false, surehook.ReasonManual, due.Add(-time.Minute)
+
+	trimmer := &inbox.Trimmer{Store: store, Index: fanout.New(), Signals: &inbox.Signals{}, Log: slog.New(slog.DiscardHandler), StoreNow: time.Now,
+		Bound: func() storage.InboxBound { return storage.InboxBound{} }, Ended: func(surehook.Code, int) {},
+		NewAttempt: func(d storage.Delivery) *surehook.Attempt {
+			return &surehook.Attempt{ID: "att_1", EventKey: d.EventKey, EndpointKey: d.EndpointKey, Number: 1, CreatedAt: time.Now()}
+		}}
+	trimmer.Index.Apply([]*surehook.Endpoint{ep}, version)
+	trimmer.Signals.Notify(ep.Inbox)
+	if err := trimmer.TrimChanged(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(store.trims, []bool{true, true}) || !slices.Equal(store.records, []bool{true}) {
+		t.Errorf("NoWait was %v for the trims and %v for the records, want it set for two trims and one record", store.trims, store.records)
 	}
 }
