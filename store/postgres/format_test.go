@@ -107,14 +107,15 @@ func TestTheMigrationRewritesOnlyOutdatedLimits(t *testing.T) {
 	const held = `{"paused":true,"adaptive":true,"hold":{}}`
 	cases := []struct {
 		stored, want string
-		replaying    bool
+		replay       string // the status of a running job
 	}{
 		{stored: `{}`, want: `{"concurrency":8}`},
 		{stored: `{"paused":true,"initial_concurrency":2}`, want: `{"concurrency":8,"paused":true,"initial_concurrency":2}`},
 		{stored: `{"concurrency":3}`, want: `{"concurrency":3}`},
 		{stored: `{"adaptive":true}`, want: `{"adaptive":true}`},
 		{stored: `{"dama`, want: `{"dama`},
-		{stored: held, want: held, replaying: true},
+		{stored: held, want: held, replay: storage.ReplayUndeliveredThenResume},
+		{stored: held, want: `{"paused":false,"adaptive":true}`, replay: "dead"},
 		{stored: held, want: `{"paused":false,"adaptive":true}`},
 		{stored: `{"paused":true,"adaptive":true,"hold":{"own_pause":true}}`, want: `{"paused":true,"adaptive":true}`},
 	}
@@ -124,8 +125,8 @@ func TestTheMigrationRewritesOnlyOutdatedLimits(t *testing.T) {
 	for i, c := range cases {
 		e := &surehook.Endpoint{ID: fmt.Sprint("whk_", i), Enabled: true}
 		must(t, s.CreateEndpoint(t.Context(), e, 0, nil))
-		if c.replaying {
-			job := &surehook.Replay{ID: "rpl_1", EndpointKey: e.Key, Until: time.Now(), Status: storage.ReplayUndeliveredThenResume}
+		if c.replay != "" {
+			job := &surehook.Replay{ID: fmt.Sprint("rpl_", i), EndpointKey: e.Key, Status: c.replay}
 			must(t, s.CreateReplay(t.Context(), job, nil))
 		}
 		_, err := conn.Exec(t.Context(), `UPDATE surehook.endpoints SET limits = $1 WHERE key = $2`, c.stored, e.Key)

@@ -21,7 +21,8 @@ END $$;
 UPDATE surehook.endpoints e SET limits = CASE WHEN limits LIKE '%,"hold":{}%'
         THEN replace(replace(limits, ',"hold":{}', ''), '"paused":true', '"paused":false')
         ELSE replace(limits, ',"hold":{"own_pause":true}', '') END
-    WHERE limits LIKE '%,"hold":{%' AND NOT EXISTS (SELECT FROM surehook.replays r WHERE r.endpoint_key = e.key AND r.state = 'running');
+    WHERE limits LIKE '%,"hold":{%' AND NOT EXISTS (SELECT FROM surehook.replays r
+        WHERE r.endpoint_key = e.key AND r.state = 'running' AND r.status = 'undelivered_then_resume' AND r.until_implied);
 
 -- Every later release clears response_record itself. The trigger erase_headers is
 -- different: it is the only code that clears an erased event's headers.
