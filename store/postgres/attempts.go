@@ -83,16 +83,13 @@ func attemptArgs(attempts []*surehook.Attempt) ([]any, error) {
 		}
 		ids[i], codes[i], errs[i], responses[i] = id, string(a.Code), storable(a.Error), a.Response
 		requestRecords[i], responseRecords[i] = a.RequestRecord, a.ResponseRecord
-		if a.Response == nil && a.ResponseRecord != nil {
-			responses[i] = []byte{} // an erasure on an older node skips rows whose response is NULL
-		}
 	}
 	for c := range ints {
 		if c > 0 { // the number is never 0
 			ints[c] = sparse(ints[c], 0)
 		}
 	}
-	if !slices.ContainsFunc(responses, func(r []byte) bool { return r != nil }) {
+	if !slices.ContainsFunc(attempts, func(a *surehook.Attempt) bool { return a.Response != nil || a.ResponseRecord != nil }) {
 		responses, responseRecords = nil, nil
 	}
 	return []any{big[0], big[1], big[2], ids, big[3], big[4], sparse(big[5], 0), ints[0], ints[1], ints[2], ints[3], ints[4], ints[5], ints[6], ints[7],
