@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/testkit"
 )
 
@@ -101,7 +102,7 @@ func TestAnUrgentReadNeedsNoConnectionOfThePool(t *testing.T) {
 	hash := []byte{0, 0xff, '\\'}
 	must(t, s.CreateKey(t.Context(), &storage.APIKey{ID: "key_1", Hash: hash, Permissions: []string{surehook.PermRead}}, nil))
 	exhaustPool(t, s)
-	if key, err := s.KeyByHash(storage.Urgent(t.Context()), hash); err != nil || key.ID != "key_1" {
+	if key, err := s.KeyByHash(budget.Urgent(t.Context()), hash); err != nil || key.ID != "key_1" {
 		t.Errorf("the lookup gives %+v and %v, want key_1", key, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/budget"
 )
 
 // A lock can keep every connection of the pool waiting. The work that finds the lock, and the
@@ -41,7 +41,7 @@ func (s *Store) readOnAny(ctx context.Context, spare *spareConnection, begin str
 
 // tryRead runs a read transaction once. Only an urgent read may leave the pool.
 func (s *Store) tryRead(ctx context.Context, begin string, f func(tx pgx.Tx) error) error {
-	if storage.IsUrgent(ctx) {
+	if budget.IsUrgent(ctx) {
 		return s.readOnAny(ctx, &s.urgentSpare, begin, f)
 	}
 	return pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{BeginQuery: begin}, f)

@@ -1,9 +1,6 @@
 package storage
 
-import (
-	"context"
-	"errors"
-)
+import "errors"
 
 // lockedError marks the error that it wraps.
 type lockedError struct{ error }
@@ -22,14 +19,3 @@ func IsLocked(err error) bool {
 	_, locked := errors.AsType[lockedError](err)
 	return locked
 }
-
-type urgentKey struct{}
-
-// Urgent returns a context whose reads do not wait for the store's other work, which a lock may
-// have blocked. It is for the rare request that tells the operator about such a lock.
-func Urgent(ctx context.Context) context.Context {
-	return context.WithValue(ctx, urgentKey{}, true)
-}
-
-// IsUrgent reports whether ctx comes from Urgent.
-func IsUrgent(ctx context.Context) bool { return ctx.Value(urgentKey{}) != nil }

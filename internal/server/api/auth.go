@@ -32,7 +32,7 @@ func (s *server) authenticate(r *http.Request, requestID string) (*access.Princi
 
 // authenticateUrgently also succeeds while a lock blocks the store's connections.
 func (s *server) authenticateUrgently(r *http.Request, requestID string) (*access.Principal, error) {
-	return s.svc.Auth.Authenticate(status.Urgent(r.Context()), bearer(r), requestID)
+	return s.svc.Auth.Authenticate(budget.Urgent(r.Context()), bearer(r), requestID)
 }
 
 // exchange is an authenticated request, in the context under exchangeKey.
@@ -50,7 +50,7 @@ func (s *server) authenticated(ctx huma.Context, next func(huma.Context)) {
 	r, w := humago.Unwrap(ctx)
 	id := requestID(r.Context())
 	if ctx.Operation().OperationID == operation.ListProblems.ID {
-		r = r.WithContext(status.Urgent(r.Context()))
+		r = r.WithContext(budget.Urgent(r.Context()))
 	}
 	authenticate := s.authenticate
 	forStatus := ctx.Operation().OperationID == operation.GetStatus.ID

@@ -77,7 +77,7 @@ func (k *keyCache) findHash(ctx context.Context, sum [32]byte) (*storage.APIKey,
 // findUncached is separate from findHash because it moves sum to the heap.
 func (k *keyCache) findUncached(ctx context.Context, sum [32]byte, now time.Time) (*storage.APIKey, error) {
 	flight := string(sum[:])
-	if storage.IsUrgent(ctx) {
+	if budget.IsUrgent(ctx) {
 		flight += " urgent" // it must not wait for an ordinary lookup
 	}
 	found, err, _ := k.once.Do(flight, func() (any, error) {

@@ -55,7 +55,7 @@ func (s *Service) ListProblems(ctx context.Context, c *access.Principal, in apit
 	if err := s.gate.Begin(c, operation.ListProblems, &in); err != nil {
 		return nil, err
 	}
-	problems, _, err := s.problems(Urgent(ctx))
+	problems, _, err := s.problems(budget.Urgent(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -80,10 +80,6 @@ func (s *Service) problems(ctx context.Context) ([]StatusProblem, []*source.Summ
 	}
 	return append(problems, ofSources...), sources, nil
 }
-
-// Urgent returns a context for listing problems, and for authenticating that call. Its reads
-// succeed even while a lock blocks all of the store's connections.
-func Urgent(ctx context.Context) context.Context { return storage.Urgent(budget.Exempt(ctx)) }
 
 // NodeProblems returns the problems that this node knows of without a query. The log,
 // the metrics and the console all take them from here.

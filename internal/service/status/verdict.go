@@ -9,6 +9,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -120,7 +121,7 @@ func newStatus(problems []StatusProblem) *Status {
 
 // operatorVerdict returns what it has found even if a read has failed.
 func (s *Service) operatorVerdict(ctx context.Context) (*Status, error) {
-	ctx = Urgent(ctx)
+	ctx = budget.Urgent(ctx)
 	notReady := s.Ready(ctx)
 	if surehook.CodeOf(notReady) == surehook.Stopping {
 		return nil, notReady

@@ -66,6 +66,18 @@ func Exempt(ctx context.Context) context.Context {
 	return context.WithValue(ctx, requestKey{}, (*Request)(nil))
 }
 
+// urgent takes the place of a Request in a context.
+type urgent struct{}
+
+// Urgent is Exempt, and its reads do not even wait for Reserved work, which a lock may have
+// blocked. It is for the rare request that tells the operator about such a lock.
+func Urgent(ctx context.Context) context.Context {
+	return context.WithValue(ctx, requestKey{}, urgent{})
+}
+
+// IsUrgent reports whether ctx comes from Urgent.
+func IsUrgent(ctx context.Context) bool { return ctx.Value(requestKey{}) == urgent{} }
+
 // Enter waits for the turn of a call. A request that holds an Expensive turn keeps it for
 // cheaper calls, because it may still have the results in memory, or be their caller.
 // After ErrBusy, further calls fail at once instead of waiting for the same queue again.
