@@ -102,14 +102,13 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 	if c.copier.keys.ring, err = seal.NewKeyring(rand.Reader, keys...); err != nil {
 		return out, err
 	}
-	caps := target
 	progress := func(examined int) { req.Progress(c.kind, examined) }
-	c.carrier, err = caps.CarryFrom(ctx, source, storage.CarryOptions{DryRun: req.DryRun, Progress: progress})
+	c.carrier, err = target.CarryFrom(ctx, source, storage.CarryOptions{DryRun: req.DryRun, Progress: progress})
 	if err != nil {
 		return out, err
 	}
 	out.LastChange = c.carrier.LastChange().UTC()
-	if caps.Cluster() != nil && !req.DryRun {
+	if target.Cluster() != nil && !req.DryRun {
 		// No node can use a schema that was renamed, so the leases in it are stale.
 		if req.Database != cfg.Database {
 			if err := requireStopped(ctx, "replaced", source, 0); err != nil {
@@ -126,10 +125,13 @@ func CarryOver(ctx context.Context, cfg config.Config, req CarryRequest) (out Ca
 // requireStopped fails if a store has a node other than this process. One on the replaced store would go on accepting events.
 func requireStopped(ctx context.Context, name string, store storage.Runtime, own int64) error {
 	nodes, err := store.Nodes(ctx)
-	if err != nil || !slices.ContainsFunc(nodes, func(n storage.Node) bool { return n.Epoch != own && !n.Lost }) {
+	if err != nil {
 		return err
 	}
-	return surehook.Errorf(surehook.Conflict, "a node has a lease on the %s store; stop every node, or wait up to two minutes if one has crashed", name)
+	if slices.ContainsFunc(nodes, func(n storage.Node) bool { return n.Epoch != own && !n.Lost }) {
+		return surehook.Errorf(surehook.Conflict, "a node has a lease on the %s store; stop every node, or wait up to two minutes if one has crashed", name)
+	}
+	return nil
 }
 
 func openReplaced(ctx context.Context, cfg config.Config, req CarryRequest) (storage.Store, error) {

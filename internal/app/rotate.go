@@ -63,9 +63,8 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 		return out, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	caps := store
-	if caps.Cluster() != nil && !online {
-		if err := caps.Cluster().Alone(ctx); err != nil {
+	if store.Cluster() != nil && !online {
+		if err := store.Cluster().Alone(ctx); err != nil {
 			return out, err
 		}
 	}
@@ -74,9 +73,9 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err != nil {
 		return out, err
 	}
-	nodesRun := online && caps.Cluster() != nil
+	nodesRun := online && store.Cluster() != nil
 	if nodesRun {
-		if err := checkOnlineKeys(ctx, caps.NodeRegistry(), keys, out.FromEnv); err != nil {
+		if err := checkOnlineKeys(ctx, store.NodeRegistry(), keys, out.FromEnv); err != nil {
 			return out, err
 		}
 	}
@@ -111,7 +110,7 @@ func RotateMaster(ctx context.Context, cfg config.Config, online bool, entropy i
 	if err := r.prune(ctx, path, keys, &out); err != nil {
 		return out, err
 	}
-	return out, sealCredentials(ctx, store, caps.Credentials(), r.ring) // last: from here on, the store returns decrypted credentials
+	return out, sealCredentials(ctx, store, store.Credentials(), r.ring) // last: from here on, the store returns decrypted credentials
 }
 
 // prependKey generates a key, and writes it to the key file before the others.

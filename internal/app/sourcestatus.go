@@ -14,8 +14,8 @@ import (
 
 // trackSources must run before the sources start, so that it stops after them.
 func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics) *source.Tracker {
-	caps := engineparts.Of(e).Store
-	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: caps, Shared: caps.Cluster() != nil, Retain: engineparts.Of(e).Retain,
+	store := engineparts.Of(e).Store
+	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: store, Shared: store.Cluster() != nil, Retain: engineparts.Of(e).Retain,
 		Clock: engineparts.Of(e).Background.Clock, Logger: a.log, Trigger: a.trigger("source status")})
 	tracker.Start(ctx)
 	a.stack.push("the status of sources", func(ctx context.Context) error {

@@ -27,7 +27,7 @@ type openOptions struct {
 }
 
 // openStore opens what the configuration names: a PostgreSQL database, or else
-// the file in the data directory. batch hears of each transaction; nil: nobody.
+// the file in the data directory.
 func openStore(ctx context.Context, cfg config.Config, log *slog.Logger, opt openOptions) (storage.Store, error) {
 	batch := opt.onBatch
 	if batch == nil {

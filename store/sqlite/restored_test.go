@@ -27,13 +27,12 @@ func TestOnlyABackupOrARestoreStartsPaused(t *testing.T) {
 		for _, want := range []bool{restored, false} {
 			s, err := Open(t.Context(), file(name), Options{})
 			check(err)
-			caps := s
-			holds, err := caps.Holds(t.Context(), storage.Holds{})
+			holds, err := s.Holds(t.Context(), storage.Holds{})
 			check(err)
 			if got := holds.Pause != nil && holds.Pause.Restored; got != want {
 				t.Errorf("%s starts with the pause %+v, want restored to be %v", name, holds.Pause, want)
 			}
-			check(errors.Join(caps.Resume(t.Context(), &surehook.AuditEntry{}), s.Close()))
+			check(errors.Join(s.Resume(t.Context(), &surehook.AuditEntry{}), s.Close()))
 		}
 	}
 	s, err := Open(t.Context(), file("original"), Options{})

@@ -71,7 +71,7 @@ type BatchStats struct {
 }
 
 // Store is a SQLite file. Make one with Open.
-// It has all methods of [storage.Store], including those not listed here.
+// It has all methods of [surehook.Store], including those not listed here.
 type Store struct {
 	sharedMethods
 	handle

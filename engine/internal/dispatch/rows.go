@@ -101,8 +101,8 @@ func (d *Dispatcher) holdWindow(p *schedule.Policy) storage.Window {
 	return p.HoldWindow(Window(d.opt.Window(), p.Endpoint))
 }
 
-// expire checks some rows after a place, and returns where to continue. The zero Place is
-// the end.
+// expire checks some rows after a position, and returns where to continue. The zero
+// position is the end.
 func (d *Dispatcher) expire(l *lane, from storage.QueuePosition) (storage.QueuePosition, error) {
 	policy := l.policy()
 	window := d.holdWindow(policy)

@@ -303,7 +303,7 @@ func Wants(e *surehook.Endpoint, ev *surehook.Event) bool {
 		return false
 	}
 	if e.Sentinel != nil {
-		what, _ := Sighting(e, ev, ev.Terminal)
+		what, _ := MatchSentinel(e, ev, ev.Terminal)
 		return !what.Unwanted && !surehook.IsOperational(ev.Type)
 	}
 	return accept.MatchesType(e.EventTypes, ev.Type) && filters(e, ev)

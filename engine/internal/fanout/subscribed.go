@@ -8,9 +8,9 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/mcpevents"
 )
 
-// Sighting is storage.MatchSentinel for any sentinel's endpoint. An MCP subscription also
+// MatchSentinel is storage.MatchSentinel for any sentinel's endpoint. An MCP subscription also
 // selects by identity, and can match events that have no subject or are scheduled.
-func Sighting(e *surehook.Endpoint, ev *surehook.Event, terminal func() bool) (storage.SentinelMatch, bool) {
+func MatchSentinel(e *surehook.Endpoint, ev *surehook.Event, terminal func() bool) (storage.SentinelMatch, bool) {
 	if !mcpevents.Is(e) {
 		return storage.MatchSentinel(e.Sentinel, ev, terminal)
 	}

@@ -91,7 +91,7 @@ func (w *watched) match(ev *surehook.Event, out []*surehook.Endpoint) []*surehoo
 
 func sights(from map[int64]*surehook.Endpoint, ev *surehook.Event, terminal func() bool, out []*surehook.Endpoint) []*surehook.Endpoint {
 	for _, e := range from {
-		if _, ok := Sighting(e, ev, terminal); ok && e.ID != ev.About {
+		if _, ok := MatchSentinel(e, ev, terminal); ok && e.ID != ev.About {
 			out = append(out, e)
 		}
 	}

@@ -118,7 +118,7 @@ func (ap *Appender) sight(ev *surehook.Event, endpoints []*surehook.Endpoint, ta
 			terminal = sync.OnceValue(ev.Terminal)
 		}
 		t := &targets[i]
-		if t.Match, _ = fanout.Sighting(ep, ev, terminal); t.Match.Unwanted && t.Owned {
+		if t.Match, _ = fanout.MatchSentinel(ep, ev, terminal); t.Match.Unwanted && t.Owned {
 			ap.Lanes.Cancel(targets[i : i+1])
 			t.Owned = false
 		}

@@ -282,7 +282,7 @@ func (w *Wide) splitSentinels(keys []int64) (others, sentinels []int64) {
 }
 
 // writeSentinels continues the fan-out of a stored event at sentinels. It returns those that
-// need an ordinary delivery instead; see fanout.Sighting.
+// need an ordinary delivery instead; see fanout.MatchSentinel.
 func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64, err error) {
 	if len(endpoints) == 0 {
 		return nil, nil
@@ -300,7 +300,7 @@ func (w *Wide) writeSentinels(endpoints []int64, event int64) (ordinary []int64,
 		if ep == nil || ep.Sentinel == nil {
 			continue // the endpoint was deleted in the meantime
 		}
-		what, ok := fanout.Sighting(ep, ev, terminal)
+		what, ok := fanout.MatchSentinel(ep, ev, terminal)
 		if !what.Sentinel {
 			ordinary = append(ordinary, key)
 		} else if ok {

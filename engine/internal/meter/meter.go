@@ -11,7 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
-// Options configure a Meter. All fields but Store and Default are required.
+// Options configure a Meter. All fields but Default are required.
 type Options struct {
 	Store   storage.Usage
 	Writer  string         // identifies this Meter among all that ever use the store

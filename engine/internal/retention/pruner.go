@@ -47,7 +47,7 @@ type Options struct {
 	Endpoint func(key int64) *surehook.Endpoint
 	// Wake is called when deliveries have expired, which can make an ordered endpoint's next one due.
 	Wake func(endpoint int64)
-	// Erase erases the data of events, and Scrub is storage.Eraser.Scrub.
+	// Erase erases the data of events.
 	Erase func(ctx context.Context, events []int64) error
 }
 

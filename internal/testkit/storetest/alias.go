@@ -19,8 +19,8 @@ var aliasTests = map[string]func(*env){
 	"Alias/the first one may go":              aliasAfterPrune,
 }
 
-// of makes events with one id, each of a tenant.
-func (e *env) of(id string, tenants ...string) []storage.Append {
+// withSameID returns an event with the ID for each tenant.
+func (e *env) withSameID(id string, tenants ...string) []storage.Append {
 	items := make([]storage.Append, len(tenants))
 	for i, t := range tenants {
 		ev := e.event()
@@ -61,7 +61,7 @@ func (e *env) plain(ev *surehook.Event) {
 func aliasOne(e *env) {
 	ep := e.endpoint()
 	id := e.id("order")
-	items := e.of(id, "acme", "globex", "")
+	items := e.withSameID(id, "acme", "globex", "")
 	for i := range items {
 		items[i].Targets = []storage.Target{{EndpointKey: ep.Key, Owned: true}}
 		out := e.append(items[i])[0]
@@ -81,7 +81,7 @@ func aliasOne(e *env) {
 
 func aliasBatch(e *env) {
 	id := e.id("order")
-	items := e.of(id, "acme", "globex", "acme", "globex")
+	items := e.withSameID(id, "acme", "globex", "acme", "globex")
 	for i := range items {
 		items[i].Event.Data = items[i%2].Event.Data
 	}
@@ -90,10 +90,10 @@ func aliasBatch(e *env) {
 	e.same("is the same event", out[3].EventKey, out[1].EventKey)
 	e.plain(items[0].Event)
 	alias := e.aliased(items[1].Event)
-	other := e.of(id, "globex")
+	other := e.withSameID(id, "globex")
 	other[0].Event.Data = []byte(`"other"`)
 	e.code(e.append(other...)[0].Err, surehook.Conflict)
-	again := e.of(id, "globex")
+	again := e.withSameID(id, "globex")
 	again[0].Event.Data = items[1].Event.Data
 	if out := e.append(again...)[0]; !out.Duplicate || out.Err != nil {
 		e.Errorf("%+v", out)
@@ -105,7 +105,7 @@ func aliasBatch(e *env) {
 func aliasOutbox(e *env) {
 	ep := e.endpoint()
 	id := e.id("order")
-	items := e.of(id, "acme", "globex", "globex")
+	items := e.withSameID(id, "acme", "globex", "globex")
 	items[2].Event.ID = e.id("next")
 	for i := range items {
 		items[i].Event.Owner = "o"
@@ -133,7 +133,7 @@ func aliasAtOnce(e *env) {
 		id := e.id("order")
 		var wg sync.WaitGroup
 		for i := range tenants {
-			item := e.of(id, fmt.Sprint("t", i))[0]
+			item := e.withSameID(id, fmt.Sprint("t", i))[0]
 			item.Event.Data = []byte(`1`)
 			v := e.version()
 			wg.Go(func() {
@@ -160,7 +160,7 @@ func aliasAtOnce(e *env) {
 // repeats.
 func aliasAfterPrune(e *env) {
 	id := e.id("order")
-	items := e.of(id, "acme", "globex")
+	items := e.withSameID(id, "acme", "globex")
 	e.append(items[0])
 	e.clock.Advance(20 * days)
 	e.append(items[1])
@@ -169,7 +169,7 @@ func aliasAfterPrune(e *env) {
 	e.same("removed", e.prune(10), int64(1))
 	_, err := e.s.Event(e.ctx, &items[0].Event.Tenant, id)
 	e.code(err, surehook.NotFound)
-	again := e.of(id, "globex")
+	again := e.withSameID(id, "globex")
 	again[0].Event.Data = items[1].Event.Data
 	if out := e.append(again...)[0]; !out.Duplicate {
 		e.Errorf("%+v", out)

@@ -12,7 +12,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Cancellations implements storage.Carrier.
+// Cancellations implements storage.Cancellations.
 type Cancellations struct {
 	DB DB // for reads
 	// Write is DB.Write.

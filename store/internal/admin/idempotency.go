@@ -17,7 +17,7 @@ const (
 		ON CONFLICT (scope, name) DO UPDATE SET request_hash = $3, answer = $4, created_at = $5 WHERE `
 )
 
-// ReserveRequest claims an idempotency key. If it is taken, Reserve returns what is stored for it.
+// ReserveRequest claims an idempotency key. If it is taken, it returns what is stored for it.
 func (s Store) ReserveRequest(ctx context.Context, scope, key string, hash []byte) (requestHash, response []byte, err error) {
 	err = s.db.Write(ctx, func(tx Tx) error {
 		requestHash, response = nil, nil

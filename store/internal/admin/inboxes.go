@@ -7,7 +7,7 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// Numbered runs storage.Inboxes.Numbered.
+// Numbered runs storage.Inboxes.NumberedDeliveries.
 func Numbered(tx Tx, inbox, upTo int64, limit int) ([]storage.Delivery, error) {
 	last, err := scalar[int64](tx, "inbox", `SELECT last FROM surehook.inboxes WHERE key = $1`, inbox)
 	if err != nil {
@@ -19,7 +19,7 @@ func Numbered(tx Tx, inbox, upTo int64, limit int) ([]storage.Delivery, error) {
 	return PendingDeliveries(tx, `WHERE inbox = $1 AND number <= $2 ORDER BY number LIMIT $3`, inbox, upTo, limit)
 }
 
-// InboxExcess locks and returns the deliveries that one step of storage.Inboxes.Trim ends, and
+// InboxExcess locks and returns the deliveries that one step of storage.Inboxes.TrimInbox ends, and
 // reports whether another step is needed. unnumbered means that some may still lack a number.
 func InboxExcess(tx Tx, inbox int64, b *storage.InboxBound, unnumbered bool, limit int) (rows []storage.Delivery, more bool, err error) {
 	upTo := int64(math.MaxInt64)

@@ -208,7 +208,7 @@ func (s customProfiles) DefaultProfile(ctx context.Context) (*surehook.CustomPro
 	return marked[0].decode()
 }
 
-// ListProfiles leaves out a profile that cannot be decoded. Get reports it.
+// ListProfiles leaves out a profile that cannot be decoded. Profile reports it.
 func (s customProfiles) ListProfiles(ctx context.Context) ([]*surehook.CustomProfile, error) {
 	return readValue(ctx, s.db, func(tx Tx) ([]*surehook.CustomProfile, error) {
 		rows, err := profileRows.all(tx, `ORDER BY name`)
