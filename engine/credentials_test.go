@@ -2,16 +2,19 @@ package engine_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -137,6 +140,38 @@ func TestStartSealsExistingCredentials(t *testing.T) {
 			}
 		}
 	})
+}
+
+// failsFirstSealing is a store whose first encryption of stored credentials fails.
+type failsFirstSealing struct {
+	storage.Store
+	failed atomic.Bool
+}
+
+func (s *failsFirstSealing) Credentials() *credential.Store {
+	inner := s.Store.Credentials()
+	return &credential.Store{Vault: inner.Vault, SealExisting: func(ctx context.Context) (int, error) {
+		if !s.failed.Swap(true) {
+			return 0, surehook.Errorf(surehook.Unavailable, "the database is busy")
+		}
+		return inner.SealExisting(ctx)
+	}}
+}
+
+func TestSealingIsRepeatedAfterAFailure(t *testing.T) {
+	b := prepare(t)
+	b.wrap = func(s storage.Store) storage.Store { // the store has no keys yet
+		b.require(s.CreateEndpoint(t.Context(), &surehook.Endpoint{ID: "whk_1", URL: "https://hooks.example.com" + tokenPath}, 0, nil))
+		if b.clearTextCopies() == 0 {
+			t.Error("the row was not written in clear text")
+		}
+		return &failsFirstSealing{Store: s}
+	}
+	b.open()
+	b.until("the credentials are encrypted", func() bool { return b.clearTextCopies() == 0 })
+	if !strings.Contains(b.logs.String(), "cannot encrypt the stored endpoint credentials yet") {
+		t.Errorf("the failure was not logged:\n%s", b.logs)
+	}
 }
 
 func TestCredentialsUnderALostKeyAreNotSentAndCanBeReplaced(t *testing.T) {

@@ -69,6 +69,18 @@ func (ed *editor) CreateSvixWebhook(ctx context.Context, w SvixWebhook, by Actor
 	return ep, err
 }
 
+// endpointChecker has the editor's dry runs.
+type endpointChecker interface {
+	CheckWebhook(ctx context.Context, w Webhook) (limit int, err error)
+	CheckUpdate(ctx context.Context, id string, p Patch) (*surehook.Endpoint, error)
+}
+
+func (ed *editor) checkerWith(drafts profiles.Drafts) endpointChecker {
+	checker := *ed
+	checker.profiles = ed.profiles.WithDrafts(drafts)
+	return &checker
+}
+
 func (ed *editor) CheckWebhook(ctx context.Context, w Webhook) (limit int, err error) {
 	ep, err := ed.draft(ctx, ed.newID("whk"), w)
 	if err != nil {

@@ -30,7 +30,7 @@ import (
 )
 
 // partsHolder lets Engine embed engineparts.Holder without exporting a field.
-type partsHolder = engineparts.Holder[*importer]
+type partsHolder = engineparts.Holder[*importer, endpointChecker]
 
 // Engine accepts events and delivers them. Create one with New. Its methods are safe for
 // concurrent use, and the package comment groups them by task.
@@ -83,6 +83,7 @@ type Engine struct {
 	tester       *tester
 	notifier     *disabledNotifier
 	credentials  *endpoint.Credentials
+	sealer       *endpoint.Sealer
 	destinations *endpoint.Destinations
 
 	// Retention and erasure.
@@ -123,7 +124,7 @@ func (e *Engine) start(ctx context.Context) error {
 	if e.notifier.idKey, err = e.keys.Setting(ctx, e.store, seal.EventIDKey, e.opt.KeyLost); err != nil {
 		return err
 	}
-	e.credentials.SealExisting(ctx, e.store.Credentials())
+	e.sealer.Start(ctx, e.keys)
 	// Tenants may have been written directly to the store since an earlier load.
 	if err := e.config.ReloadAll(ctx); err != nil {
 		return fmt.Errorf("loading the configuration: %w", err)

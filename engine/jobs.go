@@ -57,6 +57,7 @@ func (e *Engine) addJobs() {
 		add(background.Job{Name: "stored periods", Every: time.Hour, Run: e.refreshRegistry})
 	}
 	add(background.Job{Name: "stalled deliveries", Every: progress.Every, Run: once(e.stalls.Check)})
+	add(background.Job{Name: "credential encryption", Every: time.Hour, Ready: e.sealer.Pending, Run: once(e.sealer.Seal)})
 	add(background.Job{Name: "usage counts", Every: 10 * time.Second, Run: once(e.meter.Check)})
 	j.outbox = add(background.Job{Name: "outbox", Every: 250 * time.Millisecond, Ready: e.delivers, Run: e.appender.Drain})
 	j.priority = add(background.Job{Name: "priority retries", Every: storage.PriorityWindow, Ready: e.delivers, Run: once(e.retrier.poll)})

@@ -184,7 +184,8 @@ func (e *Engine) wireEndpoints() {
 	writer := &endpoint.Writer{Store: e.store, Config: e.config, History: history, Log: e.log, Now: e.now,
 		Changed: e.trimmer.BuryMissedArrivals}
 	secrets := &endpoint.Secrets{Keys: e.keys, Entropy: e.opt.Entropy, Log: e.log, Now: e.now}
-	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Log: e.log, Now: e.now}
+	e.credentials = &endpoint.Credentials{Keys: e.keys, Client: e.client, Now: e.now}
+	e.sealer = &endpoint.Sealer{Store: e.store.Credentials(), Log: e.log}
 	e.destinations = &endpoint.Destinations{Key: storeKey, AWS: e.aws, TenantTypes: e.opt.TenantDestinations}
 	e.editor = &editor{store: e.store, writer: writer, secrets: secrets, credentials: e.credentials, destinations: e.destinations,
 		client: e.client, expressions: e.expressions, profiles: e.profiles.Resolver, maxWebhooks: e.opt.MaxWebhooks,
@@ -201,7 +202,7 @@ func (e *Engine) wireServerParts() {
 		suspended: e.suspensions.Suspended, maxEventBytes: e.opt.MaxEventBytes}
 	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
 		Differences: e.member.Differences, UnknownPeriods: e.member.UnknownPeriods, Stalls: e.stalls.Describe}
-	common := engineparts.Common{ResolveProfile: e.profiles.Resolve, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
+	common := engineparts.Common{Profiles: e.profiles.Resolver, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Store: e.store, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
@@ -218,7 +219,11 @@ func (e *Engine) wireServerParts() {
 	common.AllowNetworks = e.opt.AllowNetworks
 	common.AllowHTTP = e.opt.AllowHTTP
 	common.Watched = watchFinder{reload: e.config.Reload, index: e.index}.watched
-	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer]{Common: common, NewImporter: importers(e.editor, e.store)})
+	e.partsHolder = engineparts.Hold(&engineparts.Parts[*importer, endpointChecker]{
+		Common:      common,
+		NewImporter: importers(e.editor, e.store),
+		NewChecker:  e.editor.checkerWith,
+	})
 }
 
 func (e *Engine) wireSentinels() {

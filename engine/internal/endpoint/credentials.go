@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"reflect"
 	"slices"
@@ -26,7 +25,6 @@ const maxCredentialSecret = 8 << 10
 type Credentials struct {
 	Keys   *seal.Keyring
 	Client *egress.Client
-	Log    *slog.Logger
 	Now    func() time.Time
 }
 
@@ -208,18 +206,4 @@ func checkCredentialConflicts(ep *surehook.Endpoint) error {
 		return surehook.Invalid("secondary_signature.timestamp_header", name+taken)
 	}
 	return nil
-}
-
-// SealExisting gives the verified keyring to the store and encrypts credentials
-// that an older release stored in clear text. A failure does not prevent the start,
-// because those credentials still work.
-func (cr *Credentials) SealExisting(ctx context.Context, store *credential.Store) {
-	store.SetKeys(cr.Keys)
-	n, err := store.SealExisting(ctx)
-	if n > 0 {
-		cr.Log.Info("encrypted the stored endpoint credentials", "endpoints", n)
-	}
-	if err != nil && ctx.Err() == nil {
-		cr.Log.Warn("cannot encrypt the stored endpoint credentials; the next start tries again", "error", err)
-	}
 }

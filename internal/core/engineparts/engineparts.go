@@ -17,11 +17,12 @@ import (
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
-// Parts are set for every engine. Importer is a parameter because its methods
+// Parts are set for every engine. Importer and Checker are parameters because their methods
 // take the engine's types.
-type Parts[Importer any] struct {
+type Parts[Importer, Checker any] struct {
 	Common
-	NewImporter func() Importer // starts one batch of an import
+	NewImporter func() Importer               // starts one batch of an import
+	NewChecker  func(profiles.Drafts) Checker // makes dry runs as if the drafts were stored
 }
 
 // Common has the parts that need no type of the engine.
@@ -50,8 +51,8 @@ type Common struct {
 	// those in flight have ended. Engine.Stop must follow.
 	Drain func() <-chan struct{}
 
-	// ResolveProfile is profiles.Resolver.Resolve with the engine's default.
-	ResolveProfile func(ctx context.Context, name string) (profiles.Profile, error)
+	// Profiles resolves the names of profiles, with the engine's default.
+	Profiles profiles.Resolver
 	// ExampleRequest is Engine.ExampleRequest with the profile, envelope and method of an endpoint.
 	ExampleRequest func(like *surehook.Endpoint, eventType string, data []byte) (sent *surehook.SentRequest, secret string, err error)
 	// RequestRecipe returns what it takes to repeat a request, or nil if its format is unknown.
@@ -103,14 +104,18 @@ type Signers interface {
 }
 
 // Holder is embedded in the engine. Its only method is unexported, so only Of can call it.
-type Holder[Importer any] struct{ parts *Parts[Importer] }
+type Holder[Importer, Checker any] struct{ parts *Parts[Importer, Checker] }
 
 // Hold returns a Holder of p.
-func Hold[Importer any](p *Parts[Importer]) Holder[Importer] { return Holder[Importer]{p} }
+func Hold[Importer, Checker any](p *Parts[Importer, Checker]) Holder[Importer, Checker] {
+	return Holder[Importer, Checker]{p}
+}
 
-func (h *Holder[Importer]) heldParts() *Parts[Importer] { return h.parts }
+func (h *Holder[Importer, Checker]) heldParts() *Parts[Importer, Checker] { return h.parts }
 
 // Of returns an engine's parts.
-func Of[Importer any](engine interface{ heldParts() *Parts[Importer] }) *Parts[Importer] {
+func Of[Importer, Checker any](engine interface {
+	heldParts() *Parts[Importer, Checker]
+}) *Parts[Importer, Checker] {
 	return engine.heldParts()
 }

@@ -56,7 +56,7 @@ func (p *Policy) PermitProfileChoice(ctx context.Context, c *Principal, name str
 	if c.IsPlatform() || !profiles.IsCustom(name) {
 		return nil
 	}
-	byDefault, err := p.parts.ResolveProfile(ctx, "")
+	byDefault, err := p.parts.Profiles.Resolve(ctx, "")
 	if err != nil || byDefault.Name == name {
 		return err
 	}
@@ -76,7 +76,7 @@ func (p *Policy) PermitProfileChange(ctx context.Context, c *Principal, ep *sure
 
 // refuseProfile reports a profile that does not exist as a mistake, and any other as forbidden.
 func (p *Policy) refuseProfile(ctx context.Context, name string) error {
-	if _, err := p.parts.ResolveProfile(ctx, name); err != nil {
+	if _, err := p.parts.Profiles.Resolve(ctx, name); err != nil {
 		return err
 	}
 	return surehook.Errorf(surehook.Forbidden, "profile: only a platform key can choose or leave a custom profile")

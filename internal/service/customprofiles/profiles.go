@@ -66,7 +66,7 @@ func (s *Service) PutProfile(ctx context.Context, c *access.Principal, in PutPro
 		return nil, err
 	}
 	if beforeErr == nil {
-		view.Warnings = append(view.Warnings, DefaultChangeWarnings(ctx, s.parts, s.types, &before)...)
+		view.Warnings = append(view.Warnings, DefaultChangeWarnings(ctx, s.parts.Profiles, s.types, &before)...)
 	}
 	return view, nil
 }
@@ -115,7 +115,7 @@ func (s *Service) DeleteProfile(ctx context.Context, c *access.Principal, in ByP
 // DefaultProfile returns the profile of new endpoints that name none. It needs no permission,
 // because the catalog and the portal explain that profile to everyone.
 func (s *Service) DefaultProfile(ctx context.Context) (profiles.Profile, error) {
-	return s.parts.ResolveProfile(ctx, "")
+	return s.parts.Profiles.Resolve(ctx, "")
 }
 
 func (s *Service) viewProfile(ctx context.Context, stored *surehook.CustomProfile) (*ProfileView, error) {

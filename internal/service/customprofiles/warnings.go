@@ -8,16 +8,15 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/surehook/surehook"
-	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/text/usertext"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/catalog"
 )
 
-// DefaultChangeWarnings reports that the default profile in ctx gives the catalog's types other
+// DefaultChangeWarnings reports that the resolver's default profile gives the catalog's types other
 // bodies than the one before. The imported document is not stored, so it cannot say which is right.
-func DefaultChangeWarnings(ctx context.Context, parts *engineparts.Common, types *catalog.Catalog, before *profiles.Profile) []string {
-	after, err := parts.ResolveProfile(ctx, "")
+func DefaultChangeWarnings(ctx context.Context, resolver profiles.Resolver, types *catalog.Catalog, before *profiles.Profile) []string {
+	after, err := resolver.Resolve(ctx, "")
 	if err != nil {
 		return nil
 	}

@@ -113,7 +113,7 @@ func (s *Service) ImportEventTypes(ctx context.Context, c *access.Principal, in 
 	if err := s.gate.Begin(c, operation.ImportEventTypes, &in); err != nil {
 		return nil, err
 	}
-	p, err := s.parts.ResolveProfile(ctx, "")
+	p, err := s.parts.Profiles.Resolve(ctx, "")
 	if err != nil {
 		return nil, err
 	}

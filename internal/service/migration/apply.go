@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -97,7 +98,7 @@ func (s *Service) ApplyWebhooks(ctx context.Context, c *access.Principal, in App
 	if err != nil {
 		return nil, err
 	}
-	changes, unlisted, err := s.planEndpoints(profiles.WithDrafts(ctx, planned.drafts), c, &in)
+	changes, unlisted, err := s.planEndpoints(ctx, c, &in, planned.drafts)
 	if err != nil {
 		return nil, err
 	}
@@ -133,18 +134,28 @@ func (in *ApplyWebhooksInput) refuseOldSecrets(changes []*endpointChange) error 
 	return nil
 }
 
-// endpointPlanner compares a list with the stored endpoints.
-type endpointPlanner struct {
-	s      *Service
-	caller *access.Principal
-	stored map[endpointName]*surehook.Endpoint
-	own    []*surehook.Endpoint  // the operator's, newest first
-	counts map[endpointScope]int // including the planned endpoints
-	listed map[endpointName]bool
+// endpointChecker makes the engine's dry runs, with the profiles that a plan would store.
+type endpointChecker interface {
+	CheckWebhook(ctx context.Context, w engine.Webhook) (limit int, err error)
+	CheckUpdate(ctx context.Context, id string, p engine.Patch) (*surehook.Endpoint, error)
 }
 
-func (s *Service) planEndpoints(ctx context.Context, c *access.Principal, in *ApplyWebhooksInput) (changes []*endpointChange, unlisted []UnlistedWebhook, err error) {
-	p := endpointPlanner{s: s, caller: c, stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
+// endpointPlanner compares a list with the stored endpoints.
+type endpointPlanner struct {
+	s       *Service
+	checker endpointChecker
+	caller  *access.Principal
+	stored  map[endpointName]*surehook.Endpoint
+	own     []*surehook.Endpoint  // the operator's, newest first
+	counts  map[endpointScope]int // including the planned endpoints
+	listed  map[endpointName]bool
+}
+
+func (s *Service) planEndpoints(ctx context.Context, c *access.Principal, in *ApplyWebhooksInput, drafts profiles.Drafts) (
+	changes []*endpointChange, unlisted []UnlistedWebhook, err error,
+) {
+	p := endpointPlanner{s: s, checker: engineparts.Of(s.e).NewChecker(drafts), caller: c,
+		stored: map[endpointName]*surehook.Endpoint{}, counts: map[endpointScope]int{}, listed: map[endpointName]bool{}}
 	if err := paging.EachEndpoint(ctx, s.store, surehook.Webhooks, p.index); err != nil {
 		return nil, nil, err
 	}
@@ -238,7 +249,7 @@ func (p *endpointPlanner) planCreation(ctx context.Context, name endpointName, i
 		return nil, err
 	}
 	w.Managed = true
-	limit, err := p.s.e.CheckWebhook(ctx, *w)
+	limit, err := p.checker.CheckWebhook(ctx, *w)
 	if err != nil {
 		return nil, err
 	}
@@ -328,7 +339,7 @@ func refuseMovedHeaders(in *endpoints.WebhookInput, ep *surehook.Endpoint) error
 // until a test passes. The author of a file knows the receiver, so the endpoint keeps its state
 // instead, unless the pylota profile or a destination requires the test.
 func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint, patch engine.Patch) (*surehook.Endpoint, []engine.Patch, error) {
-	updated, err := p.s.e.CheckUpdate(ctx, ep.ID, patch)
+	updated, err := p.checker.CheckUpdate(ctx, ep.ID, patch)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -342,7 +353,7 @@ func (p *endpointPlanner) checkUpdate(ctx context.Context, ep *surehook.Endpoint
 		return updated, []engine.Patch{patch, {Enabled: &enabled}}, nil
 	}
 	patch.Enabled = &enabled
-	updated, err = p.s.e.CheckUpdate(ctx, ep.ID, patch)
+	updated, err = p.checker.CheckUpdate(ctx, ep.ID, patch)
 	return updated, []engine.Patch{patch}, err
 }
 

@@ -71,7 +71,7 @@ func (s *Service) warnOfDefault(ctx context.Context, plan *profilePlan) {
 		name = *chosen
 	}
 	if i := slices.IndexFunc(plan.items, func(item PlannedProfile) bool { return item.Name == name }); i >= 0 {
-		plan.items[i].Warnings = customprofiles.DefaultChangeWarnings(profiles.WithDrafts(ctx, plan.drafts), s.parts, s.types, &before)
+		plan.items[i].Warnings = customprofiles.DefaultChangeWarnings(ctx, s.parts.Profiles.WithDrafts(plan.drafts), s.types, &before)
 	}
 }
 

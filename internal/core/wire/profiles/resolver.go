@@ -18,18 +18,19 @@ type Store interface {
 // Resolver finds the profile that a name means. It reads the store each time, so that a
 // change applies at once on every node.
 type Resolver struct {
-	Store      Store  // nil if the store has no custom profiles
+	Store      Store
 	Configured string // the operator's default, which wins over the stored one; may be empty
+
+	drafts Drafts
 }
 
 // Resolve returns a built-in or custom profile. The empty name means the default.
 func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
-	pending, _ := ctx.Value(draftsKey{}).(Drafts)
 	if name == "" {
 		name = r.Configured
 	}
-	if name == "" && pending.Default != nil {
-		name = *pending.Default
+	if name == "" && r.drafts.Default != nil {
+		name = *r.drafts.Default
 	}
 	if name == "" {
 		return r.storedDefault(ctx)
@@ -37,7 +38,7 @@ func (r Resolver) Resolve(ctx context.Context, name string) (Profile, error) {
 	if mcpevents.IsProfile(name) {
 		return Profile{}, errUnknown()
 	}
-	if d := pending.Definitions[name]; d != nil || !IsCustom(name) {
+	if d := r.drafts.Definitions[name]; d != nil || !IsCustom(name) {
 		return New(name, d), nil
 	}
 	if !ValidName(name) {
@@ -74,10 +75,9 @@ type Drafts struct {
 	Default     *string                                // the name of the default afterward; nil if it stays
 }
 
-type draftsKey struct{}
-
-// WithDrafts makes Resolve behave as if drafts were stored, so that a plan can validate the
-// endpoints that use them.
-func WithDrafts(ctx context.Context, drafts Drafts) context.Context {
-	return context.WithValue(ctx, draftsKey{}, drafts)
+// WithDrafts returns a resolver that behaves as if drafts were stored, so that a plan can validate
+// the endpoints that use them.
+func (r Resolver) WithDrafts(drafts Drafts) Resolver {
+	r.drafts = drafts
+	return r
 }
