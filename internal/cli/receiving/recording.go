@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"runtime"
+	"unicode/utf8"
 
 	"github.com/surehook/surehook/internal/cli/kit"
 	"github.com/surehook/surehook/internal/core/text/jsonfield"
@@ -71,6 +72,8 @@ func (rr *recordingReader) next() (*received, error) {
 		return nil, &badRecordError{"is not a recorded request: its field " + jsonfield.Path(&r, wrong) + " has another type"}
 	}
 	switch {
+	case !utf8.Valid(line):
+		return nil, &badRecordError{"is not UTF-8; save the file as UTF-8"}
 	case !json.Valid(line):
 		return nil, &badRecordError{"is not a recorded request: it is not one complete JSON value"}
 	case err != nil:
