@@ -11,6 +11,7 @@ import (
 	"github.com/yuin/goldmark"
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"
+	tableast "github.com/yuin/goldmark/extension/ast"
 	"github.com/yuin/goldmark/parser"
 	"github.com/yuin/goldmark/renderer"
 	"github.com/yuin/goldmark/text"
@@ -157,7 +158,7 @@ func Summary(description string) string {
 			}
 		case *ast.AutoLink:
 			words = append(words, n.Label(source)...)
-		case *ast.ListItem:
+		case *ast.ListItem, *tableast.TableCell:
 			words = append(words, ' ')
 		}
 	})

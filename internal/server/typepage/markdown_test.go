@@ -58,10 +58,11 @@ func TestImportedHTMLKeepsItsStructureAndStaysInert(t *testing.T) {
 func TestSummary(t *testing.T) {
 	for description, want := range map[string]string{
 		"# Title\nAn [order](https://a.test) was\n**paid** &amp; `sent`.\n\nMore.": "An order was paid & sent.",
-		"<b>a\\_b</b>":               "<b>a_b</b>",
-		strings.Repeat("words ", 30): strings.Repeat("words ", 25) + "words…",
-		strings.Repeat("é", 161):     strings.Repeat("é", 160) + "…",
-		"":                           "",
+		"| a | b |\n|---|---|\n| c | d |":                                          "a b c d",
+		"<b>a\\_b</b>":                                                             "<b>a_b</b>",
+		strings.Repeat("words ", 30):                                               strings.Repeat("words ", 25) + "words…",
+		strings.Repeat("é", 161):                                                   strings.Repeat("é", 160) + "…",
+		"":                                                                         "",
 	} {
 		if got := Summary(description); got != want {
 			t.Errorf("%q: got %q, want %q", description, got, want)

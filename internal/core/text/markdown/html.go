@@ -50,6 +50,7 @@ func FromHTML(description string) string {
 		return description
 	}
 	flattenCells(doc, false)
+	markExponents(doc)
 	converted, err := converter.NewConverter(converter.WithPlugins(
 		base.NewBasePlugin(),
 		commonmark.NewCommonmarkPlugin(commonmark.WithListEndComment(false)),
@@ -193,5 +194,16 @@ func flattenCells(n *html.Node, inCell bool) {
 	}
 	for child := range n.ChildNodes() {
 		flattenCells(child, inCell || name == "td" || name == "th")
+	}
+}
+
+var exponent = regexp.MustCompile(`^[-−+]?\d`)
+
+// markExponents writes a raised number with a caret. Markdown has no superscript, and 10³ would become 103.
+func markExponents(doc *html.Node) {
+	for n := range doc.Descendants() {
+		if text := n.FirstChild; n.DataAtom == atom.Sup && text != nil && text.Type == html.TextNode && exponent.MatchString(text.Data) {
+			text.Data = "^" + text.Data
+		}
 	}
 }

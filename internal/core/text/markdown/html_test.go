@@ -15,6 +15,7 @@ func TestHTMLBecomesMarkdown(t *testing.T) {
 		"<h2>Use</h2><pre><code>if a &lt; b {\n  <b>c</b>\n}</code></pre>":             "## Use\n\n```\nif a < b {\n  c\n}\n```",
 		`A<!-- draft --><script>run()</script> <img src="https://a.test/i" alt="map">`: "A ![map](https://a.test/i)",
 		"Use `<b>x</b>` for <b>bold</b>":                                               "Use `<b>x</b>` for **bold**",
+		"10<sup>3</sup> or 2<sup>-1</sup> on the 1<sup>st</sup>":                       "10^3 or 2^-1 on the 1st",
 		"<dl><dt>paid</dt><dd>All done</dd></dl>":                                      "paid\n\nAll done",
 	} {
 		if got := FromHTML(source); got != want {
