@@ -37,3 +37,11 @@ func TestNewRefusesAWrappedStore(t *testing.T) {
 		}
 	}
 }
+
+func TestNewRefusesAMissingStore(t *testing.T) {
+	for _, store := range []surehook.Store{nil, (*sqlite.Store)(nil), (*postgres.Store)(nil)} {
+		if _, err := engine.New(engine.Options{Store: store}); err == nil || !strings.Contains(err.Error(), "a store is required") {
+			t.Errorf("%T: got %v, want a refusal", store, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -37,7 +38,7 @@ import (
 // New creates an engine on an open store. The caller closes the store after Stop.
 func New(opt Options) (*Engine, error) {
 	setDefaults(&opt)
-	if opt.Store == nil {
+	if opt.Store == nil || reflect.ValueOf(opt.Store).IsZero() { // a failed Open returns a nil pointer
 		return nil, errors.New("engine: a store is required")
 	}
 	store, err := storage.Of(opt.Store)
