@@ -182,7 +182,9 @@ func syntax(e *yaml.LoadError) *Problem {
 func syntaxAdvice(message string) string {
 	switch message {
 	case "found character that cannot start any token":
-		return "indent with spaces instead of tabs, and remove any ``` lines"
+		return "indent with spaces instead of tabs, remove any ``` lines, and quote a value that starts with punctuation"
+	case "control characters are not allowed (value: 0)":
+		return "the file may mix encodings; save it as UTF-8"
 	case "mapping values are not allowed in this context":
 		return `check the indentation, put a plain space after each field's colon, and quote a value that contains ": "`
 	}

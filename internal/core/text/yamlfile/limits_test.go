@@ -112,6 +112,7 @@ func TestSyntaxErrorsHaveTheirLine(t *testing.T) {
 		"a:\n  b: 1\n c: 2\n":    "line 3: is not valid YAML",
 		"a: 1\nb: 'c\nd: 2\n":    "that starts at line 2",
 		"a: 1\nb: [\n":           "line 2: is not valid YAML",
+		"a: 1\nb\x00:\x00\n\x00": "may mix encodings",
 		"a: 1\nb: *c\n":          "line 2: is not valid YAML: unknown anchor 'c'",
 		"a: 1\nb: M\xfcller\n":   "line 2: is not UTF-8",
 		"{\"a\": \"M\xfcller\"}": "line 1: is not UTF-8",
