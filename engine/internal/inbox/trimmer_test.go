@@ -32,17 +32,24 @@ func TestNotificationsReachOnlyTheirSubscribersAndCoalesce(t *testing.T) {
 	}
 }
 
-func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
-	ctx := t.Context()
-	store := enginetest.SQLite(t)
+// createPullEndpoint also returns the store's configuration version.
+func createPullEndpoint(t *testing.T, store storage.Store) (*surehook.Endpoint, int64) {
+	t.Helper()
 	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
-	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
+	if err := store.CreateEndpoint(t.Context(), ep, 0, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, version, err := storage.ChangedEndpoints(ctx, store, 0)
+	_, version, err := storage.ChangedEndpoints(t.Context(), store, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return ep, version
+}
+
+func TestTrimChangedBoundsOnlyNotifiedInboxes(t *testing.T) {
+	ctx := t.Context()
+	store := enginetest.SQLite(t)
+	ep, version := createPullEndpoint(t, store)
 	for i := range 5 {
 		ev := &surehook.Event{ID: strconv.Itoa(i), Type: "a", Data: []byte("1"), OccurredAt: time.Now()}
 		item := storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}
@@ -83,14 +90,7 @@ func (s *noWaitLog) Record(ctx context.Context, r storage.RecordRequest) (storag
 func TestTrimChangedWaitsForNoLockOfADisabledInbox(t *testing.T) {
 	ctx := t.Context()
 	store := &noWaitLog{Store: enginetest.SQLite(t)}
-	ep := &surehook.Endpoint{ID: "whk_1", Version: 1, EventTypes: []string{"*"}, Enabled: true, Inbox: storage.OwnInbox}
-	if err := store.CreateEndpoint(ctx, ep, 0, nil); err != nil {
-		t.Fatal(err)
-	}
-	_, version, err := storage.ChangedEndpoints(ctx, store, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ep, version := createPullEndpoint(t, store)
 	due := time.Now().Add(-time.Minute)
 	ev := &surehook.Event{ID: "1", Type: "a", Data: []byte("1"), OccurredAt: due, DeliverAt: due}
 	item := storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox, Remote: true}}}

@@ -53,7 +53,7 @@ func (l Limits) checkText(text []byte) *Problem {
 }
 
 // estimateNodes counts the punctuation that can start an entry or a comment, even inside strings.
-// A text has at most as many nodes, besides its root.
+// The result is an upper bound of the text's nodes, besides its root.
 func estimateNodes(text []byte) (nodes int) {
 	for i, c := range text {
 		endsWord := func() bool { return i+1 == len(text) || text[i+1] <= ' ' || text[i+1] > '~' }
