@@ -114,7 +114,13 @@ type DeliveryView struct {
 	LastAttemptAt time.Time
 	ClaimedBy     int64 // lease epoch of the node that holds the pending delivery; 0: none, or unknown
 	EventSchedule ScheduleStatus
-	CanceledAt    time.Time // zero unless Status is DeliveryCanceled
+	CanceledAt    time.Time // zero unless Status or Replay is DeliveryCanceled
+
+	// Replay is the status of a later replay of a delivery that has succeeded: Pending, Dead or
+	// DeliveryCanceled. It is empty if there was none, or if it succeeded too.
+	Replay DeliveryStatus
+
+	EndpointDeleted bool
 }
 
 // DeliveryFilter selects deliveries of an endpoint by status; newest event

@@ -363,9 +363,10 @@ type DeadLetter struct {
 	Attempts    int
 	CreatedAt   time.Time
 
-	EventPartner  string         // filled when read
-	EventTenant   string         // filled when read
-	EventSchedule ScheduleStatus // filled when read
+	EventPartner    string         // filled when read
+	EventTenant     string         // filled when read
+	EventSchedule   ScheduleStatus // filled when read
+	EndpointDeleted bool           // filled when read
 }
 
 // MaxEventsDays bounds how long a tenant's events may be kept.
@@ -444,6 +445,8 @@ type Replay struct {
 	Partner string // if set, only events that were accepted under this partner are replayed
 
 	Task *MessageFilter // set for a background task of the Svix API, whose kind is Status
+
+	LeftOut LeftOut
 }
 
 // ReplayState is where a background replay stands.

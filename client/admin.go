@@ -22,6 +22,8 @@ type DeadLetter struct {
 	CreatedAt  string  `json:"created_at"`
 	TenantID   string  `json:"tenant_id,omitempty"` // the event's
 
+	WebhookDeleted bool `json:"webhook_deleted,omitempty"` // it can then only be discarded
+
 	Data json.RawMessage `json:"data,omitempty"` // the event's, where the filter asked for it and it is still there
 }
 

@@ -69,6 +69,8 @@ type Fate struct {
 	// Disabled counts the subscribed endpoints that got no delivery, and were disabled at the time.
 	Disabled int `json:"disabled,omitempty"`
 	Canceled int `json:"canceled,omitempty"`
+	// Replaying counts the succeeded deliveries that have a pending replay.
+	Replaying int `json:"replaying,omitempty"`
 }
 
 // Receipt tells what became of an event.
@@ -205,6 +207,10 @@ type Delivery struct {
 	LastAttemptAt  *string `json:"last_attempt_at"`
 	WaitingReason  *string `json:"waiting_reason"` // why it is pending, such as scheduled, breaker or concurrency
 	CanceledAt     string  `json:"canceled_at,omitempty"`
+
+	// ReplayStatus is pending, dead or canceled if a delivery that has succeeded was replayed without success so far.
+	ReplayStatus   string `json:"replay_status,omitempty"`
+	WebhookDeleted bool   `json:"webhook_deleted,omitempty"`
 }
 
 // EventDeliveries lists what became of an event at each endpoint.

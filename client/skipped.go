@@ -14,7 +14,15 @@ type Skipped struct {
 
 	Failed        int        `json:"failed"` // dead letters, in addition to Events
 	AcceptedSince *time.Time `json:"accepted_since,omitempty"`
-	Replay        string     `json:"replay,omitempty"` // the API request that replays these events
+	Replay        string     `json:"replay,omitempty"`  // the API request that replays these events
+	LeftOut       LeftOut    `json:"left_out,omitzero"` // those among Events and Failed that a replay cannot send
+}
+
+// LeftOut counts the undelivered events that a replay cannot send, by reason.
+type LeftOut struct {
+	NotSubscribed int `json:"not_subscribed,omitempty"`    // the endpoint no longer subscribes to them
+	Filtered      int `json:"filtered,omitempty"`          // its current filter rejects them
+	Unavailable   int `json:"event_unavailable,omitempty"` // they are erased, or past the replay window
 }
 
 // Skipped counts the events that an endpoint's last outage left undelivered.

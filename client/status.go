@@ -61,7 +61,8 @@ type DeliverySummary struct {
 		URL            string  `json:"url"`
 		State          string  `json:"state"` // failing, disabled, paused, held or delayed
 		DisabledReason *string `json:"disabled_reason"`
-		Pending        int     `json:"pending"` // up to 10,000
+		Pending        int     `json:"pending"`                // up to 10,000
+		MorePending    bool    `json:"more_pending,omitempty"` // that count was capped
 		LastError      *string `json:"last_error"`
 		LastHTTPStatus int     `json:"last_http_status,omitempty"`
 		FailingSince   *string `json:"failing_since"`

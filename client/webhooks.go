@@ -304,10 +304,11 @@ type ReplayInput struct {
 	IDs        []string   `json:"ids,omitzero"`
 	Since      *time.Time `json:"since,omitempty"`
 	Until      *time.Time `json:"until,omitempty"`
-	Status     string     `json:"status,omitempty"` // missed, dead, failed, succeeded, or undelivered without a time range
+	Status     string     `json:"status,omitempty"` // missed, dead, failed, succeeded, or undelivered, which needs no time range
 	Background bool       `json:"background,omitempty"`
 
 	AcceptedSince *time.Time `json:"accepted_since,omitempty"` // leaves out events that were accepted earlier
+	Enable        bool       `json:"enable,omitempty"`         // with the status undelivered: enables and resumes the endpoint
 }
 
 // Queued tells what a replay did.
@@ -316,6 +317,7 @@ type Queued struct {
 	InProgress int     `json:"in_progress"`
 	Replay     *Replay `json:"replay,omitempty"`
 	Filtered   int     `json:"filtered,omitempty"` // rejected by the endpoint's filter
+	LeftOut    LeftOut `json:"left_out,omitzero"`
 
 	// Skipped lists the IDs that were left out under the pylota profile, or is nil.
 	// It is a pointer so that Queued stays comparable.
@@ -350,6 +352,7 @@ type Replay struct {
 	State     string  `json:"state"`
 	Scanned   int64   `json:"scanned"`
 	Queued    int64   `json:"queued"`
+	LeftOut   LeftOut `json:"left_out,omitzero"`
 	Total     int64   `json:"total"`
 	Error     *string `json:"error"`
 	CreatedAt string  `json:"created_at"`

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/pgserver"
@@ -151,7 +152,7 @@ func TestACancellationSelectsByAllOfItsFilters(t *testing.T) {
 		s.expect(other, surehook.Pending, "wrong-3")
 		s.expect(platform, surehook.DeliveryCanceled)
 		fates, err := engineparts.Of(s).Store.CountDeliveries(t.Context(), []int64{s.key("wrong-1")}, surehook.Viewer{}, 10)
-		if want := (storage.DeliveryCounts{Pending: 1, Canceled: 1}); err != nil || fates[s.key("wrong-1")] != want {
+		if want := (storage.DeliveryCounts{Pending: count.Exact(1), Canceled: count.Exact(1)}); err != nil || fates[s.key("wrong-1")] != want {
 			t.Errorf("fates: %+v, %v; want %+v", fates, err, want)
 		}
 		audit, err := s.Store().ListAudit(t.Context(), "acme", surehook.Page{Limit: 2})
@@ -182,7 +183,7 @@ func TestOnlyAReplayThatNamesItSendsACanceledDelivery(t *testing.T) {
 		s.expect(ep, surehook.Dead)
 		key := s.key("wrong-retry")
 		fates, err := engineparts.Of(s).Store.CountDeliveries(t.Context(), []int64{key}, surehook.Viewer{}, 10)
-		if err != nil || fates[key] != (storage.DeliveryCounts{Canceled: 1}) {
+		if err != nil || fates[key] != (storage.DeliveryCounts{Canceled: count.Exact(1)}) {
 			t.Errorf("fates: %+v, %v; want only a canceled delivery", fates, err)
 		}
 		for _, status := range []string{"", "missed", "dead", "failed", storage.StatusUnsent} {

@@ -17,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/testkit"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
@@ -162,7 +163,7 @@ func TestSkippedEventsAreFoundAfterClockSteps(t *testing.T) {
 				b := startOn(t, dsn)
 				r := newRecovery(b)
 				want := r.skipAcross(steps)
-				if got := r.count(100); got != (engine.Undelivered{Skipped: len(want)}) {
+				if got := r.count(100); got != (engine.Undelivered{Skipped: count.Exact(len(want))}) {
 					t.Errorf("count = %+v", got)
 				}
 				r.finish(r.SendUndelivered(t.Context(), r.ep.ID, engine.SendUndeliveredRequest{}, engine.Actor{}))
@@ -322,14 +323,20 @@ func (r recovery) readPeriodsFromAuditLog() {
 		up, _, _ := strings.Cut(string(text), "-- +goose Down")
 		return up[strings.LastIndex(up, "WITH changes"):]
 	}
+	r.rewrite(`DELETE FROM disabled_periods; `+backfill("../store/sqlite/migrations/*_disabled_periods.sql"),
+		`DELETE FROM surehook.disabled_periods; `+backfill("../store/postgres/migrations/*_earlier_disabled_periods.sql"))
+}
+
+// rewrite changes the stored data with the statement for the test's store. On SQLite, it restarts the engine.
+func (r recovery) rewrite(sqlite, postgres string) {
 	if r.dsn != "" {
-		r.sql(`DELETE FROM surehook.disabled_periods; ` + backfill("../store/postgres/migrations/*_earlier_disabled_periods.sql"))
+		r.sql(postgres)
 		return
 	}
 	r.close()
 	conn, err := sqlite3.Open(r.path)
 	r.check(err)
-	r.check(conn.Exec(`DELETE FROM disabled_periods; ` + backfill("../store/sqlite/migrations/*_disabled_periods.sql")))
+	r.check(conn.Exec(sqlite))
 	r.check(conn.Close())
 	r.open()
 }

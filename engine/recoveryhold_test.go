@@ -181,6 +181,7 @@ func TestCancelingAnEarlierReleasesJobEndsItsPause(t *testing.T) {
 		h.patch(engine.Patch{Enabled: new(true), Paused: new(true)})
 		job := &surehook.Replay{ID: "rpl_1", EndpointKey: h.ep.Key, Until: h.now(), Status: storage.ReplayUndeliveredThenResume}
 		h.check(h.store.CreateReplay(t.Context(), job, nil))
+		h.rewrite(`UPDATE replays SET until_implied = 0`, `UPDATE surehook.replays SET until_implied = false`)
 		h.check(h.CancelReplay(t.Context(), job.ID, engine.Actor{}))
 		h.requireArrived(h.emitMany(1))
 	})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // Limits of one replay request. A background replay has none.
@@ -36,8 +37,9 @@ type ReplayRequest struct {
 // ReplayReceipt is the result of a replay.
 type ReplayReceipt struct {
 	Queued     int
-	InProgress int // left alone, because an attempt is in progress
-	Filtered   int // left out by ReplayEvents because the endpoint's filter rejects them
+	InProgress int              // left alone, because an attempt is in progress
+	Filtered   int              // left out by ReplayEvents because the endpoint's filter rejects them
+	LeftOut    surehook.LeftOut // by a time range with the status missed, dead or failed
 
 	// Skipped lists the IDs that Replay left out under the pylota profile, or is nil.
 	// It is a pointer so that receipts stay comparable.
@@ -162,6 +164,8 @@ type Skipped struct {
 	// events from before the outage out of the replay. It is also set with More, and
 	// then replaces Since, because uncounted events may have occurred at any time.
 	AcceptedSince time.Time
+	// LeftOut counts those among Events and Failed that the endpoint's current settings do not select.
+	LeftOut surehook.LeftOut
 }
 
 // Skipped counts the replayable events that an endpoint's last outage left undelivered.
@@ -171,19 +175,28 @@ func (e *Engine) Skipped(ctx context.Context, id string) (Skipped, error) {
 	return e.replayer.Skipped(ctx, id)
 }
 
-// Undelivered counts the events that an endpoint should have received by now. It leaves
-// out discarded dead letters, scheduled events that are not due, and events that cannot be replayed.
+// Undelivered counts the events that an endpoint should have received by now. It leaves out
+// discarded dead letters and scheduled events that are not due. It is only for the server.
 type Undelivered struct {
-	Pending int  // waiting for an attempt or a retry
-	Failed  int  // dead letters that never succeeded
-	Skipped int  // accepted while the endpoint was disabled
-	More    bool // counting stopped at the limit, or after 2 s
+	Pending count.Count // waiting for an attempt or a retry
+	Failed  count.Count // dead letters that never succeeded
+	Skipped count.Count // accepted while the endpoint was disabled
+	// LeftOut counts those among Failed and Skipped that SendUndelivered cannot send.
+	LeftOut surehook.LeftOut
 }
 
 // Total is the sum of the counts.
-func (u Undelivered) Total() int { return u.Pending + u.Failed + u.Skipped }
+func (u Undelivered) Total() count.Count { return u.Pending.Plus(u.Failed).Plus(u.Skipped) }
 
-// CountUndelivered counts up to limit of the events that SendUndelivered would send now.
+// Sendable counts the events that SendUndelivered would send now.
+func (u Undelivered) Sendable() count.Count {
+	return count.Of(u.Total().Min()-u.LeftOut.Total(), u.Total().CutOff())
+}
+
+// Unsendable is the total of LeftOut.
+func (u Undelivered) Unsendable() count.Count { return count.Of(u.LeftOut.Total(), u.Total().CutOff()) }
+
+// CountUndelivered counts up to limit of each kind of undelivered event, for at most 2 s.
 // partner, if set, leaves out events that were not accepted under that partner.
 func (e *Engine) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int) (Undelivered, error) {
 	return e.replayer.CountUndelivered(ctx, ep, partner, limit)
@@ -193,11 +206,14 @@ func (e *Engine) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, pa
 type SendUndeliveredRequest struct {
 	Partner string // if set, leaves out events that were not accepted under that partner
 	Enable  bool   // enables a disabled endpoint, and resumes a paused one
+	// The bounds are optional, and have the meaning of those in ReplayRequest.
+	Since, Until, AcceptedSince time.Time
 }
 
 // SendUndelivered starts a background replay that makes pending retries due, and queues
 // dead letters and the events that were skipped while the endpoint was disabled, oldest
 // first. It never queues an event that has been delivered. Scheduled events keep their time.
+// An ordered endpoint is sent nothing until the job has queued every event.
 func (e *Engine) SendUndelivered(ctx context.Context, id string, req SendUndeliveredRequest, by Actor) (*surehook.Replay, error) {
 	return e.replayer.SendUndelivered(ctx, id, req, by)
 }

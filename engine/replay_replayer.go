@@ -70,9 +70,10 @@ func (rp *replayer) Replay(ctx context.Context, id string, req ReplayRequest, by
 		return ReplayReceipt{}, err
 	}
 	if len(selected.keys) == 0 && !lenient {
-		return ReplayReceipt{}, nil
+		return ReplayReceipt{LeftOut: selected.leftOut}, nil
 	}
 	receipt, err := rp.queueFor(ctx, by, ep, selected.keys, len(req.IDs) > 0)
+	receipt.LeftOut = selected.leftOut
 	if err == nil && len(selected.skipped) > 0 {
 		receipt.Skipped = &selected.skipped
 	}
@@ -297,12 +298,13 @@ func (rp *replayer) StartReplay(ctx context.Context, id string, req ReplayReques
 // queueScheduledLetters starts a background replay with the events before its cursor.
 func (rp *replayer) queueScheduledLetters(ctx context.Context, ep *surehook.Endpoint, req replay.Range, r *surehook.Replay) error {
 	req.Permit = nil // as in the rest of the job
-	return rp.finder.ScheduledLetters(ctx, ep, req, r.Cursor, func(keys []int64) error {
-		if len(keys) == 0 {
+	return rp.finder.ScheduledLetters(ctx, ep, req, r.Cursor, func(found replay.Selection) error {
+		r.LeftOut = r.LeftOut.Plus(found.LeftOut)
+		if len(found.Keys) == 0 {
 			return nil
 		}
-		receipt, err := rp.queue(ctx, ep, keys, false, nil)
-		r.Scanned += int64(len(keys))
+		receipt, err := rp.queue(ctx, ep, found.Keys, false, nil)
+		r.Scanned += int64(len(found.Keys))
 		r.Queued += int64(receipt.Queued)
 		return err
 	})
@@ -353,14 +355,19 @@ func (rp *replayer) SendUndelivered(ctx context.Context, id string, req SendUnde
 		return nil, err
 	case ep.Pulled():
 		return nil, surehook.Invalid("status", "undelivered does not apply to a pull endpoint; use missed")
+	case !req.Until.IsZero() && !req.Since.Before(req.Until):
+		return nil, errEmptyRange
 	}
-	r := &surehook.Replay{ID: rp.newID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: ep.CreatedAt, Status: storage.ReplayUndelivered,
-		Partner: req.Partner, State: surehook.ReplayRunning}
+	r := &surehook.Replay{ID: rp.newID("rpl"), EndpointKey: ep.Key, EndpointID: ep.ID, Since: cmp.Or(req.Since, ep.CreatedAt), Until: req.Until,
+		Status: storage.ReplayUndelivered, Partner: req.Partner, State: surehook.ReplayRunning}
+	if r.Cursor, err = rp.finder.KeyBefore(ctx, ep, req.AcceptedSince); err != nil {
+		return nil, err
+	}
 	enable, err := rp.enabling(ctx, ep, req, by)
 	if err != nil {
 		return nil, err
 	}
-	if enable != nil && ep.Ordered { // it sends nothing until the older events have their places in the queue
+	if ep.Ordered { // it sends nothing until the older events have their places in the queue
 		r.Status = storage.ReplayUndeliveredThenResume
 	}
 	if err := rp.gate.Enter(); err != nil {

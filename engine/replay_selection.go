@@ -17,6 +17,7 @@ import (
 type selection struct {
 	keys    []int64
 	skipped []SkippedEvent
+	leftOut surehook.LeftOut
 }
 
 // refusal is a SkipReason with the text for a request that names the event.
@@ -33,9 +34,11 @@ func (rp *replayer) selectEvents(ctx context.Context, ep *surehook.Endpoint, req
 	if err := checkWindow(req); err != nil {
 		return selection{}, err
 	}
-	keys, err := rp.finder.Select(ctx, ep, req.timeRange(), MaxReplayEvents)
-	return selection{keys: keys}, err
+	found, err := rp.finder.Select(ctx, ep, req.timeRange(), MaxReplayEvents)
+	return selection{keys: found.Keys, leftOut: found.LeftOut}, err
 }
+
+var errEmptyRange = surehook.Invalid("until", "must be after since")
 
 func checkWindow(req ReplayRequest) error {
 	switch {
@@ -44,7 +47,7 @@ func checkWindow(req ReplayRequest) error {
 	case req.Since.IsZero() && req.AcceptedSince.IsZero():
 		return surehook.Invalid("since", "is required unless ids is set")
 	case !req.Until.IsZero() && !req.Since.Before(req.Until):
-		return surehook.Invalid("until", "must be after since")
+		return errEmptyRange
 	case !slices.Contains([]string{"", "missed", "dead", "failed", "succeeded"}, req.Status):
 		return surehook.Invalid("status", "must be missed, dead, failed or succeeded")
 	}

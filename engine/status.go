@@ -48,7 +48,7 @@ func (e *Engine) Lanes(limit int) []LaneStats { return e.disp.Lanes(limit) }
 // values are those of the REST API's waiting_reason. Breakers and limits are local to
 // each node, so the reason is "other_node" if only another node knows more.
 func (e *Engine) WaitingReason(d *surehook.DeliveryView) string {
-	if d.Status != surehook.Pending {
+	if d.Status != surehook.Pending && d.Replay != surehook.Pending {
 		return ""
 	}
 	s := e.waitState(d.EndpointKey, e.Endpoint(d.EndpointKey))

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 	"github.com/surehook/surehook/internal/testkit/storetest"
@@ -62,8 +63,13 @@ func (r recovery) count(limit int) engine.Undelivered {
 }
 
 // send sends everything undelivered, and waits until nothing remains.
-func (r recovery) send() (p engine.UndeliveredProgress) {
-	job, err := r.SendUndelivered(r.t.Context(), r.ep.ID, engine.SendUndeliveredRequest{Enable: true}, engine.Actor{})
+func (r recovery) send() engine.UndeliveredProgress {
+	p, _ := r.sendWith(engine.SendUndeliveredRequest{Enable: true})
+	return p
+}
+
+func (r recovery) sendWith(req engine.SendUndeliveredRequest) (p engine.UndeliveredProgress, _ surehook.LeftOut) {
+	job, err := r.SendUndelivered(r.t.Context(), r.ep.ID, req, engine.Actor{})
 	r.check(err)
 	r.until("the job and its deliveries", func() bool {
 		job, err = r.store.GetReplay(r.t.Context(), job.ID)
@@ -72,7 +78,7 @@ func (r recovery) send() (p engine.UndeliveredProgress) {
 		r.check(err)
 		return job.State == surehook.ReplayDone && p.Remaining == 0
 	})
-	return p
+	return p, job.LeftOut
 }
 
 func TestSendUndeliveredAfterAnOutage(t *testing.T) {
@@ -92,11 +98,11 @@ func TestSendUndeliveredAfterAnOutage(t *testing.T) {
 		r.patch(engine.Patch{Enabled: new(true), Paused: new(true)})
 		want = append(want, r.emit(event))
 
-		if got := r.count(10); got != (engine.Undelivered{Pending: 1, Failed: 1, Skipped: 2}) {
+		if got := r.count(10); got != (engine.Undelivered{Pending: count.Exact(1), Failed: count.Exact(1), Skipped: count.Exact(2)}) {
 			t.Errorf("count = %+v", got)
 		}
-		if got := r.count(3); got.Total() != 3 || !got.More {
-			t.Errorf("count with a limit of 3 = %+v", got)
+		if got := r.count(1); got != (engine.Undelivered{Pending: count.Exact(1), Failed: count.Exact(1), Skipped: count.Of(1, true)}) {
+			t.Errorf("count with a limit of 1 = %+v", got)
 		}
 		before := len(r.receiver.Requests())
 		r.respond(200)
@@ -114,7 +120,7 @@ func TestSendUndeliveredAfterAnOutage(t *testing.T) {
 		if d := b.deliveries(scheduled); len(d) != 1 || d[0].Status != surehook.Pending || !d[0].NextAttemptAt.After(b.now()) {
 			t.Errorf("the scheduled event's deliveries = %+v", d)
 		}
-		if got := r.count(10); got.Total() != 0 {
+		if got := r.count(10); got.Total().Any() {
 			t.Errorf("count afterward = %+v", got)
 		}
 	})
@@ -130,7 +136,7 @@ func TestSendUndeliveredReportsPermanentFailures(t *testing.T) {
 		if got := r.send(); got != (engine.UndeliveredProgress{Dead: 1}) {
 			t.Errorf("progress = %+v", got)
 		}
-		if got := r.count(10); got != (engine.Undelivered{Failed: 1}) {
+		if got := r.count(10); got != (engine.Undelivered{Failed: count.Exact(1)}) {
 			t.Errorf("count = %+v", got)
 		}
 	})

@@ -204,7 +204,7 @@ func (e *Engine) wireServerParts() {
 	status := background.Status{Runner: e.jobs.runner, Clock: e.clock, Expired: e.retention.TotalExpired,
 		Differences: e.member.Differences, UnknownPeriods: e.member.UnknownPeriods, Stalls: e.stalls.Describe}
 	common := engineparts.Common{Profiles: e.profiles.Resolver, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
-		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
+		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Finder: e.replays.Finder}, Signers: signers, Keys: e.keys,
 		HadSecret: e.editor.writer.History.Had, Store: e.store, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
@@ -243,7 +243,7 @@ func (e *Engine) wireReplay() {
 		Clock: e.clock, Checkpoints: e.checkpoints, Window: e.window, Now: e.now, StoreNow: e.storeNow}
 	e.replays = &replay.Jobs{Store: e.store, Index: e.index, Finder: finder,
 		Gate: e.gate, Queue: replay.NewQueue(), Log: e.log, Now: e.now, Wake: e.wake,
-		Released: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
+		HoldChanged: func() { e.config.Refresh() }, Erase: e.eraser.eraseKeys, FinishErasure: e.eraser.finishTenant}
 	e.retrier = &retrier{priority: e.store, attempts: e.store, cluster: e.store.Cluster(), lanes: e.disp,
 		waitState: e.waitState, wake: e.wake, pollSoon: e.jobs.pollPriority, storeNow: e.storeNow}
 	e.replayer = &replayer{store: e.store, index: e.index,

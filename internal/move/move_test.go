@@ -157,6 +157,8 @@ func fill(t *testing.T, events int) *filled {
 	f.ids["younger"] = younger.ID
 	_, err = e.TestWebhook(t.Context(), f.ids["ok"], by)
 	f.must(t, err)
+	_, err = e.UpdateWebhook(t.Context(), f.ids["deleted"], engine.Patch{EventTypes: &[]string{"other.*"}}, by)
+	f.must(t, err)
 	f.must(t, e.DeleteWebhook(t.Context(), f.ids["deleted"], by))
 	f.catalogue(t, store)
 	f.must(t, f.replays(t, e))

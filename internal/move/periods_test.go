@@ -58,8 +58,8 @@ func TestDisabledPeriodsSurviveABackupAndAMove(t *testing.T) {
 			if step != 0 {
 				want++ // the new keys put the first event among the skipped ones
 			}
-			if count.Skipped != want {
-				t.Errorf("%d events count as skipped, want %d", count.Skipped, want)
+			if count.Skipped.Min() != want {
+				t.Errorf("%d events count as skipped, want %d", count.Skipped.Min(), want)
 			}
 		})
 	}

@@ -109,6 +109,7 @@ type letter struct {
 	status, attempts              int
 }
 
+// insertLetters leaves out the deliveries that have succeeded before they were replayed.
 func (s *Store) insertLetters(ctx context.Context, tx pgx.Tx, dead []letter, now int64) error {
 	if len(dead) == 0 {
 		return nil
@@ -122,6 +123,7 @@ func (s *Store) insertLetters(ctx context.Context, tx pgx.Tx, dead []letter, now
 	}
 	_, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
 		SELECT *, $8::bigint FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::text[], $6::int[], $7::int[])
-		ON CONFLICT DO NOTHING`), key, event, endpoint, pending, code, status, attempts, now)
+			x(key, event_key, endpoint_key, pending_id, code, http_status, attempts)
+		WHERE NOT `+delivered+` ON CONFLICT DO NOTHING`), key, event, endpoint, pending, code, status, attempts, now)
 	return err
 }

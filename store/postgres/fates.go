@@ -2,6 +2,9 @@ package postgres
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -23,61 +26,83 @@ func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook
 	}
 	err := s.readHistory(ctx, func(tx *historyTx) error {
 		clear(out)
-		if err := tx.countOpen(events, visible, most, out); err != nil {
+		groups := make(map[int64][]admin.DeliveryGroup)
+		if err := tx.countOpen(events, visible, most+1, groups); err != nil {
 			return err
 		}
-		return tx.countSettled(events, visible, most, out)
+		if err := tx.countSettled(events, visible, most+1, groups); err != nil {
+			return err
+		}
+		for event, g := range groups {
+			out[event] = admin.CountGroups(g, most)
+		}
+		return nil
 	})
 	return out, err
 }
 
-// countOpen counts pending rows, dead letters and cancellations.
-func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64]storage.DeliveryCounts) error {
+// delivered matches a row x whose delivery has succeeded.
+const delivered = `EXISTS (SELECT 1 FROM surehook.attempts WHERE event_key = ANY(ARRAY[x.event_key]) AND endpoint_key = x.endpoint_key
+	AND key >= x.event_key - ` + keyHour + ` AND ` + row.Delivers + ` ORDER BY event_key OFFSET 0)`
+
+// openGroups lists the tables of deliveries that have more than attempts. attempted spares most rows
+// the search for a success.
+var openGroups = []struct {
+	table, attempted string
+	latest           surehook.DeliveryStatus
+}{
+	{`pending`, `x.attempt > 0`, surehook.Pending},
+	{`dead_letters`, `x.attempts > 1`, surehook.Dead},
+	{`cancellations`, `true`, surehook.DeliveryCanceled},
+}
+
+// countOpen adds the groups of pending rows, dead letters and cancellations.
+func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out map[int64][]admin.DeliveryGroup) error {
 	q := visible.Clone()
 	q.Add(`x.event_key = k.key`)
 	rest := q.Where() + ` LIMIT ` + q.Arg(most)
-	sql := `SELECT k.key, (SELECT count(*) FROM (SELECT FROM surehook.pending x` + rest + `) x),
-		(SELECT count(*) FROM (SELECT FROM surehook.dead_letters x` + rest + `) x),
-		(SELECT count(*) FROM (SELECT FROM surehook.cancellations x` + rest + `) x) FROM ` + eachKey(&q, events)
+	var parts []string
+	for _, g := range openGroups {
+		parts = append(parts, `SELECT '`+string(g.latest)+`', count(*), count(*) FILTER (WHERE x.attempted AND `+delivered+`)
+			FROM (SELECT x.event_key, x.endpoint_key, `+g.attempted+` AS attempted FROM surehook.`+g.table+` x`+rest+`) x`)
+	}
+	sql := `SELECT k.key, g.* FROM ` + eachKey(&q, events) + ` CROSS JOIN LATERAL (` + strings.Join(parts, ` UNION ALL `) + `) g`
 	var key int64
-	var fate storage.DeliveryCounts
-	return t.Query(sql, q.Args, []any{&key, &fate.Pending, &fate.Dead, &fate.Canceled}, func() {
-		if fate != (storage.DeliveryCounts{}) {
-			out[key] = fate
+	var g admin.DeliveryGroup
+	return t.Query(sql, q.Args, []any{&key, (*string)(&g.Latest), &g.All, &g.Delivered}, func() {
+		if g.All > 0 {
+			out[key] = append(out[key], g)
 		}
 	})
 }
 
-// countSettled adds the other deliveries, by the attempt that was recorded last. Late
-// attempts count only if there are no others.
-func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, out map[int64]storage.DeliveryCounts) error {
-	type result struct {
-		late, succeeded bool
-		key             int64
-	}
-	var delivery [2]int64 // event and endpoint
-	var r result
-	last := make(map[[2]int64]result)
+// countSettled adds the group of the deliveries that have only attempts.
+func (t *historyTx) countSettled(events []int64, visible admin.Query, most int, out map[int64][]admin.DeliveryGroup) error {
+	var event, endpoint int64
+	var succeeded bool
+	byEvent := make(map[int64]map[int64]bool) // whether the event has succeeded at each endpoint
 	err := t.byAttemptDays(events, visible, func(from string, q admin.Query) error {
 		q.Add(`x.event_key = k.key AND ` + admin.Settled)
 		sql := `SELECT k.key, x.* FROM ` + from + ` CROSS JOIN LATERAL (
-			SELECT DISTINCT ON (x.endpoint_key) x.endpoint_key, x.` + row.LateFlag + ` <> 0, x.` + row.IsSucceeded + `, x.key FROM surehook.attempts x` + q.Where() + `
-			ORDER BY x.endpoint_key, x.` + row.LateFlag + `, x.key DESC LIMIT ` + q.Arg(most) + `) x`
-		return t.Query(sql, q.Args, []any{&delivery[0], &delivery[1], &r.late, &r.succeeded, &r.key}, func() {
-			old, seen := last[delivery]
-			if !seen || old.late && !r.late || old.late == r.late && old.key < r.key {
-				last[delivery] = r
+			SELECT DISTINCT ON (x.endpoint_key) x.endpoint_key, x.` + row.IsSucceeded + ` FROM surehook.attempts x` + q.Where() + `
+			ORDER BY x.endpoint_key, 2 DESC LIMIT ` + q.Arg(most) + `) x`
+		return t.Query(sql, q.Args, []any{&event, &endpoint, &succeeded}, func() {
+			if byEvent[event] == nil {
+				byEvent[event] = make(map[int64]bool)
 			}
+			byEvent[event][endpoint] = byEvent[event][endpoint] || succeeded
 		})
 	})
-	for delivery, r := range last {
-		fate := out[delivery[0]]
-		if r.succeeded {
-			fate.Succeeded = min(fate.Succeeded+1, most)
-		} else {
-			fate.Dead = min(fate.Dead+1, most)
+	for event, endpoints := range byEvent {
+		g := admin.DeliveryGroup{Latest: surehook.Dead}
+		// Beyond the first endpoints, some days were not read, and may have the success.
+		for _, endpoint := range slices.Sorted(maps.Keys(endpoints))[:min(len(endpoints), most)] {
+			g.All++
+			if endpoints[endpoint] {
+				g.Delivered++
+			}
 		}
-		out[delivery[0]] = fate
+		out[event] = append(out[event], g)
 	}
 	return err
 }

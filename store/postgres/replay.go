@@ -269,6 +269,8 @@ var replayableBy = map[string]string{
 	storage.StatusPending:    replayable(` FROM surehook.pending p`+eventOf(`p`), `p.event_key`, `p.endpoint_key = $3 AND p.first_attempt >= 0`), // as the index has it
 	storage.StatusDeadLetter: replayable(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`, `d.endpoint_key = $3 AND `+facts.NeverSucceeded()),
 	storage.StatusUnsent:     replayable(fromEvents, `e.key`, facts.Unsent()),
+	storage.StatusUnavailable: eventsIn(` FROM surehook.dead_letters d`+eventOf(`d`), `d.event_key`,
+		`d.endpoint_key = $3 AND NOT (`+available+`) AND `+facts.NeverSucceeded()),
 }
 
 const fromEvents = ` FROM surehook.events e`
@@ -293,11 +295,18 @@ func eventOf(of string) string {
 	return ` CROSS JOIN LATERAL (SELECT * FROM surehook.events WHERE key = ` + of + `.event_key OFFSET 0) e`
 }
 
+// available matches an event e that can be sent again.
+const available = row.WindowStart + ` >= least(surehook.clock(), $9::bigint) - ` + windowLength + ` AND ` + row.ReplayableSQL
+
 func replayable(from, key, cond string) string {
+	return eventsIn(from, key, cond+` AND `+available)
+}
+
+func eventsIn(from, key, cond string) string {
 	return `SELECT ` + eventColumns + from + ` LEFT JOIN surehook.tenants t ON t.id = e.tenant WHERE ` + key + ` > $4 AND ` + key + ` <= $5 AND ` + cond + `
-		AND e.occurred_at >= $6 AND e.occurred_at < $7 AND ` + row.WindowStart + ` >= least(surehook.clock(), $9::bigint) - ` + windowLength + `
-		AND NOT EXISTS (SELECT 1 FROM surehook.cancellations c WHERE c.event_key = e.key AND c.endpoint_key = $3 OFFSET 0)
-		AND ` + row.ReplayableSQL + row.EventScope + ` ORDER BY ` + key + ` LIMIT $8`
+		AND e.occurred_at >= $6 AND e.occurred_at < $7
+		AND NOT EXISTS (SELECT 1 FROM surehook.cancellations c WHERE c.event_key = e.key AND c.endpoint_key = $3 OFFSET 0)` + row.EventScope + `
+		ORDER BY ` + key + ` LIMIT $8`
 }
 
 // facts describes the event e at the endpoint $3.

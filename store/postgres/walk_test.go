@@ -85,7 +85,7 @@ func TestLongHistoryIsReadInFullWithFewLocks(t *testing.T) {
 	attempts, err = r.EventAttempts(ctx, oldest, 0, all)
 	want("the oldest event's attempts", len(attempts), 2, err)
 	fates, err := r.CountDeliveries(ctx, events, surehook.Viewer{}, 10)
-	want("the oldest event's successes", fates[oldest].Succeeded, 1, err)
+	want("the oldest event's successes", fates[oldest].Succeeded.Min(), 1, err)
 	for _, ascending := range []bool{false, true} {
 		page, err := r.Messages(ctx, messagelog.Search{MessageFilter: surehook.MessageFilter{Tenant: "acme", Status: new(messagelog.Fail)},
 			Endpoint: 1, Ascending: ascending, Limit: 200, ScanLimit: 1000})

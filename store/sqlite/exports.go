@@ -42,6 +42,11 @@ func keyAbove(key, slack, ms string) string {
 	return timeKey(`max(ifnull((SELECT created_at FROM events WHERE key <= `+key+` ORDER BY key DESC LIMIT 1), 0) + `+slack+`, `+ms+`)`, `-1`)
 }
 
+// lastEventUpTo returns the new key of the last event up to an old key, or 0.
+func lastEventUpTo(key string) string {
+	return `ifnull((SELECT ` + timeKey(`e.created_at`, `e.key`) + ` FROM events e WHERE e.key <= ` + key + ` ORDER BY e.key DESC LIMIT 1), 0)`
+}
+
 // filtersWithoutKeys leaves an endpoint's earlier filters with their times, which the new keys follow.
 func filtersWithoutKeys(get func(column string) any) (any, error) {
 	text := get("earlier_filters").(string)
@@ -124,6 +129,8 @@ var exports = map[string]export{
 		as: map[string]string{
 			"after_key": `max(` + timeKey(`ifnull((SELECT min(created_at, x.started_at) FROM events WHERE key > x.after_key ORDER BY key LIMIT 1), x.started_at) - `+setback, `0`) + ` - 1, 0)`,
 			"last_key":  `iif(x.ended_at = 0, x.last_key, ` + keyAbove(`x.last_key`, setback, `x.ended_at`) + `)`}},
+	"earlier_subscriptions": {from: `earlier_subscriptions x`, order: []string{`x.endpoint_key`, `x.version`},
+		as: map[string]string{"after_key": lastEventUpTo(`x.after_key`), "last_key": lastEventUpTo(`x.last_key`)}},
 	"audit_log": {from: `audit_log x`, order: []string{`x.key`},
 		as: map[string]string{"key": timeKey(`x.at`, `x.key`)}},
 }

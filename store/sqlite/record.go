@@ -173,7 +173,7 @@ func (r *recording) apply(i int, found bool, due time.Time) (row.Effects, error)
 	case effects.AddDeadLetter:
 		err = r.s.bury(r.c, d, a.Code, a.HTTPStatus, a.Number, r.now)
 	case effects.DeleteDeadLetter:
-		_, err = r.c.exec(`DELETE FROM dead_letters WHERE event_key = ? AND endpoint_key = ? AND pending_id = ?`, d.EventKey, d.EndpointKey, d.ID)
+		_, err = r.c.exec(`DELETE FROM dead_letters WHERE event_key = ? AND endpoint_key = ?`, d.EventKey, d.EndpointKey)
 	}
 	if err == nil && effects.CheckEarlierSuccess {
 		effects.Arrived, err = neverSucceeded(r.c, d)
@@ -209,9 +209,10 @@ func neverSucceeded(c *conn, d *storage.Delivery) (bool, error) {
 	return n == 0, err
 }
 
+// bury adds a dead letter, unless the delivery has succeeded before it was replayed.
 func (s *Store) bury(c *conn, d *storage.Delivery, code surehook.Code, status, attempts int, now time.Time) error {
 	_, err := c.exec(`INSERT INTO dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
-		VALUES (?,?,?,?,?,?,?,?) ON CONFLICT DO NOTHING`,
+		SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8 FROM (SELECT ?2 AS event_key, ?3 AS endpoint_key) d WHERE NOT `+delivered+` ON CONFLICT DO NOTHING`,
 		s.keys.take(1), d.EventKey, d.EndpointKey, d.ID, string(code), status, attempts, now)
 	return err
 }

@@ -141,7 +141,7 @@ const replayChunk = 1 << 20
 // dead letters need no bound: an index finds them, and nearly all of them match. In chunks,
 // finding none would take longer with every key that the store has ever assigned.
 func chunkFor(status string) int64 {
-	if status == storage.StatusPending || status == storage.StatusDeadLetter {
+	if status == storage.StatusPending || status == storage.StatusDeadLetter || status == storage.StatusUnavailable {
 		return math.MaxInt64
 	}
 	return replayChunk
@@ -163,6 +163,8 @@ var replayableBy = map[string]string{
 	storage.StatusDeadLetter: replayable(` FROM dead_letters d INDEXED BY dead_letters_delivery CROSS JOIN events e ON e.key = d.event_key`, `d.event_key`,
 		`d.endpoint_key = ?4 AND `+facts.NeverSucceeded()),
 	storage.StatusUnsent: replayable(fromEvents, `e.key`, facts.Unsent()),
+	storage.StatusUnavailable: `SELECT ` + eventColumns + eventsIn(` FROM dead_letters d INDEXED BY dead_letters_delivery CROSS JOIN events e ON e.key = d.event_key`, `d.event_key`,
+		`d.endpoint_key = ?4 AND NOT (`+available+`) AND `+facts.NeverSucceeded()) + ` ORDER BY d.event_key LIMIT ?9`,
 }
 
 const fromEvents = ` FROM events e`
@@ -187,11 +189,17 @@ func replayable(from, key, cond string) string {
 	return `SELECT ` + eventColumns + replayableIn(from, key, cond) + ` ORDER BY ` + key + ` LIMIT ?9`
 }
 
+// available matches an event e that can be sent again.
+const available = row.WindowStart + ` >= ` + cutoff + ` AND ` + row.ReplayableSQL
+
 func replayableIn(from, key, cond string) string {
+	return eventsIn(from, key, cond+` AND `+available)
+}
+
+func eventsIn(from, key, cond string) string {
 	return from + ` LEFT JOIN tenants t ON t.id = e.tenant WHERE ` + key + ` > ?5 AND ` + key + ` <= ?6 AND ` + cond + `
-		AND e.occurred_at >= ?7 AND e.occurred_at < ?8 AND ` + row.WindowStart + ` >= ` + cutoff + `
-		AND NOT EXISTS (SELECT 1 FROM cancellations c WHERE c.event_key = e.key AND c.endpoint_key = ?4)
-		AND ` + row.ReplayableSQL + row.EventScope
+		AND e.occurred_at >= ?7 AND e.occurred_at < ?8
+		AND NOT EXISTS (SELECT 1 FROM cancellations c WHERE c.event_key = e.key AND c.endpoint_key = ?4)` + row.EventScope
 }
 
 // died finds deliveries that died and never succeeded, by way of the rows of a

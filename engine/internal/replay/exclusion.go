@@ -7,13 +7,12 @@ import (
 	"github.com/surehook/surehook/engine/internal/fanout"
 	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/event/accept"
-	"github.com/surehook/surehook/internal/core/event/expr"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Router implements engineparts.Router. It names a cause only if that was true when the event
 // was accepted, so it uses no setting that may have changed since.
-type Router struct{ Expressions *expr.Evaluator }
+type Router struct{ *Finder }
 
 // Subscribed implements engineparts.Router.
 func (Router) Subscribed(ep *surehook.Endpoint, ev *surehook.Event) bool { return fanout.Wants(ep, ev) }
@@ -30,7 +29,7 @@ func (r Router) Exclusion(ctx context.Context, ep storage.ScopedEndpoint, ev *su
 	}
 	cause := engineparts.Unexplained
 	switch {
-	case !ep.DisabledAt.IsZero():
+	case !ep.DisabledAt.IsZero() && fanout.Wants(ep.Then, ev):
 		cause = engineparts.Disabled
 	case !ep.ChangedAt.IsZero():
 		cause = engineparts.SubscriptionChanged
@@ -58,11 +57,11 @@ func mismatch(ep storage.ScopedEndpoint, ev *surehook.Event) (engineparts.Cause,
 		return engineparts.NotAddressed, true
 	case !ep.ChangedAt.IsZero():
 		return 0, false
-	case !accept.MatchesType(ep.EventTypes, ev.Type):
+	case !accept.MatchesType(ep.Then.EventTypes, ev.Type):
 		return engineparts.TypeMismatch, true
-	case !accept.MatchesSubjects(ep.Subjects, ev.Subjects):
+	case !accept.MatchesSubjects(ep.Then.Subjects, ev.Subjects):
 		return engineparts.SubjectMismatch, true
-	case !accept.MatchesIdentity(ep.Identities, ev.Identity):
+	case !accept.MatchesIdentity(ep.Then.Identities, ev.Identity):
 		return engineparts.IdentityMismatch, true
 	}
 	return 0, false

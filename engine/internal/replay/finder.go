@@ -5,9 +5,7 @@ package replay
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -22,28 +20,7 @@ import (
 const (
 	scanStep   = 500             // events in one query
 	clockSlack = 5 * time.Second // keys and commits follow the clock only roughly
-
-	// Limits of Select, because a range with few matching events may be wide.
-	maxReplayScan = 20_000 // events examined
-	maxReplayTime = 3 * time.Second
 )
-
-var errReplayWide = surehook.Invalid("since", "the time range has too many events for one request; narrow it, or start a background replay")
-
-// Range selects events by time. The fields are those of engine.ReplayRequest.
-type Range struct {
-	Since, Until, AcceptedSince time.Time
-	Status, Partner             string
-	Permit                      func(eventType string) error
-}
-
-// Allow returns the error of Permit, if that is set.
-func (r Range) Allow(eventType string) error {
-	if r.Permit == nil {
-		return nil
-	}
-	return r.Permit(eventType)
-}
 
 // Finder searches the store for the events that can be sent to an endpoint again. It changes nothing.
 type Finder struct {
@@ -62,119 +39,11 @@ type finderStore interface {
 	storage.Replays
 }
 
-// Select returns the keys of the events that a replay of a range queues. It fails with an
-// invalid request if they are more than limit, or if the search takes too long.
-func (fd *Finder) Select(ctx context.Context, ep *surehook.Endpoint, req Range, limit int) ([]int64, error) {
-	const step = 500
-	bound, cancel := context.WithTimeout(ctx, maxReplayTime)
-	defer cancel()
-	f := fd.filter(ep, req)
-	first, err := fd.KeyBefore(ctx, ep, req.AcceptedSince)
-	if err != nil {
-		return nil, err
-	}
-	var keys []int64
-	err = fd.ScheduledLetters(ctx, ep, req, first, func(found []int64) error {
-		keys = append(keys, found...)
-		if bound.Err() != nil {
-			return errReplayWide
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for after, seen := first, 0; ; {
-		page, err := fd.Store.Replayable(bound, ep.Key, f, after, step)
-		var found []int64
-		if err == nil {
-			found, err = fd.keys(bound, ep, req, page)
-		}
-		if timedOut(ctx, bound, err) {
-			return nil, errReplayWide
-		}
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, found...)
-		if len(keys) > limit {
-			return nil, surehook.Invalid("since", fmt.Sprintf("more than %d events match; narrow the time range, or start a background replay", limit))
-		}
-		if len(page) < step {
-			return keys, nil
-		}
-		after = page[step-1].Key
-		if seen += len(page); seen >= maxReplayScan {
-			return nil, errReplayWide
-		}
-	}
-}
-
 // filter selects only events that are in the endpoint's scope and replay window, so
 // that other tenants' events count toward none of a replay's limits and totals.
 func (fd *Finder) filter(ep *surehook.Endpoint, req Range) storage.ReplayFilter {
 	return storage.ReplayFilter{Since: req.Since, Until: req.Until, Status: req.Status, Tenant: ep.Tenant, Partner: cmp.Or(ep.Partner, req.Partner),
 		Window: dispatch.Window(fd.Window(), ep), Horizon: fd.horizonAt(fd.StoreNow())}
-}
-
-// keys returns the keys of the events that a replay queues.
-func (fd *Finder) keys(ctx context.Context, ep *surehook.Endpoint, req Range, events []*surehook.Event) ([]int64, error) {
-	subscribed, err := fd.Subscribed(ctx, ep, events...)
-	if err != nil {
-		return nil, err
-	}
-	var keys []int64
-	for _, ev := range events {
-		if req.Partner != "" && ev.Partner != req.Partner {
-			continue
-		}
-		if !subscribed[ev.Key] {
-			continue
-		}
-		wanted, err := fd.filterAcceptsInRange(ctx, ep, ev)
-		if err != nil {
-			return nil, err
-		}
-		if !wanted {
-			continue
-		}
-		if err := req.Allow(ev.Type); err != nil {
-			return nil, err
-		}
-		keys = append(keys, ev.Key)
-	}
-	return keys, nil
-}
-
-// ScheduledLetters passes visit the keys of the scheduled events that a replay of missed events
-// includes although they were accepted before req.AcceptedSince: their time came later, and
-// their deliveries failed. last is the key of the last event that was accepted before then.
-func (fd *Finder) ScheduledLetters(ctx context.Context, ep *surehook.Endpoint, req Range, last int64, visit func([]int64) error) error {
-	if req.Status != "missed" {
-		return nil
-	}
-	filter := fd.filter(ep, req)
-	filter.Status = "dead"
-	for after := int64(0); after < last; {
-		page, err := fd.Store.Replayable(ctx, ep.Key, filter, after, scanStep)
-		if err != nil {
-			return err
-		}
-		after = last
-		if len(page) == scanStep {
-			after = page[scanStep-1].Key
-		}
-		keys, err := fd.keys(ctx, ep, req, slices.DeleteFunc(page, func(ev *surehook.Event) bool {
-			return ev.Key > last || ev.DeliverAt.Before(req.AcceptedSince.Truncate(time.Millisecond))
-		}))
-		if err != nil {
-			return err
-		}
-		if err := visit(keys); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Subscribed returns the keys of the stored events that an endpoint subscribes to. They
@@ -229,14 +98,24 @@ func (fd *Finder) StillWants(ctx context.Context, ep *surehook.Endpoint, d stora
 	return fd.FilterAccepts(ctx, ep, d.Stored)
 }
 
+// withData returns an event with its data, for which it needs only the key. It returns nil if
+// retention has just removed the event.
+func (fd *Finder) withData(ctx context.Context, ev *surehook.Event) (*surehook.Event, error) {
+	if ev.Data != nil {
+		return ev, nil
+	}
+	ev, err := storage.AllowDamaged(fd.Store.EventByKey(ctx, ev.Key))
+	if err != nil {
+		return nil, storage.IgnoreNotFound(err)
+	}
+	return ev, nil
+}
+
 // passesFilter needs only the key of an event without data.
-func (fd *Finder) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (_ bool, err error) {
-	if ev.Data == nil {
-		if ev, err = storage.AllowDamaged(fd.Store.EventByKey(ctx, ev.Key)); surehook.CodeOf(err) == surehook.NotFound {
-			return false, nil // removed by retention just now
-		} else if err != nil {
-			return false, err
-		}
+func (fd *Finder) passesFilter(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error) {
+	ev, err := fd.withData(ctx, ev)
+	if ev == nil {
+		return false, err
 	}
 	if ev.Damaged != "" {
 		return true, nil // its delivery becomes a dead letter, which reports the damage

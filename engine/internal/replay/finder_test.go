@@ -45,8 +45,8 @@ func TestSelectAppliesSubscriptionsFilterAndLimit(t *testing.T) {
 	finder := &replay.Finder{Store: store, Expressions: expr.NewEvaluator(), StoreNow: time.Now,
 		Window: func() storage.Window { return storage.Window{} }}
 	lastHour := replay.Range{Since: time.Now().Add(-time.Hour)}
-	if keys, err := finder.Select(ctx, ep, lastHour, len(want)); err != nil || !slices.Equal(keys, want) {
-		t.Errorf("got %v, %v; want %v", keys, err, want)
+	if got, err := finder.Select(ctx, ep, lastHour, len(want)); err != nil || !slices.Equal(got.Keys, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	if _, err := finder.Select(ctx, ep, lastHour, len(want)-1); surehook.CodeOf(err) != surehook.InvalidRequest {
 		t.Errorf("above the limit: %v", err)

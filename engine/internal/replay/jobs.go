@@ -21,15 +21,15 @@ func NewQueue() *budget.Queue {
 
 // Jobs runs background replays. A job's progress is in the store, so any node can continue it.
 type Jobs struct {
-	Store    jobsStore
-	Index    *fanout.Index
-	Finder   *Finder
-	Gate     *lifecycle.Gate
-	Queue    *budget.Queue // from NewQueue
-	Log      *slog.Logger
-	Now      func() time.Time
-	Wake     func(endpoint int64) // called after deliveries were queued
-	Released func()               // called after a job's hold on its endpoint has ended
+	Store       jobsStore
+	Index       *fanout.Index
+	Finder      *Finder
+	Gate        *lifecycle.Gate
+	Queue       *budget.Queue // from NewQueue
+	Log         *slog.Logger
+	Now         func() time.Time
+	Wake        func(endpoint int64) // called after deliveries were queued
+	HoldChanged func()               // called after a job's hold on its endpoint has begun or ended
 	// Erase and FinishErasure do the work of a purge task.
 	Erase         func(ctx context.Context, events []int64) error
 	FinishErasure func(ctx context.Context, tenant string) error
@@ -103,6 +103,7 @@ func (j *Jobs) Launch(ctx context.Context, r *surehook.Replay, audit *surehook.A
 		return err
 	}
 	job := *r
+	j.reportHold(&job)
 	if prepare != nil {
 		if err := prepare(); err != nil {
 			j.fail(context.WithoutCancel(ctx), &job, err)
@@ -172,22 +173,24 @@ func (j *Jobs) Abort(ctx context.Context, r *surehook.Replay, state surehook.Rep
 	if err := j.Store.EndReplay(ctx, storage.EndReplayRequest{ID: r.ID, State: state, Reason: reason, Audit: audit}); err != nil {
 		return err
 	}
-	j.ended(r)
+	j.reportHold(r)
 	return nil
 }
 
 // end ends a job as the result of a step, if the job is still at that step's origin.
-func (j *Jobs) end(ctx context.Context, r *surehook.Replay, state surehook.ReplayState, reason string, from storage.StepOrigin) error {
-	if err := j.Store.EndReplay(ctx, storage.EndReplayRequest{ID: r.ID, State: state, Reason: reason, From: &from}); err != nil {
+func (j *Jobs) end(ctx context.Context, r *surehook.Replay, how storage.EndReplayRequest, from storage.StepOrigin) error {
+	how.ID = r.ID
+	how.From = &from
+	if err := j.Store.EndReplay(ctx, how); err != nil {
 		return err
 	}
-	j.ended(r)
+	j.reportHold(r)
 	return nil
 }
 
-// ended reports the end of a job's hold, which the store ends in the same transaction as the job.
-func (j *Jobs) ended(r *surehook.Replay) {
+// reportHold follows the start or the end of a job. The store changes the hold in the same transaction.
+func (j *Jobs) reportHold(r *surehook.Replay) {
 	if r.Status == storage.ReplayUndeliveredThenResume {
-		j.Released()
+		j.HoldChanged()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -24,6 +25,7 @@ type Skipped struct {
 	Since         time.Time
 	Failed        int
 	AcceptedSince time.Time
+	LeftOut       surehook.LeftOut
 }
 
 // CountSkipped counts the events that an endpoint's last outage left undelivered.
@@ -39,7 +41,11 @@ func (fd *Finder) CountSkipped(ctx context.Context, ep *surehook.Endpoint) (Skip
 	if err != nil {
 		return Skipped{}, err
 	}
-	c := &outageCount{finder: fd, ep: ep, outage: o, horizon: horizon, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
+	s, err := fd.newSelector(ctx, ep)
+	if err != nil {
+		return Skipped{}, err
+	}
+	c := &outageCount{selector: s, outage: o, horizon: horizon, failed: map[int64]bool{}, occurred: o.firstDisabled(), accepted: o.firstDisabled()}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
 	err = c.count(bounded)
@@ -58,8 +64,7 @@ func (fd *Finder) CountSkipped(ctx context.Context, ep *surehook.Endpoint) (Skip
 
 // outageCount collects the events that an outage left undelivered.
 type outageCount struct {
-	finder  *Finder
-	ep      *surehook.Endpoint
+	*selector
 	outage  *outage
 	horizon time.Time
 
@@ -126,42 +131,38 @@ func (c *outageCount) scan(ctx context.Context, status string, after int64, sele
 		if err != nil {
 			return err
 		}
-		subscribed, err := c.finder.Subscribed(ctx, c.ep, page...)
+		last := len(page) < scanStep
+		if !last {
+			after = page[scanStep-1].Key
+		}
+		events, err := c.judge(ctx, slices.DeleteFunc(page, func(ev *surehook.Event) bool { return ev.Key > filter.LastKey || !selected(ev) }))
 		if err != nil {
 			return err
 		}
-		for _, ev := range page {
-			after = ev.Key
-			if ev.Key > filter.LastKey {
-				return nil
-			}
-			if !selected(ev) || !subscribed[ev.Key] {
-				continue
-			}
+		for _, ev := range events {
 			if err := c.add(ctx, ev); err != nil {
 				return err
 			}
 		}
-		if len(page) < scanStep {
+		if last {
 			return nil
 		}
 	}
 }
 
-func (c *outageCount) add(ctx context.Context, ev *surehook.Event) error {
-	wanted, err := c.finder.filterAcceptsInRange(ctx, c.ep, ev)
-	switch {
-	case err != nil:
-		return err
-	case !wanted:
-		return nil
-	case c.result.Events+c.result.Failed == maxSkippedCount:
-		return errCountLimit
-	case c.failed[ev.Key]:
-		c.result.Failed++
-	default:
-		c.result.Events++
+func (c *outageCount) add(ctx context.Context, ev judged) error {
+	counter := &c.result.Failed
+	if !c.failed[ev.Key] {
+		counter = &c.result.Events
+		if meant, err := c.wantedThen(ctx, ev); err != nil || !meant {
+			return err
+		}
 	}
+	if c.result.Events+c.result.Failed == maxSkippedCount {
+		return errCountLimit
+	}
+	*counter++
+	c.result.LeftOut = c.result.LeftOut.Plus(ev.leftOut)
 	c.occurred = earliest(c.occurred, ev.OccurredAt)
 	c.accepted = earliest(c.accepted, ev.Start())
 	c.scheduled = c.scheduled || !ev.DeliverAt.IsZero()

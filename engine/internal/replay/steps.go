@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -13,10 +14,11 @@ import (
 
 // replayStep is the next part of a job.
 type replayStep struct {
-	events  []int64 // to queue
-	cursor  int64   // the last key that was examined
+	Selection
+	cursor  int64 // the last key that was examined
 	scanned int
 	final   bool
+	partial bool // the job has a time range, so it may pass over skipped events
 }
 
 // step runs the step that follows a job's stored cursor. The store applies the step,
@@ -32,33 +34,39 @@ func (j *Jobs) step(ctx context.Context, id string) (more bool, err error) {
 	}
 	from.Cursor = r.Cursor
 	if r.Error == storage.DamagedTask {
-		return true, j.end(ctx, r, surehook.ReplayFailed, r.Error, from)
+		return true, j.end(ctx, r, storage.EndReplayRequest{State: surehook.ReplayFailed, Reason: r.Error}, from)
 	}
 	ep, err := j.replayEndpoint(ctx, r)
 	if err != nil {
 		return false, err
 	}
 	if ep == nil && r.Status != surehook.TaskPurge {
-		return true, j.end(ctx, r, surehook.ReplayFailed, "the endpoint was disabled or deleted", from)
+		return true, j.end(ctx, r, storage.EndReplayRequest{State: surehook.ReplayFailed, Reason: "the endpoint was disabled or deleted"}, from)
 	}
-	step, err := j.nextStep(ctx, r, ep)
+	end, err := j.replayEnd(ctx, r)
 	if err != nil {
 		return false, err
 	}
-	stored, err := j.Store.AdvanceReplay(ctx, storage.ReplayStep{ID: r.ID, From: from, Events: step.events, Cursor: step.cursor,
-		Scanned: r.Scanned + int64(step.scanned)})
+	step, err := j.nextStep(ctx, r, end, ep)
+	if err != nil {
+		return false, err
+	}
+	stored, err := j.Store.AdvanceReplay(ctx, storage.ReplayStep{ID: r.ID, From: from, Events: step.Keys, Cursor: step.cursor,
+		Scanned: r.Scanned + int64(step.scanned), LeftOut: step.LeftOut})
 	if err != nil {
 		return false, err
 	}
 	*r = *stored
-	if len(step.events) > 0 {
+	if len(step.Keys) > 0 {
 		j.Wake(r.EndpointKey)
 	}
 	if !step.final {
 		return true, nil
 	}
 	from.Cursor = step.cursor
-	return true, j.end(ctx, r, surehook.ReplayDone, "", from)
+	// Skipped events that were left out stay undelivered, for a replay with other settings.
+	partial := step.partial || r.LeftOut.Unsubscribed+r.LeftOut.Filtered > 0
+	return true, j.end(ctx, r, storage.EndReplayRequest{State: surehook.ReplayDone, Partial: partial}, from)
 }
 
 // replayEndpoint returns a job's endpoint, or nil if it has none that queues events. It asks
@@ -78,11 +86,7 @@ func (j *Jobs) replayEndpoint(ctx context.Context, r *surehook.Replay) (ep *sure
 	return ep, nil
 }
 
-func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, ep *surehook.Endpoint) (replayStep, error) {
-	end, err := j.replayEnd(ctx, r)
-	if err != nil {
-		return replayStep{}, err
-	}
+func (j *Jobs) nextStep(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
 	switch {
 	case r.Status == surehook.TaskPurge:
 		return j.stepPurge(ctx, r, end)
@@ -116,21 +120,23 @@ func (j *Jobs) stepRange(ctx context.Context, r *surehook.Replay, end storage.Re
 	filter := j.Finder.filter(ep, req)
 	filter.Horizon = horizon
 	filter.LastKey = end.Last
-	page, err := j.Store.Replayable(ctx, r.EndpointKey, filter, r.Cursor, scanStep)
-	if err != nil {
-		return replayStep{}, err
+	return j.Finder.nextInRange(ctx, ep, req, filter, r.Cursor)
+}
+
+// undeliveredRange returns the range of a job that SendUndelivered started. Without a start of its
+// own, the job reports the endpoint's creation, before which an event may still have occurred.
+func undeliveredRange(r *surehook.Replay, ep *surehook.Endpoint, end storage.ReplayEnd) Range {
+	req := Range{Until: end.Until(r), Partner: r.Partner}
+	if !r.Since.Equal(ep.CreatedAt) {
+		req.Since = r.Since
 	}
-	step := replayStep{cursor: r.Cursor, scanned: len(page), final: len(page) < scanStep}
-	if len(page) > 0 {
-		step.cursor = page[len(page)-1].Key
-	}
-	step.events, err = j.Finder.keys(ctx, ep, req, page)
-	return step, err
+	return req
 }
 
 // stepUndelivered is the next step of a job that SendUndelivered started.
 func (j *Jobs) stepUndelivered(ctx context.Context, r *surehook.Replay, end storage.ReplayEnd, ep *surehook.Endpoint) (replayStep, error) {
-	search, err := j.Finder.newUndeliveredSearch(ctx, ep, r.Partner, r.CreatedAt)
+	req := undeliveredRange(r, ep, end)
+	search, err := j.Finder.newUndeliveredSearch(ctx, ep, req, r.CreatedAt)
 	if err != nil {
 		return replayStep{}, err
 	}
@@ -139,10 +145,17 @@ func (j *Jobs) stepUndelivered(ctx context.Context, r *surehook.Replay, end stor
 		return replayStep{}, err
 	}
 	step := replayStep{cursor: max(cursor, r.Cursor), scanned: len(page), final: cursor == end.Last}
+	step.partial = !req.Since.IsZero() || !req.Until.IsZero()
 	for _, ev := range page {
-		step.events = append(step.events, ev.Key)
+		switch {
+		case ev.sendable():
+			step.Keys = append(step.Keys, ev.Key)
+		case ev.ScheduleStatus(j.Finder.StoreNow()) == "":
+			step.LeftOut = step.LeftOut.Plus(ev.leftOut)
+		}
 	}
-	return step, nil
+	step.LeftOut.Unavailable, err = search.countUnavailable(ctx, search.filter(cursor), r.Cursor, math.MaxInt)
+	return step, err
 }
 
 const taskStep = 500 // messages in one transaction
@@ -177,11 +190,11 @@ func resends(r *surehook.Replay, ep *surehook.Endpoint, m *messagelog.Message) b
 	case r.Task.SubscribedOnly && !fanout.Wants(ep, &m.Event):
 		return false
 	case r.Status == surehook.TaskRecover:
-		return !m.Succeeded && (m.Status == messagelog.Fail || m.Status == messagelog.Sending)
+		return m.Status == messagelog.Fail || m.Status == messagelog.Sending
 	case m.Status == messagelog.NotQueued:
 		return (m.Message == nil || !m.Message.Directed) && fanout.Wants(ep, &m.Event)
 	case r.Status == surehook.TaskReplayMissing:
-		return !m.Succeeded && m.Status == messagelog.Fail && fanout.Wants(ep, &m.Event)
+		return m.Status == messagelog.Fail && fanout.Wants(ep, &m.Event)
 	}
 	return true
 }
@@ -218,6 +231,6 @@ func (j *Jobs) stepMessages(ctx context.Context, r *surehook.Replay, end storage
 	} else if len(page.Rows) > 0 {
 		step.cursor = page.Rows[len(page.Rows)-1].Key
 	}
-	step.events, err = process(page.Rows)
+	step.Keys, err = process(page.Rows)
 	return step, err
 }

@@ -10,79 +10,92 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // Undelivered is documented as engine.Undelivered.
 type Undelivered struct {
-	Pending, Failed, Skipped int
-	More                     bool
+	Pending, Failed, Skipped count.Count
+	LeftOut                  surehook.LeftOut
 }
 
-// CountUndelivered counts up to limit of the events that a job would send now.
+// CountUndelivered counts up to limit of each kind of undelivered event.
 func (fd *Finder) CountUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int) (Undelivered, error) {
-	var count Undelivered
 	if ep.Pulled() {
-		return count, nil
+		return Undelivered{}, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, maxSkippedTime)
 	defer cancel()
-	err := fd.countUndelivered(bounded, ep, partner, limit, &count)
-	if timedOut(ctx, bounded, err) {
-		count.More = true
-		return count, nil
+	c := undeliveredCount{limit: limit, byStatus: map[string]int{}}
+	err := c.run(bounded, fd, ep, partner)
+	late := timedOut(ctx, bounded, err)
+	if err != nil && !late {
+		return Undelivered{}, fmt.Errorf("counting undelivered events: %w", err)
 	}
-	if err != nil {
-		return count, fmt.Errorf("counting undelivered events: %w", err)
+	of := func(status string) count.Count {
+		return count.UpTo(c.byStatus[status], limit).Plus(count.Of(0, late))
 	}
-	return count, nil
+	return Undelivered{Pending: of(storage.StatusPending), Failed: of(storage.StatusDeadLetter), Skipped: of(storage.StatusUnsent), LeftOut: c.leftOut}, nil
 }
 
-func (fd *Finder) countUndelivered(ctx context.Context, ep *surehook.Endpoint, partner string, limit int, count *Undelivered) error {
-	search, err := fd.newUndeliveredSearch(ctx, ep, partner, fd.StoreNow())
+// undeliveredCount counts each status until it exceeds the limit, so that many events of one do not hide the others.
+type undeliveredCount struct {
+	limit    int
+	byStatus map[string]int
+	leftOut  surehook.LeftOut
+}
+
+func (c *undeliveredCount) run(ctx context.Context, fd *Finder, ep *surehook.Endpoint, partner string) error {
+	search, err := fd.newUndeliveredSearch(ctx, ep, Range{Partner: partner}, fd.StoreNow())
 	if err != nil {
 		return err
 	}
-	byStatus := map[string]*int{storage.StatusPending: &count.Pending, storage.StatusDeadLetter: &count.Failed, storage.StatusUnsent: &count.Skipped}
+	search.enough = func(status string) bool { return c.byStatus[status] > c.limit }
 	for after := int64(0); after < math.MaxInt64; {
 		var page []undeliveredEvent
-		page, after, err = search.next(ctx, after, math.MaxInt64)
-		if err != nil {
+		if page, after, err = search.next(ctx, after, math.MaxInt64); err != nil {
 			return err
 		}
 		for _, ev := range page {
-			if ev.ScheduleStatus(fd.StoreNow()) == surehook.Scheduled {
-				continue
+			if ev.ScheduleStatus(fd.StoreNow()) != surehook.Scheduled {
+				c.add(ev.status, ev.leftOut)
 			}
-			if count.Pending+count.Failed+count.Skipped == limit {
-				count.More = true
-				return nil
-			}
-			*byStatus[ev.status]++
 		}
 	}
-	return nil
+	unavailable, err := search.countUnavailable(ctx, search.filter(math.MaxInt64), 0, c.limit)
+	for range unavailable {
+		c.add(storage.StatusDeadLetter, surehook.LeftOut{Unavailable: 1})
+	}
+	return err
+}
+
+func (c *undeliveredCount) add(status string, leftOut surehook.LeftOut) {
+	c.byStatus[status]++
+	if c.byStatus[status] <= c.limit {
+		c.leftOut = c.leftOut.Plus(leftOut)
+	}
 }
 
 // undeliveredSearch reads an endpoint's undelivered events in the order of their keys. It
 // reads other events only from the periods in which the endpoint was disabled, so its
 // cost does not depend on the history of successful deliveries.
 type undeliveredSearch struct {
-	finder  *Finder
-	ep      *surehook.Endpoint
-	partner string
+	*selector
+	within  Range
 	horizon time.Time
-	ranges  []keyRange // of the disabled periods that no job has recovered; ascending and disjoint
+	ranges  []keyRange               // of the disabled periods that no job has recovered; ascending and disjoint
+	enough  func(status string) bool // if set, reports that no more events of a status are needed
 }
 
 // keyRange holds the keys above after, up to and including last.
 type keyRange struct{ after, last int64 }
 
 type undeliveredEvent struct {
-	*surehook.Event
+	judged
 	status string // storage.StatusPending, StatusDeadLetter or StatusUnsent
 }
 
-func (fd *Finder) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, partner string, started time.Time) (*undeliveredSearch, error) {
+func (fd *Finder) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoint, within Range, started time.Time) (*undeliveredSearch, error) {
 	horizon, err := fd.recoveryHorizon(ctx, started)
 	if err != nil {
 		return nil, err
@@ -96,7 +109,10 @@ func (fd *Finder) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoin
 		return nil, err
 	}
 	slices.SortFunc(periods, func(a, b storage.Period) int { return cmp.Compare(a.After, b.After) })
-	s := &undeliveredSearch{finder: fd, ep: ep, partner: partner, horizon: horizon}
+	s := &undeliveredSearch{within: within, horizon: horizon}
+	if s.selector, err = fd.newSelector(ctx, ep); err != nil {
+		return nil, err
+	}
 	var floor int64
 	for _, p := range periods {
 		if p.Recovered || p.Last <= floor {
@@ -108,21 +124,28 @@ func (fd *Finder) newUndeliveredSearch(ctx context.Context, ep *surehook.Endpoin
 	return s, nil
 }
 
+// filter selects the search's events up to a key, whatever their status.
+func (s *undeliveredSearch) filter(last int64) storage.ReplayFilter {
+	filter := s.finder.filter(s.ep, s.within)
+	filter.Horizon = s.horizon
+	filter.LastKey = last
+	return filter
+}
+
 // next returns the first undelivered events with keys above after and up to last, and the
 // key up to which it has searched. The search is complete when that key is last.
 func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page []undeliveredEvent, searched int64, err error) {
 	// A full read lowers last, so that a sparse status is not searched further than a dense one.
 	read := func(status string, keys keyRange) error {
-		filter := s.finder.filter(s.ep, Range{Status: status, Partner: s.partner})
-		filter.Horizon = s.horizon
-		filter.LastKey = min(last, keys.last)
+		filter := s.filter(min(last, keys.last))
+		filter.Status = status
 		from := max(after, keys.after)
-		if from >= filter.LastKey {
+		if from >= filter.LastKey || s.enough != nil && s.enough(status) {
 			return nil
 		}
 		events, err := s.finder.Store.Replayable(ctx, s.ep.Key, filter, from, scanStep)
 		for _, ev := range events {
-			page = append(page, undeliveredEvent{ev, status})
+			page = append(page, undeliveredEvent{judged{Event: ev}, status})
 		}
 		if len(events) == scanStep {
 			last = events[scanStep-1].Key
@@ -143,35 +166,36 @@ func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page [
 	page = slices.DeleteFunc(page, func(ev undeliveredEvent) bool { return ev.Key > last })
 	slices.SortStableFunc(page, func(a, b undeliveredEvent) int { return cmp.Compare(a.Key, b.Key) })
 	page = slices.CompactFunc(page, func(a, b undeliveredEvent) bool { return a.Key == b.Key })
-	page, err = s.wanted(ctx, page)
+	page, err = s.judgePage(ctx, page)
 	return page, last, err
 }
 
-// wanted leaves out the events that the endpoint no longer selects. Pending
-// deliveries stay, because they will be attempted anyway.
-func (s *undeliveredSearch) wanted(ctx context.Context, page []undeliveredEvent) ([]undeliveredEvent, error) {
-	events := make([]*surehook.Event, len(page))
-	for i, ev := range page {
-		events[i] = ev.Event
+// judgePage drops the events that were never meant for the endpoint, and marks those that it no longer
+// selects. Pending deliveries can always be sent, because they will be attempted anyway.
+func (s *undeliveredSearch) judgePage(ctx context.Context, page []undeliveredEvent) ([]undeliveredEvent, error) {
+	var ended []*surehook.Event
+	for _, ev := range page {
+		if ev.status != storage.StatusPending {
+			ended = append(ended, ev.Event)
+		}
 	}
-	subscribed, err := s.finder.Subscribed(ctx, s.ep, events...)
+	verdicts, err := s.judge(ctx, ended)
 	if err != nil {
 		return nil, err
 	}
 	var kept []undeliveredEvent
 	for _, ev := range page {
-		if ev.status == storage.StatusPending {
-			kept = append(kept, ev)
-			continue
+		if ev.status != storage.StatusPending {
+			ev.judged = verdicts[0]
+			verdicts = verdicts[1:]
 		}
-		if !subscribed[ev.Key] {
-			continue
+		meant := true
+		if ev.status == storage.StatusUnsent {
+			if meant, err = s.wantedThen(ctx, ev.judged); err != nil {
+				return nil, err
+			}
 		}
-		wanted, err := s.finder.filterAcceptsInRange(ctx, s.ep, ev.Event)
-		if err != nil {
-			return nil, err
-		}
-		if wanted {
+		if meant {
 			kept = append(kept, ev)
 		}
 	}

@@ -41,11 +41,13 @@ the event, and the exit code is not 0.`,
 					if err != nil {
 						return err
 					}
-					endpoints = append(endpoints, d.WebhookID)
+					if !d.WebhookDeleted {
+						endpoints = append(endpoints, d.WebhookID)
+					}
 				}
 			}
 			if len(endpoints) == 0 {
-				return kit.Fail(kit.ExitFailed, "choose an endpoint with --endpoint ID", "the event has no deliveries")
+				return kit.Fail(kit.ExitFailed, "choose an endpoint with --endpoint ID", "the event has no deliveries to an existing endpoint")
 			}
 			return replayEvent(ctx, c, api, tenant, args[0], endpoints)
 		}),

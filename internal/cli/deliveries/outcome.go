@@ -94,9 +94,22 @@ func noRecipient(endpoints []client.EventEndpoint) string {
 func endpointOutcome(e client.EventEndpoint, now time.Time) string {
 	name := cmp.Or(e.URL, e.WebhookID) // an inbox has no URL
 	if e.Status == "succeeded" {
-		return "Delivered to " + name
+		return "Delivered to " + name + laterReplay(e.Delivery)
 	}
 	return "Not delivered to " + name + ": " + undeliveredCause(e, now) + "."
+}
+
+// laterReplay returns a clause about the replay of a delivered event, or "".
+func laterReplay(d *client.Delivery) string {
+	switch d.ReplayStatus {
+	case "pending":
+		return " (a later replay is pending)"
+	case "canceled":
+		return " (a later replay was canceled)"
+	case "dead":
+		return " (a later replay failed: " + cmp.Or(lastFailure(*d), "no response") + ")"
+	}
+	return ""
 }
 
 func undeliveredCause(e client.EventEndpoint, now time.Time) string {

@@ -41,6 +41,8 @@ func deliveryStatus(status string, d client.Delivery) kit.Cell {
 	switch {
 	case status == "dead":
 		cell.Label = "failed"
+	case d.ReplayStatus != "":
+		cell.Label = "succeeded, replay " + replayWords[d.ReplayStatus]
 	case status == "not_sent":
 		cell.Label = "not sent"
 	case isHeld(d): // pending, but no retry is coming
@@ -50,6 +52,9 @@ func deliveryStatus(status string, d client.Delivery) kit.Cell {
 	return cell
 }
 
+// replayWords has a terminal's word for each status of a delivered event's replay.
+var replayWords = map[string]string{"pending": "pending", "dead": "failed", "canceled": "canceled"}
+
 func attemptStatus(status string) kit.Cell {
 	cell := kit.State(status)
 	if status == "dead" {
@@ -58,8 +63,11 @@ func attemptStatus(status string) kit.Cell {
 	return cell
 }
 
+// undelivered is the status of a replay that has no other selection.
+const undelivered = "undelivered"
+
 // replayStatuses lists the values of a replay's --status.
-var replayStatuses = []string{"missed", "dead", "retrying", "succeeded", "undelivered"}
+var replayStatuses = []string{"missed", "dead", "retrying", "succeeded", undelivered}
 
 // replayStatus returns the API's value for the --status of a replay. The API's failed selects
 // retrying deliveries, but the lists use that word for dead ones, so the flag refuses it.

@@ -1,10 +1,14 @@
 package endpoints
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
@@ -20,28 +24,32 @@ func hintDisabled(c *kit.CLI, w client.Webhook) {
 	}
 }
 
-// hintSkipped prints the command that replays what an outage left undelivered, if anything.
-func hintSkipped(c *kit.CLI, id string, s *client.Skipped) {
+// hintSkipped says what an outage left undelivered, if anything, and how to send it.
+func hintSkipped(c *kit.CLI, id string, s *client.Skipped, inbox bool) {
 	if s == nil || s.Since == nil {
 		return
 	}
-	summary := kit.Plural(s.Events, "event was", "events were") + " skipped while the endpoint was disabled"
-	if failed := kit.Plural(s.Failed, "delivery", "deliveries") + " failed"; s.Failed > 0 && s.Events > 0 {
-		summary += ", and " + failed
-	} else if s.Failed > 0 {
-		summary = failed + " in the outage"
+	replay := "surehook endpoints replay " + shell.Arg(id)
+	if inbox { // it has no replay of undelivered events
+		replay += " --status missed --accepted-since " + cmp.Or(s.AcceptedSince, s.Since).UTC().Format(time.RFC3339Nano) + " --wait"
+	}
+	c.Hint("%s To replay: %s", strings.Join(outageSummary(s), " "), replay)
+}
+
+func outageSummary(s *client.Skipped) (sentences []string) {
+	if s.Events > 0 {
+		sentences = append(sentences, count.Of(s.Events, s.More).Phrase("event was", "events were")+" skipped while the endpoint was disabled.")
+	}
+	if s.Failed > 0 {
+		sentences = append(sentences, count.Of(s.Failed, s.More).Phrase("delivery", "deliveries")+" failed in the outage.")
 	}
 	if s.More {
-		summary = "At least " + summary
+		sentences = append(sentences, "Counting stopped early, so other events may be undelivered.")
 	}
-	var bounds string
-	if !s.More || s.AcceptedSince == nil {
-		bounds = " --since " + s.Since.UTC().Format(time.RFC3339Nano)
+	if reasons := deliveries.LeftOutReasons(s.LeftOut); reasons != "" {
+		sentences = append(sentences, "A replay leaves out "+reasons+".")
 	}
-	if s.AcceptedSince != nil {
-		bounds += " --accepted-since " + s.AcceptedSince.UTC().Format(time.RFC3339Nano)
-	}
-	c.Hint("%s. To replay: surehook endpoints replay %s --status missed%s --wait", summary, shell.Arg(id), bounds)
+	return sentences
 }
 
 // hintUnsubscribed prints the command that cancels the pending deliveries which no longer match, if any.
@@ -49,9 +57,6 @@ func hintUnsubscribed(c *kit.CLI, w client.Webhook) {
 	if w.Unsubscribed == nil {
 		return
 	}
-	summary := kit.Plural(w.Unsubscribed.Pending, "pending delivery no longer matches", "pending deliveries no longer match")
-	if w.Unsubscribed.More {
-		summary = "At least " + summary
-	}
+	summary := count.Of(w.Unsubscribed.Pending, w.Unsubscribed.More).Phrase("pending delivery no longer matches", "pending deliveries no longer match")
 	c.Hint("%s, but will still be sent. To cancel: surehook events cancel --endpoint %s --unsubscribed", summary, shell.Arg(w.ID))
 }

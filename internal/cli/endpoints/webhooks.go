@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -318,7 +318,7 @@ A new scheme, host or port needs the headers and credentials again, or their rem
 			return err
 		}
 		hintDisabled(c, w)
-		hintSkipped(c, w.ID, w.Skipped)
+		hintSkipped(c, w.ID, w.Skipped, w.Target == "pull")
 		hintUnsubscribed(c, w)
 		return nil
 	})
@@ -444,11 +444,8 @@ func oneHook(ctx context.Context, c *kit.CLI, api *client.Client, id string) err
 		return err
 	}
 	waits := ""
-	switch {
-	case p.More:
-		waits = fmt.Sprintf("more than %d", p.Deliveries)
-	case p.Deliveries > 0:
-		waits = strconv.Itoa(p.Deliveries)
+	if p.Deliveries > 0 {
+		waits = count.Of(p.Deliveries, p.More).String()
 	}
 	if next := kit.Moment(kit.Deref(p.NextAttemptAt)); next != "" {
 		waits += ", next attempt at " + next

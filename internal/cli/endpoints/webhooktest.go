@@ -36,7 +36,7 @@ func hookTestCmd(c *kit.CLI) *cobra.Command {
 				err = c.Out.Fields("result", tested(a.Status), said(a.HTTPStatus), deliveries.Answer(a.HTTPStatus, a.Error).Text, messageLabel(a), kit.Printable(kit.Deref(a.Message)),
 					"response", kit.Printable(kit.Deref(a.Response)), "duration", kit.Duration(time.Duration(a.DurationMS*1e6)))
 			}
-			hintSkipped(c, args[0], a.Skipped)
+			hintSkipped(c, args[0], a.Skipped, false)
 			if err == nil && a.Status != "succeeded" {
 				return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 			}

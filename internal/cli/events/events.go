@@ -3,7 +3,6 @@ package events
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/core/text/parse"
 )
 
@@ -161,7 +161,7 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 						kit.Optional(e.Owner), kit.Optional(e.IdentityID)}
 				}})
 			if err != nil {
-				return deliveries.ExplainStatusFilter(err, f.Status, "pending", "succeeded", "failed", "scheduled", "canceled")
+				return deliveries.ExplainStatusFilter(err, f.Status, "pending", "succeeded", "failed", "skipped", "scheduled", "canceled")
 			}
 			if !found {
 				hintEmptySearch(ctx, c, api, f)
@@ -175,10 +175,10 @@ func eventListCmd(c *kit.CLI) *cobra.Command {
 	fl.StringVar(&f.Search, "search", "", "only events with this text in their data, owner or identity")
 	fl.StringVar(&f.Subject, "subject", "", "filter by subject")
 	fl.StringVar(&f.WebhookID, "endpoint", "", "only events with a delivery to this endpoint")
-	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or failed, which the API calls dead), or list scheduled or canceled events")
+	fl.StringVar(&f.Status, "status", "", "filter by delivery status (pending, succeeded or failed, which the API calls dead), or list the events that were skipped by a disabled endpoint, scheduled or canceled")
 	fl.Var(&since, "since", "accepted at or after this time, date or duration ago (24h)")
 	fl.Var(&until, "until", "accepted before this time, date or duration ago")
-	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "scheduled", "canceled")
+	kit.Offer(cc, "status", "pending", "succeeded", "failed", "dead", "skipped", "scheduled", "canceled")
 	kit.LimitFlag(cc, &limit, 50)
 	return cc
 }
@@ -300,13 +300,10 @@ func fate(c *kit.CLI, f *client.Fate) string {
 		for _, x := range []struct {
 			n    int
 			what string
-		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, c.Out.Wording("dead", "failed")}, {f.Canceled, "canceled"}, {f.Disabled, "not sent (endpoint disabled)"}} {
+		}{{f.Succeeded, "succeeded"}, {f.Pending, "pending"}, {f.Dead, c.Out.Wording("dead", "failed")}, {f.Canceled, "canceled"}, {f.Disabled, "skipped (endpoint was disabled)"}, {f.Replaying, "being replayed"}} {
 			if x.n > 0 {
-				out = append(out, fmt.Sprintf("%d %s", x.n, x.what))
+				out = append(out, count.Of(x.n, f.More).String()+" "+x.what)
 			}
-		}
-		if f.More {
-			out = append(out, "and more")
 		}
 	}
 	return strings.Join(out, ", ")

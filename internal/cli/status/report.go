@@ -10,6 +10,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // report prints the verdict first, then Surehook's own state, and the receivers last.
@@ -135,7 +136,7 @@ func attention(out *kit.Output, d *client.DeliverySummary) error {
 		if e.LastHTTPStatus != 0 {
 			failure = "HTTP " + strconv.Itoa(e.LastHTTPStatus)
 		}
-		rows = append(rows, []kit.Cell{kit.Text(e.WebhookID), kit.Optional(kit.Deref(e.TenantID)), kit.State(e.State), kit.Count(e.Pending), kit.Optional(failure), kit.Optional(e.URL)})
+		rows = append(rows, []kit.Cell{kit.Text(e.WebhookID), kit.Optional(kit.Deref(e.TenantID)), kit.State(e.State), {Text: count.Of(e.Pending, e.MorePending).String(), Right: true}, kit.Optional(failure), kit.Optional(e.URL)})
 	}
 	return out.FitTable([]string{"ID", "TENANT", "STATE", "PENDING", "LAST ERROR", "URL"}, rows, kit.Fit{Omit: []string{"URL"}, Shorten: []string{"URL"}})
 }

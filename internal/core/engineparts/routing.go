@@ -11,6 +11,9 @@ import (
 type Router interface {
 	// Subscribed reports whether an endpoint's scope, event types, subjects and identities match an event.
 	Subscribed(*surehook.Endpoint, *surehook.Event) bool
+	// FilterAcceptedThen reports whether the filter that an endpoint had when an event was accepted did not
+	// reject it, which also holds if that filter is not known. It loads the event's data if needed.
+	FilterAcceptedThen(ctx context.Context, ep *surehook.Endpoint, ev *surehook.Event) (bool, error)
 	// Exclusion returns why an endpoint in an event's scope has no delivery of it. The event must have its data.
 	Exclusion(ctx context.Context, ep storage.ScopedEndpoint, ev *surehook.Event) Exclusion
 }

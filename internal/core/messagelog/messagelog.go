@@ -49,7 +49,6 @@ type Page[T any] struct {
 type Message struct {
 	surehook.Event
 	Status      int
-	Succeeded   bool // at least once
 	NextAttempt time.Time
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 const (
@@ -37,13 +38,14 @@ type Activity interface {
 	TroubledEndpoints(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error)
 	// EndpointsWithKeys reads the endpoints with some keys, in the same order. It leaves out deleted ones.
 	EndpointsWithKeys(ctx context.Context, keys []int64) ([]*surehook.Endpoint, error)
-	// VisibleEndpoints returns those of some endpoint IDs that v may see, by the endpoints' keys.
+	// VisibleEndpoints returns those of some endpoint IDs that v may see, by the endpoints' keys. It includes deleted endpoints.
 	VisibleEndpoints(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error)
 	// EndpointActivity describes some endpoints. The caller checks that v may see them.
 	EndpointActivity(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]EndpointActivity, error)
 	// TenantActivity describes those of some tenants that have endpoints. The caller checks that v may see them.
 	TenantActivity(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]TenantActivity, error)
-	// PendingCauses examines up to most of each event's pending deliveries to the endpoints that v may see.
+	// PendingCauses examines up to most of each event's pending deliveries to the endpoints that v may see,
+	// without the replays of delivered events.
 	PendingCauses(ctx context.Context, v surehook.Viewer, events []int64, most int) (map[int64]PendingCauses, error)
 }
 
@@ -59,7 +61,7 @@ type EndpointCounts struct {
 
 // EndpointActivity is an endpoint's backlog and its recent attempts, without tests.
 type EndpointActivity struct {
-	Pending             int // up to MaxBacklog
+	Pending             count.Count
 	Attempts, Succeeded int
 	LastSuccess         time.Time // zero if none was found among the stored attempts
 }
@@ -76,8 +78,8 @@ type TenantActivity struct {
 	// An endpoint is in one of these counts at most. The others are healthy.
 	Disabled, Paused, Failing, Unproven, Unreliable int
 
-	Pending int
-	More    bool // MaxTenantEndpoints or MaxBacklog was reached
+	Pending count.Count
+	More    bool // MaxTenantEndpoints was reached, so each count is a lower bound
 }
 
 // PendingCauses counts an event's pending deliveries by what they wait for. Each is in one count at most.

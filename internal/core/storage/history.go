@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/attemptlog"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // History reads events, deliveries and attempts. surehook.Store describes the methods that it shares.
@@ -25,8 +26,8 @@ type History interface {
 
 	EventDeliveries(ctx context.Context, event int64, p surehook.Page) ([]surehook.DeliveryView, error)
 	ListDeliveries(ctx context.Context, f surehook.DeliveryFilter, p surehook.Page) ([]surehook.DeliveryView, error)
-	// CountDeliveries counts events' deliveries at the endpoints that v may see, up to limit for each
-	// status. It omits events without deliveries.
+	// CountDeliveries counts events' deliveries at the endpoints that v may see. It examines about limit
+	// deliveries of each status, and omits events without deliveries.
 	CountDeliveries(ctx context.Context, events []int64, v surehook.Viewer, limit int) (map[int64]DeliveryCounts, error)
 
 	EventAttempts(ctx context.Context, event, endpoint int64, p surehook.Page) ([]surehook.Attempt, error)
@@ -41,5 +42,7 @@ type History interface {
 
 // DeliveryCounts counts an event's deliveries by status.
 type DeliveryCounts struct {
-	Pending, Succeeded, Dead, Canceled int
+	Pending, Succeeded, Dead, Canceled count.Count
+	// Replaying counts those among Succeeded that have a pending replay.
+	Replaying count.Count
 }

@@ -43,8 +43,9 @@ type ReplayStep struct {
 	ID      string
 	From    StepOrigin
 	Events  []int64
-	Cursor  int64 // after the step
-	Scanned int64 // the job's total after the step
+	Cursor  int64            // after the step
+	Scanned int64            // the job's total after the step
+	LeftOut surehook.LeftOut // by this step
 }
 
 // EndReplayRequest is a call of Replays.EndReplay.
@@ -52,6 +53,8 @@ type EndReplayRequest struct {
 	ID     string
 	State  surehook.ReplayState
 	Reason string // of a failure
+	// Partial means that the job has not queued all skipped events, so its disabled periods are not recovered.
+	Partial bool
 	// From is the origin of the step that ends the job: a job at any other is left alone.
 	// It is nil to end a job wherever its cursor is, as when a user cancels it.
 	From  *StepOrigin
@@ -71,7 +74,7 @@ type ReplayResult struct {
 //	failed     the latest attempt failed, and a retry follows
 //	succeeded  an attempt succeeded
 //
-// StatusPending, StatusDeadLetter and StatusUnsent are further values.
+// StatusPending, StatusDeadLetter, StatusUnsent and StatusUnavailable are further values.
 type ReplayFilter struct {
 	Since, Until time.Time // zero is no bound; Until is excluded
 	Status       string    // empty selects all

@@ -16,17 +16,32 @@ type Routing interface {
 	// EndpointsInScope lists the endpoints of an event's tenant, partner and platform that v may see, with
 	// keys above p.Cursor, in ascending order. It includes deleted endpoints, but no sentinels.
 	EndpointsInScope(ctx context.Context, ev *surehook.Event, v surehook.Viewer, p surehook.Page) ([]ScopedEndpoint, error)
-	// SkippedWhileDisabled counts, by event, the endpoints that v may see, that were disabled
-	// when the event was accepted, and that have no delivery of it. It counts only the pairs
-	// for which subscribed returns true.
-	SkippedWhileDisabled(ctx context.Context, events []*surehook.Event, v surehook.Viewer, subscribed func(*surehook.Endpoint, *surehook.Event) bool) (map[int64]int, error)
+	// SkippedWhileDisabled finds the endpoints that were disabled when an event was accepted, and have no delivery of it.
+	SkippedWhileDisabled(ctx context.Context, q SkipQuery) (Skips, error)
+}
+
+// SkipQuery is a call of Routing.SkippedWhileDisabled.
+type SkipQuery struct {
+	Events   []*surehook.Event
+	For      surehook.Viewer
+	Endpoint int64 // if set, the only endpoint to examine
+	// Subscribed selects among the pairs. It gets each endpoint with the subscription that it had then.
+	Subscribed func(*surehook.Endpoint, *surehook.Event) bool
+}
+
+// Skips is the result of Routing.SkippedWhileDisabled.
+type Skips struct {
+	ByEvent map[int64][]*surehook.Endpoint
+	More    bool // too many endpoints were disabled to examine all of them
 }
 
 // ScopedEndpoint is an endpoint with its history since an event.
 type ScopedEndpoint struct {
 	*surehook.Endpoint
 	CreatedLater bool
-	// ChangedAt is set if its event types, subjects or identities may have changed since the event.
+	// Then is the endpoint with the subscription that it had when the event was accepted, unless ChangedAt is set.
+	Then *surehook.Endpoint
+	// ChangedAt is set if its event types, subjects or identities may have changed since the event, and the earlier ones are not known.
 	ChangedAt time.Time
 	// URLChangedAt is the latest change of its URL since the event, if any.
 	URLChangedAt time.Time

@@ -27,6 +27,9 @@ const (
 	StatusPending    = "pending_row" // has a pending delivery
 	StatusDeadLetter = "dead_letter" // has a dead letter and never succeeded
 	StatusUnsent     = "unsent"      // has no delivery, and has neither succeeded nor failed permanently
+	// StatusUnavailable is StatusDeadLetter for the events that the other statuses leave out, because
+	// they are erased or past their Window.
+	StatusUnavailable = "unavailable"
 )
 
 // Recovery bounds disabled periods and background replays by positions in the store, which
@@ -34,6 +37,8 @@ const (
 type Recovery interface {
 	// DisabledPeriods lists an endpoint's periods that had not ended before since, newest first.
 	DisabledPeriods(ctx context.Context, endpoint int64, since time.Time) ([]Period, error)
+	// SubscriptionHistory returns the subscriptions that an endpoint's updates have replaced.
+	SubscriptionHistory(ctx context.Context, endpoint int64) (SubscriptionHistory, error)
 	// SealPeriods sets Last in the periods that have ended. When it returns, every event that
 	// the endpoints skipped in them has been committed.
 	SealPeriods(ctx context.Context, endpoints ...int64) error
@@ -62,13 +67,19 @@ func (p Period) Contains(key int64) bool { return key > p.After && key <= p.Last
 
 // ReplayEnd is the end of a background replay.
 type ReplayEnd struct {
-	Last         int64 // the highest key of its events; 0 if it is not set
-	UntilImplied bool  // the job's Until only reports when it started
+	Last int64 // the highest key of its events; 0 if it is not set
+	// UntilImplied means that the job's Until only reports when it started. It is always set for a job
+	// that sends everything undelivered, whose Until is a bound if it differs from its CreatedAt.
+	UntilImplied bool
 }
 
 // Until returns the bound on the time at which a job's events occurred, or zero for none.
 func (e ReplayEnd) Until(job *surehook.Replay) time.Time {
-	if e.UntilImplied {
+	bounded := !e.UntilImplied
+	if SendsUndelivered(job.Status) {
+		bounded = e.UntilImplied && !job.Until.Equal(job.CreatedAt)
+	}
+	if !bounded {
 		return time.Time{}
 	}
 	return job.Until

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -127,9 +128,14 @@ func (s *site) until(what string, right func() bool) {
 func (s *site) status(event, want string) {
 	s.t.Helper()
 	s.until(event+" is "+want, func() bool {
-		var d struct{ Items []struct{ Status string } }
+		var d struct {
+			Items []struct {
+				Status string
+				Replay string `json:"replay_status"`
+			}
+		}
 		s.admin("GET", "/v1/events/"+event+"/deliveries", "").into(&d)
-		return len(d.Items) == 1 && d.Items[0].Status == want
+		return len(d.Items) == 1 && cmp.Or(d.Items[0].Replay, d.Items[0].Status) == want
 	})
 }
 

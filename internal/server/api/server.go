@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"reflect"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/sentinel"
 	"github.com/surehook/surehook/internal/server/api/reference"
 	"github.com/surehook/surehook/internal/server/eventjson"
@@ -150,6 +152,7 @@ func (s *server) config() huma.Config {
 	c.Info.Description = "Publish events, manage the endpoints that receive them, and inspect deliveries. Errors are RFC 9457 problem details with a stable `code`. Only malformed HTTP requests get a plain-text error."
 	c.Tags = tags
 	c.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
+	c.Components.Schemas.RegisterTypeAlias(reflect.TypeFor[count.Count](), reflect.TypeFor[int]())
 	c.OnAddOperation = append(c.OnAddOperation, reference.RecordOrder(), describeOperation, attachSchemas)
 	c.Formats = map[string]huma.Format{"application/json": format, "json": format}
 	c.DefaultFormat = "application/json"

@@ -192,17 +192,7 @@ func (s *server) listDestinations(r *request) (any, error) {
 		return nil, err
 	}
 	return messageList(page, func(d destinationOut) string { return d.ID }, func(d usecase.Destination) destinationOut {
-		status := messagelog.Sending
-		switch {
-		case d.Delivery.Status == surehook.Succeeded:
-			status = messagelog.Success
-		case d.Delivery.Status == surehook.Dead:
-			status = messagelog.Fail
-		case d.Delivery.Status == surehook.DeliveryCanceled:
-			status = messagelog.Canceled
-		case d.Delivery.Attempts == 0:
-			status = messagelog.Pending
-		}
+		status := messagelog.StatusOf(d.Delivery.Status, d.Delivery.Attempts > 0)
 		return destinationOut{d.Endpoint, viewDelivery(status, d.Delivery.NextAttemptAt)}
 	}), nil
 }

@@ -34,7 +34,7 @@ var capabilityGrants = []struct {
 	{operation.ViewEndpointSecret, secretReads},
 	{operation.ManageEndpointSecret, secretChanges},
 	{operation.ManageTransformations, "updateExpressions"},
-	{operation.CreateAttempts, "sendExample testWebhook checkWebhook replay sendUndelivered replayDelivery replayDeadLetters bulkReplayDeadLetters resendMessage startReplayTask"},
+	{operation.CreateAttempts, "sendExample testWebhook checkWebhook replay replayDelivery replayDeadLetters bulkReplayDeadLetters resendMessage startReplayTask"},
 	{operation.ManageEndpoint, secretChanges + "updateExpressions createWebhook updateWebhook deleteWebhook getDestinationSetup checkURL " +
 		"createAppEndpoint updateAppEndpoint setAppHeaders deleteAppEndpoint"},
 }
@@ -122,7 +122,7 @@ func TestCreateAttemptsNeitherEnablesNorChoosesContent(t *testing.T) {
 	moved := apitypes.ByWebhook{ID: f.quiet}
 	must(s.Endpoints.UpdateWebhook(t.Context(), appToken(t, s, operation.ManageEndpoint), endpoints.UpdateWebhookRequest{ByWebhook: moved, Body: endpoints.WebhookPatch{URL: new(f.url + "/new")}}))
 	for _, u := range []useCase{
-		{method: "SendUndelivered", in: history.SendUndeliveredRequest{ByWebhook: hook, Enable: true}},
+		{method: "Replay", in: history.ReplayRequest{ByWebhook: hook, Body: history.ReplayInput{Status: "undelivered", Enable: true}}},
 		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: moved}},
 		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: hook, Body: &endpoints.TestInput{Data: []byte("{}")}}},
 		{method: "TestWebhook", in: endpoints.TestWebhookRequest{ByWebhook: hook, Body: &endpoints.TestInput{Headers: map[string]string{"X-Shop": "a"}}}},

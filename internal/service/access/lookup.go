@@ -23,6 +23,7 @@ type Policy struct {
 }
 
 type policyStore interface {
+	storage.Activity
 	storage.DeadLetters
 	storage.Endpoints
 	storage.History
@@ -55,7 +56,7 @@ func (p *Policy) EndpointFilter(ctx context.Context, c *Principal, id string) (*
 	return p.Endpoint(ctx, c, id)
 }
 
-// VisibleEndpoints returns a test for whether the caller may see an endpoint's deliveries. A tenant
+// VisibleEndpoints returns a test for whether the caller may see an endpoint's deliveries, which outlast it. A tenant
 // must not learn that platform endpoints get its events too. The test reads the store only for
 // endpoints that the engine has not cached.
 func (p *Policy) VisibleEndpoints(ctx context.Context, c *Principal) func(key int64, id string) bool {
@@ -69,8 +70,8 @@ func (p *Policy) VisibleEndpoints(ctx context.Context, c *Principal) func(key in
 		}
 		v, ok := known[id]
 		if !ok {
-			_, err := p.Endpoint(ctx, c, id)
-			v = err == nil
+			found, _ := p.store.VisibleEndpoints(ctx, c.Viewer(), []string{id}) // an error hides the endpoint
+			v = len(found) > 0
 			known[id] = v
 		}
 		return v

@@ -79,7 +79,6 @@ func setupUseCases(f fixture) []useCase {
 		{"ListUsage", tenants.ListUsageRequest{}, everyone},
 		{"CheckURL", endpoints.CheckURLInput{URL: f.url}, outcomes{ok, ok, ok, ok, denied}},
 		{"CountUndelivered", history.CountUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}}, read},
-		{"SendUndelivered", history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}}, write},
 		{"GetUndeliveredProgress", apitypes.ByID{ID: f.recovery}, read},
 	}
 }
@@ -282,7 +281,7 @@ func newFixture(t *testing.T, s *servicetest.Node) fixture {
 	f.attempt = must(s.History.ListWebhookAttempts(ctx, c, history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: f.hook}, EventID: f.dead[0].EventID})).Items[0].ID
 	f.inboxCursor = must(s.Pull.PullWebhook(ctx, c, pull.WebhookRequest{ByWebhook: apitypes.ByWebhook{ID: f.inbox}})).Page.Next
 	f.quiet = must(s.Endpoints.CreateWebhook(ctx, c, endpoints.CreateWebhookRequest{Body: endpoints.WebhookInput{TenantID: "acme", URL: f.url, Subjects: []string{"none"}}})).ID
-	f.recovery = must(s.History.SendUndelivered(ctx, c, history.SendUndeliveredRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}})).Replay.ID
+	f.recovery = must(s.History.Replay(ctx, c, history.ReplayRequest{ByWebhook: apitypes.ByWebhook{ID: f.quiet}, Body: history.ReplayInput{Status: "undelivered"}})).Replay.ID
 	later := servicetest.AcmeEvent
 	later.DeliverAt = time.Now().Add(time.Hour)
 	f.scheduled = must(s.Publish.Publish(ctx, c, publish.Request{Event: later})).ID

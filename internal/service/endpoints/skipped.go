@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -12,9 +14,10 @@ import (
 
 // SkippedView reports the events that an endpoint's last outage left undelivered.
 type SkippedView struct {
-	Events        int                `json:"events" doc:"The number of replayable events that were skipped while the endpoint was disabled, and are neither delivered nor pending."`
-	Failed        int                `json:"failed" doc:"The number of other replayable events that were accepted before the outage ended, and whose deliveries have failed since it began."`
-	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds."`
+	Events        count.Count        `json:"events" doc:"The number of stored events that the endpoint subscribed to while it was disabled, and are neither delivered nor pending."`
+	Failed        count.Count        `json:"failed" doc:"The number of other stored events that were accepted before the outage ended, and whose deliveries have failed since it began."`
+	More          bool               `json:"more" doc:"Whether counting stopped early, at 10,000 events or after 2 seconds. The counts are then lower bounds."`
+	LeftOut       surehook.LeftOut   `json:"left_out,omitzero" doc:"Those among the counted events that the endpoint's current subscription or filter does not select. A replay leaves them out."`
 	Since         apitypes.Timestamp `json:"since" doc:"To deliver the skipped events and failed deliveries, replay from this time with status missed."`
 	AcceptedSince *time.Time         `json:"accepted_since,omitempty" doc:"If present, add it to the replay to leave out events from before the outage. If more is true, use it instead of since."`
 	Replay        string             `json:"replay,omitempty" doc:"The API request that replays the skipped events and failed deliveries."`
@@ -37,7 +40,7 @@ func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
 	if found.Events+found.Failed == 0 && !found.More {
 		return SkippedView{}, nil
 	}
-	view := SkippedView{Events: found.Events, Failed: found.Failed, More: found.More, Since: apitypes.Timestamp(found.Since)}
+	view := SkippedView{Events: count.Of(found.Events, found.More), Failed: count.Of(found.Failed, found.More), LeftOut: found.LeftOut, More: found.More, Since: apitypes.Timestamp(found.Since)}
 	var bounds string
 	if !found.More {
 		bounds = fmt.Sprintf(`"since":%q,`, found.Since.UTC().Format(time.RFC3339Nano))
@@ -63,6 +66,6 @@ func (s *Service) reportSkipped(ctx context.Context, c *access.Principal, id str
 	if view.Replay == "" {
 		return nil
 	}
-	s.log.Warn("events were skipped while the endpoint was disabled", "webhook_id", id, "events", view.Events, "failed", view.Failed, "more", view.More, "replay", view.Replay)
+	s.log.Warn("events were skipped while the endpoint was disabled", "webhook_id", id, "events", view.Events.Min(), "failed", view.Failed.Min(), "more", view.More, "replay", view.Replay)
 	return &view
 }

@@ -28,12 +28,14 @@ type DeadLetterView struct {
 	Attempts   int                 `json:"attempts" doc:"The number of attempts."`
 	CreatedAt  apitypes.Timestamp  `json:"created_at" doc:"When the delivery failed."`
 
+	WebhookDeleted bool `json:"webhook_deleted,omitempty" doc:"Whether the endpoint has been deleted. The delivery can then only be discarded."`
+
 	Data json.RawMessage `json:"data,omitempty" doc:"The event data, if requested with data=true and not erased, expired or hidden from the caller."`
 }
 
 func viewDead(d *surehook.DeadLetter) DeadLetterView {
 	return DeadLetterView{ID: deadID(d.Key), EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Error: apitypes.NullString(d.Code),
-		TenantID: d.EventTenant, HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: apitypes.Timestamp(d.CreatedAt)}
+		TenantID: d.EventTenant, HTTPStatus: d.HTTPStatus, Attempts: d.Attempts, CreatedAt: apitypes.Timestamp(d.CreatedAt), WebhookDeleted: d.EndpointDeleted}
 }
 
 func deadID(key int64) string { return fmt.Sprintf("ded_%d", key) }

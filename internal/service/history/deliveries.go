@@ -65,21 +65,24 @@ type DeliveryView struct {
 	EventID       string              `json:"event_id" doc:"The event's ID."`
 	EventType     string              `json:"event_type" doc:"The event's type."`
 	WebhookID     string              `json:"webhook_id" doc:"The endpoint's ID."`
-	Status        string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or canceled."`
+	Status        string              `json:"status" doc:"One of pending, succeeded, dead (failed permanently) or canceled. A delivery that has succeeded stays succeeded."`
+	ReplayStatus  string              `json:"replay_status,omitempty" doc:"One of pending, dead or canceled. Present if a delivery that has succeeded was replayed, and the replay has not succeeded. The fields about attempts then describe that replay."`
 	Attempts      int                 `json:"attempts" doc:"The number of attempts."`
 	NextAttemptAt apitypes.Timestamp  `json:"next_attempt_at" doc:"When the next attempt is due, or null."`
 	LastError     apitypes.NullString `json:"last_error" doc:"The error code of the latest attempt."`
 	LastStatus    int                 `json:"last_http_status" doc:"The latest attempt's response status, or 0."`
 	LastAttemptAt apitypes.Timestamp  `json:"last_attempt_at" doc:"When the latest attempt started."`
-	WaitingReason apitypes.NullString `json:"waiting_reason" doc:"Why the delivery is pending, according to this node. Null for other statuses. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
+	WaitingReason apitypes.NullString `json:"waiting_reason" doc:"Why the delivery or its replay is pending, according to this node. Otherwise null. One of in_flight, ready, scheduled, sequence, pull, paused, held, disabled, breaker, retry_after, rate_limit, concurrency, server_capacity, memory, batch, store, other_node or no_node. More values may be added."`
 
-	CanceledAt *apitypes.Timestamp `json:"canceled_at,omitempty" doc:"When the delivery was canceled, if it was."`
+	CanceledAt *apitypes.Timestamp `json:"canceled_at,omitempty" doc:"When the delivery or its replay was canceled, if it was."`
+
+	WebhookDeleted bool `json:"webhook_deleted,omitempty" doc:"Whether the endpoint has been deleted."`
 }
 
 func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
 	v := DeliveryView{EventID: d.EventID, EventType: d.EventType, WebhookID: d.EndpointID, Status: string(d.Status), Attempts: d.Attempts,
 		NextAttemptAt: apitypes.Timestamp(d.NextAttemptAt), LastError: apitypes.NullString(d.LastCode), LastStatus: d.LastStatus, LastAttemptAt: apitypes.Timestamp(d.LastAttemptAt),
-		WaitingReason: apitypes.NullString(s.e.WaitingReason(d))}
+		WaitingReason: apitypes.NullString(s.e.WaitingReason(d)), ReplayStatus: string(d.Replay), WebhookDeleted: d.EndpointDeleted}
 	if !d.CanceledAt.IsZero() {
 		v.CanceledAt = new(apitypes.Timestamp(d.CanceledAt))
 	}
@@ -90,7 +93,7 @@ func (s *Service) viewDelivery(d *surehook.DeliveryView) DeliveryView {
 type ListDeliveriesRequest struct {
 	paging.Listing
 	WebhookID string `query:"webhook_id" required:"true" doc:"Only results for this endpoint."`
-	Status    string `query:"status" enum:"pending,succeeded,dead,canceled" default:"pending" doc:"Only results with this status."`
+	Status    string `query:"status" enum:"pending,succeeded,dead,canceled" default:"pending" doc:"Only results with this status. pending and canceled also match replay_status."`
 }
 
 // ListDeliveries lists an endpoint's deliveries.

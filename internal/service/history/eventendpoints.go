@@ -168,7 +168,7 @@ func (s *Service) viewNotSent(ep storage.ScopedEndpoint, ev *surehook.Event, why
 	reason, message := explainExclusion(ep, ev, why)
 	v.Reason = apitypes.NullString(reason)
 	v.Message = apitypes.NullString(message)
-	if slices.Contains([]string{"created_later", "disabled", "unknown"}, reason) {
+	if slices.Contains([]string{"created_later", "disabled", "unknown"}, reason) || ep.Then != ep.Endpoint && why.Cause != engineparts.FilterMismatch {
 		v.Sendable = !ep.Deleted && s.parts.Router.Subscribed(ep.Endpoint, ev)
 	}
 	return v
@@ -186,11 +186,14 @@ func explainExclusion(ep storage.ScopedEndpoint, ev *surehook.Event, why enginep
 	case engineparts.NotAddressed:
 		return "not_addressed", "The event was meant only for other endpoints."
 	case engineparts.TypeMismatch:
+		if ep.Then != ep.Endpoint {
+			return "not_subscribed", "The endpoint was not subscribed to " + ev.Type + " at the time."
+		}
 		return "not_subscribed", "The endpoint is not subscribed to " + ev.Type + "."
 	case engineparts.SubjectMismatch:
-		return "filtered", "The endpoint's subject filter does not match."
+		return "filtered", explainMismatch(ep, "subject filter")
 	case engineparts.IdentityMismatch:
-		return "filtered", "The endpoint's identity filter does not match."
+		return "filtered", explainMismatch(ep, "identity filter")
 	case engineparts.FilterMismatch:
 		return "filtered", explainFilter(ep, ev, why.MissingField)
 	case engineparts.Disabled:
@@ -202,6 +205,13 @@ func explainExclusion(ep storage.ScopedEndpoint, ev *surehook.Event, why enginep
 	case engineparts.Unexplained:
 	}
 	return "unknown", "No cause is recorded. If the event is new and has thousands of endpoints, it may still be being routed."
+}
+
+func explainMismatch(ep storage.ScopedEndpoint, setting string) string {
+	if ep.Then != ep.Endpoint {
+		return "The " + setting + " that the endpoint had at the time did not match."
+	}
+	return "The endpoint's " + setting + " does not match."
 }
 
 func explainFilter(ep storage.ScopedEndpoint, ev *surehook.Event, missingField string) string {
@@ -234,41 +244,3 @@ func explainDisabled(ep storage.ScopedEndpoint) string {
 
 // readableTime formats a time for a sentence.
 func readableTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
-
-// fates counts the deliveries of listed events, by the events' keys.
-func (s *Service) fates(ctx context.Context, c *access.Principal, events []*surehook.Event) (map[int64]*Fate, error) {
-	counts, err := s.store.CountDeliveries(ctx, apitypes.MapSlice(events, func(e *surehook.Event) int64 { return e.Key }), c.Viewer(), mostFates+1)
-	if err != nil {
-		return nil, err
-	}
-	skipped, err := s.store.SkippedWhileDisabled(ctx, events, c.Viewer(), s.parts.Router.Subscribed)
-	if err != nil {
-		return nil, err
-	}
-	fates := make(map[int64]*Fate, len(events))
-	for _, ev := range events {
-		fates[ev.Key] = viewFate(counts[ev.Key], skipped[ev.Key])
-	}
-	return fates, nil
-}
-
-// addPendingCauses says what the pending deliveries in the result of fates wait for.
-func (s *Service) addPendingCauses(ctx context.Context, c *access.Principal, fates map[int64]*Fate) error {
-	var events []int64
-	for key, fate := range fates {
-		if fate.Pending > 0 {
-			events = append(events, key)
-		}
-	}
-	if len(events) == 0 {
-		return nil
-	}
-	causes, err := s.store.PendingCauses(ctx, c.Viewer(), events, mostFates)
-	if err != nil {
-		return err
-	}
-	for _, key := range events {
-		fates[key].Causes = causes[key]
-	}
-	return nil
-}

@@ -51,26 +51,6 @@ type EventView struct {
 	Match *TextMatch `json:"-"` // see ListEventsRequest.Excerpts
 }
 
-// Fate counts an event's deliveries by status.
-type Fate struct {
-	Pending   int  `json:"pending"`
-	Succeeded int  `json:"succeeded"`
-	Dead      int  `json:"dead"`
-	Canceled  int  `json:"canceled,omitempty" doc:"The number of canceled deliveries."`
-	Disabled  int  `json:"disabled,omitempty" doc:"The number of subscribed endpoints that got no delivery, and were disabled when the event was accepted."`
-	More      bool `json:"more,omitempty" doc:"Whether a count was capped at 100."`
-
-	Causes storage.PendingCauses `json:"-"` // see ListEventsRequest.PendingCauses
-}
-
-// mostFates limits each count in a Fate.
-const mostFates = 100
-
-func viewFate(f storage.DeliveryCounts, disabled int) *Fate {
-	return &Fate{Pending: min(f.Pending, mostFates), Succeeded: min(f.Succeeded, mostFates), Dead: min(f.Dead, mostFates),
-		Canceled: min(f.Canceled, mostFates), Disabled: min(disabled, mostFates), More: max(f.Pending, f.Succeeded, f.Dead, f.Canceled, disabled) > mostFates}
-}
-
 func (s *Service) viewEvent(c *access.Principal, e *surehook.Event) EventView {
 	v := EventView{ID: e.ID, Type: e.Type, TenantID: apitypes.NullString(e.Tenant), IdentityID: apitypes.NullString(e.Identity), Owner: apitypes.NullString(e.Owner), Sequence: apitypes.NullInt(e.Sequence), Subjects: e.Subjects,
 		OccurredAt: apitypes.Timestamp(e.OccurredAt), CreatedAt: apitypes.Timestamp(e.CreatedAt), Erased: e.Erased, WebhookIDs: e.WebhookIDs}
@@ -100,7 +80,7 @@ type ListEventsRequest struct {
 	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
 	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
-	Status    string    `query:"status" enum:"pending,succeeded,dead,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. scheduled selects by the event's own status, and canceled by either."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead,skipped,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. pending and canceled also match the replay of a delivered event. skipped selects the events that such an endpoint missed while it was disabled. scheduled selects by the event's own status, and canceled by either."`
 	Search    string    `query:"search" maxLength:"200" doc:"Only events with this text in their data, owner or identity, in any letter case. Erased data and expired Svix payloads do not match."`
 
 	// Excerpts sets each event's Match in a search, from data that the caller may read.
@@ -121,7 +101,10 @@ func (s *Service) ListEvents(ctx context.Context, c *access.Principal, in ListEv
 	}
 	f := surehook.EventFilter{Tenant: tenant, Partner: c.Partner(), Type: in.Type, Subject: in.Subject, Since: in.Since, Until: in.Until,
 		For: c.Viewer()}
+	search := s.searchEvents
 	switch status := surehook.ScheduleStatus(in.Status); status {
+	case statusSkipped:
+		search = s.searchSkipped
 	case surehook.Scheduled, surehook.Canceled:
 		f.Schedule = status
 	default:
@@ -137,7 +120,7 @@ func (s *Service) ListEvents(ctx context.Context, c *access.Principal, in ListEv
 	if in.Excerpts {
 		excerpts = make(map[int64]*TextMatch)
 	}
-	rows, resume, err := s.searchEvents(ctx, c, f, textQuery{text: in.Search, excerpts: excerpts}, p)
+	rows, resume, err := search(ctx, c, f, textQuery{text: in.Search, excerpts: excerpts}, p)
 	if err != nil {
 		return nil, err
 	}

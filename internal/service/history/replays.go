@@ -21,10 +21,12 @@ type ReplayInput struct {
 	IDs        []string   `json:"ids,omitempty" maxItems:"100" doc:"The IDs of the events to replay. Cannot be combined with a time range."`
 	Since      *time.Time `json:"since,omitempty" doc:"Replay events that occurred at or after this time. Events older than the replay window (30 days, or the retention period if shorter) are skipped."`
 	Until      *time.Time `json:"until,omitempty" doc:"Replay events that occurred before this time. Defaults to now."`
-	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded,undelivered" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded. With undelivered, a background job sends all pending retries, dead letters and events skipped while disabled; it takes no time range."`
+	Status     string     `json:"status,omitempty" enum:"missed,dead,failed,succeeded,undelivered" doc:"Only events with this result at the endpoint: missed (neither succeeded nor pending, including events never sent), dead (failed permanently and never succeeded), failed (the latest attempt failed) or succeeded. With undelivered, a background job sends all pending retries, dead letters and events skipped while disabled; the time range is then optional."`
 	Background bool       `json:"background,omitempty" doc:"Whether to run as a background job that survives restarts. Otherwise one request replays at most 1,000 events and searches at most 20,000."`
 
 	AcceptedSince *time.Time `json:"accepted_since,omitempty" doc:"Leave out events that were accepted before this time, whenever they occurred. With the status missed, a scheduled event whose delivery failed counts as accepted at its deliver_at. It makes since optional."`
+
+	Enable bool `json:"enable,omitempty" doc:"With the status undelivered, enable the endpoint and resume it. An ordered endpoint then gets the missed events before any new one."`
 }
 
 // Queued tells what a replay did.
@@ -33,6 +35,8 @@ type Queued struct {
 	InProgress int         `json:"in_progress,omitempty" doc:"The number of deliveries skipped because an attempt is in progress."`
 	Replay     *ReplayView `json:"replay,omitempty" doc:"The background job."`
 	Filtered   int         `json:"filtered,omitempty" doc:"The number of deliveries left out because the endpoint's filter rejects their events."`
+
+	LeftOut surehook.LeftOut `json:"left_out,omitzero" doc:"The events with the status missed, dead or failed that the endpoint should have received, and that cannot be sent now."`
 
 	Skipped []SkippedEvent `json:"skipped,omitempty" doc:"The IDs that were not replayed. Only the pylota profile skips IDs; the others refuse the request."`
 	Warning string         `json:"warning,omitempty" doc:"Present if the deliveries were queued for a disabled endpoint, which only the pylota profile allows."`
@@ -46,7 +50,7 @@ type SkippedEvent struct {
 }
 
 func queued(r engine.ReplayReceipt) *Queued {
-	q := &Queued{Queued: r.Queued, InProgress: r.InProgress, Filtered: r.Filtered}
+	q := &Queued{Queued: r.Queued, InProgress: r.InProgress, Filtered: r.Filtered, LeftOut: r.LeftOut}
 	if r.Skipped == nil {
 		return q
 	}
@@ -77,6 +81,7 @@ type ReplayView struct {
 	State     string              `json:"state" doc:"One of running, done, cancelled or failed."`
 	Scanned   int64               `json:"scanned" doc:"The number of events searched."`
 	Queued    int64               `json:"queued" doc:"The number of deliveries queued."`
+	LeftOut   surehook.LeftOut    `json:"left_out,omitzero" doc:"The undelivered events that cannot be sent now."`
 	Total     int64               `json:"total" doc:"The estimated number of events in the time range."`
 	Error     apitypes.NullString `json:"error" doc:"Why the replay failed."`
 	CreatedAt apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
@@ -89,7 +94,7 @@ func viewReplay(r *surehook.Replay) ReplayView {
 		status = storage.ReplayUndelivered
 	}
 	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: apitypes.Timestamp(r.Since), Until: apitypes.Timestamp(r.Until), Status: apitypes.NullString(status), State: string(r.State),
-		Scanned: r.Scanned, Queued: r.Queued, Total: r.Total, Error: apitypes.NullString(r.Error), CreatedAt: apitypes.Timestamp(r.CreatedAt), UpdatedAt: apitypes.Timestamp(r.UpdatedAt)}
+		Scanned: r.Scanned, Queued: r.Queued, LeftOut: r.LeftOut, Total: r.Total, Error: apitypes.NullString(r.Error), CreatedAt: apitypes.Timestamp(r.CreatedAt), UpdatedAt: apitypes.Timestamp(r.UpdatedAt)}
 }
 
 // ReplayRequest is the input of Replay.
@@ -112,7 +117,10 @@ func (s *Service) Replay(ctx context.Context, c *access.Principal, in ReplayRequ
 
 func (s *Service) startReplay(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
 	if in.Status == storage.ReplayUndelivered {
-		return s.replayUndelivered(ctx, c, ep, in)
+		return s.sendUndelivered(ctx, c, ep, in)
+	}
+	if in.Enable {
+		return nil, surehook.Invalid("enable", "needs the status undelivered")
 	}
 	req := engine.ReplayRequest{IDs: in.IDs, Status: in.Status, Partner: c.Partner(), HideScheduled: !c.SeesScheduled(),
 		Permit: func(typ string) error { return s.policy.PermitTypes(ctx, c, []string{typ}) }}

@@ -6,9 +6,9 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/event/accept"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
-	"github.com/surehook/surehook/internal/service/idempotency"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -27,75 +27,56 @@ type CountUndeliveredRequest struct {
 	Limit int `query:"limit" minimum:"1" maximum:"10000" default:"1000"`
 }
 
-// CountUndelivered counts the events that SendUndelivered would send. The count of a pull
+// CountUndelivered counts the events that an endpoint has not received. The count of a pull
 // endpoint is zero.
 func (s *Service) CountUndelivered(ctx context.Context, c *access.Principal, in CountUndeliveredRequest) (*Undelivered, error) {
 	ep, err := s.gate.BeginWebhook(ctx, c, operation.CountUndelivered, &in, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	count, err := s.e.CountUndelivered(ctx, ep, c.Partner(), in.Limit)
+	found, err := s.e.CountUndelivered(ctx, ep, c.Partner(), in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	out := &Undelivered{Undelivered: count}
-	if count == (engine.Undelivered{}) {
+	out := &Undelivered{Undelivered: found}
+	if found == (engine.Undelivered{}) {
 		return out, nil
 	}
 	out.Restricted, err = s.policy.TypeForbidden(ctx, c, accept.SubscribedTypes(ep)...)
 	return out, err
 }
 
-// SendUndeliveredRequest is the input of SendUndelivered.
-type SendUndeliveredRequest struct {
-	apitypes.ByWebhook
-	apitypes.Idempotency
-	Enable bool // enables a disabled endpoint, and resumes a paused one
-}
-
-// SendUndelivered starts a background replay of an endpoint's pending retries, dead letters
-// and skipped events.
-func (s *Service) SendUndelivered(ctx context.Context, c *access.Principal, in SendUndeliveredRequest) (*Queued, error) {
-	ep, err := s.gate.BeginWebhook(ctx, c, operation.SendUndelivered, &in, in.ID)
-	if err != nil {
-		return nil, err
+// sendUndelivered is the replay with the status undelivered.
+func (s *Service) sendUndelivered(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
+	if len(in.IDs) > 0 {
+		return nil, surehook.Invalid("status", "undelivered cannot be combined with ids")
 	}
 	if in.Enable {
 		if err := c.Authorize(operation.UpdateWebhook.Access); err != nil {
 			return nil, err
 		}
 	}
-	return idempotency.Do(ctx, s.saved, c, "sendUndelivered:"+in.ID, in.IdempotencyKey, in.Enable, func() (*Queued, error) {
-		return s.sendUndelivered(ctx, c, ep, in.Enable)
-	})
-}
-
-func (s *Service) sendUndelivered(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, enable bool) (*Queued, error) {
 	if err := s.policy.PermitTypes(ctx, c, accept.SubscribedTypes(ep)); err != nil {
 		return nil, err
 	}
-	job, err := s.e.SendUndelivered(ctx, ep.ID, engine.SendUndeliveredRequest{Partner: c.Partner(), Enable: enable}, c.Actor())
+	req := engine.SendUndeliveredRequest{Partner: c.Partner(), Enable: in.Enable}
+	apitypes.Assign(&req.Since, in.Since)
+	apitypes.Assign(&req.Until, in.Until)
+	apitypes.Assign(&req.AcceptedSince, in.AcceptedSince)
+	job, err := s.e.SendUndelivered(ctx, ep.ID, req, c.Actor())
 	if err != nil {
 		return nil, err
 	}
 	return &Queued{Replay: new(viewReplay(job))}, nil
 }
 
-// replayUndelivered is the replay with the status undelivered, which takes no other selection.
-func (s *Service) replayUndelivered(ctx context.Context, c *access.Principal, ep *surehook.Endpoint, in *ReplayInput) (*Queued, error) {
-	if len(in.IDs) > 0 || in.Since != nil || in.Until != nil || in.AcceptedSince != nil {
-		return nil, surehook.Invalid("status", "undelivered cannot be combined with ids or a time range")
-	}
-	return s.sendUndelivered(ctx, c, ep, false)
-}
-
-// UndeliveredProgress is a job that SendUndelivered started, with the state of its deliveries.
+// UndeliveredProgress is a replay of undelivered events, with the counts of engine.UndeliveredProgress.
 type UndeliveredProgress struct {
-	Replay ReplayView
-	engine.UndeliveredProgress
+	Replay                          ReplayView
+	Sent, Remaining, Retrying, Dead count.Count
 }
 
-// GetUndeliveredProgress reports the progress of a job that SendUndelivered started.
+// GetUndeliveredProgress reports the progress of a replay of undelivered events.
 func (s *Service) GetUndeliveredProgress(ctx context.Context, c *access.Principal, in apitypes.ByID) (*UndeliveredProgress, error) {
 	if err := s.gate.Begin(c, operation.UndeliveredProgress, &in); err != nil {
 		return nil, err
@@ -104,6 +85,7 @@ func (s *Service) GetUndeliveredProgress(ctx context.Context, c *access.Principa
 	if err != nil {
 		return nil, err
 	}
-	progress, err := s.e.UndeliveredProgress(ctx, job)
-	return &UndeliveredProgress{Replay: viewReplay(job), UndeliveredProgress: progress}, err
+	p, err := s.e.UndeliveredProgress(ctx, job)
+	return &UndeliveredProgress{Replay: viewReplay(job), Sent: count.Of(p.Sent, p.More), Retrying: count.Of(p.Retrying, p.More), Dead: count.Of(p.Dead, p.More),
+		Remaining: count.Of(p.Remaining, p.More || job.State == surehook.ReplayRunning)}, err
 }

@@ -63,7 +63,6 @@ var (
 	CancelReplay = declare(Spec{ID: "cancelReplay", Access: manage, Cost: Change})
 
 	CountUndelivered    = declare(Spec{ID: "countUndelivered", Access: read, Cost: Expensive})
-	SendUndelivered     = declare(Spec{ID: "sendUndelivered", Access: createAttempts, Cost: Expensive})
 	UndeliveredProgress = declare(Spec{ID: "undeliveredProgress", Access: read, Cost: Expensive})
 )
 

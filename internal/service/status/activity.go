@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -50,6 +51,9 @@ type TenantActivity struct {
 	ID string `json:"id"`
 	storage.TenantActivity
 }
+
+// Count returns one of the tenant's counts of endpoints, for a page.
+func (t TenantActivity) Count(endpoints int) count.Count { return count.Of(endpoints, t.More) }
 
 // ListTenantActivity describes some tenants at once. It leaves out those that the caller may not see.
 func (s *Service) ListTenantActivity(ctx context.Context, c *access.Principal, in ActivityRequest) (*paging.List[TenantActivity], error) {
@@ -96,7 +100,7 @@ func (s *Service) ListTroubledTenants(ctx context.Context, c *access.Principal, 
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(items, func(a, b TenantActivity) int { return cmp.Compare(b.Pending, a.Pending) })
+	slices.SortStableFunc(items, func(a, b TenantActivity) int { return cmp.Compare(b.Pending.Min(), a.Pending.Min()) })
 	return &paging.List[TenantActivity]{Items: items[:min(len(items), mostTroubledTenants)]}, nil
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/secret/credential"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
@@ -17,7 +18,8 @@ type TroubledEndpoint struct {
 	URL            string              `json:"url" doc:"The receiver's URL, with its query and token-like path segments hidden. Empty for a pull endpoint."`
 	State          string              `json:"state" enum:"failing,disabled,paused,held,delayed" doc:"Why the endpoint needs attention. It is held if its tenant or partner is suspended or the installation is paused, and delayed if it works but a delivery has waited over five minutes for its first attempt."`
 	DisabledReason apitypes.NullString `json:"disabled_reason" doc:"Why the endpoint is disabled, or null."`
-	Pending        int                 `json:"pending" doc:"The number of pending deliveries, up to 10,000."`
+	Pending        count.Count         `json:"pending" doc:"The number of pending deliveries, up to 10,000."`
+	MorePending    bool                `json:"more_pending,omitempty" doc:"Whether that count was capped."`
 	LastError      apitypes.NullString `json:"last_error" doc:"The error code of the latest attempt, or null if it succeeded."`
 	LastStatus     int                 `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	FailingSince   apitypes.Timestamp  `json:"failing_since" doc:"When the current run of failed attempts began, or null."`
@@ -55,6 +57,7 @@ func (s *Service) worstEndpoints(ctx context.Context, c *access.Principal, limit
 			State:          s.trouble(ep),
 			DisabledReason: apitypes.NullString(ep.DisabledReason),
 			Pending:        activity[ep.Key].Pending,
+			MorePending:    activity[ep.Key].Pending.CutOff(),
 			FailingSince:   apitypes.Timestamp(ep.Health.FirstFailureAt),
 			LastSuccessAt:  apitypes.Timestamp(activity[ep.Key].LastSuccess),
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/history"
@@ -210,7 +211,7 @@ func (s *Service) GetWebhookQueue(ctx context.Context, c *access.Principal, in a
 
 // PendingCount counts an endpoint's pending deliveries.
 type PendingCount struct {
-	Deliveries int                `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
+	Deliveries count.Count        `json:"deliveries" doc:"The number of pending deliveries, up to 10,000, excluding those queued on other nodes."`
 	More       bool               `json:"more" doc:"Whether the count was capped."`
 	NextAt     apitypes.Timestamp `json:"next_attempt_at" doc:"When the next delivery that is not yet queued is due."`
 }
@@ -221,12 +222,12 @@ func (s *Service) CountPending(ctx context.Context, c *access.Principal, in apit
 	if err != nil {
 		return nil, err
 	}
-	count := s.store.WaitingDeliveries
+	waiting := s.store.WaitingDeliveries
 	if !c.SeesScheduled() {
-		count = s.store.WaitingUnscheduled
+		waiting = s.store.WaitingUnscheduled
 	}
-	w, err := count(ctx, ep.Key, history.MaxPendingCount+1)
+	w, err := waiting(ctx, ep.Key, history.MaxPendingCount+1)
 	l, _ := s.e.LaneStats(ep.Key)
-	n := w.Deliveries + l.Queued + l.InFlight
-	return &PendingCount{Deliveries: min(n, history.MaxPendingCount), More: n > history.MaxPendingCount, NextAt: apitypes.Timestamp(w.Next)}, err
+	n := count.UpTo(w.Deliveries+l.Queued+l.InFlight, history.MaxPendingCount)
+	return &PendingCount{Deliveries: n, More: n.CutOff(), NextAt: apitypes.Timestamp(w.Next)}, err
 }

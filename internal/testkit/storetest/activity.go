@@ -5,6 +5,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 var activityTests = map[string]func(*env){
@@ -121,7 +122,7 @@ func recentRate(e *env, activity storage.Activity) {
 	e.same("without attempts", e.activityOf(activity, surehook.Viewer{}, ep), storage.EndpointActivity{})
 	e.attempt(ep, 7, surehook.DecisionRetry)
 	e.attempt(ep, storage.RecentAttempts-5, surehook.DecisionComplete)
-	want := storage.EndpointActivity{Pending: 7, Attempts: storage.RecentAttempts, Succeeded: storage.RecentAttempts - 5, LastSuccess: e.clock.Now()}
+	want := storage.EndpointActivity{Pending: count.Exact(7), Attempts: storage.RecentAttempts, Succeeded: storage.RecentAttempts - 5, LastSuccess: e.clock.Now()}
 	e.same("the newest attempts", e.activityOf(activity, surehook.Viewer{}, ep), want)
 
 	e.clock.Advance(storage.RecentPeriod + time.Second)
@@ -150,8 +151,8 @@ func hiddenBacklog(e *env, activity storage.Activity) {
 	later := e.event()
 	later.DeliverAt = e.clock.Now().Add(time.Hour)
 	e.publishEvent(later, false, ep)
-	e.same("the publisher's count", e.activityOf(activity, surehook.Viewer{}, ep).Pending, 2)
-	e.same("the receiver's count", e.activityOf(activity, surehook.Viewer{HideScheduled: true}, ep).Pending, 1)
+	e.same("the publisher's count", e.activityOf(activity, surehook.Viewer{}, ep).Pending, count.Exact(2))
+	e.same("the receiver's count", e.activityOf(activity, surehook.Viewer{HideScheduled: true}, ep).Pending, count.Exact(1))
 }
 
 func unprovenEndpoints(e *env, activity storage.Activity) {
@@ -185,7 +186,7 @@ func tenantSums(e *env, activity storage.Activity) {
 	got, err := activity.TenantActivity(e.ctx, surehook.Viewer{}, []string{"acme", "globex", "initech"})
 	e.ok(err)
 	e.same("the tenants", got, map[string]storage.TenantActivity{
-		"acme":   {Endpoints: 5, Disabled: 1, Paused: 1, Failing: 1, Unproven: 1, Unreliable: 1, Pending: 3},
+		"acme":   {Endpoints: 5, Disabled: 1, Paused: 1, Failing: 1, Unproven: 1, Unreliable: 1, Pending: count.Exact(3)},
 		"globex": {Endpoints: 1},
 	})
 }
@@ -198,7 +199,7 @@ func largeTenant(e *env, activity storage.Activity) {
 	got, err := activity.TenantActivity(e.ctx, surehook.Viewer{}, []string{"acme", "globex"})
 	e.ok(err)
 	e.same("the tenants", got, map[string]storage.TenantActivity{
-		"acme":   {Endpoints: storage.MaxTenantEndpoints, Unproven: storage.MaxTenantEndpoints, More: true},
+		"acme":   {Endpoints: storage.MaxTenantEndpoints, Unproven: storage.MaxTenantEndpoints, Pending: count.Of(0, true), More: true},
 		"globex": {Endpoints: 1, Unproven: 1},
 	})
 }

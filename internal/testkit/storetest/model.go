@@ -194,7 +194,7 @@ func (m *model) checkNext(got storage.Claim, endpoint int64, now time.Time) {
 // bury ends a row with a dead attempt.
 func (m *model) bury(row *storage.Delivery, number int) {
 	d := m.at(where{row.EventKey, row.EndpointKey})
-	d.letter, d.row = row.ID, nil
+	d.fail(row.ID)
 	d.attempts = append(d.attempts, attempt{number: number})
 }
 
@@ -241,9 +241,7 @@ func (m *model) apply(o storage.Outcome) (late int) {
 			d.row = nil
 			m.unpark([]where{k}, 1)
 		}
-		if d.letter == o.Delivery.ID {
-			d.letter = 0
-		}
+		d.letter = 0
 	case surehook.DecisionRetry:
 		if a.late = !ours; ours {
 			row.Epoch, row.Lost, row.Due = 0, 0, ms(m.env.clock.Now().Add(o.Wait))
@@ -252,7 +250,7 @@ func (m *model) apply(o storage.Outcome) (late int) {
 		}
 	case surehook.DecisionFail:
 		if a.late = !ours; ours {
-			d.row, d.letter = nil, row.ID
+			d.fail(row.ID)
 			m.unpark([]where{k}, 1)
 		}
 	}
@@ -404,6 +402,7 @@ func (m *model) checkAll() {
 		}
 		v := m.env.view(storage.Delivery{EventKey: k.event, EndpointKey: k.endpoint})
 		m.env.same("status", v.Status, d.status())
+		m.env.same("a pending replay", v.Replay == surehook.Pending, d.delivered() && d.row != nil)
 		number := 0
 		for _, a := range d.attempts {
 			number = max(number, a.number)
@@ -418,23 +417,26 @@ func (m *model) checkAll() {
 	}
 }
 
+func (d *delivery) delivered() bool {
+	return slices.ContainsFunc(d.attempts, func(a attempt) bool { return a.succeeded })
+}
+
+// fail ends a row. It leaves a dead letter unless the event has been delivered.
+func (d *delivery) fail(row int64) {
+	d.row = nil
+	if !d.delivered() {
+		d.letter = row
+	}
+}
+
 func (d *delivery) status() surehook.DeliveryStatus {
 	switch {
+	case d.delivered():
+		return surehook.Succeeded
 	case d.row != nil:
 		return surehook.Pending
-	case d.letter != 0:
-		return surehook.Dead
 	}
-	out := surehook.Dead
-	for _, a := range d.attempts {
-		if a.late {
-			continue
-		}
-		if out = surehook.Dead; a.succeeded {
-			out = surehook.Succeeded
-		}
-	}
-	return out
+	return surehook.Dead
 }
 
 // clear leaves no rows of the round before, no suspicions and no letters.

@@ -1,6 +1,7 @@
 package storetest
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/surehook/surehook"
@@ -10,6 +11,8 @@ import (
 var recoveryTests = map[string]func(*env){
 	"Recovery/a disabled period has the events that it skipped":        disabledPeriod,
 	"Recovery/a job ends at the last event, and counts its deliveries": recoveryJob,
+	"Recovery/an event keeps the subscription of its time":             earlierSubscriptions,
+	"Recovery/a failed replay leaves a delivery succeeded":             failedReplay,
 	"Recovery/a sentinel knows its own events":                         matchedBySentinel,
 	"DeadLetters/are scanned in the order of endpoints":                scanDeadLetters,
 }
@@ -38,13 +41,56 @@ func disabledPeriod(e *env) {
 	e.same("the periods", len(periods), 1)
 	e.same("the events in it", each([]int64{during.Key, after.Key}, periods[0].Contains), []bool{true, false})
 	subscribed := func(*surehook.Endpoint, *surehook.Event) bool { return true }
-	counts := of(e.s.SkippedWhileDisabled(e.ctx, []*surehook.Event{before, during, after}, surehook.Viewer{}, subscribed)).in(e)
-	e.same("the endpoints that skipped each", []int{counts[before.Key], counts[during.Key], counts[after.Key]}, []int{0, 1, 0})
+	skips := of(e.s.SkippedWhileDisabled(e.ctx, storage.SkipQuery{Events: []*surehook.Event{before, during, after}, Subscribed: subscribed})).in(e).ByEvent
+	e.same("the endpoints that skipped each", []int{len(skips[before.Key]), len(skips[during.Key]), len(skips[after.Key])}, []int{0, 1, 0})
 
 	later := e.endpoint()
 	scope := of(e.s.EndpointsInScope(e.ctx, during, surehook.Viewer{}, surehook.Page{Limit: 9})).in(e)
 	e.same("the scope", each(scope, func(s storage.ScopedEndpoint) []any { return []any{s.ID, !s.DisabledAt.IsZero(), s.CreatedLater} }),
 		[][]any{{ep.ID, true, false}, {later.ID, false, true}})
+}
+
+func earlierSubscriptions(e *env) {
+	ep := e.endpoint(func(ep *surehook.Endpoint) { ep.EventTypes = []string{"type.0"} })
+	var events []*surehook.Event
+	for i := range storage.MaxEarlierSubscriptions + 1 {
+		events = append(events, e.skipped())
+		ep = of(e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: ep.ID, Change: func(ep *surehook.Endpoint) error {
+			ep.EventTypes = []string{fmt.Sprint("type.", i+1)}
+			return nil
+		}})).in(e)
+	}
+	events = append(events, e.skipped())
+	history := of(e.s.SubscriptionHistory(e.ctx, ep.Key)).in(e)
+	e.same("the oldest is forgotten", history.At(ep, events[0].Key) == ep, true)
+	for i, ev := range events[1:] {
+		e.same("the types", history.At(ep, ev.Key).EventTypes, []string{fmt.Sprint("type.", i+1)})
+	}
+}
+
+func failedReplay(e *env) {
+	ep := e.endpoint()
+	d := e.publish(true, ep)[0]
+	e.record(e.outcome(d, surehook.DecisionComplete))
+	check := func(what string, replay surehook.DeliveryStatus) {
+		e.Helper()
+		v := e.view(d)
+		e.same(what, []surehook.DeliveryStatus{v.Status, v.Replay}, []surehook.DeliveryStatus{surehook.Succeeded, replay})
+		e.same(what+": listed as succeeded", e.events(surehook.EventFilter{Status: surehook.Succeeded}), []int64{d.EventKey})
+		e.same(what+": dead letters", len(e.letters()), 0)
+	}
+	e.replay(ep, d.EventKey)
+	check("while the replay is pending", surehook.Pending)
+	e.record(e.outcome(e.claimOne(ep), surehook.DecisionFail))
+	check("after the replay has failed", surehook.Dead)
+	e.replay(ep, d.EventKey)
+	e.enable(ep, false)
+	of(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: ep.Key, Code: surehook.EndpointDisabled, Limit: 10})).in(e)
+	check("after disabling has ended a replay", surehook.Dead)
+	e.enable(ep, true)
+	e.replay(ep, d.EventKey)
+	e.record(e.outcome(e.claimOne(ep), surehook.DecisionComplete))
+	check("after a replay has succeeded", "")
 }
 
 func recoveryJob(e *env) {

@@ -41,7 +41,7 @@ func replaySucceeded(e *env) {
 	e.record(e.outcome(old, surehook.DecisionComplete))
 	e.clock.Advance(time.Hour)
 	e.same("result", e.replay(ep, old.EventKey), []storage.ReplayResult{{EventKey: old.EventKey}})
-	e.same("status", e.view(old).Status, surehook.Pending)
+	e.same("the replay's status", e.view(old).Replay, surehook.Pending)
 	d := e.claimOne(ep)
 	if d.ID == old.ID {
 		e.Fatal("the row's id was used again")

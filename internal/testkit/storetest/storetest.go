@@ -16,6 +16,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // Factory opens an empty store that tells the time by clock, and closes it at
@@ -177,6 +178,9 @@ func normal(v reflect.Value) any {
 			return nil
 		}
 		return at.UTC().Format(time.RFC3339Nano)
+	}
+	if n, ok := v.Interface().(count.Count); ok {
+		return n.String()
 	}
 	switch v.Kind() {
 	case reflect.Pointer:

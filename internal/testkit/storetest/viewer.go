@@ -1,10 +1,12 @@
 package storetest
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 )
 
 // What listings show to who sees some endpoints only.
@@ -43,8 +45,24 @@ var views = map[surehook.Viewer][]string{
 	{Partner: "none of it"}: nil,
 }
 
+// historyViews is views for deliveries, which stay visible after their endpoint is deleted.
+func historyViews() map[surehook.Viewer][]string {
+	withDeleted := maps.Clone(views)
+	for v, names := range views {
+		if slices.Contains(names, "t1") && !slices.Contains(names, "deleted") {
+			withDeleted[v] = append([]string{"deleted"}, names...)
+		}
+	}
+	return withDeleted
+}
+
 // viewed holds the endpoints that a listing tells of against each view.
 func (e *env) viewed(eps map[string]*surehook.Endpoint, list func(surehook.Viewer) []int64) {
+	e.Helper()
+	e.viewedAs(views, eps, list)
+}
+
+func (e *env) viewedAs(views map[surehook.Viewer][]string, eps map[string]*surehook.Endpoint, list func(surehook.Viewer) []int64) {
 	e.Helper()
 	for v, want := range views {
 		var got []string
@@ -66,7 +84,7 @@ func viewerLetters(e *env) {
 		e.record(e.outcome(e.publish(true, ep)[0], surehook.DecisionFail))
 	}
 	e.ok(e.s.DeleteEndpoint(e.ctx, eps["deleted"].ID, nil))
-	e.viewed(eps, func(v surehook.Viewer) (keys []int64) {
+	e.viewedAs(historyViews(), eps, func(v surehook.Viewer) (keys []int64) {
 		got, err := e.s.ListDeadLetters(e.ctx, surehook.DeadLetterFilter{For: v}, surehook.Page{Limit: 10})
 		e.ok(err)
 		for _, l := range got {
@@ -163,22 +181,23 @@ func fates(e *env) {
 		return got
 	}
 	for v, want := range map[surehook.Viewer]storage.DeliveryCounts{
-		{}:                 {Pending: 2, Succeeded: 2, Dead: 2},
-		{Tenant: "t1"}:     {Succeeded: 1},
-		{Tenant: "t2"}:     {Dead: 1},
-		{Tenant: "t3"}:     {Pending: 1},
-		{Partner: "p"}:     {Succeeded: 1, Dead: 1},
-		{Partner: "q"}:     {Pending: 1, Dead: 1},
+		{}:                 {Pending: count.Exact(2), Succeeded: count.Exact(2), Dead: count.Exact(2)},
+		{Tenant: "t1"}:     {Succeeded: count.Exact(1)},
+		{Tenant: "t2"}:     {Dead: count.Exact(1)},
+		{Tenant: "t3"}:     {Pending: count.Exact(1)},
+		{Partner: "p"}:     {Succeeded: count.Exact(1), Dead: count.Exact(1)},
+		{Partner: "q"}:     {Pending: count.Exact(1), Dead: count.Exact(1)},
 		{Partner: "other"}: {},
 	} {
 		got := fates(v, 100)
 		e.same("seen by "+v.Tenant+v.Partner, got[event], want)
 		e.same("of a test", got[nobodys], storage.DeliveryCounts{})
 	}
-	e.same("bounded", fates(surehook.Viewer{}, 1)[event], storage.DeliveryCounts{Pending: 1, Succeeded: 1, Dead: 1})
+	bounded := fates(surehook.Viewer{}, 1)[event]
+	e.same("bounded", []count.Count{bounded.Pending, bounded.Succeeded}, []count.Count{count.Of(1, true), count.Of(1, true)})
 	_, err := e.s.Replay(e.ctx, eps["platform"].Key, []int64{event}, nil)
 	e.ok(err)
-	e.same("one is delivered again", fates(surehook.Viewer{}, 100)[event], storage.DeliveryCounts{Pending: 3, Succeeded: 1, Dead: 2})
+	e.same("one is delivered again", fates(surehook.Viewer{}, 100)[event], storage.DeliveryCounts{Pending: count.Exact(2), Succeeded: count.Exact(2), Dead: count.Exact(2), Replaying: count.Exact(1)})
 	e.ok(e.s.DeleteEndpoint(e.ctx, eps["t1"].ID, nil))
-	e.same("at one that is deleted", fates(surehook.Viewer{Tenant: "t1"}, 100)[event], storage.DeliveryCounts{})
+	e.same("at one that is deleted", fates(surehook.Viewer{Tenant: "t1"}, 100)[event], storage.DeliveryCounts{Succeeded: count.Exact(1)})
 }

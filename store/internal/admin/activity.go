@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -24,7 +25,7 @@ func (x activity) EndpointsWithKeys(ctx context.Context, keys []int64) ([]*sureh
 
 func (x activity) VisibleEndpoints(ctx context.Context, v surehook.Viewer, ids []string) (map[int64]string, error) {
 	var q Query
-	q.Add(`e.id = ANY(?::text[]) AND `+unindexed+`e.deleted = false`, TextArray(ids))
+	q.Add(`e.id = ANY(?::text[])`, TextArray(ids))
 	q.VisibleTo(v, `e.key`)
 	found := make(map[int64]string, len(ids))
 	var key int64
@@ -67,8 +68,8 @@ func (x activity) EndpointActivity(ctx context.Context, v surehook.Viewer, endpo
 
 // backlogs counts the pending deliveries of each endpoint that has any. It needs a HistoryTx,
 // in which PostgreSQL does not scan the whole table for each endpoint.
-func backlogs(tx HistoryTx, v surehook.Viewer, endpoints []int64) (map[int64]int, error) {
-	counts := make(map[int64]int)
+func backlogs(tx HistoryTx, v surehook.Viewer, endpoints []int64) (map[int64]count.Count, error) {
+	counts := make(map[int64]count.Count)
 	if len(endpoints) == 0 {
 		return counts, nil
 	}
@@ -83,13 +84,13 @@ func backlogs(tx HistoryTx, v surehook.Viewer, endpoints []int64) (map[int64]int
 			q.Add(`NOT (p.event_key = ANY(?::bigint[]))`, scheduled)
 		}
 	}
-	sql := `SELECT e.key, (SELECT count(*) FROM (SELECT 1 FROM surehook.pending p` + q.Where() + ` LIMIT ` + q.Arg(storage.MaxBacklog) + `) counted)
+	sql := `SELECT e.key, (SELECT count(*) FROM (SELECT 1 FROM surehook.pending p` + q.Where() + ` LIMIT ` + q.Arg(storage.MaxBacklog+1) + `) counted)
 		FROM surehook.endpoints e WHERE e.key = ANY(` + q.Arg(endpoints) + `::bigint[])`
 	var key int64
-	var count int
-	err := tx.Query(sql, q.Args, []any{&key, &count}, func() {
-		if count > 0 {
-			counts[key] = count
+	var n int
+	err := tx.Query(sql, q.Args, []any{&key, &n}, func() {
+		if n > 0 {
+			counts[key] = count.UpTo(n, storage.MaxBacklog)
 		}
 	})
 	return counts, err

@@ -16,7 +16,7 @@ const unprovenSQL = `(e.last_success_at = 0 AND e.inbox = 0)`
 
 func (x activity) CountEndpoints(ctx context.Context, v surehook.Viewer) (out storage.EndpointCounts, err error) {
 	err = x.db.Read(ctx, func(tx Tx) error {
-		set, err := VisibleEndpoints(tx, v, 0)
+		set, err := visibleWithHistory(tx, v, 0)
 		if err != nil {
 			return err
 		}

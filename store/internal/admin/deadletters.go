@@ -14,6 +14,7 @@ var deadLetters = source[surehook.DeadLetter]{what: "dead letter", from: `dead_l
 		{"d.key", &d.Key}, {"d.event_key", &d.EventKey}, {"d.endpoint_key", &d.EndpointKey}, {"d.code", (*string)(&d.Code)},
 		{"d.http_status", &d.HTTPStatus}, {"d.attempts", &d.Attempts}, {"d.created_at", &d.CreatedAt},
 		{"(SELECT w.id FROM surehook.endpoints w WHERE w.key = d.endpoint_key)", &d.EndpointID},
+		{"(SELECT w.deleted FROM surehook.endpoints w WHERE w.key = d.endpoint_key)", &d.EndpointDeleted},
 	}
 }}
 

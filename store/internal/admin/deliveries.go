@@ -63,12 +63,6 @@ func viewDeliveries(tx HistoryTx, eventKeys, endpointKeys []int64) ([]surehook.D
 	if err != nil {
 		return nil, err
 	}
-	var key deliveryKey
-	dead := make(map[deliveryKey]bool)
-	letters := Lookup{Table: "dead_letters", Events: eventKeys, Where: where, Columns: `x.event_key, x.endpoint_key`}
-	if err := tx.QueryByEvent(letters, []any{&key.event, &key.endpoint}, func() { dead[key] = true }); err != nil {
-		return nil, err
-	}
 	found, err := eventsByKey(tx, eventKeys, Query{})
 	if err != nil {
 		return nil, err
@@ -77,20 +71,21 @@ func viewDeliveries(tx HistoryTx, eventKeys, endpointKeys []int64) ([]surehook.D
 	if err != nil {
 		return nil, err
 	}
-	var id string
-	ids := make(map[int64]string)
-	if err := tx.Query(`SELECT key, id FROM surehook.endpoints WHERE key = ANY($1::bigint[])`, []any{endpointKeys},
-		[]any{&key.endpoint, &id}, func() { ids[key.endpoint] = id }); err != nil {
+	var at surehook.DeliveryView
+	blanks := make(map[int64]surehook.DeliveryView) // have only what concerns the endpoint
+	if err := tx.Query(`SELECT key, id, deleted FROM surehook.endpoints WHERE key = ANY($1::bigint[])`, []any{endpointKeys},
+		[]any{&at.EndpointKey, &at.EndpointID, &at.EndpointDeleted}, func() { blanks[at.EndpointKey] = at }); err != nil {
 		return nil, err
 	}
 	var out []surehook.DeliveryView
 	for _, event := range eventKeys {
 		for _, endpoint := range endpointKeys {
 			key := deliveryKey{event, endpoint}
-			v := records[key].view(dead[key])
+			v := records[key].view()
 			v.EventKey = event
 			v.EndpointKey = endpoint
-			v.EndpointID = ids[endpoint]
+			v.EndpointID = blanks[endpoint].EndpointID
+			v.EndpointDeleted = blanks[endpoint].EndpointDeleted
 			if e := found[event]; e != nil {
 				v.EventID = e.ID
 				v.EventType = e.Type
@@ -163,37 +158,49 @@ func readDeliveries(tx HistoryTx, events []int64, where Query) (map[deliveryKey]
 	return records, err
 }
 
-// view describes a delivery. A pending row or a cancellation counts first, then a dead letter, then the
-// attempt that was recorded last. Late attempts count only if there are no others.
-func (r deliveryRecord) view(hasDeadLetter bool) surehook.DeliveryView {
-	v := surehook.DeliveryView{Status: surehook.Dead}
-	attempts := slices.DeleteFunc(r.attempts, func(a attemptResult) bool { return a.flags&row.Test != 0 })
-	for _, a := range attempts {
+// view describes a delivery, without its tests.
+func (r deliveryRecord) view() surehook.DeliveryView {
+	r.attempts = slices.DeleteFunc(r.attempts, func(a attemptResult) bool { return a.flags&row.Test != 0 })
+	v := surehook.DeliveryView{CanceledAt: r.canceledAt}
+	v.Status, v.Replay = r.status()
+	for _, a := range r.attempts {
 		v.Attempts = max(v.Attempts, a.number)
 	}
-	if len(attempts) > 0 {
-		last := slices.MaxFunc(attempts, func(a, b attemptResult) int {
-			return cmp.Or(cmp.Compare(b.flags&row.Late, a.flags&row.Late), cmp.Compare(a.key, b.key))
-		})
+	if last := r.last(); last != nil {
 		v.LastCode = surehook.Code(last.code)
 		v.LastStatus = last.httpStatus
 		v.LastAttemptAt = last.createdAt
-		if last.succeeded() && !hasDeadLetter {
-			v.Status = surehook.Succeeded
-		}
-	}
-	if !r.canceledAt.IsZero() {
-		v.Status = surehook.DeliveryCanceled
-		v.CanceledAt = r.canceledAt
 	}
 	if r.pending != nil {
-		v.Status = surehook.Pending
 		v.ClaimedBy = r.pending.owner
 		if r.pending.due < row.Parked {
 			v.NextAttemptAt = r.pending.dueAt()
 		}
 	}
 	return v
+}
+
+func (r deliveryRecord) status() (status, replay surehook.DeliveryStatus) {
+	latest := surehook.Dead
+	switch last := r.last(); {
+	case r.pending != nil:
+		latest = surehook.Pending
+	case !r.canceledAt.IsZero():
+		latest = surehook.DeliveryCanceled
+	case last != nil && last.succeeded():
+		latest = surehook.Succeeded
+	}
+	return row.DeliveryStatus(slices.ContainsFunc(r.attempts, attemptResult.succeeded), latest)
+}
+
+// last returns the attempt that was recorded last, or nil. Late attempts count only if there are no others.
+func (r deliveryRecord) last() *attemptResult {
+	if len(r.attempts) == 0 {
+		return nil
+	}
+	return new(slices.MaxFunc(r.attempts, func(a, b attemptResult) int {
+		return cmp.Or(cmp.Compare(b.flags&row.Late, a.flags&row.Late), cmp.Compare(a.key, b.key))
+	}))
 }
 
 func (a attemptResult) succeeded() bool { return row.Status(a.status) == surehook.AttemptSucceeded }

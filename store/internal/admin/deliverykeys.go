@@ -16,7 +16,7 @@ const (
 		AND (SELECT 1 FROM surehook.dead_letters y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL
 		AND (SELECT 1 FROM surehook.cancellations y WHERE y.event_key = x.event_key AND y.endpoint_key = x.endpoint_key) IS NULL`
 
-	succeeded = `x.` + row.IsSucceeded + ` AND ` + Settled
+	succeeded = `x.` + row.IsSucceeded + ` AND ` + notATest
 )
 
 // deliveryIndexes lists where the deliveries in each status are found, apart from attempts.

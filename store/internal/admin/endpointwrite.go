@@ -144,6 +144,9 @@ func completeUpdate(tx Tx, old, e *surehook.Endpoint) (err error) {
 	if err := retireFilter(tx, old, e); err != nil {
 		return err
 	}
+	if err := retireSubscription(tx, old, e); err != nil {
+		return err
+	}
 	if e.Sentinel == nil || old.Sentinel == nil {
 		e.Sentinel = old.Sentinel
 	}

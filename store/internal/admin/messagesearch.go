@@ -151,24 +151,15 @@ func (r deliveryRecord) latest() *attemptResult {
 
 // describe sets the fields of a message that are about its delivery.
 func (r deliveryRecord) describe(m *messagelog.Message) {
-	m.Succeeded = slices.ContainsFunc(r.attempts, attemptResult.succeeded)
+	if r.pending == nil && r.canceledAt.IsZero() && len(r.attempts) == 0 {
+		m.Status = messagelog.NotQueued
+		return
+	}
 	if r.pending != nil {
 		m.NextAttempt = r.pending.dueAt()
 	}
-	switch latest := r.latest(); {
-	case r.pending != nil && r.pending.attempt == 0:
-		m.Status = messagelog.Pending
-	case r.pending != nil:
-		m.Status = messagelog.Sending
-	case !r.canceledAt.IsZero():
-		m.Status = messagelog.Canceled
-	case latest == nil:
-		m.Status = messagelog.NotQueued
-	case latest.succeeded():
-		m.Status = messagelog.Success
-	default:
-		m.Status = messagelog.Fail
-	}
+	status, _ := r.status()
+	m.Status = messagelog.StatusOf(status, r.pending != nil && r.pending.attempt > 0)
 }
 
 func (m messageLog) MessageAttempts(ctx context.Context, s messagelog.Search) (messagelog.Page[messagelog.Attempt], error) {

@@ -83,9 +83,9 @@ func (q *Query) Where() string {
 // Limit returns the LIMIT clause of a page.
 func (q *Query) Limit(p surehook.Page) string { return " LIMIT " + q.Arg(row.PageSize(p)) }
 
-// VisibleTo selects rows whose key column refers to an endpoint that v may see.
+// VisibleTo selects rows whose key column refers to an endpoint that v may see, or could before it was deleted.
 func (q *Query) VisibleTo(v surehook.Viewer, key string) {
-	own := `EXISTS (SELECT 1 FROM surehook.endpoints w WHERE w.key = ` + key + ` AND w.deleted = false AND `
+	own := `EXISTS (SELECT 1 FROM surehook.endpoints w WHERE w.key = ` + key + ` AND `
 	switch {
 	case v.Tenant != "":
 		q.Add(own+`w.tenant = ?)`, v.Tenant)

@@ -43,6 +43,9 @@ func (d Deletion) EraseRemains(ctx context.Context, tenant string) error {
 			if _, err := tx.Exec(eraseEndpoints, keys); err != nil {
 				return err
 			}
+			if _, err := tx.Exec(`DELETE FROM surehook.earlier_subscriptions WHERE endpoint_key = ANY($1::bigint[])`, keys); err != nil {
+				return err
+			}
 			_, err := tx.Exec(`UPDATE surehook.replays SET task = $2 WHERE endpoint_key = ANY($1::bigint[]) AND task <> ''`, keys, string(task))
 			return err
 		})

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -15,7 +16,10 @@ var replays = source[surehook.Replay]{
 	columns: func(r *surehook.Replay) columns {
 		return append(columns{{"w.id", &r.EndpointID}}, replayColumns(r).of("r")...)
 	},
-	damaged: func(r *surehook.Replay, _ string) string {
+	damaged: func(r *surehook.Replay, column string) string {
+		if strings.HasSuffix(column, "left_out") {
+			return r.ID // only a report is lost
+		}
 		r.Task = &surehook.MessageFilter{}
 		r.Error = storage.DamagedTask
 		return r.ID
@@ -29,7 +33,7 @@ func replayColumns(r *surehook.Replay) columns {
 		{"key", &r.Key}, {"id", &r.ID}, {"endpoint_key", &r.EndpointKey}, {"since", &r.Since}, {"until", &r.Until},
 		{"status", &r.Status}, {"state", (*string)(&r.State)}, {"cursor", &r.Cursor}, {"scanned", &r.Scanned},
 		{"queued", &r.Queued}, {"total", &r.Total}, {"error", &r.Error}, {"created_at", &r.CreatedAt}, {"updated_at", &r.UpdatedAt},
-		{"task", asJSON(&r.Task)}, {"partner", &r.Partner},
+		{"task", asJSON(&r.Task)}, {"partner", &r.Partner}, {"left_out", asJSON(&r.LeftOut)},
 	}
 }
 
@@ -56,10 +60,10 @@ func CreateReplay(ctx context.Context, db DB, r *surehook.Replay, a *surehook.Au
 		if end.UntilImplied {
 			r.Until = r.CreatedAt
 		}
-		if !storage.SendsUndelivered(r.Status) { // see FixReplayEnd
-			if end.Last, err = tx.LastEventKey(); err != nil {
-				return err
-			}
+		if storage.SendsUndelivered(r.Status) { // FixReplayEnd sets its last key
+			end.UntilImplied = true // see hasHoldingReplay
+		} else if end.Last, err = tx.LastEventKey(); err != nil {
+			return err
 		}
 		if err := append(replayColumns(r), endColumns(&end)...).create(tx, `replays`, "a replay with this ID"); err != nil {
 			return err
@@ -89,9 +93,9 @@ func (s Store) AdvanceReplay(ctx context.Context, step storage.ReplayStep) (*sur
 		if job.UpdatedAt, err = tx.Now(); err != nil {
 			return nil, err
 		}
-		_, err = tx.Exec(`UPDATE surehook.replays SET cursor = $2, scanned = $3, queued = $4, updated_at = $5 WHERE key = $1`,
-			job.Key, job.Cursor, job.Scanned, job.Queued, job.UpdatedAt)
-		return job, err
+		job.LeftOut = job.LeftOut.Plus(step.LeftOut)
+		progress := columns{{"cursor", &job.Cursor}, {"scanned", &job.Scanned}, {"queued", &job.Queued}, {"left_out", asJSON(&job.LeftOut)}, {"updated_at", &job.UpdatedAt}}
+		return job, progress.update(tx, `replays`, job.Key)
 	})
 }
 
@@ -149,7 +153,7 @@ func (s Store) EndReplay(ctx context.Context, r storage.EndReplayRequest) error 
 			return nil // the step is outdated
 		}
 		if job.State == surehook.ReplayRunning {
-			if err := endReplay(tx, job, r.State, r.Reason, r.Audit); err != nil {
+			if err := endReplay(tx, job, r); err != nil {
 				return err
 			}
 		}
@@ -157,18 +161,18 @@ func (s Store) EndReplay(ctx context.Context, r storage.EndReplayRequest) error 
 	})
 }
 
-func endReplay(tx Tx, job *surehook.Replay, state surehook.ReplayState, errText string, a *surehook.AuditEntry) error {
+func endReplay(tx Tx, job *surehook.Replay, r storage.EndReplayRequest) error {
 	now, err := tx.Now()
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(`UPDATE surehook.replays SET state = $2, error = $3, updated_at = $4 WHERE key = $1`, job.Key, string(state), errText, now); err != nil {
+	if _, err := tx.Exec(`UPDATE surehook.replays SET state = $2, error = $3, updated_at = $4 WHERE key = $1`, job.Key, string(r.State), r.Reason, now); err != nil {
 		return err
 	}
-	if state == surehook.ReplayDone && storage.SendsUndelivered(job.Status) {
+	if r.State == surehook.ReplayDone && !r.Partial && storage.SendsUndelivered(job.Status) {
 		if err := recoverPeriods(tx, job, now); err != nil {
 			return err
 		}
 	}
-	return Audit(tx, a)
+	return Audit(tx, r.Audit)
 }

@@ -23,9 +23,6 @@ const (
 	subscriptionChange = `a.action = 'webhook.update' AND (a.details NOT LIKE '%"changed"%'
 		OR a.details LIKE '%"event_types"%' OR a.details LIKE '%"subjects"%' OR a.details LIKE '%"identity_ids"%')`
 	urlChange = `a.action = 'webhook.update' AND a.details LIKE '%"url"%'`
-
-	// maxSkippingEndpoints limits the endpoints whose deliveries SkippedWhileDisabled reads.
-	maxSkippingEndpoints = 200
 )
 
 // scopeKeys returns a query for the keys of the endpoints e that match cond, are in the scope
@@ -91,6 +88,15 @@ func scopedEndpoints(tx Tx, ev *surehook.Event, keys []int64) ([]storage.ScopedE
 	if err != nil {
 		return nil, err
 	}
+	history, err := subscriptionHistory(tx, keys, ev.Key)
+	if err != nil {
+		return nil, err
+	}
+	for key, e := range byKey {
+		if e.Then = history[key].At(e.Endpoint, ev.Key); e.Then != e.Endpoint {
+			e.ChangedAt = time.Time{}
+		}
+	}
 	var from, to time.Time
 	err = tx.Query(`SELECT endpoint_key, started_at, ended_at FROM surehook.disabled_periods
 		WHERE endpoint_key = ANY($1::bigint[]) AND after_key < $2 AND last_key >= $2 ORDER BY endpoint_key, version`,
@@ -109,65 +115,4 @@ func createdAfter(e *surehook.Endpoint, ev *surehook.Event) bool {
 		return e.CreatedAt.After(ev.CreatedAt)
 	}
 	return e.Key > ev.Key
-}
-
-func (r routing) SkippedWhileDisabled(ctx context.Context, events []*surehook.Event, v surehook.Viewer,
-	subscribed func(*surehook.Endpoint, *surehook.Event) bool) (map[int64]int, error) {
-	if len(events) == 0 {
-		return nil, nil
-	}
-	return readHistory(ctx, r.db, func(tx HistoryTx) (map[int64]int, error) {
-		disabled, periods, err := disabledDuring(tx, events, v)
-		if err != nil {
-			return nil, err
-		}
-		counts := map[int64]int{}
-		for _, e := range disabled {
-			var keys []int64
-			for _, ev := range events {
-				inPeriod := slices.ContainsFunc(periods[e.Key], func(p storage.Period) bool { return p.Contains(ev.Key) })
-				if inPeriod && subscribed(e, ev) {
-					keys = append(keys, ev.Key)
-				}
-			}
-			if len(keys) == 0 {
-				continue
-			}
-			delivered, err := readDeliveries(tx, keys, atEndpoints(e.Key, e.Key)) // such as by a replay
-			if err != nil {
-				return nil, err
-			}
-			for _, key := range keys {
-				if _, ok := delivered[deliveryKey{key, e.Key}]; !ok {
-					counts[key]++
-				}
-			}
-		}
-		return counts, nil
-	})
-}
-
-// disabledDuring returns the endpoints in the events' scopes that were disabled between the
-// first and the last event, and those periods by endpoint.
-func disabledDuring(tx Tx, events []*surehook.Event, v surehook.Viewer) ([]*surehook.Endpoint, map[int64][]storage.Period, error) {
-	first, last := events[0].Key, events[0].Key
-	for _, ev := range events {
-		first = min(first, ev.Key)
-		last = max(last, ev.Key)
-	}
-	var q Query
-	q.Add(`endpoint_key IN (` + scopeKeys(&q, events, v, `e.deleted = false`) + `)`)
-	q.Add(`after_key < ? AND last_key >= ?`, last, first)
-	q.VisibleTo(v, `endpoint_key`)
-	var key int64
-	var p storage.Period
-	periods := map[int64][]storage.Period{}
-	err := tx.Query(`SELECT endpoint_key, after_key, last_key FROM surehook.disabled_periods`+q.Where(), q.Args,
-		[]any{&key, &p.After, &p.Last}, func() { periods[key] = append(periods[key], p) })
-	if err != nil || len(periods) == 0 {
-		return nil, nil, err
-	}
-	keys := slices.Sorted(maps.Keys(periods))
-	disabled, err := endpoints.all(tx, `WHERE e.key = ANY($1::bigint[])`, keys[:min(len(keys), maxSkippingEndpoints)])
-	return disabled, periods, err
 }

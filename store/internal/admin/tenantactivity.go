@@ -7,6 +7,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -39,8 +40,8 @@ func (x activity) TenantActivity(ctx context.Context, v surehook.Viewer, tenants
 		for _, e := range found {
 			t := out[e.tenant]
 			t.Endpoints++
-			t.Pending += pending[e.key]
-			t.More = t.More || pending[e.key] == storage.MaxBacklog || t.Endpoints == storage.MaxTenantEndpoints
+			t.More = t.Endpoints == storage.MaxTenantEndpoints
+			t.Pending = t.Pending.Plus(pending[e.key]).Plus(count.Of(0, t.More))
 			switch state := surehook.EndpointState(e.state); {
 			case state == surehook.Disabled:
 				t.Disabled++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -34,12 +35,12 @@ func (x activity) TroubledEndpoints(ctx context.Context, v surehook.Viewer, limi
 		return nil, nil
 	}
 	keys := slices.Sorted(maps.Keys(found))
-	pending, err := readHistory(ctx, x.db, func(tx HistoryTx) (map[int64]int, error) { return backlogs(tx, v, keys) })
+	pending, err := readHistory(ctx, x.db, func(tx HistoryTx) (map[int64]count.Count, error) { return backlogs(tx, v, keys) })
 	if err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(keys, func(a, b int64) int {
-		return cmp.Or(cmp.Compare(pending[b], pending[a]), found[a].compare(found[b]))
+		return cmp.Or(cmp.Compare(pending[b].Min(), pending[a].Min()), found[a].compare(found[b]))
 	})
 	return keys[:min(limit, len(keys))], nil
 }

@@ -3,28 +3,42 @@ package admin
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/surehook/surehook"
 )
 
-// visibleKeys returns a query for the keys of the endpoints that v may see, with a ? for
-// each argument. It is empty if v may see every endpoint. Unlike VisibleTo, it starts from
-// the viewer, and so reads nothing of other tenants.
-func visibleKeys(v surehook.Viewer) (sql string, args []any) {
-	switch {
-	case v.Tenant != "":
-		return `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = ? AND w.deleted = false`, []any{v.Tenant}
-	case v.Partner != "":
-		return `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = '' AND w.partner = ? AND w.deleted = false
-			UNION ALL SELECT w.key FROM surehook.tenants t CROSS JOIN surehook.endpoints w
-			WHERE t.partner = ? AND t.partner <> '' AND w.tenant = t.id AND w.deleted = false`, []any{v.Partner, v.Partner}
+// Conditions on an endpoint w for visibleKeys. Each has an index.
+const (
+	liveEndpoint    = `w.deleted = false`
+	deletedEndpoint = `w.deleted = true`
+	// A list of deliveries does not need the other deleted endpoints, of which there can be many.
+	deletedWithRows = deletedEndpoint + ` AND (EXISTS (SELECT 1 FROM surehook.dead_letters y WHERE y.endpoint_key = w.key)
+		OR EXISTS (SELECT 1 FROM surehook.cancellations y WHERE y.endpoint_key = w.key))`
+)
+
+// visibleKeys returns a query for the keys of the endpoints that v may see and that meet one of the
+// conditions, with a ? for each argument. It is empty if v may see every endpoint. Unlike VisibleTo,
+// it starts from the viewer, and so reads nothing of other tenants.
+func visibleKeys(v surehook.Viewer, conditions ...string) (sql string, args []any) {
+	var parts []string
+	for _, condition := range conditions {
+		switch {
+		case v.Tenant != "":
+			parts = append(parts, `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = ? AND `+condition)
+			args = append(args, v.Tenant)
+		case v.Partner != "":
+			parts = append(parts, `SELECT w.key FROM surehook.endpoints w WHERE w.tenant = '' AND w.partner = ? AND `+condition,
+				`SELECT w.key FROM surehook.tenants t CROSS JOIN surehook.endpoints w WHERE t.partner = ? AND t.partner <> '' AND w.tenant = t.id AND `+condition)
+			args = append(args, v.Partner, v.Partner)
+		}
 	}
-	return "", nil
+	return strings.Join(parts, ` UNION ALL `), args
 }
 
 // AmongVisible is VisibleTo for a statement that examines many rows: it finds the endpoints once.
 func (q *Query) AmongVisible(v surehook.Viewer, key string) {
-	if sql, args := visibleKeys(v); sql != "" {
+	if sql, args := visibleKeys(v, liveEndpoint, deletedEndpoint); sql != "" {
 		q.Add(key+` IN (`+sql+`)`, args...)
 	}
 }
@@ -38,8 +52,17 @@ type EndpointSet struct {
 // VisibleEndpoints returns the endpoints that v may see. If endpoint is not 0, it leaves
 // out all others.
 func VisibleEndpoints(tx Tx, v surehook.Viewer, endpoint int64) (EndpointSet, error) {
+	return visibleSet(tx, v, endpoint, liveEndpoint)
+}
+
+// visibleWithHistory is VisibleEndpoints with the deleted endpoints that have failed or canceled deliveries.
+func visibleWithHistory(tx Tx, v surehook.Viewer, endpoint int64) (EndpointSet, error) {
+	return visibleSet(tx, v, endpoint, liveEndpoint, deletedWithRows)
+}
+
+func visibleSet(tx Tx, v surehook.Viewer, endpoint int64, conditions ...string) (EndpointSet, error) {
 	var q Query
-	sql, args := visibleKeys(v)
+	sql, args := visibleKeys(v, conditions...)
 	switch {
 	case sql == "" && endpoint == 0:
 		return EndpointSet{All: true}, nil
@@ -59,10 +82,10 @@ func VisibleEndpoints(tx Tx, v surehook.Viewer, endpoint int64) (EndpointSet, er
 // to look each of them up.
 const maxReceivers = 10_000
 
-// receivers is VisibleEndpoints for a list of one tenant's events, unless tenant is empty.
+// receivers is visibleWithHistory for a list of one tenant's events, unless tenant is empty.
 // It may leave out endpoints that cannot receive those events.
 func receivers(tx Tx, v surehook.Viewer, endpoint int64, tenant string) (EndpointSet, error) {
-	set, err := VisibleEndpoints(tx, v, endpoint)
+	set, err := visibleWithHistory(tx, v, endpoint)
 	if err != nil {
 		return set, err
 	}

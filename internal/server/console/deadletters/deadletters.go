@@ -33,6 +33,11 @@ type page struct {
 	Failing []display.Endpoint // some of the failing endpoints, if the list is empty
 }
 
+// Replayable reports whether the list may have a delivery to an endpoint that still exists.
+func (p page) Replayable() bool {
+	return p.More != "" || slices.ContainsFunc(p.Items, func(l display.DeadLetter) bool { return !l.WebhookDeleted })
+}
+
 // maxFailing limits the failing endpoints that an empty list names.
 const maxFailing = 5
 

@@ -73,13 +73,5 @@ func (r EndpointRow) SuccessRate() string {
 	return format.Count(int64(100*r.Succeeded/r.Attempts)) + "%"
 }
 
-// Backlog is the number of pending deliveries.
-func (r EndpointRow) Backlog() string {
-	if r.Pending >= storage.MaxBacklog {
-		return format.Count(storage.MaxBacklog) + "+"
-	}
-	return format.Count(int64(r.Pending))
-}
-
 // LastDelivery is when an event last arrived, or zero.
 func (r EndpointRow) LastDelivery() format.Time { return format.Time(r.LastSuccess) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/schema/outline"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/server/console/kit/tables"
@@ -74,10 +75,16 @@ type Event history.EventView
 // Fate counts the deliveries of a listed event by status.
 func (e Event) Fate() history.Fate { return format.ValueOrZero(e.Deliveries) }
 
-// OtherPending counts the pending deliveries of a listed event that have no particular cause.
-func (e Event) OtherPending() int {
+// PendingCounts is storage.PendingCauses for a page, with the deliveries that have no particular cause.
+type PendingCounts struct{ Retrying, Paused, BehindFailures, Other count.Count }
+
+// PendingByCause counts the pending deliveries of a listed event.
+func (e Event) PendingByCause() PendingCounts {
 	fate := e.Fate()
-	return max(fate.Pending-fate.Causes.Retrying-fate.Causes.Paused-fate.Causes.BehindFailures, 0) // the counts are from different snapshots
+	of := func(n int) count.Count { return count.Of(n, fate.Pending.CutOff()) }
+	c := fate.Causes
+	other := max(fate.Pending.Min()-c.Retrying-c.Paused-c.BehindFailures, 0) // the counts are from different snapshots
+	return PendingCounts{Retrying: of(c.Retrying), Paused: of(c.Paused), BehindFailures: of(c.BehindFailures), Other: of(other)}
 }
 
 // ListEvents reads a page of events. In a search, the page's whole-value matches come first.
@@ -112,9 +119,9 @@ func listedEvent(v *session.Visit, listed history.EventView) Event {
 	if len(attempts.Items) == 0 {
 		return e
 	}
-	e.Deliveries = &history.Fate{Dead: 1}
+	e.Deliveries = &history.Fate{Dead: count.Exact(1)}
 	if attempts.Items[0].Status == "succeeded" {
-		e.Deliveries = &history.Fate{Succeeded: 1}
+		e.Deliveries = &history.Fate{Succeeded: count.Exact(1)}
 	}
 	return e
 }

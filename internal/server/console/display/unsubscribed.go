@@ -13,7 +13,7 @@ import (
 func SavedPath(saved endpoints.WebhookView) string {
 	path := "/endpoints/" + format.Segment(saved.ID) + "?done=saved"
 	if u := saved.Unsubscribed; u != nil {
-		path += "&unsubscribed=" + strconv.Itoa(u.Pending) + "&more=" + strconv.FormatBool(u.More)
+		path += "&unsubscribed=" + strconv.Itoa(u.Pending.Min()) + "&more=" + strconv.FormatBool(u.More)
 	}
 	return path
 }
@@ -24,5 +24,5 @@ func ReadUnsubscribed(v *session.Visit) *endpoints.Unsubscribed {
 	if err != nil || pending < 0 {
 		return nil
 	}
-	return &endpoints.Unsubscribed{Pending: pending, More: v.Query("more") == "true"}
+	return endpoints.NewUnsubscribed(pending, v.Query("more") == "true")
 }

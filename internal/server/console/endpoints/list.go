@@ -29,7 +29,7 @@ func list(v *session.Visit) error {
 		return err
 	}
 	if shown.Get("state") == "failing" {
-		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending, a.Pending) })
+		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending.Min(), a.Pending.Min()) })
 	}
 	return v.Show("endpoints.html", listPage{l, shown, tables.More(shown, l.Next)})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
 	"github.com/surehook/surehook/internal/service/history"
@@ -11,25 +12,31 @@ import (
 
 // loadUndelivered counts the events that one button can send, if that would change anything.
 func (p *Page) loadUndelivered(v *session.Visit) error {
-	count, err := session.Call(v, v.Service.History.CountUndelivered, history.CountUndeliveredRequest{ByWebhook: p.Endpoint.Ref()})
+	found, err := session.Call(v, v.Service.History.CountUndelivered, history.CountUndeliveredRequest{ByWebhook: p.Endpoint.Ref()})
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status == http.StatusTooManyRequests {
 		return nil // counting is an expensive request, and the page is useful without it
 	}
 	if err != nil {
 		return err
 	}
-	if count.Failed+count.Skipped > 0 || p.awaitsRetry(count) {
-		p.Undelivered = &count
+	// Skipped events that cannot be sent need no notice, because nothing would end it.
+	if found.Failed.Any() || found.Sendable().Min() > found.Pending.Min() || p.awaitsRetry(found) {
+		p.Undelivered = &found
 	}
 	return nil
 }
 
 // awaitsRetry tells pending retries from first attempts, which are about to be sent anyway.
-func (p *Page) awaitsRetry(count history.Undelivered) bool {
-	if count.Pending == 0 {
+func (p *Page) awaitsRetry(found history.Undelivered) bool {
+	if !found.Pending.Any() {
 		return false
 	}
 	return p.Endpoint.State() == "failing" || !p.Next().IsZero()
+}
+
+// CanSendAll reports that some undelivered events can be sent, and that the user may send them.
+func (p Page) CanSendAll() bool {
+	return p.Undelivered != nil && !p.Undelivered.Restricted && p.Undelivered.Sendable() != count.Exact(0)
 }
 
 // Primary names the action that the endpoint needs most. Only its button is emphasized.
@@ -41,7 +48,7 @@ func (p Page) Primary() string {
 		return "test"
 	case p.Endpoint.State() == "paused":
 		return "resume"
-	case p.Undelivered != nil && !p.Undelivered.Restricted:
+	case p.CanSendAll():
 		return "undelivered"
 	}
 	return "test"
@@ -85,7 +92,7 @@ func (p Page) Trouble() string {
 }
 
 // Waits reports pending deliveries. An inbox shows its own count.
-func (p Page) Waits() bool { return p.Pending.Deliveries > 0 && !p.Endpoint.Pulled() }
+func (p Page) Waits() bool { return p.Pending.Deliveries.Any() && !p.Endpoint.Pulled() }
 
 // slowedAfter is the number of consecutive failures that opens an endpoint's breaker.
 const slowedAfter = 10

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/forms"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -26,6 +28,15 @@ type cancelPage struct {
 	Problem string
 	Preview *history.CanceledDeliveries
 	Result  *history.CanceledDeliveries // of all steps so far
+}
+
+// Matching counts the pending deliveries of the preview.
+func (p cancelPage) Matching() count.Count { return count.Of(p.Preview.Canceled, p.Preview.Next != "") }
+
+// AlreadySent counts the selected deliveries that have succeeded.
+func (p cancelPage) AlreadySent() count.Count {
+	found := cmp.Or(p.Result, p.Preview)
+	return count.Of(found.AlreadySent, found.MoreSent)
 }
 
 // Path returns the page's path with its filters.

@@ -100,9 +100,8 @@ func (p page) sharedReason() string {
 	return general
 }
 
-// noteDelivery adds an endpoint's message to its delivery. It also adds the delivery to a deleted
-// endpoint, which the list of deliveries has only for the platform, and a few unsuccessful deliveries
-// beyond the list's first page.
+// noteDelivery adds an endpoint's message to its delivery. It also adds a few unsuccessful
+// deliveries beyond the list's first page.
 func (p *page) noteDelivery(e history.EventEndpoint) {
 	i := slices.IndexFunc(p.Deliveries, func(d delivery) bool { return d.WebhookID == e.WebhookID })
 	switch {

@@ -27,6 +27,18 @@ func (d delivery) State() string {
 	return "retrying"
 }
 
+// Run is the status of the latest run of attempts, which may be the replay of a delivered event.
+func (d delivery) Run() string { return cmp.Or(d.ReplayStatus, d.Status) }
+
+// Success returns the attempt that first delivered the event, or nil if the page does not have it.
+func (d delivery) Success() *display.Attempt {
+	i := slices.IndexFunc(d.Tries, func(a display.Attempt) bool { return a.Status == "succeeded" })
+	if i < 0 {
+		return nil
+	}
+	return &d.Tries[i]
+}
+
 // Next is the time of the next attempt. It is zero if that is due now, or unknown.
 func (d delivery) Next() format.Time {
 	if d.Overdue { // an open circuit breaker may admit another delivery first
@@ -72,7 +84,7 @@ func (p page) Delivered() int { return len(p.Deliveries) - len(p.undelivered()) 
 func (p page) Skipped() int {
 	n := 0
 	for _, x := range p.Exclusions {
-		if x.Reason == "disabled" && x.Sendable {
+		if x.Reason == "disabled" {
 			n++
 		}
 	}

@@ -109,7 +109,7 @@ func show(v *session.Visit) error {
 				d.Tries = append(d.Tries, as.Items[j])
 			}
 		}
-		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Status == "pending" {
+		if d.Endpoint = names[d.WebhookID]; d.Endpoint != nil && d.Run() == "pending" {
 			d.Lane, _ = session.Call(v, v.Service.Status.GetWebhookQueue, apitypes.ByWebhook{ID: d.WebhookID}) // the endpoint may have been deleted in the meantime
 		}
 		d.Overdue = d.NextAttemptAt.Time().Before(v.Now())

@@ -66,7 +66,7 @@ func (p *page) followRetry(v *session.Visit) {
 	}
 	d := &p.Deliveries[i]
 	attempts, _ := strconv.Atoi(v.Query("attempts"))
-	p.Retry = &retryStatus{Delivery: d, Done: d.Attempts > attempts || d.Status != "pending"}
+	p.Retry = &retryStatus{Delivery: d, Done: d.Attempts > attempts || d.Run() != "pending"}
 	if p.Retry.Done {
 		return
 	}

@@ -20,5 +20,5 @@ func Register(s *session.Site) {
 	s.Post("/replays/{id}/cancel", operation.CancelReplay, cancel)
 	s.Post("/endpoints/{id}/replay", operation.Replay, start)
 	s.Get("/endpoints/{id}/undelivered", undelivered)
-	s.Post("/endpoints/{id}/undelivered", operation.SendUndelivered, sendUndelivered)
+	s.Post("/endpoints/{id}/undelivered", operation.Replay, sendUndelivered)
 }

@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/server/console/kit/session"
@@ -33,16 +34,16 @@ type progress struct{ history.UndeliveredProgress }
 func (p progress) Running() bool { return p.Replay.State == string(surehook.ReplayRunning) }
 
 // Failed counts the deliveries that failed again.
-func (p progress) Failed() int { return p.Retrying + p.Dead }
+func (p progress) Failed() count.Count { return p.Retrying.Plus(p.Dead) }
 
 // Finished counts the deliveries that have been attempted.
-func (p progress) Finished() int { return p.Sent + p.Failed() }
+func (p progress) Finished() int { return p.Sent.Plus(p.Failed()).Min() }
 
 // All counts the deliveries that have been found so far.
-func (p progress) All() int { return p.Finished() + p.Remaining }
+func (p progress) All() int { return p.Finished() + p.Remaining.Min() }
 
 // Busy reports whether some events are still to be found or attempted.
-func (p progress) Busy() bool { return p.Running() || p.Remaining > 0 }
+func (p progress) Busy() bool { return p.Running() || p.Remaining.Any() }
 
 // Path is the address of the page, without the base.
 func (p undeliveredPage) Path() string { return undeliveredPath(p.Endpoint.ID) }
@@ -56,7 +57,7 @@ func (p undeliveredPage) Stopped() bool { return !p.Endpoint.Active() }
 
 // Sending reports whether the numbers are expected to change at once.
 func (p undeliveredPage) Sending() bool {
-	return p.Progress.Running() || p.Progress.Remaining > 0 && p.Endpoint.Sends(p.Held)
+	return p.Progress.Running() || p.Progress.Remaining.Any() && p.Endpoint.Sends(p.Held)
 }
 
 // Poll returns the seconds until the progress is read again, or 0 if it is final.
@@ -64,7 +65,7 @@ func (p undeliveredPage) Poll() int {
 	switch {
 	case p.Sending():
 		return pollWhileSending
-	case p.Progress.Remaining+p.Progress.Retrying > 0:
+	case p.Progress.Remaining.Plus(p.Progress.Retrying).Any():
 		return pollWhileWaiting
 	}
 	return 0
@@ -115,8 +116,8 @@ func undelivered(v *session.Visit) error {
 }
 
 func sendUndelivered(v *session.Visit) error {
-	in := history.SendUndeliveredRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Enable: v.R.PostForm.Has("enable")}
-	out, err := session.Call(v, v.Service.History.SendUndelivered, in)
+	in := history.ReplayRequest{ByWebhook: v.ByWebhook(), Idempotency: v.Once(), Body: history.ReplayInput{Status: "undelivered", Enable: v.R.PostForm.Has("enable")}}
+	out, err := session.Call(v, v.Service.History.Replay, in)
 	if err != nil {
 		return err
 	}

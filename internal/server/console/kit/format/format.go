@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/surehook/surehook/internal/core/text/count"
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/core/text/rawjson"
 	"github.com/surehook/surehook/internal/core/text/usertext"
@@ -40,7 +41,7 @@ var Funcs = template.FuncMap{
 	"query":        func(s any) string { return url.QueryEscape(fmt.Sprint(s)) },
 	"seg":          func(s any) string { return Segment(fmt.Sprint(s)) },
 	"join":         Join,
-	"plural":       func(n any, one, many string) string { return Plural(whole(n), one, many) },
+	"plural":       pluralAny,
 	"percent":      percent,
 	"dict":         dict,
 	"filled":       filled,
@@ -141,16 +142,22 @@ func whole(n any) int64 {
 	return 0
 }
 
-func countAny(n any) string { return Count(whole(n)) }
+func countAny(n any) string {
+	if c, ok := n.(count.Count); ok {
+		return c.String()
+	}
+	return Count(whole(n))
+}
+
+func pluralAny(n any, one, many string) string {
+	if c, ok := n.(count.Count); ok {
+		return c.Phrase(one, many)
+	}
+	return Plural(whole(n), one, many)
+}
 
 // Count groups the digits of a number.
-func Count(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func Count(n int64) string { return count.Digits(n) }
 
 // Size formats a number of bytes.
 func Size(size any) string {
