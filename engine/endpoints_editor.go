@@ -392,7 +392,16 @@ func (ed *editor) UpdateWebhook(ctx context.Context, id string, p Patch, by Acto
 	if err != nil {
 		return nil, err
 	}
-	update := func(ep *surehook.Endpoint) error { return ed.applyPatch(ep, checked) }
+	update := func(ep *surehook.Endpoint) error {
+		was := *ep
+		if err := ed.applyPatch(ep, checked); err != nil {
+			return err
+		}
+		if endpoint.Unchanged(&was, ep) {
+			return endpoint.ErrUnchanged
+		}
+		return nil
+	}
 	return ed.writer.Update(ctx, id, update, ed.audit(by, "webhook.update", id, "", ""))
 }
 

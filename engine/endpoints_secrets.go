@@ -84,6 +84,9 @@ func (rt *rotator) RotateSvixSecret(ctx context.Context, id, secret string, grac
 
 func (rt *rotator) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
 	return rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
+		if !rt.secrets.HasOverlap(ep) {
+			return endpoint.ErrUnchanged
+		}
 		endpoint.EndOverlap(ep)
 		ep.UpdatedAt = rt.now()
 		return nil

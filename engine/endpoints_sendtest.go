@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -149,19 +148,13 @@ func (ts *tester) restartFailurePeriod(ctx context.Context, tested *surehook.End
 	_, err := ts.writer.Update(ctx, tested.ID, func(ep *surehook.Endpoint) error {
 		failing := ep.Enabled && !ep.Health.FirstFailureAt.IsZero()
 		if !failing || !endpoint.SameReceiver(ep, tested) {
-			return errNoFailurePeriod
+			return endpoint.ErrUnchanged
 		}
 		ep.Health.FirstFailureAt = time.Time{}
 		return nil
 	}, ts.audit(by, "webhook.restart_failure_period", tested.ID, tested.Tenant, `{"by":"test"}`))
-	if errors.Is(err, errNoFailurePeriod) {
-		return nil
-	}
 	return err
 }
-
-// errNoFailurePeriod ends a change that has nothing to write.
-var errNoFailurePeriod = errors.New("the tested receiver is not failing")
 
 // addExample gives a test the example data and headers of its type, unless it has its own.
 func (ts *tester) addExample(ctx context.Context, test *TestEvent) error {

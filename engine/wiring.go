@@ -205,7 +205,8 @@ func (e *Engine) wireServerParts() {
 		Differences: e.member.Differences, UnknownPeriods: e.member.UnknownPeriods, Stalls: e.stalls.Describe}
 	common := engineparts.Common{Profiles: e.profiles.Resolver, ExampleRequest: e.tester.exampleLike, RequestRecipe: e.tester.recipe,
 		ChargeTestData: e.appender.ChargeTestData, Retrier: e.retrier, Router: replay.Router{Expressions: e.expressions}, Signers: signers, Keys: e.keys,
-		HadSecret: e.editor.writer.History.Had, Store: e.store, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
+		HasOverlap: e.editor.secrets.HasOverlap, HadSecret: e.editor.writer.History.Had,
+		Store: e.store, Background: status, WaitRecorded: e.disp.Turns.WaitRecorded,
 		Serve: e.member.Serve, Retain: func() time.Duration { return e.member.Limits().Retain }, Drain: e.disp.Drain,
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.EventTypes = e.appender.Rules.Types

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -39,6 +40,15 @@ func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) 
 	return w.Config.Change(func() error { return w.Store.DeleteEndpoint(ctx, id, a) })
 }
 
+// ErrUnchanged is returned by the function of Update if it has nothing to write. Update then
+// succeeds without an audit entry, and the endpoint keeps its UpdatedAt.
+var ErrUnchanged = errors.New("the endpoint is unchanged")
+
+// Unchanged reports whether a patch has left an endpoint's settings, state and health as they were.
+func Unchanged(was, is *surehook.Endpoint) bool {
+	return len(Changed(was, is)) == 0 && was.DisabledReason == is.DisabledReason && was.Health == is.Health
+}
+
 // Update applies f to an endpoint in a transaction, and completes the audit entry. If f
 // fails, nothing changes.
 func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoint) error, a *surehook.AuditEntry) (*surehook.Endpoint, error) {
@@ -53,6 +63,10 @@ func (w *Writer) Update(ctx context.Context, id string, f func(*surehook.Endpoin
 		ep, err = w.Store.UpdateEndpoint(ctx, storage.EndpointChange{ID: id, Change: update, Limit: w.Limit, Audit: a})
 		return err
 	})
+	if errors.Is(err, ErrUnchanged) {
+		w.Config.Refresh() // another node may have just made the same change
+		return &was, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -78,6 +78,8 @@ type Common struct {
 	Watched func(ctx context.Context, ev surehook.Event) (bool, error)
 	// RevealSecret is Engine.ReadSecret for the profiles that are profiles.Revealable.
 	RevealSecret func(ctx context.Context, id, actor, requestID string) (string, error)
+	// HasOverlap reports whether an endpoint's previous secret still signs. The stored end of an overlap stays after it has passed.
+	HasOverlap func(ep *surehook.Endpoint) bool
 	// HadSecret is endpoint.History.Had, which recognizes an endpoint's earlier signing secrets.
 	HadSecret func(ctx context.Context, ep *surehook.Endpoint, secret string) (had, unknown bool, err error)
 

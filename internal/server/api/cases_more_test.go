@@ -118,8 +118,8 @@ func TestL08_RotationAndItsEnd(t *testing.T) {
 			n++
 		}
 	}
-	if n != 6 {
-		t.Errorf("%d of 6 changes are in the audit log: %+v", n, log)
+	if n != 5 { // the second revocation changed nothing
+		t.Errorf("%d of 5 changes are in the audit log: %+v", n, log)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
 	"github.com/surehook/surehook/internal/core/endpoint/endpointsettings"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 	"github.com/surehook/surehook/internal/service/access"
@@ -25,8 +26,12 @@ func (s *Service) viewWebhook(c *access.Principal, e *surehook.Endpoint) Webhook
 		ExpressionFailures: e.Health.ExpressionFailures,
 		ExpiredDeliveries:  e.Health.ExpiredDeliveries, LastExpiredAt: apitypes.Timestamp(e.Health.LastExpiredAt),
 		ConsecutiveFailures: e.Health.ConsecutiveFailures, FirstFailureAt: apitypes.Timestamp(e.Health.FirstFailureAt), LastFailureAt: apitypes.Timestamp(e.Health.LastFailureAt), LastSuccessAt: apitypes.Timestamp(e.Health.LastSuccessAt),
-		PreviousSecretUntil: apitypes.Timestamp(e.Secrets.PreviousUntil), CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
+		CreatedAt: apitypes.Timestamp(e.CreatedAt), UpdatedAt: apitypes.Timestamp(e.UpdatedAt), Urgency: e.Urgency}
 	endpointsettings.Copy(&v, c.Readable(e))
+	if engineparts.Of(s.e).HasOverlap(e) {
+		v.PreviousSecretUntil = apitypes.Timestamp(e.Secrets.PreviousUntil)
+	}
+	v.Held = s.e.Held(e)
 	v.Envelope = string(engine.Envelope(e))
 	v.Adaptive = s.e.Adaptive(e)
 	v.URL, v.Headers = credential.Display(e.URL, e.Headers, c.EditsEndpoints())

@@ -152,7 +152,7 @@ type WebhookView struct {
 	FirstFailureAt      apitypes.Timestamp  `json:"first_failure_at" doc:"When the current run of failures began. With the pylota profile, a passing test clears it."`
 	LastFailureAt       apitypes.Timestamp  `json:"last_failure_at" doc:"When the latest failure occurred."`
 	LastSuccessAt       apitypes.Timestamp  `json:"last_success_at" doc:"The time of a successful attempt. For a healthy endpoint, this is when it last recovered; list its attempts to find the latest success."`
-	PreviousSecretUntil apitypes.Timestamp  `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests."`
+	PreviousSecretUntil apitypes.Timestamp  `json:"previous_secret_until" doc:"When the previous signing secret stops signing requests. Null if none signs."`
 	CreatedAt           apitypes.Timestamp  `json:"created_at" doc:"When the object was created."`
 	UpdatedAt           apitypes.Timestamp  `json:"updated_at" doc:"When the object was last changed."`
 	SessionID           apitypes.NullString `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
@@ -172,6 +172,7 @@ type WebhookView struct {
 	DeliverySettings
 	UID     string `json:"uid,omitempty" doc:"Your own name for the endpoint."`
 	Managed bool   `json:"managed,omitempty" doc:"Whether surehook apply created the endpoint, and may prune it."`
+	Held    bool   `json:"-"` // its tenant or partner is suspended
 	CredentialsView
 }
 
