@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -21,6 +22,8 @@ type ListWebhooksRequest struct {
 	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"Only endpoints in this state. A failing endpoint is enabled and its latest attempt failed."`
 	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid, description or URL, excluding the query string. Ignores ASCII case."`
 	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
+
+	Proven bool `json:"-"` // the state healthy leaves out endpoints that have had no delivery yet, as the console does
 }
 
 // ListWebhooks lists endpoints.
@@ -31,6 +34,9 @@ func (s *Service) ListWebhooks(ctx context.Context, c *access.Principal, in List
 	}
 	f := surehook.EndpointFilter{Partner: in.PartnerID, Of: c.Partner(), Kind: surehook.Webhooks, Platform: in.Scope == "platform",
 		State: surehook.EndpointState(in.State), Search: in.Search}
+	if in.Proven && f.State == surehook.Healthy {
+		f.State = endpointstate.Proven
+	}
 	if f.Tenant, err = c.Scope(in.TenantID); err != nil {
 		return nil, err
 	}

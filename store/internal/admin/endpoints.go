@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -59,6 +60,10 @@ func (s Store) ListEndpoints(ctx context.Context, f surehook.EndpointFilter, p s
 	q.filter(`e.tenant = ?`, f.Tenant)
 	q.filter(`e.tenant = '' AND e.partner = ?`, f.Partner)
 	q.AmongVisible(surehook.Viewer{Partner: f.Of}, `e.key`)
+	if f.State == endpointstate.Proven {
+		f.State = surehook.Healthy
+		q.Add(`NOT ` + unprovenSQL)
+	}
 	q.filter(row.StateSQL+` = ?`, string(f.State))
 	q.filter(s.db.EndpointSearch(), f.Search)
 	q.filter(`n.provider = ?`, f.Provider)

@@ -11,6 +11,10 @@ import (
 	"github.com/surehook/surehook/profile"
 )
 
+// Proven is a value of surehook.EndpointFilter.State. It is surehook.Healthy without the
+// endpoints that have had no delivery yet.
+const Proven surehook.EndpointState = "proven"
+
 // Reason is a reason why an endpoint sends nothing. Several can apply at once.
 type Reason uint16
 
