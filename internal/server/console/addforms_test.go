@@ -37,7 +37,7 @@ func TestOnlyTheEditFormChangesAPartner(t *testing.T) {
 		form := b.formIn(b.get("/console/partners?edit=north"), "name")
 		s.rest("PUT", api, `{"name":"Newer"}`)
 		b.sees(form.submit("status", "suspended"), http.StatusOK, "<td>Newer</td>", "Resume")
-		refused = form.submit("name", "a\x00")
+		refused = b.formIn(b.get("/console/partners?edit=north"), "name").submit("name", "a\x00")
 		b.sees(refused, http.StatusBadRequest, "Edit partner")
 		b.sees(b.formIn(refused, "name").submit("name", "Renamed"), http.StatusOK, "<td>Renamed</td>", "Resume")
 	})

@@ -13,7 +13,7 @@ func TestPortalLinkTurnsFeaturesOff(t *testing.T) {
 		s := newSite(t, dsn)
 		hook := s.hook(`{"url":"http://127.0.0.1:9/in","tenant_id":"acme","filter":"true","basic_auth":{"username":"a","password":"b"}}`)
 		b := s.browser()
-		home := b.follow(s.portalLink(`"disabled_features":["transforms","authentication","operational_events"]`)).URL.Path
+		home := b.follow(s.portalLink(`"disabled_features":["transforms","authentication","operational_events","destinations"]`)).URL.Path
 		b.sees(b.post(home+"endpoints/"+hook+"/pause"), http.StatusOK, "Endpoint paused")
 
 		p := b.post(home+"endpoints", "url", "http://127.0.0.1:9/other", "other_types", "surehook:endpoint.created")
@@ -26,6 +26,8 @@ func TestPortalLinkTurnsFeaturesOff(t *testing.T) {
 
 		removal := b.post(home+"endpoints/"+hook+"/authentication", "setting", "basic_auth", "remove", "yes", "sure", "yes")
 		b.sees(removal, http.StatusNotFound)
+		b.sees(b.post(home+"endpoints/"+hook+"/expressions", "old_filter", "true", "filter", "", "save", "yes"), http.StatusNotFound)
+		b.sees(b.post(home+"destination-policies", "target", "sqs"), http.StatusNotFound)
 
 		typo := s.ask("POST", "/v1/portal-links", `{"tenant_id":"acme","disabled_features":["transform"]}`)
 		if typo.Code/100 != 4 || !strings.Contains(typo.Body.String(), "operational_events") {

@@ -8,15 +8,15 @@ func TestAdminFormsChangeOnlyEditedFields(t *testing.T) {
 	s.rest("PUT", "/v1/partners/p", `{"status":"suspended"}`)
 	b := s.signIn(adminKey)
 	b.sees(b.get("/console/tenants/t"), 200, `name="old_partner_id" value="p"`)
-	b.post("/console/tenants", "id", "t", "old_id", "t", "name", "n", "partner_id", "", "events_days", "")
+	b.post("/console/tenants/t", "name", "n", "partner_id", "", "events_days", "")
 	if got := s.rest("GET", "/v1/tenants/t", ""); got["name"] != "n" || got["partner_id"] != "p" || got["events_days"] != 365.0 {
 		t.Errorf("renamed: %v", got)
 	}
-	b.post("/console/tenants", "id", "t", "old_id", "t", "old_partner_id", "p", "partner_id", "", "old_name", "stale", "name", "stale")
+	b.post("/console/tenants/t", "old_partner_id", "p", "partner_id", "", "old_name", "stale", "name", "stale")
 	if got := s.rest("GET", "/v1/tenants/t", ""); got["name"] != "n" || got["partner_id"] != nil {
 		t.Errorf("partner cleared: %v", got)
 	}
-	b.post("/console/partners", "id", "p", "old_id", "p", "name", "P", "status", "")
+	b.post("/console/partners/p", "name", "P", "status", "")
 	if got := s.rest("GET", "/v1/partners/p", ""); got["name"] != "P" || got["status"] != "suspended" {
 		t.Errorf("partner renamed: %v", got)
 	}

@@ -65,7 +65,7 @@ func TestPortalExplainsAndPreviewsAFilter(t *testing.T) {
 	}
 	b.sees(b.post(page, "type", "a", "data", "{"), 400, "must be valid JSON")
 	b.sees(b.post(page, "type", "a", "data", `{"total":"x"}`), 200, "The filter failed")
-	b.sees(b.post(page, "save", "yes", "old_filter", "x", "filter", " ", "transform", "[1,\r\n2]"), 200, "Changes saved")
+	b.sees(b.post(page, "save", "yes", "old_filter", "event.data.total > 100", "filter", " ", "transform", "[1,\r\n2]"), 200, "Changes saved")
 	s.hasSettings(hook, "filter", "<nil>", "transform", "[1,\n2]")
 }
 
@@ -118,9 +118,9 @@ func TestFormsSaveMetadataAndSuccessStatuses(t *testing.T) {
 	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "3xx"), 400, "must be status codes")
 	b.sees(b.post("/console/endpoints", "scope", "platform", "url", target, "success_statuses", "302 409", "metadata", `{"a":"b"}`, "preset", "teams"), 200, "2xx, 302, 409", "a: b", "Built by a")
 	b.post("/console/tenants", "id", "t", "metadata", `{"plan":"gold"}`)
-	b.post("/console/tenants", "id", "t", "old_id", "t", "name", "T", "metadata", "")
+	b.post("/console/tenants/t", "name", "T", "metadata", "")
 	b.sees(b.get("/console/tenants/t"), 200, "gold")
-	b.post("/console/tenants", "id", "t", "old_id", "t", "old_metadata", `{"plan":"gold"}`, "metadata", "")
+	b.formIn(b.get("/console/tenants/t"), "metadata").submit("metadata", "")
 	b.get("/console/tenants/t")
 	b.omits("gold")
 }

@@ -118,9 +118,9 @@ func TestAStaleEventTypeFormSavesOnlyItsChanges(t *testing.T) {
 		for name, submit := range map[string]func(openForm) answer{
 			"at once": func(f openForm) answer { return f.submit("description", "Edited") },
 			"after an error": func(f openForm) answer {
-				refused := f.submit("description", "Edited", "schema", "{")
-				b.sees(refused, http.StatusBadRequest, "must be valid JSON")
-				return b.formIn(refused, "schema").submit("schema", f.values.Get("schema"))
+				refused := f.submit("description", "a\x00")
+				b.sees(refused, http.StatusBadRequest, `class="wrong"`)
+				return b.formIn(refused, "schema").submit("description", "Edited")
 			},
 			"without the other fields": func(openForm) answer { return b.post(page, "description", "Edited") },
 		} {
@@ -185,11 +185,11 @@ func TestAStaleEndpointFormAppliesItsChangesToTheCurrentSettings(t *testing.T) {
 		id := s.hook(`{"url":"` + unusedURL + `","subjects":["a"],"description":"Two\nlines"}`)
 		b := s.signIn(adminKey)
 		form := b.editEndpoint("/console/endpoints/" + id)
-		s.rest("PATCH", "/v1/webhooks/"+id, `{"event_types":["o.a"],"limits":{"attempts":3},"description":"Newer"}`)
+		s.rest("PATCH", "/v1/webhooks/"+id, `{"limits":{"attempts":3},"description":"Newer"}`)
 		refused := form.submit("subjects", "", "types", "surehook:endpoint.deleted", "rate", "fast")
 		b.sees(b.formIn(refused, "description").submit("rate", "5"), http.StatusOK, "Changes saved")
 		w := s.rest("GET", "/v1/webhooks/"+id, "")
-		const want = "Newer [o.a surehook:endpoint.deleted] map[attempts:3 rate_per_second:5]"
+		const want = "Newer [* surehook:endpoint.deleted] map[attempts:3 rate_per_second:5]"
 		if got := fmt.Sprintf("%v %v %v", w["description"], w["event_types"], w["limits"]); got != want || w["subjects"] != nil {
 			t.Errorf("want %s and no subjects, got %s and %v", want, got, w["subjects"])
 		}

@@ -85,12 +85,12 @@ func TestTenantContactsForm(t *testing.T) {
 	s := lite(t)
 	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme Ltd","metadata":{"svix.email":"c@example.com"}}`)
 	b := s.signIn(adminKey)
-	save := func(old, typed string) answer {
-		return b.post("/console/tenants", "id", "acme", "old_id", "acme", "old_contact_emails", old, "contact_emails", typed)
+	save := func(typed string) answer {
+		return b.formIn(b.get("/console/tenants/acme"), "contact_emails").submit("contact_emails", typed)
 	}
-	b.sees(save("", "a@example.com\r\nb@example.com\r\n"), 200, "a@example.com, b@example.com, c@example.com", "<h1>Acme Ltd")
-	b.sees(save("", "nobody"), 400, `id="contact_emails-error"`, "nobody</textarea>", `value="Acme Ltd"`)
-	b.sees(save("a@example.com\r\nb@example.com", ""), 200, ">c@example.com<")
+	b.sees(save("a@example.com\r\nb@example.com\r\n"), 200, "a@example.com, b@example.com, c@example.com", "<h1>Acme Ltd")
+	b.sees(save("nobody"), 400, `id="contact_emails-error"`, "nobody</textarea>", `value="Acme Ltd"`)
+	b.sees(save(""), 200, ">c@example.com<")
 }
 
 func TestEmailFailuresAreShown(t *testing.T) {

@@ -19,9 +19,8 @@ func TestATenantsTextLimitIsEditedAndKept(t *testing.T) {
 		s.rest("PUT", "/v1/tenants/acme", `{"text_bytes":2048}`)
 		s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme"}`)
 		wantLimit("a PUT without it", 2048.0)
-		b.sees(b.get("/console/tenants/acme"), 200, `name="old_text_bytes" value="2048"`)
 		save := func(value string) answer {
-			return b.post("/console/tenants", "id", "acme", "old_id", "acme", "old_text_bytes", "2048", "text_bytes", value)
+			return b.formIn(b.get("/console/tenants/acme"), "name").submit("text_bytes", value)
 		}
 		b.seesFieldError(save("many"), "text_bytes", "must be a whole number of bytes")
 		b.sees(save("65537"), 400, "65536")

@@ -1,8 +1,8 @@
 package authentication
 
 import (
+	"cmp"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -28,12 +28,16 @@ type credentialField struct {
 	Value, Problem    string
 }
 
+// Multiline reports whether the value needs a textarea, because an input drops line breaks.
+func (f credentialField) Multiline() bool { return strings.ContainsAny(f.Value, "\r\n") }
+
 // credentialForm replaces or removes one of an endpoint's credentials.
 type credentialForm struct {
 	Name, Title, About string
 	Saved              bool
 	Fields             []credentialField
 	Problem            string
+	Edit               forms.Edit
 }
 
 type page struct {
@@ -85,12 +89,28 @@ func credentialForms(c endpoints.CredentialsView) []credentialForm {
 	}
 }
 
+// storedFields returns the values of the fields that the page shows.
+func (f *credentialForm) storedFields() map[string]string {
+	stored := map[string]string{}
+	for _, field := range f.Fields {
+		switch {
+		case field.Secret, field.PEM:
+		case len(field.Options) > 0:
+			stored[field.Name] = cmp.Or(field.Value, field.Options[0])
+		default:
+			stored[field.Name] = field.Value
+		}
+	}
+	return stored
+}
+
 // values returns the fields of a submitted form that have a value.
-func (f *credentialForm) values(form url.Values) (map[string]string, error) {
+func (f *credentialForm) values() (map[string]string, error) {
+	form := f.Edit.Values()
 	values := map[string]string{}
 	var missing []surehook.FieldError
 	for _, field := range f.Fields {
-		raw := forms.UnixNewlines.Replace(form.Get(field.Name))
+		raw := f.Edit.Get(field.Name)
 		switch text := parse.Trim(raw); {
 		case field.HMACOnly && form.Get("format") != "hmac":
 		case field.Name == "secret": // the key of a signature, of which white space may be a part
@@ -132,7 +152,8 @@ func (f *credentialForm) patch(values map[string]string) (p endpoints.WebhookPat
 }
 
 // checkReentered refuses a form that would drop a saved value because the page cannot show it.
-func (f *credentialForm) checkReentered(e display.Endpoint, form url.Values) error {
+func (f *credentialForm) checkReentered(e display.Endpoint) error {
+	form := f.Edit.Values()
 	saved := map[string]bool{
 		"password":    e.BasicAuth != nil && e.BasicAuth.Username != credential.Hidden && e.BasicAuth.Username != form.Get("username"),
 		"certificate": !e.CertificateExpiry().IsZero(),
@@ -147,16 +168,17 @@ func (f *credentialForm) checkReentered(e display.Endpoint, form url.Values) err
 }
 
 // reject puts the API's errors and the submitted values, except secrets, into the form.
-func (f *credentialForm) reject(form url.Values, refused *forms.Problem) {
+func (f *credentialForm) reject(refused *forms.Problem) {
+	form := f.Edit.Values()
 	problems := forms.FieldProblems(refused)
 	f.Problem = refused.Detail
 	for i := range f.Fields {
 		field := &f.Fields[i]
-		if field.Problem = problems[f.Name+"."+field.Name]; field.Problem != "" {
-			f.Problem = "Correct the errors below, and enter any secrets again."
+		if field.Problem = cmp.Or(problems[f.Name+"."+field.Name], problems[field.Name]); field.Problem != "" {
+			f.Problem = "Check the marked fields, and enter any secrets again."
 		}
 		apiKey := field.Name == "username" && form.Get("password") == ""
-		if form.Has(field.Name) && !field.Secret && !field.PEM && !apiKey {
+		if f.Edit.Changed(field.Name) && !field.Secret && !field.PEM && !apiKey {
 			field.Value = form.Get(field.Name)
 		}
 	}
@@ -167,14 +189,17 @@ func load(v *session.Visit) (page, error) {
 	if err == nil && e.Pulled() {
 		err = session.ErrNoPage
 	}
-	forms := credentialForms(e.CredentialsView)
+	offered := credentialForms(e.CredentialsView)
+	for i := range offered {
+		offered[i].Edit = forms.NewEdit(nil, offered[i].storedFields())
+	}
 	if e.Destination != nil {
-		forms = slices.DeleteFunc(forms, func(f credentialForm) bool { return f.Name != "tls" })
+		offered = slices.DeleteFunc(offered, func(f credentialForm) bool { return f.Name != "tls" })
 	}
 	if e.ResolvedProfile().Reserves("Authorization") {
-		forms = slices.DeleteFunc(forms, func(f credentialForm) bool { return f.Name == "oauth2" || f.Name == "basic_auth" })
+		offered = slices.DeleteFunc(offered, func(f credentialForm) bool { return f.Name == "oauth2" || f.Name == "basic_auth" })
 	}
-	return page{e, forms}, err
+	return page{e, offered}, err
 }
 
 func edit(v *session.Visit) error {
@@ -198,9 +223,10 @@ func save(v *session.Visit) error {
 	}
 	for i := range p.Forms {
 		if f := &p.Forms[i]; f.Name == v.R.PostForm.Get("setting") {
+			f.Edit = forms.NewEdit(v.R.PostForm, f.storedFields())
 			err := saveCredential(v, p.Endpoint, f)
 			if refused, ok := forms.InvalidInput(err); ok {
-				f.reject(v.R.PostForm, refused)
+				f.reject(refused)
 				return v.ShowAs(refused.Status, "endpoint-authentication.html", p)
 			}
 			return err
@@ -216,10 +242,10 @@ func saveCredential(v *session.Visit, e display.Endpoint, f *credentialForm) err
 		}
 		return display.PatchEndpoint(v, f.patch(nil), "saved")
 	}
-	if err := f.checkReentered(e, v.R.PostForm); err != nil {
+	if err := cmp.Or(f.Edit.Check(), f.checkReentered(e)); err != nil {
 		return err
 	}
-	values, err := f.values(v.R.PostForm)
+	values, err := f.values()
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package endpointform
 
 import (
-	"net/url"
 	"strconv"
 	"strings"
 
@@ -11,22 +10,26 @@ import (
 )
 
 // batchFields are the endpoint form's batch settings. A blank MaxEvents turns batching off.
-type batchFields struct{ MaxEvents, MaxWait forms.EditedField }
+type batchFields struct {
+	MaxEvents, MaxWait string
+	changed, newWait   bool
+}
 
-func readBatchFields(form url.Values) batchFields {
-	return batchFields{MaxEvents: forms.ReadField(form, "batch_max_events"), MaxWait: forms.ReadField(form, "batch_max_wait_ms")}
+func readBatchFields(edit forms.Edit) batchFields {
+	const events, wait = "batch_max_events", "batch_max_wait_ms"
+	return batchFields{MaxEvents: edit.Get(events), MaxWait: edit.Get(wait), changed: edit.Changed(events, wait), newWait: edit.Change(wait).Value != ""}
 }
 
 // change returns the batch setting, which is unset if neither field was changed.
 // The service checks the ranges.
 func (f batchFields) change() (apitypes.Optional[endpoints.Batch], error) {
 	var unchanged apitypes.Optional[endpoints.Batch]
-	if !f.MaxEvents.Changed() && !f.MaxWait.Changed() {
+	if !f.changed {
 		return unchanged, nil
 	}
 	problems := map[string]string{}
-	integer := func(path string, field forms.EditedField) *int {
-		text := strings.TrimSpace(field.Value)
+	integer := func(path, field string) *int {
+		text := strings.TrimSpace(field)
 		if text == "" {
 			return nil
 		}
@@ -37,7 +40,7 @@ func (f batchFields) change() (apitypes.Optional[endpoints.Batch], error) {
 		return &n
 	}
 	batch := endpoints.Batch{MaxEvents: integer("batch.max_events", f.MaxEvents), MaxWaitMS: integer("batch.max_wait_ms", f.MaxWait)}
-	if batch.MaxEvents == nil && f.MaxWait.Change().Value != "" {
+	if batch.MaxEvents == nil && f.newWait {
 		problems["batch.max_events"] = "is required with a wait time"
 	}
 	if len(problems) > 0 {

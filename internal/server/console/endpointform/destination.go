@@ -184,6 +184,9 @@ func formPolicies(v *session.Visit, f endpointForm, scope endpoints.DestinationS
 // showPolicies responds with the policies for the endpoint form's current values: as a part
 // of the form, or without JavaScript as a page.
 func showPolicies(v *session.Visit) error {
+	if !v.Allows(access.FeatureDestinations) {
+		return session.ErrNoPage
+	}
 	f := readEndpointForm(v.R.PostForm)
 	if f.Destination.Type == "" {
 		v.W.WriteHeader(http.StatusNoContent) // the choice changed while an update was waiting

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/surehook/surehook/internal/core/text/parse"
 	"github.com/surehook/surehook/internal/server/console/display"
@@ -43,13 +44,11 @@ type endpointForm struct {
 	Pull                    bool // events wait in an inbox
 	Session, Urgency        string
 	Headers                 []headerRow
-	Statuses, Metadata      forms.EditedField
-	Method                  forms.EditedField
+	Statuses, Method        string
 	Batch                   batchFields
 	Preset                  string
 	Destination             destinationFields
-	Old                     forms.OldValues
-	OldTypes                string // the selection that the form was opened with
+	Edit                    forms.Edit
 }
 
 // formPage is the data of the form's page.
@@ -67,22 +66,31 @@ type formPage struct {
 	destinationPart
 }
 
+// Multiline reports whether the description needs a textarea, because an input drops line breaks.
+func (f endpointForm) Multiline() bool { return strings.Contains(f.Description, "\n") }
+
 // Ticked reports whether an event type is selected.
 func (p formPage) Ticked(name string) bool { return slices.Contains(p.Form.Types, name) }
 
-func readEndpointForm(q url.Values) endpointForm {
+// readEndpointForm reads the form of a new endpoint.
+func readEndpointForm(submitted url.Values) endpointForm {
+	return readFields(forms.NewEdit(submitted, nil))
+}
+
+func readFields(edit forms.Edit) endpointForm {
+	q := edit.Values()
 	t := func(name string) string { return parse.Trim(q.Get(name)) }
-	return endpointForm{URL: t("url"), Description: t("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
+	return endpointForm{URL: t("url"), Description: edit.Get("description"), Types: q["types"], Others: t("other_types"), Subjects: t("subjects"), Tenant: t("tenant_id"), Partner: t("partner_id"),
 		Profile: t("profile"), Envelope: t("envelope"), Signature: t("signature"), Ordering: t("ordering"), Timeout: t("timeout"), Rate: t("rate"), Requests: t("concurrency"),
 		InitialRequests: t("initial_concurrency"),
 		Attempts:        t("attempts"), Once: t("once"), Pull: t("target") == "pull", Session: t("session_id"), Urgency: t("urgency"), Headers: readHeaderRows(q),
-		Statuses: forms.ReadField(q, "success_statuses"), Metadata: forms.ReadField(q, "metadata"), Preset: t("preset"), AllTenants: t("scope") == "platform",
-		Method: forms.ReadField(q, "http_method"), Batch: readBatchFields(q), Destination: readDestinationFields(q), OldTypes: t("old_types")}
+		Statuses: t("success_statuses"), Preset: t("preset"), AllTenants: t("scope") == "platform",
+		Method: t("http_method"), Batch: readBatchFields(edit), Destination: readDestinationFields(q), Edit: edit}
 }
 
 // input returns the settings that creating and editing share, and the form's problems.
 func (f endpointForm) input() (endpoints.WebhookPatch, map[string]string) {
-	in := endpoints.WebhookPatch{Description: forms.Set(f.Description), EventTypes: forms.Set([]string{"*"}), Envelope: forms.NonEmpty(f.Envelope)}
+	in := endpoints.WebhookPatch{Description: forms.Set(parse.Trim(f.Description)), EventTypes: forms.Set([]string{"*"}), Envelope: forms.NonEmpty(f.Envelope)}
 	problems := map[string]string{}
 	for field, list := range map[string]string{"event_types": f.Others, "subjects": f.Subjects} {
 		if list != "" && len(forms.Split(list)) == 0 {
@@ -137,7 +145,7 @@ func (f endpointForm) limits(problems map[string]string) endpoints.Limits {
 
 // applySettings adds the settings that are sent only if the form changes them.
 func (f endpointForm) applySettings(headers map[string]string, moves bool, in *endpoints.WebhookPatch) (err error) {
-	if in.Metadata, err = forms.ParseChange(f.Metadata.Change(), forms.ParseMetadata); err != nil {
+	if in.Metadata, err = forms.ParseChange(f.Edit.Change("metadata"), forms.ParseMetadata); err != nil {
 		return err
 	}
 	if f.Pull {
@@ -149,10 +157,10 @@ func (f endpointForm) applySettings(headers map[string]string, moves bool, in *e
 	if f.Preset != "" {
 		in.Transform = forms.Set(display.PresetTransform(f.Preset))
 	}
-	if in.SuccessStatuses, err = forms.ParseChange(f.Statuses.Change(), parseStatuses); err != nil {
+	if in.SuccessStatuses, err = forms.ParseChange(f.Edit.Change("success_statuses"), parseStatuses); err != nil {
 		return err
 	}
-	in.Method = f.Method.Change()
+	in.Method = f.Edit.Change("http_method")
 	if in.Batch, err = f.Batch.change(); err != nil {
 		return err
 	}
@@ -161,7 +169,7 @@ func (f endpointForm) applySettings(headers map[string]string, moves bool, in *e
 
 // creation combines the shared settings with those that only a new endpoint has.
 func (f endpointForm) creation(shared endpoints.WebhookPatch) endpoints.WebhookInput {
-	in := endpoints.WebhookInput{Description: f.Description, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
+	in := endpoints.WebhookInput{Description: shared.Description.Value, EventTypes: shared.EventTypes, Subjects: shared.Subjects.Value, Envelope: f.Envelope,
 		Profile: f.Profile, TenantID: f.Tenant, PartnerID: f.Partner, Platform: f.AllTenants}
 	in.Metadata = shared.Metadata.Value
 	if f.Pull {

@@ -110,13 +110,8 @@ func edit(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	f := readEditForm(url.Values{"target": {string(e.AWS().Type)}}, e)
+	f := readEditForm(url.Values{"target": {string(e.AWS().Type)}}, e, shownTypes(v, e))
 	f.Pull = e.Pulled()
-	if shown := shownTypes(v, e); format.Join(shown) != "*" {
-		f.Types = shown
-	}
-	f.OldTypes = f.selection()
-	f.Metadata = forms.SavedField(forms.MetadataText(e.Metadata))
 	f.Headers = savedHeaderRows(e.Headers)
 	return render(v, e.ID, f, nil)
 }
@@ -127,7 +122,10 @@ func save(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	f := readEditForm(v.R.PostForm, e)
+	f := readEditForm(v.R.PostForm, e, shownTypes(v, e))
+	if err := f.checkConflicts(); err != nil {
+		return render(v, id, f, err)
+	}
 	f.dropHidden(e.ResolvedProfile())
 	in, problems := f.input()
 	if len(problems) > 0 {
@@ -144,7 +142,7 @@ func save(v *session.Visit) error {
 	if err := f.applyTypes(shownTypes(v, e), &in); err != nil {
 		return render(v, id, f, err)
 	}
-	dropUnchanged(v.R.PostForm, &in)
+	dropUnchanged(f.Edit, &in)
 	if f.URL == format.Inert(e.URL) {
 		in.URL = nil // the form may show it partly masked, and an unchanged URL needs no test
 	}

@@ -62,7 +62,7 @@ func sendDownload(w http.ResponseWriter, page typepage.Page) error {
 
 // storedFields returns an event type as the fields of its form.
 func storedFields(t display.EventType) map[string]string {
-	fields := map[string]string{"description": format.Inert(strings.ReplaceAll(t.Text(), "\r\n", "\n")), "example": formJSON(t.Example), "schema": formJSON(t.Schema),
+	fields := map[string]string{"description": format.Inert(strings.TrimSpace(strings.ReplaceAll(t.Text(), "\r\n", "\n"))), "example": formJSON(t.Example), "schema": formJSON(t.Schema),
 		"requires": t.Requires, "validate": ""}
 	if t.Validate {
 		fields["validate"] = "yes"
@@ -73,6 +73,7 @@ func storedFields(t display.EventType) map[string]string {
 // formJSON indents a value unless it is too large for any form.
 func formJSON(raw json.RawMessage) string {
 	var indented bytes.Buffer
+	raw = bytes.TrimSpace(raw)
 	if len(raw) > session.MaxForm || json.Indent(&indented, raw, "", "  ") != nil {
 		return format.Inert(string(raw))
 	}

@@ -24,29 +24,28 @@ type typeForm struct {
 	Name, Description, Example, Schema, Requires string
 	Validate                                     bool
 	Existing                                     bool // the form edits a stored type
-	Old                                          forms.OldValues
+	Edit                                         forms.Edit
 }
 
 // readTypeForm reads the form that edits a stored type, or that adds one if stored is nil.
 func readTypeForm(q url.Values, stored *display.EventType) typeForm {
-	f := typeForm{Name: strings.TrimSpace(q.Get("name"))}
+	f := typeForm{Name: strings.TrimSpace(q.Get("name")), Edit: forms.NewEdit(q, nil)}
 	if stored != nil {
 		f.Name, f.Existing = stored.Name, true
-		q, f.Old = forms.Refresh(q, storedFields(*stored))
+		f.Edit = forms.NewEdit(q, storedFields(*stored))
 	}
-	text := func(name string) string { return strings.TrimSpace(forms.UnixNewlines.Replace(q.Get(name))) }
+	text := func(name string) string { return strings.TrimSpace(f.Edit.Get(name)) }
 	f.Description, f.Example, f.Schema, f.Requires = text("description"), text("example"), text("schema"), text("requires")
 	f.Validate = text("validate") == "yes"
 	return f
 }
 
 // input returns the fields that the user changed, and the form's problems.
-func (f typeForm) input(submitted url.Values) (eventtypes.EventTypeInput, map[string]string) {
+func (f typeForm) input() (eventtypes.EventTypeInput, map[string]string) {
 	var in eventtypes.EventTypeInput
 	problems := map[string]string{}
-	changed := func(name string) bool { return forms.ReadField(submitted, name).Changed() }
 	changedJSON := func(name, text string) json.RawMessage {
-		if !changed(name) {
+		if !f.Edit.Changed(name) {
 			return nil
 		}
 		raw, err := forms.CompactJSON(cmp.Or(text, "null"))
@@ -56,19 +55,34 @@ func (f typeForm) input(submitted url.Values) (eventtypes.EventTypeInput, map[st
 		return raw
 	}
 	in.Example, in.Schema = changedJSON("example", f.Example), changedJSON("schema", f.Schema)
-	if changed("description") {
+	if f.Edit.Changed("description") {
 		in.Description, in.FullDescription = new(""), f.Description
 	}
-	if changed("validate") {
+	if f.Edit.Changed("validate") {
 		in.Validate = &f.Validate
 	}
-	if changed("requires") {
+	if f.Edit.Changed("requires") {
 		in.Requires = &f.Requires
 	}
 	if f.Name == "" {
 		problems["name"] = "is required"
 	}
 	return in, problems
+}
+
+func (f typeForm) save(v *session.Visit) (warnings []string, err error) {
+	if err := f.Edit.Check(); err != nil {
+		return nil, err
+	}
+	if f.Existing && f.Edit.Unchanged() {
+		return nil, nil
+	}
+	in, problems := f.input()
+	if len(problems) > 0 {
+		return nil, forms.Refused(problems)
+	}
+	saved, err := session.Call(v, v.Service.EventTypes.PutEventType, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in, Create: !f.Existing})
+	return saved.Warnings, err
 }
 
 // typesPage lists the catalog.
@@ -164,14 +178,7 @@ func saveType(v *session.Visit) error {
 		stored = new(display.EventType(found))
 	}
 	f := readTypeForm(v.R.PostForm, stored)
-	in, problems := f.input(v.R.PostForm)
-	var err error
-	var saved eventtypes.EventTypeView
-	if len(problems) > 0 {
-		err = forms.Refused(problems)
-	} else {
-		saved, err = session.Call(v, v.Service.EventTypes.PutEventType, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: f.Name}, Body: in, Create: !f.Existing})
-	}
+	warnings, err := f.save(v)
 	if refused, ok := errors.AsType[*forms.Problem](err); ok && refused.Status < 500 {
 		if f.Existing {
 			return showType(v, refused.Status, typePage{Form: f, Problems: forms.FieldProblems(refused), Problem: refused.Summary()})
@@ -181,9 +188,9 @@ func saveType(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	if len(saved.Warnings) > 0 { // a redirect would lose them
+	if len(warnings) > 0 { // a redirect would lose them
 		v.R.SetPathValue("name", f.Name)
-		return showType(v, http.StatusOK, typePage{Warnings: saved.Warnings})
+		return showType(v, http.StatusOK, typePage{Warnings: warnings})
 	}
 	return v.Redirect("/event-types/" + format.Segment(f.Name) + "?done=saved")
 }

@@ -21,38 +21,46 @@ import (
 
 // page edits and previews an endpoint's filter and transform.
 type page struct {
-	Endpoint          display.Endpoint
-	Filter, Transform forms.EditedField
-	RequestTransform  forms.EditedField
-	Events            []display.Event
-	Types             []display.EventType
-	Event             string // the Reference of a stored event; empty selects the example
-	Type, Data        string
-	Subjects          string
-	Selected          *selectedEvent // nil if the form itself holds the data
-	Preview           *endpoints.PreviewResult
-	Problem           string
-	Problems          map[string]string
+	Endpoint   display.Endpoint
+	Edit       forms.Edit // of the filter and the transforms
+	Events     []display.Event
+	Types      []display.EventType
+	Event      string // the Reference of a stored event; empty selects the example
+	Type, Data string
+	Subjects   string
+	Selected   *selectedEvent // nil if the form itself holds the data
+	Preview    *endpoints.PreviewResult
+	Problem    string
+	Problems   map[string]string
 }
 
-// editableExpression writes invisible characters as CEL string escapes.
-func editableExpression(text string) forms.EditedField {
-	return forms.SavedField(usertext.Escape(forms.UnixNewlines.Replace(text), func(r rune) string { return fmt.Sprintf(`\U%08x`, r) }))
+// storedFields writes invisible characters as CEL string escapes.
+func storedFields(e display.Endpoint) map[string]string {
+	editable := func(text string) string {
+		return usertext.Escape(forms.UnixNewlines.Replace(text), func(r rune) string { return fmt.Sprintf(`\U%08x`, r) })
+	}
+	return map[string]string{"filter": editable(e.Filter), "transform": editable(e.Transform), "request_transform": editable(e.RequestTransform)}
+}
+
+// load reads the endpoint in the path. form is nil for a page that is being opened.
+func load(v *session.Visit, form url.Values) (page, error) {
+	if !v.Allows(access.FeatureTransforms) {
+		return page{}, session.ErrNoPage
+	}
+	e, err := display.EndpointInPath(v)
+	return page{Endpoint: e, Edit: forms.NewEdit(form, storedFields(e)), Event: form.Get("event"),
+		Type: strings.TrimSpace(form.Get("type")), Data: strings.TrimSpace(form.Get("data")), Subjects: form.Get("subjects")}, err
 }
 
 func edit(v *session.Visit) error {
-	e, err := display.EndpointInPath(v)
+	p, err := load(v, nil)
 	if err != nil {
 		return err
 	}
-	return render(v, http.StatusOK, page{Endpoint: e, Filter: editableExpression(e.Filter), Transform: editableExpression(e.Transform),
-		RequestTransform: editableExpression(e.RequestTransform)})
+	return render(v, http.StatusOK, p)
 }
 
 func render(v *session.Visit, status int, p page) error {
-	if !v.Allows(access.FeatureTransforms) {
-		return session.ErrNoPage
-	}
 	events, err := display.ListEvents(v, history.ListEventsRequest{Listing: paging.Listing{Limit: 20}, TenantID: string(p.Endpoint.TenantID)})
 	if err != nil {
 		return err
@@ -142,16 +150,13 @@ func (p *page) chooseDefaultEvent() {
 
 // submit saves the form if Save was pressed, and otherwise previews it.
 func submit(v *session.Visit) error {
-	e, err := display.EndpointInPath(v)
+	form := v.R.PostForm.Clone()
+	if preset := form.Get("preset"); preset != "" {
+		form.Set("transform", display.PresetTransform(preset))
+	}
+	p, err := load(v, form)
 	if err != nil {
 		return err
-	}
-	form := v.R.PostForm
-	p := page{Endpoint: e, Filter: forms.ReadField(form, "filter"), Transform: forms.ReadField(form, "transform"), Event: form.Get("event"),
-		Type: strings.TrimSpace(form.Get("type")), Data: strings.TrimSpace(form.Get("data")), Subjects: form.Get("subjects"),
-		RequestTransform: forms.ReadField(form, "request_transform")}
-	if preset := form.Get("preset"); preset != "" {
-		p.Transform.Value = display.PresetTransform(preset)
 	}
 	if form.Has("save") {
 		err = p.save(v)
@@ -169,7 +174,11 @@ func submit(v *session.Visit) error {
 }
 
 func (p *page) save(v *session.Visit) error {
-	in := endpoints.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
+	if err := p.Edit.Check(); err != nil {
+		return err
+	}
+	in := endpoints.UpdateExpressionsRequest{ByWebhook: v.ByWebhook(), Filter: p.Edit.Untrimmed("filter"), Transform: p.Edit.Untrimmed("transform"),
+		RequestTransform: p.Edit.Untrimmed("request_transform")}
 	saved, err := session.Call(v, v.Service.Endpoints.UpdateExpressions, in)
 	if err != nil {
 		return err
@@ -178,7 +187,8 @@ func (p *page) save(v *session.Visit) error {
 }
 
 func (p *page) preview(v *session.Visit) error {
-	in := endpoints.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Filter.Change(), Transform: p.Transform.Change(), RequestTransform: p.RequestTransform.Change()}
+	in := endpoints.PreviewInput{WebhookID: p.Endpoint.ID, Filter: p.Edit.Untrimmed("filter"), Transform: p.Edit.Untrimmed("transform"),
+		RequestTransform: p.Edit.Untrimmed("request_transform")}
 	if p.Event != "" {
 		chosen, _ := url.ParseQuery(p.Event) // the service rejects a missing ID
 		in.EventID = chosen.Get("event_id")

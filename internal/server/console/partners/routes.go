@@ -16,8 +16,9 @@ var templates embed.FS
 func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/partners", list)
-	s.Post("/partners", operation.PutTenant, save)
+	s.Post("/partners", operation.PutTenant, add)
+	s.Post("/partners/{id}", operation.PutTenant, update)
 	s.Post("/partners/{id}/delete", operation.PutTenant, func(v *session.Visit) error {
-		return tables.Remove(v, v.Service.Tenants.DeletePartner, render, "/partners?done=deleted")
+		return tables.Remove(v, v.Service.Tenants.DeletePartner, showList, "/partners?done=deleted")
 	})
 }

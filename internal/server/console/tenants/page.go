@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"time"
@@ -64,19 +63,14 @@ func show(v *session.Visit) error {
 	return showPathTenant(v, http.StatusOK, form)
 }
 
-func showPathTenant(v *session.Visit, status int, form forms.State) error {
-	return showTenant(v, parse.TenantSegment(v.R.PathValue("id")), status, form)
-}
-
-// showTenant shows the tenant with an ID or uid. Submitted fields replace the saved ones.
-func showTenant(v *session.Visit, name string, httpStatus int, form forms.State) error {
-	p := tenantPage{State: form, EraseFrom: form.Form.Get("next")}
+// showPathTenant shows the tenant whose ID or uid is in the path. Changed fields replace the saved ones.
+func showPathTenant(v *session.Visit, httpStatus int, form forms.State) error {
+	p := tenantPage{EraseFrom: form.Form.Get("next")}
 	var err error
-	if p.Tenant, p.Registered, err = findTenant(v, name); err != nil {
+	if p.Tenant, p.Registered, err = findTenant(v, parse.TenantSegment(v.R.PathValue("id"))); err != nil {
 		return err
 	}
-	p.Form = tenantForm(p.Tenant)
-	maps.Copy(p.Form, form.Form)
+	p.State = form.Editing(storedFields(p.Tenant))
 	id := p.Tenant.ID
 	first := paging.Listing{Limit: tenantRows}
 	if p.Endpoints, err = display.ListEndpointRows(v, endpoints.ListWebhooksRequest{Listing: first, TenantID: id}); err != nil {

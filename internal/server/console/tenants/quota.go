@@ -1,7 +1,6 @@
 package tenants
 
 import (
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,14 +46,14 @@ func (f quotaField) text(q *tenants.TenantQuota) string {
 }
 
 // readQuota returns the form's whole quota if any of its limits was edited.
-func readQuota(form url.Values) (apitypes.Optional[tenants.TenantQuota], error) {
+func readQuota(edit forms.Edit) (apitypes.Optional[tenants.TenantQuota], error) {
 	var unchanged apitypes.Optional[tenants.TenantQuota]
-	if !slices.ContainsFunc(quotaFields, func(f quotaField) bool { return tenantChange(form, f.name).Set }) {
+	if !slices.ContainsFunc(quotaFields, func(f quotaField) bool { return edit.Changed(f.name) }) {
 		return unchanged, nil
 	}
 	var quota tenants.TenantQuota
 	for _, f := range quotaFields {
-		text := strings.TrimSpace(form.Get(f.name))
+		text := strings.TrimSpace(edit.Get(f.name))
 		if text == "" {
 			continue
 		}

@@ -17,7 +17,8 @@ func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/tenants", list)
 	s.Get("/tenants/{id}", show)
-	s.Post("/tenants", operation.PutTenant, saveTenant)
+	s.Post("/tenants", operation.PutTenant, addTenant)
+	s.Post("/tenants/{id}", operation.PutTenant, editTenant)
 	s.Post("/tenants/{id}/delete", operation.PutTenant, func(v *session.Visit) error {
 		return tables.Remove(v, v.Service.Tenants.DeleteTenant, showPathTenant, "/tenants?done=deleted")
 	})

@@ -1,72 +1,12 @@
 package forms
 
 import (
-	"crypto/sha256"
 	"encoding/json"
-	"fmt"
-	"maps"
-	"net/url"
 	"strings"
 
 	"github.com/surehook/surehook/internal/server/console/kit/format"
 	"github.com/surehook/surehook/internal/service/apitypes"
 )
-
-// EditedField is a form field with the value that it had when the form was opened.
-// Only changed fields are saved, so a stale form does not undo somebody else's change.
-type EditedField struct{ Value, Old string }
-
-// SavedField returns an unchanged field.
-func SavedField(text string) EditedField { return EditedField{text, text} }
-
-// ReadField reads the form values NAME and old_NAME. An omitted field is unchanged.
-func ReadField(form url.Values, name string) EditedField {
-	old := UnixNewlines.Replace(form.Get("old_" + name))
-	if !form.Has(name) {
-		return SavedField(old)
-	}
-	return EditedField{UnixNewlines.Replace(form.Get(name)), old}
-}
-
-// Changed reports whether the user changed more than the white space around the value.
-func (f EditedField) Changed() bool { return abbreviate(f.Value) != abbreviate(f.Old) }
-
-// Change returns the field as an input, which is unset if the field is unchanged.
-// A blank field removes the setting.
-func (f EditedField) Change() apitypes.Optional[string] {
-	if !f.Changed() {
-		return apitypes.Optional[string]{}
-	}
-	return SetOrRemove(strings.TrimSpace(f.Value) == "", f.Value)
-}
-
-// abbreviate trims a value and replaces a long one with its hash, so that old values
-// do not double the size of a form.
-func abbreviate(text string) string {
-	if text = strings.TrimSpace(text); len(text) > 256 {
-		return fmt.Sprintf("%x", sha256.Sum256([]byte(text)))
-	}
-	return text
-}
-
-// OldValues are the values that a form's fields were opened with, by name. The template
-// "old-values" writes them as old_NAME.
-type OldValues map[string]string
-
-// Refresh returns a copy of a submitted form in which the fields that the user did not change
-// have their stored values, and still count as unchanged. A nil form gives a newly opened one.
-func Refresh(submitted url.Values, stored map[string]string) (url.Values, OldValues) {
-	form, old := url.Values{}, OldValues{}
-	maps.Copy(form, submitted)
-	for name, value := range stored {
-		if !ReadField(submitted, name).Changed() {
-			form.Set(name, value)
-			form.Set("old_"+name, abbreviate(value))
-		}
-		old[name] = form.Get("old_" + name)
-	}
-	return form, old
-}
 
 // ParseChange parses the text of an optional input, if it has one.
 func ParseChange[T any](text apitypes.Optional[string], parse func(string) (apitypes.Optional[T], error)) (apitypes.Optional[T], error) {

@@ -17,7 +17,7 @@ func (p *Problem) Error() string { return p.Detail }
 
 // Summary are what a form says above its fields: those say themselves what is wrong.
 func (p *Problem) Summary() string {
-	if len(p.Errors) > 0 {
+	if len(p.Errors) > 0 && p.Status != http.StatusConflict {
 		return "Correct the errors below and try again."
 	}
 	return p.Detail
@@ -34,6 +34,7 @@ var schemaMessages = []struct{ says, means string }{
 	{"expected array length >= ", "must have at least one item"},
 	{"expected value to be one of ", "must be one of %s"},
 	{"must be 100 to 60000", "must be 0.1 to 60"}, // a timeout, which forms show in seconds
+	{"signing: bad secret: ", "must be whsec_ followed by 24 to 64 bytes in base64"},
 	{"expected ", "is invalid"},
 }
 

@@ -10,12 +10,20 @@ import (
 // State is the state of that form.
 type State struct {
 	Form     url.Values // the submitted values
+	Edit     Edit       // set by Editing
 	Problems map[string]string
 	Problem  string
 	Secret   string // a key or a link that the form has created
 	Within   string // how long a link is valid
 	Gone     bool   // the URL asks for a Secret that is no longer shown
 	Unsure   bool   // the confirmation checkbox of an irreversible action was not selected
+}
+
+// Editing returns the state of a form that edits an object with the given fields.
+func (p State) Editing(stored map[string]string) State {
+	p.Edit = NewEdit(p.Form, stored)
+	p.Form = p.Edit.Values()
+	return p
 }
 
 // In returns a field's submitted value.
@@ -31,7 +39,7 @@ func (p State) Chosen(name, value string) bool {
 	return false
 }
 
-// ID reads the ID of a tenant or partner that a form saves.
+// ID reads the ID of a tenant or partner that a form adds.
 func ID(form url.Values) (apitypes.ByID, error) {
 	id := strings.TrimSpace(form.Get("id"))
 	switch id {

@@ -21,7 +21,13 @@ func ReadRange(filter url.Values) (timeRange, error) {
 		return timeRange{}, err
 	}
 	until, err := readBound(filter, "until")
-	return timeRange{since, until}, err
+	if err != nil {
+		return timeRange{}, err
+	}
+	if !until.IsZero() && since.After(until) {
+		return timeRange{}, surehook.Errorf(surehook.InvalidRequest, "The From time is after the To time.")
+	}
+	return timeRange{since, until}, nil
 }
 
 func readBound(filter url.Values, name string) (time.Time, error) {

@@ -43,12 +43,13 @@ func CompactJSON(text string) (json.RawMessage, error) {
 	return json.Marshal(raw)
 }
 
-// Only returns the named parameters that have a value.
+// Only returns the named parameters that have a value, without the white space around it.
+// A blank value stays, so that it never widens a selection.
 func Only(from url.Values, names ...string) url.Values {
 	q := url.Values{}
 	for _, n := range names {
 		if x := from.Get(n); x != "" {
-			q.Set(n, x)
+			q.Set(n, cmp.Or(parse.Trim(x), x))
 		}
 	}
 	return q
